@@ -76,16 +76,30 @@ export interface LuaExports {
 }
 
 const PAGE_BYTES = 64 * 1024;
+/** At least so much more, since what was seen of the memory has to be looked at anew. */
+const GROWTH_BYTES = 1024 * 1024;
 /** As the interpreter's C library has it: there is no such call. */
 const NO_SYSTEM = -52;
 
 /** What Lua throws from C to C: an error on its way to whoever catches it. */
 const LONG_JUMP = new Error('an error of Lua');
 
-/** A module that makes a function of ours one that the interpreter can call: `f(i32) -> i32`. */
+/** In one module: what a number of one byte can tell apart. */
+const CALLABLES = 64;
+const EACH = Array.from({ length: CALLABLES }, (_, number) => number);
+/**
+ * A module that fills places of a table, from `e.g` on, with functions `f(i32) -> i32`. Each calls `e.f`
+ * with its number and what it got.
+ */
 const CALLABLE = new Module(
-  // oxfmt-ignore
-  new Uint8Array([0, 97, 115, 109, 1, 0, 0, 0, 1, 6, 1, 96, 1, 127, 1, 127, 2, 7, 1, 1, 101, 1, 102, 0, 0, 7, 5, 1, 1, 102, 0, 0]),
+  Uint8Array.from([
+    ...[0, 97, 115, 109, 1, 0, 0, 0],
+    ...[1, 12, 2, 96, 1, 127, 1, 127, 96, 2, 127, 127, 1, 127],
+    ...[2, 22, 3, 1, 101, 1, 102, 0, 1, 1, 101, 1, 116, 1, 112, 0, 0, 1, 101, 1, 103, 3, 127, 0],
+    ...[3, 1 + CALLABLES, CALLABLES, ...EACH.map(() => 0)],
+    ...[9, 6 + CALLABLES, 1, 0, 35, 0, 11, CALLABLES, ...EACH.map((number) => number + 1)],
+    ...[10, 0xc1, 4, CALLABLES, ...EACH.flatMap((number) => [8, 0, 65, number, 32, 0, 16, 0, 11])],
+  ]),
 );
 
 export interface InterpreterHost {
@@ -112,7 +126,9 @@ export function startInterpreter(host: InterpreterHost): LuaExports {
   const grow = (bytes: number): number => {
     if (bytes > host.memoryBytesMax) return 0;
     const { memory } = lua;
-    memory.grow(Math.ceil((bytes - memory.buffer.byteLength) / PAGE_BYTES));
+    const { byteLength } = memory.buffer;
+    const wanted = Math.min(Math.max(bytes, byteLength + GROWTH_BYTES), host.memoryBytesMax);
+    memory.grow(Math.ceil((wanted - byteLength) / PAGE_BYTES));
     return 1;
   };
   const given: Readonly<Record<string, (...args: number[]) => unknown>> = {
@@ -147,11 +163,29 @@ export function startInterpreter(host: InterpreterHost): LuaExports {
   return lua;
 }
 
-/** Where the interpreter finds the function from now on. */
-export function makeCallable(lua: LuaExports, call: (state: number) => number): number {
-  const { exports } = new Instance<{ readonly f: unknown }>(CALLABLE, { e: { f: call } });
-  const table = lua.__indirect_function_table;
-  const at = table.grow(1);
-  table.set(at, exports.f);
-  return at;
+/** Functions of ours that the interpreter can call. */
+export class Callables {
+  readonly #lua: LuaExports;
+  /** Of the module that was made last. */
+  #calls: Array<(state: number) => number> = [];
+  #first = 0;
+
+  constructor(lua: LuaExports) {
+    this.#lua = lua;
+  }
+
+  /** Where the interpreter finds the function from now on. */
+  add(call: (state: number) => number): number {
+    if (this.#first === 0 || this.#calls.length === CALLABLES) this.#extend();
+    return this.#first + this.#calls.push(call) - 1;
+  }
+
+  #extend(): void {
+    const calls: Array<(state: number) => number> = [];
+    const table = this.#lua.__indirect_function_table;
+    this.#calls = calls;
+    this.#first = table.grow(CALLABLES);
+    const f = (number: number, state: number): number => calls[number](state);
+    void new Instance(CALLABLE, { e: { f, t: table, g: this.#first } });
+  }
 }

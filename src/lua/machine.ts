@@ -8,7 +8,7 @@
 import { copyBytes, invariant, withView, type OutputBuffer } from '../runtime/index.ts';
 import { STEPS_BETWEEN } from './binary.ts';
 import { formatNumber, toInt, toLong } from './numbers.ts';
-import { makeCallable, startInterpreter, type LuaExports } from './interpreter.ts';
+import { Callables, startInterpreter, type LuaExports } from './interpreter.ts';
 
 export const LUA_TYPE = Object.freeze({
   none: -1,
@@ -61,6 +61,7 @@ export class LuaMachine {
   #scratchBytes = 0;
   readonly #lengthAt: number;
   readonly #names = new Map<string, number>();
+  readonly #callables: Callables;
   readonly #callablePointers = new Map<LuaFunction, number>();
   /** Steps of functions of ours, since `onSteps` was called. */
   #ownSteps = 0;
@@ -70,6 +71,7 @@ export class LuaMachine {
     const { memoryBytesMax, onSteps } = limits;
     const onCopy = (bytes: number): void => this.step(bytes);
     this.#lua = startInterpreter({ memoryBytesMax, onSteps, onCopy });
+    this.#callables = new Callables(this.#lua);
     this.#lengthAt = this.#lua.malloc(4);
     this.#room(SCRATCH_BYTES);
     this.#state = this.#lua.luaL_newstate();
@@ -204,7 +206,7 @@ export class LuaMachine {
   pushFunction(call: LuaFunction, upvalue?: number): void {
     let pointer = this.#callablePointers.get(call);
     if (pointer === undefined) {
-      pointer = makeCallable(this.#lua, (state) => {
+      pointer = this.#callables.add((state) => {
         const outer = this.#state;
         this.#state = state;
         try {

@@ -8,7 +8,7 @@
 import { invariant } from '../runtime/index.ts';
 
 const HEADER_BYTES = 8;
-const SECTION = Object.freeze({ import: 2, global: 6, code: 10 });
+const SECTION = Object.freeze({ import: 2, memory: 5, global: 6, code: 10 });
 const IMPORT_KIND = Object.freeze({ function: 0, table: 1, memory: 2, global: 3 });
 const HAS_MAXIMUM = 1;
 const [I32, MUTABLE] = [0x7f, 1];
@@ -47,8 +47,14 @@ const PREFIXED_OPERANDS = [0, 0, 0, 0, 0, 0, 0, 0, 2, 1, 2, 1, 2, 1, 2, 1, 1, 1]
 /**
  * @param stepsBetween two calls of the import
  * @param lookImport name of the import, which takes nothing and returns one value
+ * @param memoryPages with which its memory begins; by default as many as it says itself
  */
-export function metered(binary: Uint8Array, stepsBetween: number, lookImport: string): Uint8Array {
+export function metered(
+  binary: Uint8Array,
+  stepsBetween: number,
+  lookImport: string,
+  memoryPages?: number,
+): Uint8Array {
   const reader = new Reader(binary, HEADER_BYTES);
   const parts: Uint8Array[] = [binary.subarray(0, HEADER_BYTES)];
   let look = -1;
@@ -61,7 +67,9 @@ export function metered(binary: Uint8Array, stepsBetween: number, lookImport: st
     reader.at += size;
     let changed = content;
     if (id === SECTION.import) ({ look, globals: counter } = readImports(content, lookImport));
-    else if (id === SECTION.global) {
+    else if (id === SECTION.memory && memoryPages !== undefined) {
+      changed = withPages(content, memoryPages);
+    } else if (id === SECTION.global) {
       const section = new Reader(content);
       const own = section.number();
       counter += own;
@@ -77,6 +85,16 @@ export function metered(binary: Uint8Array, stepsBetween: number, lookImport: st
     parts.push(Uint8Array.of(id), unsigned(changed.length), changed);
   }
   return Buffer.concat(parts);
+}
+
+/** Of the one memory that there is. */
+function withPages(content: Uint8Array, pages: number): Uint8Array {
+  const reader = new Reader(content);
+  reader.number();
+  reader.byte();
+  const start = content.subarray(0, reader.at);
+  reader.number();
+  return Buffer.concat([start, unsigned(pages), content.subarray(reader.at)]);
 }
 
 function readImports(content: Uint8Array, wanted: string): { look: number; globals: number } {
