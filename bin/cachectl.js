@@ -21,6 +21,7 @@ if (process.env['NO_COLOR'] || process.env['TERM'] === 'dumb') {
 process.env['OCLIF_DISABLE_ENGINE_WARNING'] = 'true';
 
 const NODE_MAJOR_MIN = 24;
+const nodeMajor = Number(process.versions.node.split('.')[0]);
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const sources = join(root, 'src', 'commands', 'frame', 'main.ts');
@@ -37,18 +38,31 @@ if (existsSync(sources) && !existsSync(join(root, 'node_modules'))) {
 }
 
 const servesClients = ['node', 'proxy'].includes(process.argv[2]) && process.argv[3] === 'start';
+const simulates = process.argv[2] === 'sim' && process.argv[3] === 'run';
 const command = [fileURLToPath(import.meta.url), ...process.argv.slice(2)];
-/** glibc keeps freed memory for each thread, about 10 MB in all, unless it is told otherwise at the start. */
-const thrifty = { MALLOC_ARENA_MAX: '1', ...process.env };
+/**
+ * glibc keeps freed memory for each thread, about 10 MB in all, unless it is told otherwise at the start.
+ * Threads that simulate would wait for each other.
+ */
+const thrifty = simulates ? process.env : { MALLOC_ARENA_MAX: '1', ...process.env };
 
 /**
  * A collection of garbage waits for each helper thread that has begun, and on a busy machine such a thread
  * may get no processor for 20 ms. Alone, one of young objects takes half a millisecond, and one of all
  * objects two thirds of the time that it takes with helpers.
  */
-const nodeFlags = servesClients ? ['--single-threaded-gc'] : [];
+const servingFlags = servesClients ? ['--single-threaded-gc'] : [];
+/**
+ * A simulated cluster is over within a second: most of its objects end before they are copied even once.
+ * Its large buffers alone would have all garbage collected as often, where they do not count as part of
+ * the heap.
+ */
+const simulationFlags = simulates ? ['--min-semi-space-size=64', '--max-semi-space-size=64'] : [];
+if (simulates && nodeMajor >= 26)
+  simulationFlags.push('--external-memory-accounted-in-global-limit');
+const nodeFlags = [...servingFlags, ...simulationFlags];
 
-if (Number(process.versions.node.split('.')[0]) >= NODE_MAJOR_MIN) {
+if (nodeMajor >= NODE_MAJOR_MIN) {
   const isReady = nodeFlags.every((flag) => process.execArgv.includes(flag));
   // Only in place of this process: a child would take more than is saved.
   if (!isReady && process.execve !== undefined && process.channel === undefined) {
