@@ -18,6 +18,7 @@ import {
   GONE_AFTER_MS,
   isMoveOver,
   takesShards,
+  TIMING,
   type Epoch,
   type HeartbeatCall,
   type Move,
@@ -44,6 +45,8 @@ export interface Member {
   readonly heartbeat: HeartbeatCall | undefined;
   /** How long ago that heartbeat came; undefined where none did. */
   readonly heardAgoMs: number | undefined;
+  /** For how long it has been silent; where this leader never heard it, since about when there was none. */
+  readonly silentMs: number;
   /**
    * Monotonic: until when it is waited for, since it may come back with its memory. Undefined where it
    * is not down. While all nodes are down the time does not count: then it is the leader that is cut
@@ -206,6 +209,7 @@ export class FleetWatch {
   readonly #downSinceUs = new Map<NodeId, number>();
   readonly #unreachedSinceUs = new Map<NodeId, number>();
   readonly #foundAgainAtUs = new Map<NodeId, number>();
+  #sinceUs: number | undefined;
 
   constructor(state: ClusterState, heard: Heard, answers: Answered) {
     this.#state = state;
@@ -216,6 +220,8 @@ export class FleetWatch {
   look(nowUs: number): Fleet {
     const heard = this.#heard;
     const { nodes } = this.#state;
+    this.#sinceUs ??= nowUs;
+    const ledMs = (nowUs - this.#sinceUs) / 1000;
     if (!isAnyUp(this.#state)) this.#downSinceUs.clear();
     const down = new Set<NodeId>();
     for (const { id, state } of nodes.values()) if (state === 'down') down.add(id);
@@ -226,13 +232,15 @@ export class FleetWatch {
     for (const record of nodes.values()) {
       const { id } = record;
       const downSinceUs = this.#downSinceUs.get(id);
+      const heardAgoMs = heard.heardAgoMs(id, nowUs);
       const unreachedSinceUs = this.#unreachedSinceUs.get(id);
       members.set(id, {
         record,
         life: lifeOf(record, heard.isAlive(id)),
         hasLeft: heard.hasLeft(id),
         heartbeat: heard.heartbeatOf(id),
-        heardAgoMs: heard.heardAgoMs(id, nowUs),
+        heardAgoMs,
+        silentMs: heardAgoMs ?? TIMING.leaderlessMs + ledMs,
         awaitedUntilUs: downSinceUs === undefined ? undefined : downSinceUs + GONE_AFTER_MS * 1000,
         unreachedMs:
           unreachedSinceUs === undefined ? 0 : Math.max(1, (nowUs - unreachedSinceUs) / 1000),

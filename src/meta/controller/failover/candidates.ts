@@ -20,7 +20,7 @@ export function candidatesFor(
   if (learners.length === 0) return replicas;
   const { state } = fleet;
   const silentMs =
-    (primary === null ? undefined : fleet.heardAgoMs(primary)) ?? TIMING.leaderlessMs;
+    (primary === null ? undefined : fleet.members.get(primary)?.silentMs) ?? TIMING.leaderlessMs;
   const leaving = leavingFrom(state, shard);
   const isCandidate = (node: NodeId): boolean => {
     if (leaving.has(node)) return true;

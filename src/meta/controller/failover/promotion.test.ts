@@ -44,6 +44,8 @@ interface LearnerFacts {
   readonly lagMs?: number;
   /** A move copies to it, since the map of this epoch. Its heartbeats are by that of epoch 5. */
   readonly joinsAt?: number;
+  /** When this leader heard the primary last; undefined: it never did. */
+  readonly heardAgoMs?: number | undefined;
 }
 
 /** A cluster of one dead primary and its replicas, and a loop that has to replace it. */
@@ -58,7 +60,7 @@ class Failover {
     {
       isAlive: (node) => this.alive.has(node),
       heartbeatOf: (node) => this.#heartbeatOf(node),
-      heardAgoMs: () => 1000,
+      heardAgoMs: () => this.#facts.heardAgoMs,
     },
     (id) => (id === this.sealId ? this.reports : new Map()),
   );
@@ -83,7 +85,7 @@ class Failover {
       facts = {},
       rules = {},
     } = settings;
-    this.#facts = facts;
+    this.#facts = { heardAgoMs: 1000, ...facts };
     if (isDeadAlive) this.alive.add(dead);
     const slots = shardSlots(shards);
     const copies = replicas.filter((node) => !learners.includes(node));
@@ -413,6 +415,16 @@ describe('a promotion', () => {
     failover.step();
     failover.report(replicas[1], [{ epoch: 3, offset: 7 }]);
     expect(promoted(failover.step(200))).toEqual([replicas[1]]);
+  });
+
+  test('takes a learner that had all when the primary ended, however long a new leader takes', () => {
+    const [learner] = replicas;
+    const facts = { lagBytes: 0, lagMs: 9000, heardAgoMs: undefined };
+    const failover = new Failover({ learners: replicas, facts });
+    failover.step();
+    failover.report(learner, [{ epoch: 3, offset: 7 }]);
+    expect(promoted(failover.step(4000))).toEqual([]);
+    expect(promoted(failover.step(1000))).toEqual([learner]);
   });
 
   test('takes no learner that may have a copy of long ago', () => {
