@@ -20,6 +20,8 @@ it('waits for the copies that there are nodes for, and then for none that others
   copies.mapChanged({ map: EMPTY_SHARD_MAP, nodes: all }, 2);
   copies.mapChanged({ map: mapOf(1, [A, B], [A]), nodes: all }, 2);
   copies.mapChanged({ map: mapOf(2, [A, null], [C]), nodes: all }, 2);
+  const late = nodesOf({ a: 'up', b: 'up', c: 'down' });
+  copies.mapChanged({ map: mapOf(2, [A, B], [C]), nodes: late }, 2);
   expect(copies.haveBeen).toBe(false);
   copies.mapChanged({ map: mapOf(3, [A, B], [C]), nodes: all }, 2);
   copies.mapChanged({ map: mapOf(4, [A, B]), nodes: all }, 2);

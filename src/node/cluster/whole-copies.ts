@@ -2,7 +2,7 @@
  * Whether the shards have had all their copies again since this node has started. Until then whatever ends
  * the next node may end the last copy of one.
  */
-import { isProxy } from '../../cluster/index.ts';
+import { isProxy, type NodeId } from '../../cluster/index.ts';
 import type { Routing } from './routing.ts';
 
 export class WholeCopies {
@@ -20,10 +20,13 @@ export class WholeCopies {
       (node) => node.state === 'up' && node.weight > 0 && !isProxy(node),
     );
     const wanted = Math.min(copiesWanted, takers.length);
+    // One that was declared dead may never come back.
+    const isThere = (node: NodeId): boolean => nodes.get(node)?.state !== 'down';
     this.#haveBeen =
       map.shards.length > 0 &&
       map.shards.every(
-        ({ primary, replicas }) => primary !== null && replicas.length + 1 >= wanted,
+        ({ primary, replicas }) =>
+          primary !== null && replicas.filter(isThere).length + 1 >= wanted,
       );
   }
 }
