@@ -221,7 +221,7 @@ export class Cluster implements MetaLinkHandler {
       link: this.#link,
       clients: new LastClients(this.#node, this.#carriers, this.clockUs()),
       isOpen: this.isOpenNow(),
-      isMissed: () => isMissed(this.routing, this.tenants.all(), this.durability.copiesWanted),
+      isMissed: () => isMissed(this, this.#sizes, this.#link?.lease.untilUs),
       giveCopiesAway: () => {
         this.#isEmptying = true;
         this.#link?.factsChanged();

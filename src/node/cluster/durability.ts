@@ -5,7 +5,7 @@
  * A quorum is counted by the copies that a shard is to have, not by those that it has: with too few
  * of them the tenant's writes are refused, rather than acknowledged by a majority of what is left.
  */
-import { replicaSet, TIMING, type Ack, type Tenant } from '../../cluster/index.ts';
+import { replicaSet, TIMING, type Ack, type ShardId, type Tenant } from '../../cluster/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import type { HeldShard, Replication } from '../replication/index.ts';
 import type { Routing } from './routing.ts';
@@ -17,26 +17,64 @@ export type Writes = ReadonlyMap<HeldShard, number>;
 const NO_REPLICAS = 'NOREPLICAS Not enough good replicas to write.';
 /** How long a new primary takes the replicas that the map names for good: they are on their way. */
 const ARRIVAL_US = TIMING.failoverMs * 1000;
+/** What a node that is about to end knows of itself. */
+interface EndingNode {
+  readonly routing: Pick<Routing, 'map' | 'nodes' | 'self'>;
+  readonly replication: Pick<Replication, 'held'>;
+  readonly tenants: { all(): Iterable<{ readonly record: Tenant }> };
+  readonly durability: Pick<Durability, 'copiesWanted'>;
+  clockUs(): number;
+}
+
 /**
- * Whether writes of some tenant would be refused without this node, since shards have too few other
- * copies; and whether there are nodes that can have them in its place.
+ * Whether a node is not to end before others have what it holds: it has the last copy of something, or
+ * writes of some tenant would be refused. Not where there is nobody to take its place, or no leader that
+ * could see to it.
+ *
+ * @param leasedUntilUs when its last lease ended, or ends
  */
 export function isMissed(
-  { map, nodes, self }: Pick<Routing, 'map' | 'nodes' | 'self'>,
-  tenants: Iterable<{ readonly record: Tenant }>,
-  copiesWanted: number,
+  node: EndingNode,
+  sizes: { items(shard: ShardId): number },
+  leasedUntilUs = 0,
 ): boolean {
+  if (node.clockUs() >= leasedUntilUs + TIMING.leaderlessMs * 1000) return false;
+  const { self, nodes } = node.routing;
+  const others = [...nodes.values()].filter(
+    ({ id, state = 'up', weight }) => id !== self && state === 'up' && weight > 0,
+  );
+  return hasLastCopy(node, sizes, others.length) || isNeeded(node, others.length);
+}
+
+/** Whether it has data of which no other node that lives has a whole copy, though copies are wanted. */
+function hasLastCopy(
+  { routing, replication, durability }: EndingNode,
+  sizes: { items(shard: ShardId): number },
+  others: number,
+): boolean {
+  const { map, nodes, self } = routing;
+  if (durability.copiesWanted === 1 || others === 0) return false;
+  return map.shards.some(({ id, primary, replicas }) => {
+    if (primary !== self || sizes.items(id) === 0) return false;
+    const followers = replication.held(id)?.followers;
+    return !replicas.some(
+      (node) => nodes.get(node)?.state !== 'down' && followers?.get(node)?.isCaughtUp === true,
+    );
+  });
+}
+
+/** Whether shards have too few other copies for what some tenant's writes wait for. */
+function isNeeded({ routing, tenants, durability }: EndingNode, others: number): boolean {
+  const { map, self } = routing;
+  const { copiesWanted } = durability;
   let needed = 0;
-  for (const { record } of tenants) {
+  for (const { record } of tenants.all()) {
     const { ack, replicas, maxUnreplicated } = record;
     const { ms, bytes } = maxUnreplicated;
     const isBounded = replicas > 0 && (ms !== undefined || bytes !== undefined);
     needed = Math.max(needed, neededFor(ack, copiesWanted), isBounded ? 1 : 0);
   }
-  const others = [...nodes.values()].filter(
-    ({ id, state = 'up', weight }) => id !== self && state === 'up' && weight > 0,
-  );
-  if (needed === 0 || others.length <= needed) return false;
+  if (needed === 0 || others <= needed) return false;
   return map.shards.some((shard) => {
     const members = replicaSet(shard);
     return members.includes(self) && members.length - 1 <= needed;

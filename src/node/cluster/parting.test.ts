@@ -10,6 +10,8 @@ let queue: EventQueue;
 let asked: ShardId[];
 let redirectedAtMs: number | undefined;
 let endedAtMs: number | undefined;
+let isMissed: boolean;
+let givesAwayAtMs: number | undefined;
 /** The next map has come, with these primaries. */
 let learn: (...primaries: readonly NodeId[]) => void;
 
@@ -18,6 +20,8 @@ beforeEach(() => {
   asked = [];
   redirectedAtMs = undefined;
   endedAtMs = undefined;
+  isMissed = false;
+  givesAwayAtMs = undefined;
   const routing = { self, map: mapOf(1, [self, self, self], [self, other]) };
   const parting = new Parting({
     timers: {
@@ -35,8 +39,8 @@ beforeEach(() => {
       haveLeft: () => true,
     },
     isOpen: true,
-    isMissed: () => false,
-    giveCopiesAway: () => {},
+    isMissed: () => isMissed,
+    giveCopiesAway: () => (givesAwayAtMs = queue.nowUs / 1000),
   });
   parting.whenOver(() => (endedAtMs = queue.nowUs / 1000));
   learn = (...primaries) => {
@@ -64,4 +68,19 @@ test('its clients learn the map once all shards have left, and then it stays for
   learn(other, other, other);
   queue.runUntil(9_000_000);
   expect([redirectedAtMs, endedAtMs]).toEqual([2000, 2500]);
+});
+
+test('a node that nobody has taken over from stays until others have what it holds', () => {
+  isMissed = true;
+  queue.runUntil(10_000_000);
+  expect([givesAwayAtMs, endedAtMs]).toEqual([3000, undefined]);
+  isMissed = false;
+  queue.runUntil(12_000_000);
+  expect(endedAtMs).toBeGreaterThan(10_000);
+});
+
+test('a node does not stay for ever, though nobody takes what it holds', () => {
+  isMissed = true;
+  queue.runUntil(30_000_000);
+  expect(endedAtMs).toBe(23_000);
 });

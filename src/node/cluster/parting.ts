@@ -1,8 +1,9 @@
 /**
  * What a node does before it ends in order. Each shard that it is the primary of goes to a replica, by
- * a planned switch, which loses nothing. Where a tenant's writes wait for replicas, and would have too
- * few without this node, others copy what it holds first. Then it stays for a moment and redirects, so
- * that clients have gone when it does. Who sends nothing but pipelines is sent away at last.
+ * a planned switch, which loses nothing. Where it has the last copy of anything, or a tenant's writes wait
+ * for replicas and would have too few without it, others copy what it holds first. Then it stays for a
+ * moment and redirects, so that clients have gone when it does. Who sends nothing but pipelines is sent away
+ * at last.
  *
  * Where all nodes end together there is soon nobody to take a shard over, so it waits for a short
  * time after each that has left, and only for those shards that it had at first.
@@ -22,6 +23,8 @@ const STAY_MS = 500;
 /** The rest learn it in this, at most. */
 const SEND_AWAY_MS = 4000;
 const LOOK_MS = 100;
+/** It has looked so often in vain whether others have what it holds. */
+const COPY_LOOKS = COPY_MS / LOOK_MS;
 
 export interface PartingHost {
   readonly timers: Timers;
@@ -30,7 +33,7 @@ export interface PartingHost {
   readonly clients: Pick<LastClients, 'redirect' | 'sendAway' | 'haveLeft'>;
   /** Whether it acts as a primary: else others may have its shards already. */
   readonly isOpen: boolean;
-  /** Whether some tenant's writes would be refused without this node, and others can take its place. */
+  /** Whether others are to have what it holds first, and can. */
   isMissed(): boolean;
   /** Has the leader move all copies away from this node. */
   giveCopiesAway(): void;
@@ -70,7 +73,6 @@ export class Parting {
   mapChanged(): void {
     const { map, self } = this.#host.routing;
     for (const { id, primary } of map.shards) if (primary !== self) this.#left(id);
-    if (this.#phase === 'copying' && !this.#host.isMissed()) this.#stay(STAY_MS);
   }
 
   #left(shard: ShardId): void {
@@ -82,7 +84,10 @@ export class Parting {
   /** A new time limit for the next shard to leave. */
   #awaitNext(): Timer {
     this.#timer?.cancel();
-    return this.#host.timers.after(HAND_OVER_MS, () => this.#part());
+    return this.#host.timers.after(HAND_OVER_MS, () => {
+      if (this.#host.isMissed()) this.#switched(0);
+      else this.#part();
+    });
   }
 
   /** @param stayMs for clients that it has served until now */
@@ -94,9 +99,15 @@ export class Parting {
       return;
     }
     this.#phase = 'copying';
-    this.#timer?.cancel();
-    this.#timer = this.#host.timers.after(COPY_MS, () => this.#part());
     this.#host.giveCopiesAway();
+    this.#stayOnceCopied(COPY_LOOKS);
+  }
+
+  #stayOnceCopied(looks: number): void {
+    this.#timer?.cancel();
+    if (!this.#host.isMissed()) this.#stay(STAY_MS);
+    else if (looks === 0) this.#part();
+    else this.#timer = this.#host.timers.after(LOOK_MS, () => this.#stayOnceCopied(looks - 1));
   }
 
   #stay(forMs: number): void {

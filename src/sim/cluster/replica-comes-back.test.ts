@@ -50,3 +50,10 @@ test('the best copy is waited for, though its answer is late', { timeout: 300_00
   );
   expect(given.length).toBeGreaterThan(0);
 });
+
+test('a node that is stopped gives last copies away first', { timeout: 300_000 }, () => {
+  const words = wordsOf('last-copy-ends', 1);
+  const after = words.slice(words.indexOf('is stopped in order'));
+  expect(after.filter((text) => /: switch to n2,/.test(text)).length).toBeGreaterThan(0);
+  expect(after.filter((text) => /: failover to/.test(text))).toEqual([]);
+});
