@@ -7,5 +7,12 @@ timing: { faultsMs: 9000 }
 options: { replicas: 2, tenants: [default, default, default, default] }
 faults:
   - { kind: cut, links: ['n1~n3'], atMs: 300, forMs: 8000 }
-  - { kind: slowLinks, links: ['n2>m1', 'n2>m2', 'n2>m3'], extraUs: 400000, bytesPerMs: 0, atMs: 300, forMs: 8000 }
+  - {
+      kind: slowLinks,
+      links: ['n2>m1', 'n2>m2', 'n2>m3'],
+      extraUs: 400000,
+      bytesPerMs: 0,
+      atMs: 300,
+      forMs: 8000,
+    }
   - { kind: crash, peers: [n1], how: kill, unsynced: keep, effects: 0, atMs: 5000, restartMs: 4000 }

@@ -7,4 +7,12 @@ timing: { faultsMs: 19000 }
 options: { replicas: 1 }
 faults:
   - { kind: pause, peer: n2, atMs: 1000, forMs: 12500 }
-  - { kind: crash, peers: [n1], how: kill, unsynced: keep, effects: 0, atMs: 6000, restartMs: 12500 }
+  - {
+      kind: crash,
+      peers: [n1],
+      how: kill,
+      unsynced: keep,
+      effects: 0,
+      atMs: 6000,
+      restartMs: 12500,
+    }

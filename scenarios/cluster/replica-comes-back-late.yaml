@@ -6,5 +6,13 @@ peers: 6 # three meta peers, three nodes
 timing: { faultsMs: 17000 }
 options: { replicas: 1 }
 faults:
-  - { kind: crash, peers: [n1], how: kill, unsynced: keep, effects: 0, atMs: 1000, restartMs: 15000 }
+  - {
+      kind: crash,
+      peers: [n1],
+      how: kill,
+      unsynced: keep,
+      effects: 0,
+      atMs: 1000,
+      restartMs: 15000,
+    }
   - { kind: pause, peer: n2, atMs: 1600, forMs: 10500 }

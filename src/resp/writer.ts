@@ -19,8 +19,8 @@ const HEADER_BYTES_MAX = 20;
 /** The longest that one UTF-16 code unit takes. */
 const UTF8_BYTES_MAX = 3;
 const BILLION = 1_000_000_000;
-/** Whole numbers below this are written with all their digits. */
-const WHOLE_END = 2 ** 62;
+/** Whole numbers up to here are written with all their digits. */
+const WHOLE_MAX = 2 ** 62;
 
 /** Up to here a loop is cheaper than the native encoder, which costs the same for 24 bytes as for 128. */
 const TEXT_LOOP_MAX = 24;
@@ -307,7 +307,7 @@ export function doubleText(value: number): string {
   const sign = value < 0 || Object.is(value, -0) ? '-' : '';
   const magnitude = Math.abs(value);
   const isWhole = Number.isInteger(value);
-  if (isWhole && magnitude < WHOLE_END) return `${sign}${BigInt(magnitude)}`;
+  if (isWhole && magnitude <= WHOLE_MAX) return `${sign}${BigInt(magnitude)}`;
   const [mantissa, power] = magnitude.toExponential().split('e');
   const digits = mantissa.replace('.', '');
   const exponent = Number(power);
