@@ -4,8 +4,9 @@
  * has automatic pipelines, and a share of the writes may be transactions. With `--kill` a primary is killed
  * at last. With `--busy 2` two processes for each core keep the machine busy, and both clusters are under
  * load at once. With `--channels` the clients publish on shard channels and hear them, too.
+ * `steady-plan.ts` names the clients.
  *
- *     npm run bench:pipelines -- [--client ioredis,node-redis,glide,redis-py] [--transactions 0.5]
+ *     npm run bench:pipelines -- [--client ioredis,node-redis,go-redis] [--transactions 0.5]
  *                                [--rate 5000] [--only ours|redis] [--busy 2] [--kill] [--channels]
  */
 import { spawn } from 'node:child_process';

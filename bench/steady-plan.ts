@@ -1,7 +1,10 @@
 /** What `steady-client.ts` is told to do, and what it answers. */
 import { z } from 'zod';
 
-export const clientName = z.enum(['ioredis', 'node-redis', 'glide', 'redis-py']);
+export const clientName = z.enum([
+  ...(['ioredis', 'node-redis', 'node-redis-5', 'glide'] as const),
+  ...(['redis-py', 'phpredis', 'go-redis', 'jedis', 'lettuce'] as const),
+]);
 
 export type ClientName = z.infer<typeof clientName>;
 

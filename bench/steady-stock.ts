@@ -1,8 +1,9 @@
 /** Stock cluster clients as `steady-client.ts` uses them: one request, or one transaction, a call. */
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
-import { redisPy } from './redis-py.ts';
+import { createCluster as createCluster5 } from 'redis-5';
 import type { ClientName } from './steady-plan.ts';
+import { lineClient } from './stock/line-client.ts';
 
 export interface StockClient {
   get(key: string): Promise<unknown>;
@@ -46,6 +47,17 @@ async function nodeRedis({ port }: Wanted): Promise<StockClient> {
   };
 }
 
+async function nodeRedis5({ port }: Wanted): Promise<StockClient> {
+  const client = createCluster5({ rootNodes: [{ url: `redis://${host}:${port}` }] });
+  client.on('error', () => {});
+  await client.connect();
+  return {
+    get: (key) => client.get(key),
+    set: (key, value) => client.set(key, value),
+    transact: (key, value) => client.multi().set(key, value).get(key).exec(),
+  };
+}
+
 async function glide({ port }: Wanted): Promise<StockClient> {
   const { ClusterBatch, GlideClusterClient } = await import('@valkey/valkey-glide');
   const client = await GlideClusterClient.createClient({
@@ -60,4 +72,14 @@ async function glide({ port }: Wanted): Promise<StockClient> {
 }
 
 export const STOCK_CLIENTS: Readonly<Record<ClientName, (wanted: Wanted) => Promise<StockClient>>> =
-  { ioredis, 'node-redis': nodeRedis, glide, 'redis-py': redisPy };
+  {
+    ioredis,
+    'node-redis': nodeRedis,
+    'node-redis-5': nodeRedis5,
+    glide,
+    'redis-py': lineClient(['/usr/bin/python3'], 'redis-py.py'),
+    phpredis: lineClient(['php'], 'phpredis.php'),
+    'go-redis': lineClient(['go', 'run'], 'go-redis.go'),
+    jedis: lineClient(['java'], 'JedisLines.java'),
+    lettuce: lineClient(['java'], 'LettuceLines.java'),
+  };

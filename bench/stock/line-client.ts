@@ -1,0 +1,40 @@
+/**
+ * A stock client of another language, as a process that is asked in lines: `NUMBER get KEY`,
+ * `NUMBER set KEY VALUE` or `NUMBER transact KEY VALUE`. It answers with the number, in any order; an error
+ * follows it on the line. It says `0` when it is ready, and ends with its input.
+ */
+import { spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { StockClient } from '../steady-stock.ts';
+
+/** @param command what runs the file, which is beside this one and is given the port */
+export const lineClient =
+  ([program, ...args]: readonly string[], file: string) =>
+  async ({ port }: { readonly port: number }): Promise<StockClient> => {
+    const child = spawn(program, [...args, join(import.meta.dirname, file), `${port}`], {
+      stdio: ['pipe', 'pipe', 'inherit'],
+    });
+    child.on('exit', () => {
+      throw new Error(`${file} has ended: docs/benchmarks.md says what it needs`);
+    });
+    const waiting = new Map<string, (error: string) => void>();
+    let last = 0;
+    const isReady = new Promise((resolve) => waiting.set('0', resolve));
+    createInterface(child.stdout).on('line', (line) => {
+      const [number, ...error] = line.split(' ');
+      waiting.get(number)?.(error.join(' '));
+      waiting.delete(number);
+    });
+    const ask = (...words: string[]): Promise<void> =>
+      new Promise((resolve, reject) => {
+        waiting.set(`${++last}`, (error) => (error === '' ? resolve() : reject(new Error(error))));
+        child.stdin.write(`${last} ${words.join(' ')}\n`);
+      });
+    await isReady;
+    return {
+      get: (key) => ask('get', key),
+      set: (key, value) => ask('set', key, value),
+      transact: (key, value) => ask('transact', key, value),
+    };
+  };
