@@ -124,6 +124,8 @@ export class EarlyValues<Value> {
     const overtaken = await Promise.all(
       writes.map(async ([key, kept]) => {
         if (kept === undefined) return false;
+        // An earlier one would be compared by its age, and might come back.
+        this.#unconfirmed.delete(key);
         try {
           return await this.#confirmOne(key, kept);
         } catch (error) {

@@ -29,6 +29,11 @@ export class UntilDone<About = undefined> {
     this.#schedule();
   }
 
+  /** Nothing is to be done for the key any more. */
+  delete(key: string): void {
+    this.#keys.delete(key);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/support/effort.ts';
 import { MUTANTS } from '../../raft/testing/mutants.ts';
 import { parseFailureFile, parseScenarioFile } from '../scenario-file.ts';
-import { runScenario } from '../run.ts';
+import { runScenario, runScenarioAsync } from '../run.ts';
 import { scenarioSchema } from '../scenario.ts';
 import { WORLDS } from '../worlds.ts';
 import { raftWorld, raftWorldWith } from './index.ts';
@@ -51,10 +51,10 @@ const regressions = join(scenarios, 'regressions');
 test.each(readdirSync(regressions).filter((name) => name.endsWith('.json')))(
   'what was found once is found no more: %s',
   { timeout: TIMEOUT_MS },
-  (name) => {
+  async (name) => {
     const text = readFileSync(join(regressions, name), 'utf8');
     const { failure, world } = parseFailureFile(text, name, WORLDS);
-    expect(runScenario(world, failure.scenario).failure).toBeUndefined();
+    expect((await runScenarioAsync(world, failure.scenario)).failure).toBeUndefined();
   },
 );
 
