@@ -242,14 +242,13 @@ export class PromotionLoop implements ControllerLoop {
         ...(isEmpty ? { emptyAt } : {}),
       })),
     );
-    const { leaseMs } = this.#times;
     for (const promotion of promotions) {
       const { shard, to, isEmpty } = promotion;
       const { id, primary, replicas } = shard;
       // Those that are dead, and were not asked, may be coming back at the same time.
       const nodes = [...(primary === null ? [] : [primary]), to, ...replicas];
       change.restsOn(...nodes.map((node) => METADATA_KEYS.node(node)));
-      const receipt = receiptOf(fleet, promotion, { epoch, atMs: wallMs, leaseMs });
+      const receipt = receiptOf(fleet, promotion, { epoch, atMs: wallMs }, this.#times);
       change.put(METADATA_KEYS.receipt(epoch, id), receipt);
       change.event({
         operation: 'shard.failover',

@@ -5,8 +5,11 @@
  * heartbeat nobody has counted. For how long it may have done so is a bound.
  */
 import {
+  grantedMs,
+  heldMs,
   LAG_UNKNOWN_MS,
   type Epoch,
+  type LeaseTimes,
   type NodeId,
   type Receipt,
   type Shard,
@@ -27,18 +30,19 @@ export interface Promotion {
   readonly isEmpty: boolean;
 }
 
-/** @param leaseMs after which the old primary acknowledged nothing more */
+/** @param times after a lease the old primary acknowledged nothing more */
 export function receiptOf(
   fleet: Fleet,
   promotion: Promotion,
-  { epoch, atMs, leaseMs }: { readonly epoch: Epoch; readonly atMs: number; leaseMs: number },
+  { epoch, atMs }: { readonly epoch: Epoch; readonly atMs: number },
+  times: LeaseTimes,
 ): Receipt {
   const { shard, to, offset, isEmpty } = promotion;
   const { primary } = shard;
   const report = primary === null ? undefined : lastWordsOf(fleet, primary, shard);
   const heardAgoMs = primary === null ? 0 : fleet.heardAgoMs(primary);
-  const unseenMs = Math.min(heardAgoMs ?? Infinity, leaseMs);
-  const msAtRisk = msAtRiskOf(promotion, report, heardAgoMs ?? 0, leaseMs);
+  const unseenMs = Math.min(heardAgoMs ?? Infinity, times.leaseMs);
+  const msAtRisk = msAtRiskOf(promotion, report, heardAgoMs ?? 0, times);
   return {
     epoch,
     shard: shard.id,
@@ -65,19 +69,21 @@ function lastWordsOf(fleet: Fleet, primary: NodeId, { id, epoch }: Shard): Shard
  * was when its last lease ran out, at the latest.
  *
  * Both have said when that was, each by its own clock, and one that has stood still says too little:
- * so the larger word counts.
+ * so the larger word counts. What has passed since that end is taken off, as the slowest clock would have
+ * counted it if the leader's is the fastest.
  */
 function msAtRiskOf(
   promotion: Promotion,
   report: ShardReport | undefined,
   heardAgoMs: number,
-  leaseMs: number,
+  times: LeaseTimes,
 ): number | null {
   const { lagMs } = promotion;
   if (lagMs >= LAG_UNKNOWN_MS) return null;
   const waitedMs = bytesUnheard(promotion, report) > 0 ? heardAgoMs + (report?.lagMs ?? 0) : 0;
-  const endedAgoMs = Math.max(0, heardAgoMs - leaseMs);
-  return Math.max(0, Math.max(lagMs, waitedMs) - endedAgoMs);
+  const endedAgoMs = Math.max(0, heardAgoMs - times.leaseMs);
+  const surelyMs = Math.floor((endedAgoMs * grantedMs(times)) / heldMs(times));
+  return Math.max(0, lagMs - surelyMs, waitedMs - endedAgoMs);
 }
 
 /** Bytes that the old primary had by its last word, and the new one has not. */
