@@ -47,7 +47,8 @@ const clientNames = values.client.split(',').map((name) => clientName.parse(name
 type Change = readonly [what: string, make: () => Promise<unknown>];
 
 async function underLoad(name: string, port: number, changes: readonly Change[]): Promise<void> {
-  const clients = clientNames.map((client) => {
+  const clients = [];
+  for (const client of clientNames) {
     const load = new SteadyClient({
       port,
       keys: KEYS,
@@ -59,8 +60,10 @@ async function underLoad(name: string, port: number, changes: readonly Change[])
       transactions: Number(values.transactions),
       hasChannels: values.channels,
     });
-    return { client, load };
-  });
+    // One at a time: many that start together would not get connected in the time that they allow.
+    await load.untilBegun();
+    clients.push({ client, load });
+  }
   await Promise.all(clients.map(({ load }) => load.untilCaughtUp()));
   for (const [index, [what, make]] of changes.entries()) {
     await make();

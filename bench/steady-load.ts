@@ -7,12 +7,16 @@ import { phaseSchema, type ClientPlan, type Phase } from './steady-plan.ts';
 
 const CATCH_UP_SECONDS_MAX = 30;
 const CAUGHT_UP_MS = 20;
+const BEGUN_GAP_MS = 200;
 
 export class SteadyClient {
   readonly #child = fork(join(import.meta.dirname, 'steady-client.ts'));
 
   constructor(plan: ClientPlan) {
     this.#child.send(plan);
+    this.#child.on('exit', (code) => {
+      if (code !== 0) throw new Error(`the client ${plan.client ?? 'ioredis'} has ended early`);
+    });
   }
 
   /** What it saw since the last time. */
@@ -21,6 +25,12 @@ export class SteadyClient {
     this.#child.send(isLast ? 'end' : 'next');
     const messages: unknown[] = await answer;
     return phaseSchema.parse(messages[0]);
+  }
+
+  /** Until it has made its first calls. */
+  async untilBegun(): Promise<void> {
+    do await sleep(BEGUN_GAP_MS);
+    while ((await this.phase()).operations === 0);
   }
 
   /** Until it is compiled and connected, requests fall behind when they are due. */

@@ -63,6 +63,7 @@ async function glide({ port }: Wanted): Promise<StockClient> {
   const client = await GlideClusterClient.createClient({
     addresses: [{ host, port }],
     requestTimeout: GLIDE_MS,
+    advancedConfiguration: { connectionTimeout: GLIDE_MS },
   });
   return {
     get: (key) => client.get(key),

@@ -34,7 +34,7 @@ func main() {
 	logging.Disable()
 	ctx := context.Background()
 	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{"127.0.0.1:" + os.Args[1]}})
-	if err := client.ClusterShards(ctx).Err(); err != nil {
+	if err := client.Ping(ctx).Err(); err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(0)
