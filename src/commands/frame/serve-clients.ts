@@ -1,6 +1,5 @@
 /** Serves clients in this process, as a cache node or a proxy, until it is asked to stop. */
 import { keepCompiledCode } from '../../runtime/node/compiled-code.ts';
-import { deferCompilerThreads } from '../../runtime/node/compiler-threads.ts';
 import { keepHeapSmall } from '../../runtime/node/heap.ts';
 import type { NodeRuntimeOptions } from '../../runtime/node/index.ts';
 import type { NodeOptions } from '../../node/index.ts';
@@ -59,7 +58,6 @@ export async function serveClients(served: Served): Promise<void> {
       ? running
       : await runNodeHttp(running, { listen, token, version, secure: tls?.http });
   keepHeapSmall();
-  deferCompilerThreads();
   outliveStreamErrors(node.runtime.log);
   const at = address.format(node.address);
   const byTls = node.tlsAddress === undefined ? '' : `, TLS at ${address.format(node.tlsAddress)}`;

@@ -10,7 +10,7 @@
  * - `tls/`: the same network with TLS.
  * - `client.ts`: what a client needs, by documented interfaces alone, with `socket-connection.ts`.
  *   `idle-timers.ts` are for what stands beside one in its process.
- * - The process: `machine.ts` (what it may use), `heap.ts`, `compiled-code.ts`, `compiler-threads.ts`, `end.ts`,
+ * - The process: `machine.ts` (what it may use), `heap.ts`, `compiled-code.ts`, `end.ts`,
  *   `line-output.ts` (logs), `run-record.ts` (how the last one ended), `needed-version.ts`.
  */
 import type { Log, Network, Runtime } from '../ports.ts';
