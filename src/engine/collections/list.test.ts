@@ -170,6 +170,15 @@ describe('a list in the engine', () => {
     }
   });
 
+  it('keeps no spare room in parts that it has filled', () => {
+    const pair = new Pair();
+    for (let added = 0; added < 20_000; added++) {
+      pair.change({ do: 'insert', at: Infinity, length: 16 });
+    }
+    const packedBytes = pair.model.reduce((sum, text) => sum + 1 + text.length, 0);
+    expect(pair.domain.bytes / packedBytes).toBeLessThan(1.04);
+  });
+
   it('notes nothing while nobody wants to know', () => {
     const journal = new Journal();
     journal.remove(0, 1);

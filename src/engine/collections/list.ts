@@ -5,6 +5,7 @@
  * What a call has found is good until the next that changes anything.
  */
 import { copyBytes, OutputBuffer } from '../../runtime/index.ts';
+import { HEADER_BYTES } from '../key-search.ts';
 import { IS_LARGE, TYPE } from './collection.ts';
 import type { Journal } from './journal.ts';
 import { lengthBytes, longLength, putLength, SHORT_MAX } from './lengths.ts';
@@ -12,8 +13,8 @@ import type { LeafRules } from './part-tree.ts';
 import { Sequence } from './sequence.ts';
 import type { CollectionStore } from './store.ts';
 
-/** A part is cut in two above this, unless it has one element. */
-const PART_BYTES_MAX = 2048;
+/** A part is cut in two above this, unless it has one element: its record has 2 KiB then. */
+const PART_BYTES_MAX = 2048 - HEADER_BYTES;
 /** One that has become so short is joined with another if both come to this. */
 const PART_BYTES_FEW = 512;
 const PART_BYTES_JOINED = 1536;
@@ -182,6 +183,7 @@ export class List extends Sequence {
     const cut = this.end;
     const next = parts.make(used - cut);
     parts.move(leaf, cut, next, 0, used - cut);
+    parts.trim(leaf);
     tree.insertAfter(next, leafCount - kept, 0);
   }
 

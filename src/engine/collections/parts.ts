@@ -134,7 +134,21 @@ export class Parts {
       this.look(part);
       return;
     }
-    const ref = this.#append(part, length, spare);
+    this.#renew(part, at, removed, added, spare);
+  }
+
+  /** Takes from a part the room that it does not need: it is not going to grow. */
+  trim(part: number): void {
+    const arena = this.#arena;
+    const ref = this.#refOf(part);
+    if (roomFor(arena.newer(ref)) < arena.valueLength(ref)) this.#renew(part, 0, 0, 0, 0);
+  }
+
+  /** Does what `splice` says in a new record. */
+  #renew(part: number, at: number, removed: number, added: number, spare: number): void {
+    const arena = this.#arena;
+    const used = arena.newer(this.#refOf(part));
+    const ref = this.#append(part, used - removed + added, spare);
     // To make room may have moved it.
     const from = this.#refOf(part);
     const fromStart = arena.keyStart(from);
