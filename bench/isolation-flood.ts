@@ -36,8 +36,10 @@ const REQUESTS: Readonly<Record<string, () => Buffer>> = {
 
 let admitted = 0;
 let due = 0;
-const untilMs = performance.now() + Number(seconds) * 1000;
-const isOver = (): boolean => performance.now() >= untilMs;
+/** The time counts from the first reply on: the first login takes long. */
+let untilMs: number | undefined;
+const begin = (): unknown => (untilMs ??= performance.now() + Number(seconds) * 1000);
+const isOver = (): boolean => performance.now() >= (untilMs ?? Infinity);
 
 /** Sends its next request once the last one is answered. */
 class Lane {
@@ -49,6 +51,7 @@ class Lane {
     this.#socket.write(LOGIN);
     let isLoggedIn = false;
     this.#socket.on('data', (reply) => {
+      begin();
       if (isLoggedIn && reply[0] !== 0x2d) admitted++;
       isLoggedIn = true;
       this.#isBusy = false;
@@ -74,6 +77,7 @@ function visit(): void {
   let text = '';
   socket.on('error', () => {});
   socket.on('data', (reply) => {
+    begin();
     text += String(reply);
     if (text.startsWith('-')) socket.destroy();
     else if (text.length > '+OK\r\n'.length) {
