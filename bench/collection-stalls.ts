@@ -10,6 +10,8 @@ import { StallProbe } from './stall-probe.ts';
 
 const KEY = 'large';
 const OTHER_KEY = 'other';
+/** Is copied for each way in which a collection can go: to fill one takes ten times as long. */
+const KEPT_KEY = 'kept';
 const FILLED_TOGETHER = 1000;
 const NUMBER_DIGITS = 12;
 /** What a command leaves is freed afterwards. */
@@ -57,7 +59,7 @@ const KINDS: readonly Kind[] = [
   },
 ];
 
-/** What has a collection go. */
+/** What has a collection go; the last one takes all along. */
 const ENDS: ReadonlyArray<readonly string[]> = [
   ['DEL', KEY],
   ['UNLINK', KEY],
@@ -108,9 +110,11 @@ export async function compareStalls(
         const stall = await stallOf(contender, () => client.callBuffer(name, ...args));
         cells.push(`${name} of ${readSize} ${stall}`);
       }
+      await client.flushall();
+      await fill(client, kind, size);
+      await client.rename(KEY, KEPT_KEY);
       for (const [name, ...args] of ENDS) {
-        await client.flushall();
-        await fill(client, kind, size);
+        await client.copy(KEPT_KEY, KEY, 'REPLACE');
         cells.push(`${name} ${await stallOf(contender, () => client.call(name, ...args))}`);
       }
       client.disconnect();
