@@ -144,12 +144,17 @@ export class TenantState {
     if (isSettling) this.#memoryShares = undefined;
   }
 
-  /** Whether the share has become old with this moment; `limit` is to follow then. */
+  /**
+   * Whether the share has become old with this moment; `limit` is to follow then. The leader renews none for
+   * a tenant that does nothing: that one begins again with an equal part of each rate, as a new one does.
+   */
   ages(nowUs: number): boolean {
-    if (this.#share === undefined || this.#isShareOld) return false;
-    this.#isShareOld = this.#shareEndsUs <= nowUs;
-    if (this.#isShareOld) this.#shareEndsUs = Infinity;
-    return this.#isShareOld;
+    if (this.#share === undefined || nowUs < this.#shareEndsUs) return false;
+    this.#shareEndsUs = Infinity;
+    this.#isShareOld = this.isActive;
+    const { opsPerSecond: _operations, bandwidthBytes: _bytes, ...held } = this.#share;
+    if (!this.isActive) this.#share = held;
+    return true;
   }
 
   /** When its share becomes old; Infinity: it is so already, or there is none. */

@@ -303,6 +303,7 @@ describe('tenants', () => {
       expect(count).toBeGreaterThanOrEqual(about(rate).min);
       expect(count).toBeLessThanOrEqual(about(rate).max);
     };
+    tenants.wake(state, 0);
     expectRate(0, 300);
     // What is evicted is gone, so nobody guesses here.
     expect(state.account.bytesMax).toBe(9 * 1024 ** 2);
@@ -316,6 +317,12 @@ describe('tenants', () => {
     expect(state.connectionsMax).toBe(7);
     tenants.applyQuotas({ ttlMs: 15_000, shares: [share] }, 40_000_000);
     expectRate(40_000_000, 600);
+    // One that has paused finds an equal part again, however little it had last.
+    tenants.applyQuotas({ ttlMs: 4000, shares: [{ ...share, opsPerSecond: 12 }] }, 50_000_000);
+    state.isActive = false;
+    tenants.tick(54_000_000);
+    expectRate(54_000_000, 300);
+    expect(state.connectionsMax).toBe(7);
   });
 
   test('find whole quotas at a node that has come to lead shards, until it is told its shares anew', () => {
