@@ -99,7 +99,9 @@ async function ours(): Promise<void> {
   };
   const switchAll = async (): Promise<void> => {
     for (let shard = 0; shard < SHARDS; shard++) {
-      await cluster.ask('shard.failover', { shard });
+      const ask = (): Promise<unknown> => cluster.ask('shard.failover', { shard });
+      // On a busy machine its replica may be taken for dead for a moment.
+      await ask().catch(() => cluster.untilHealthy().then(ask));
       await sleep(SWITCH_GAP_MS);
     }
     await cluster.untilHealthy();
