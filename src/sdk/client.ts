@@ -117,7 +117,7 @@ export class CacheClient implements AsyncDisposable {
     const ask = (key: string, args: readonly Argument[]) => this.#calls.ask(key, args);
     this.#values = new CachedValues(runtime, ask, settings.callsPerNodeMax);
     this.#reader = new Reader(runtime, this.#values);
-    this.#writes = new CacheWrites(runtime, this.#values, this.#reader);
+    this.#writes = new CacheWrites(runtime, this.#values, this.#reader, settings.timeoutMs);
   }
 
   /**

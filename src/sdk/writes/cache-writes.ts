@@ -15,6 +15,8 @@ import { UntilDone } from './until-done.ts';
 
 export class CacheWrites {
   readonly newest: NewestWrites;
+  /** Of each call to the cache. */
+  readonly timeoutMs: number;
   readonly #values: CachedValues;
   readonly #reader: Pick<Reader, 'forget' | 'invalidateTags'>;
   readonly #removals: UntilDone;
@@ -27,7 +29,9 @@ export class CacheWrites {
     runtime: ClientRuntime,
     values: CachedValues,
     reader: Pick<Reader, 'forget' | 'invalidateTags'>,
+    timeoutMs: number,
   ) {
+    this.timeoutMs = timeoutMs;
     this.newest = new NewestWrites(runtime, values.leases);
     this.#values = values;
     this.#reader = reader;

@@ -3,9 +3,11 @@
  * once that has it, whatever else the cache has of the key goes. If another process has written the key
  * since, its write is what the source gets, however late this process comes.
  */
+import { CachectlError } from '../../cluster/errors.ts';
 import type { ClientRuntime } from '../../runtime/index.ts';
 import type { Codec } from '../codecs.ts';
 import { inPortions, PORTION_MAX } from '../portions.ts';
+import { withResolvers } from '../promises.ts';
 import type { FillSettings } from '../reads/read-options.ts';
 import type { CacheWrites } from './cache-writes.ts';
 import { KeptValue } from './kept-value.ts';
@@ -30,6 +32,7 @@ export interface EarlyValuesOptions<Value> {
 
 export class EarlyValues<Value> {
   readonly #clock: ClientRuntime['clock'];
+  readonly #timers: ClientRuntime['timers'];
   readonly #cache: CacheWrites;
   readonly #options: EarlyValuesOptions<Value>;
   /** By key: what the cache is being told, one after another, and what it is to be told next. */
@@ -44,6 +47,7 @@ export class EarlyValues<Value> {
     options: EarlyValuesOptions<Value>,
   ) {
     this.#clock = clock;
+    this.#timers = timers;
     this.#cache = cache;
     this.#options = options;
     this.#unconfirmed = new UntilDone(timers, (key, kept) => this.#confirmLate(key, kept));
@@ -70,18 +74,33 @@ export class EarlyValues<Value> {
    * that there is, so that the cache sees them in the order of the source.
    */
   tell(key: string): Promise<void> {
-    let telling = this.#tellings.get(key);
-    if (telling === undefined) {
-      telling = this.#inTurn(key, async () => {
-        this.#tellings.delete(key);
-        const kept = this.#options.find(key);
-        // Saved by now.
-        if (kept === undefined) return;
-        await this.#tellOf(key, kept);
-      });
-      this.#tellings.set(key, telling);
-    }
-    return telling;
+    const waiting = this.#tellings.get(key);
+    if (waiting !== undefined) return waiting;
+    const { promise, resolve, reject } = withResolvers<void>();
+    this.#tellings.set(key, promise);
+    const { timeoutMs } = this.#cache;
+    const untilUs = this.#clock.monotonicUs() + timeoutMs * 1000;
+    /** Gives the write that is to be told; undefined: it is saved by now. */
+    const begin = (): KeptValue<Value> | undefined => {
+      this.#tellings.delete(key);
+      const kept = this.#options.find(key);
+      if (kept !== undefined) kept.seen = this.#cache.newest.seen(this.#options.named(key));
+      return kept;
+    };
+    // An earlier write may take many calls. Then this one is like one for which the cache was away.
+    const giveUp = (): void => {
+      begin();
+      const message = `the cache is still asked about an earlier write after ${timeoutMs} ms`;
+      reject(new CachectlError('ERR_CACHECTL_TIMEOUT', message));
+    };
+    const timer = this.#turns.has(key) ? this.#timers.after(timeoutMs, giveUp) : undefined;
+    this.#inTurn(key, async () => {
+      if (this.#tellings.get(key) !== promise) return;
+      timer?.cancel();
+      const kept = begin();
+      if (kept !== undefined) await this.#tellOf(key, kept, untilUs);
+    }).then(resolve, reject);
+    return promise;
   }
 
   /** Writes of an earlier process of which the cache may not know, and others may have written since. */
@@ -151,12 +170,13 @@ export class EarlyValues<Value> {
     }
   }
 
-  async #tellOf(key: string, kept: KeptValue<Value>): Promise<void> {
+  /** @param untilUs from then on its note is not tried again */
+  async #tellOf(key: string, kept: KeptValue<Value>, untilUs: number): Promise<void> {
     const { named, settings, onTrouble } = this.#options;
     const name = named(key);
-    kept.seen = this.#cache.newest.seen(name);
+    const isLate = (): boolean => this.#clock.monotonicUs() > untilUs;
     // The value matters more: where only the note fails, it is made before the source gets the write.
-    const noting = this.#cache.newest.add(name, kept.bytes).then(
+    const noting = this.#cache.newest.add(name, kept.bytes, isLate).then(
       (count) => (kept.count = count),
       (error: unknown) => onTrouble(key, error),
     );

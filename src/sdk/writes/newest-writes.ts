@@ -95,11 +95,12 @@ export class NewestWrites {
   /**
    * Notes a write that is made now.
    *
+   * @param isLate whether its caller has waited long enough
    * @returns the count of its note; undefined where others write all the time
    */
-  async add(key: string, bytes: WrittenBytes): Promise<number | undefined> {
+  async add(key: string, bytes: WrittenBytes, isLate?: () => boolean): Promise<number | undefined> {
     const name = nameOf(key);
-    for (let tries = 1; tries <= TRIES_MAX; tries++) {
+    for (let tries = 1; tries <= TRIES_MAX && isLate?.() !== true; tries++) {
       const { note, token } = await this.#find(name, true);
       const count = (note?.count ?? 0) + 1;
       if (await this.#replace(name, token, { bytes, count, ageMs: 0 })) return count;
