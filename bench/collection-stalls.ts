@@ -97,9 +97,10 @@ export async function compareStalls(
   contenders: readonly Contender[],
   size: number,
   readSize: number,
+  types: readonly string[],
 ): Promise<void> {
   console.log(`\nLongest stall, in ms of the server's processor time; ${size} elements`);
-  for (const kind of KINDS) {
+  for (const kind of KINDS.filter(({ name }) => types.includes(name))) {
     for (const contender of contenders) {
       const client = clientOf(contender);
       const cells: string[] = [];
@@ -124,11 +125,11 @@ export async function compareStalls(
 }
 
 /** A third node takes the place of one of two that have all: it gets a copy, and its shards. */
-export async function stallsOfMoves(size: number): Promise<void> {
+export async function stallsOfMoves(size: number, types: readonly string[]): Promise<void> {
   console.log(
     `\nThe same of each node while a third one takes the place of the first; ${size} elements`,
   );
-  for (const kind of KINDS) {
+  for (const kind of KINDS.filter(({ name }) => types.includes(name))) {
     await using cluster = await ClusterProcesses.start({
       ...{ nodes: 2, replicas: 1, metaPeers: 1 },
       nodeFlags: ['--memory', '2gb'],

@@ -23,6 +23,7 @@ const { values: flags } = parseArgs({
     seconds: { type: 'string', default: '1' },
     sizes: { type: 'string', default: '10,1000,1000000' },
     pipelines: { type: 'string', default: '1,16' },
+    types: { type: 'string', default: 'hash,set,sorted-set,list' },
     stalls: { type: 'string' },
     ...peerOptions,
   },
@@ -30,6 +31,7 @@ const { values: flags } = parseArgs({
 const rounds = Number(flags.rounds);
 const seconds = Number(flags.seconds);
 const sizes = flags.sizes.split(',').map(Number);
+const types = flags.types.replaceAll('-', ' ').split(',');
 const stalls = Number(flags.stalls ?? 1);
 const pipelines = flags.pipelines.split(',').map(Number);
 if (
@@ -38,7 +40,8 @@ if (
 ) {
   console.error(
     'usage: npm run bench:collections -- [--rounds N] [--seconds S] [--sizes 10,1000,1000000] ' +
-      '[--pipelines 1,16] [--stalls 10000000] [--server PATH] [--io-threads N] [--against-checkout PATH]',
+      '[--pipelines 1,16] [--types hash,set,sorted-set,list] [--stalls 10000000] ' +
+      '[--server PATH] [--io-threads N] [--against-checkout PATH]',
   );
   process.exit(2);
 }
@@ -120,10 +123,11 @@ const contenders = await startAll(flags, 1, VALUE.length);
 try {
   console.log(`${describeMachine()}\n`);
   if (flags.stalls !== undefined) {
-    await compareStalls(contenders, stalls, Math.min(stalls, REPLIED_MAX));
-    await stallsOfMoves(stalls);
+    await compareStalls(contenders, stalls, Math.min(stalls, REPLIED_MAX), types);
+    await stallsOfMoves(stalls, types);
   }
   for (const kind of flags.stalls === undefined ? KINDS : []) {
+    if (!types.includes(kind.name)) continue;
     for (const size of sizes) {
       const bytes: string[] = [];
       for (const contender of contenders) {
