@@ -102,6 +102,24 @@ test('each request has its reply, in order, whatever is asked together', async (
   );
 });
 
+test('a request whose keys are not as they must be is told so, wherever its words would be', async () => {
+  await using client = await WireClient.to(proxied.port);
+  for (const word of KEYS) {
+    for (const request of [
+      ['XREAD', 'COUNT', '1', 'STREAMS', word],
+      ['XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', '1', 'STREAMS', word],
+      ['XREAD', 'COUNT', word, 'STREAMS'],
+      ['BLMPOP', '1', '0', word, 'LEFT'],
+      ['BZMPOP', '1', '5', word, 'MIN'],
+      ['LMPOP', word, word, 'LEFT'],
+      ['ZUNIONSTORE', word, '3', word],
+      ['SINTERCARD', '-1', word],
+    ]) {
+      expect(String(await client.ask(...request)), request.join(' ')).toMatch(/^-ERR /);
+    }
+  }
+});
+
 test('whoever comes before the proxy has a map waits for it', async () => {
   const early: string[] = [];
   await using late = await startProxiedCluster(3, {}, undefined, async (port) => {

@@ -19,7 +19,8 @@ export function keysOf(call: Call, command: Command): KeyPlaces {
   const { keyFirst, keyLast, keyStep, spec, wordKeys } = command;
   if (wordKeys !== undefined) {
     const { first, end } = keysBehindWord(call, wordKeys);
-    return first >= end ? NONE : { first, last: end - 1, step: 1 };
+    // Where ids are missing, whoever has the first key says so.
+    return first >= call.count ? NONE : { first, last: Math.max(first, end - 1), step: 1 };
   }
   const { counted, keys } = spec;
   if (counted !== undefined) return keysBehind(call, counted.at, counted.at + 1, 1);
