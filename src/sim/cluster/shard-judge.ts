@@ -79,6 +79,8 @@ interface JudgedHandover extends Handover {
   readonly endedAtUs: number | undefined;
   /** What living members had to keep. */
   readonly keepers: readonly Copy[];
+  /** What they had so long before that the leader knows of it. */
+  readonly told: readonly Copy[];
   /**
    * What the living had that were declared dead so short a time ago that they are waited for, or have come
    * back since.
@@ -101,6 +103,8 @@ export class ShardJudge {
   #members: readonly NodeId[] = [];
   /** The most that each member has had. */
   readonly #had = new Map<SimProcess, Copy>();
+  /** The same, each time that it was seen to be more. */
+  readonly #seen: Array<{ readonly copy: Copy; readonly atUs: number }> = [];
   readonly #awaited = new Map<SimProcess, AwaitedCopy>();
   readonly #leads: Lead[] = [];
   readonly #handovers: JudgedHandover[] = [];
@@ -189,7 +193,9 @@ export class ShardJudge {
   lookAt(copy: Copy): void {
     if (!this.#members.includes(copy.node) || this.#nodes.isDown(copy.node)) return;
     const before = this.#had.get(copy.process);
-    if (before?.life !== copy.life || isFurther(copy, before)) this.#had.set(copy.process, copy);
+    if (before?.life === copy.life && !isFurther(copy, before)) return;
+    this.#had.set(copy.process, copy);
+    this.#seen.push({ copy, atUs: this.#nodes.nowUs() });
   }
 
   declaredDead(node: NodeId): void {
@@ -225,7 +231,12 @@ export class ShardJudge {
         livesStill(copy) &&
         (atUs - copy.deadSinceUs < AWAITED_US || !this.#nodes.isDown(copy.node)),
     );
-    this.#handovers.push({ ...handover, atUs, endedAtUs, keepers, awaited });
+    const early = this.#seen.filter((seen) => seen.atUs < atUs - TOLD_US);
+    const told = keepers.flatMap(
+      ({ process, life }) =>
+        early.findLast(({ copy }) => copy.process === process && copy.life === life)?.copy ?? [],
+    );
+    this.#handovers.push({ ...handover, atUs, endedAtUs, keepers, told, awaited });
   }
 
   began(lead: Lead): void {
@@ -269,7 +280,7 @@ export class ShardJudge {
     const led = `${process.name} leads shard ${this.#shard} without it since epoch ${epoch}`;
     const handover = this.#handovers.find((each) => each.epoch === epoch);
     if (handover === undefined) return `${led}, which nobody decided`;
-    const { kind, keepers, awaited } = handover;
+    const { kind, keepers, told, awaited } = handover;
     if (kind === 'switch') return `${led}, by a planned switch`;
     const isEmpty = lead.extents.every(({ parts }) => parts.every((part) => part.epoch >= epoch));
     const living = isEmpty ? [...keepers, ...awaited].find((copy) => has(copy, place)) : undefined;
@@ -277,8 +288,7 @@ export class ShardJudge {
     if (promised === 'quorum' && this.#wasObeyed(place, handover)) {
       return `${led}, and a quorum took it from the primary before after that was decided`;
     }
-    const isToBeKept = promised !== 'default' || place.atUs < handover.atUs - TOLD_US;
-    const keeper = isToBeKept ? keepers.find((copy) => has(copy, place)) : undefined;
+    const keeper = (promised === 'default' ? told : keepers).find((copy) => has(copy, place));
     const why =
       keeper === undefined
         ? this.#beyondReceipt(place, handover, process)
