@@ -105,7 +105,7 @@ test('each request has its reply, in order, whatever is asked together', async (
 test('a request whose keys are not as they must be is told so, wherever its words would be', async () => {
   await using client = await WireClient.to(proxied.port);
   for (const word of KEYS) {
-    for (const request of [
+    for (const words of [
       ['XREAD', 'COUNT', '1', 'STREAMS', word],
       ['XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', '1', 'STREAMS', word],
       ['XREAD', 'COUNT', word, 'STREAMS'],
@@ -115,7 +115,7 @@ test('a request whose keys are not as they must be is told so, wherever its word
       ['ZUNIONSTORE', word, '3', word],
       ['SINTERCARD', '-1', word],
     ]) {
-      expect(String(await client.ask(...request)), request.join(' ')).toMatch(/^-ERR /);
+      expect(String(await client.ask(...words)), words.join(' ')).toMatch(/^-ERR /);
     }
   }
 });
