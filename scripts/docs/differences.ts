@@ -41,6 +41,19 @@ Lua scripts give what they give in Redis, to the words of their errors. These ar
 - Scripts may use \`script-memory\` (64 MB for each tenant).
 - In a cluster a script cannot flush.
 - \`pairs\` shows nothing of \`_G\` and of libraries such as \`string\`.
+
+## Redis' own tests
+
+The tests of Redis 7.2.6 pass at a node, but for those that need what this page names, and these:
+
+- \`KEYS\` matches a pattern with thousands of \`*\`. Redis gives up, and finds nothing.
+- \`SLOWLOG\` has no entry for a command that has waited, such as \`BLPOP\`.
+- \`rdb_changes_since_last_save\` counts \`LMOVE\` and \`BLMOVE\` as two changes.
+- A client that tracks keys hears of what its \`BLMOVE\` has changed before the reply, if the command has waited.
+- \`OBJECT ENCODING\` of a full \`listpack\` stays so after \`LSET\`.
+- There is no \`CLUSTER RESET\`, no \`list-compress-depth\` but 0, and no \`min-replicas-to-write\`: tenants have \`--ack\`.
+
+A test that fails may leave a setting or a waiting client behind, and then others of its unit fail that pass alone.
 `;
 }
 
