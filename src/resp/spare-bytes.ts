@@ -11,6 +11,8 @@ const SHIFT_MAX = 22;
 /** How many of each size are kept, or more of small ones. */
 const KEPT_MIN = 2;
 const KEPT_BYTES = 256 * 1024;
+/** Not on Node 20, where tests of services have a cache in memory. */
+const CAN_FREE = 'transfer' in ArrayBuffer.prototype;
 
 const spare: Array<Array<Uint8Array<ArrayBuffer>>> = [];
 
@@ -30,5 +32,5 @@ export function giveBytes(bytes: Uint8Array<ArrayBuffer>): void {
   if (shift < SHIFT_MIN) return;
   const kept = shift > SHIFT_MAX || bytes.length !== 2 ** shift ? undefined : (spare[shift] ??= []);
   if (kept !== undefined && kept.length < Math.max(KEPT_MIN, KEPT_BYTES >> shift)) kept.push(bytes);
-  else bytes.buffer.transfer(0);
+  else if (CAN_FREE) bytes.buffer.transfer(0);
 }
