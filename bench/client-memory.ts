@@ -10,8 +10,9 @@ import { readFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { cachectlBin } from '../test/support/cachectl.ts';
 import { KeyWriter } from './key-writer.ts';
-import { cachectlCommand, startPinned, type Contender } from './redis-servers.ts';
+import { startPinned, type Contender } from './redis-servers.ts';
 
 const MB = 1_000_000;
 const MIB = 1024 ** 2;
@@ -177,16 +178,22 @@ async function measure({ port, pid }: Contender): Promise<void> {
   }
 }
 
-const start = (): Promise<Contender> =>
-  startPinned('cachectl', (port) => [
-    ...cachectlCommand('node', 'start', '--memory', `${limitBytes}`, '--log-level', 'error'),
-    ...['--policy', 'allkeys-lru', '--listen', `127.0.0.1:${port}`],
-    ...['--max-input', `${INPUT_BYTES_MAX}`],
-  ]);
+// As a package has it: a checkout also loads what makes JavaScript of its sources.
+const node = await startPinned('cachectl', (port) => [
+  ...[
+    process.execPath,
+    cachectlBin,
+    'node',
+    'start',
+    '--memory',
+    `${limitBytes}`,
+    '--log-level',
+    'error',
+  ],
+  ...['--policy', 'allkeys-lru', '--listen', `127.0.0.1:${port}`],
+  ...['--max-input', `${INPUT_BYTES_MAX}`],
+]);
 
-// The first start of changed sources loads what makes JavaScript of them; a package has none.
-await (await start()).stop();
-const node = await start();
 try {
   await measure(node);
 } finally {
