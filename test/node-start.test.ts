@@ -66,7 +66,8 @@ describe('cachectl node start', () => {
     expect(arenasOf(other.process.pid)).toBeGreaterThan(0);
   });
 
-  test.runIf(process.platform === 'linux')('compiles only while clients do not wait', async () => {
+  // It waits for them at each collection of garbage: on a busy machine, others would go first for seconds.
+  test.runIf(process.platform === 'linux')('puts no thread that compiles last', async () => {
     await using node = await startNode();
     const threads = `/proc/${node.process.pid}/task`;
     const niceOf = (thread: string | number | undefined) => {
@@ -78,7 +79,7 @@ describe('cachectl node start', () => {
     );
     expect(compilers.length).toBeGreaterThan(0);
     const own = niceOf(node.process.pid);
-    for (const thread of compilers) expect(niceOf(thread)).toBe(Math.min(own + 10, 19));
+    for (const thread of compilers) expect(niceOf(thread)).toBe(own);
   });
 
   test('opens its port once, and clients that come early wait', async () => {
