@@ -36,27 +36,25 @@ async function ioredis({ port, enableAutoPipelining }: Wanted): Promise<StockCli
   };
 }
 
-async function nodeRedis({ port }: Wanted): Promise<StockClient> {
-  const client = createCluster({ rootNodes: [{ url: `redis://${host}:${port}` }] });
-  client.on('error', () => {});
-  await client.connect();
-  return {
-    get: (key) => client.get(key),
-    set: (key, value) => client.set(key, value),
-    transact: (key, value) => client.multi().set(key, value).get(key).exec(),
-  };
+/** What releases 5 and 6 of node-redis have in common. */
+interface NodeRedis extends Pick<StockClient, 'get' | 'set'> {
+  on(event: 'error', listener: () => void): unknown;
+  connect(): Promise<unknown>;
+  multi(): { set(key: string, value: string): { get(key: string): { exec(): Promise<unknown> } } };
 }
 
-async function nodeRedis5({ port }: Wanted): Promise<StockClient> {
-  const client = createCluster5({ rootNodes: [{ url: `redis://${host}:${port}` }] });
-  client.on('error', () => {});
-  await client.connect();
-  return {
-    get: (key) => client.get(key),
-    set: (key, value) => client.set(key, value),
-    transact: (key, value) => client.multi().set(key, value).get(key).exec(),
+const nodeRedis =
+  (create: (options: { rootNodes: Array<{ url: string }> }) => NodeRedis) =>
+  async ({ port }: Wanted): Promise<StockClient> => {
+    const client = create({ rootNodes: [{ url: `redis://${host}:${port}` }] });
+    client.on('error', () => {});
+    await client.connect();
+    return {
+      get: (key) => client.get(key),
+      set: (key, value) => client.set(key, value),
+      transact: (key, value) => client.multi().set(key, value).get(key).exec(),
+    };
   };
-}
 
 async function glide({ port }: Wanted): Promise<StockClient> {
   const { ClusterBatch, GlideClusterClient } = await import('@valkey/valkey-glide');
@@ -75,8 +73,8 @@ async function glide({ port }: Wanted): Promise<StockClient> {
 export const STOCK_CLIENTS: Readonly<Record<ClientName, (wanted: Wanted) => Promise<StockClient>>> =
   {
     ioredis,
-    'node-redis': nodeRedis,
-    'node-redis-5': nodeRedis5,
+    'node-redis': nodeRedis((options) => createCluster(options)),
+    'node-redis-5': nodeRedis((options) => createCluster5(options)),
     glide,
     'redis-py': lineClient(['/usr/bin/python3'], 'redis-py.py'),
     phpredis: lineClient(['php'], 'phpredis.php'),
