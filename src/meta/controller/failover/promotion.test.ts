@@ -52,6 +52,8 @@ interface LearnerFacts {
 class Failover {
   readonly state = new ClusterState();
   readonly alive = new Set<NodeId>(replicas);
+  /** Those that live, and have sent this leader no heartbeat yet. */
+  readonly unheard = new Set<NodeId>();
   readonly reports = new Map<NodeId, ReportCall>();
   readonly loop: PromotionLoop;
   readonly #facts: LearnerFacts;
@@ -60,7 +62,10 @@ class Failover {
     {
       isAlive: (node) => this.alive.has(node),
       heartbeatOf: (node) => this.#heartbeatOf(node),
-      heardAgoMs: () => this.#facts.heardAgoMs,
+      heardAgoMs: (node) => {
+        if (node === dead) return this.#facts.heardAgoMs;
+        return this.unheard.has(node) ? undefined : 0;
+      },
     },
     (id) => (id === this.sealId ? this.reports : new Map()),
   );
@@ -325,6 +330,17 @@ describe('a promotion', () => {
       failover.alive.delete(late);
       expect(promoted(failover.step())).toEqual([others[0]]);
     }
+  });
+
+  test('waits for a node that has just come back, of which nobody knows how far it is', () => {
+    const failover = new Failover();
+    const [back, ...others] = replicas;
+    failover.unheard.add(back);
+    failover.step();
+    for (const node of others) failover.report(node, [{ epoch: 3, offset: 1 }]);
+    expect(promoted(failover.step(400))).toEqual([]);
+    failover.report(back, [{ epoch: 3, offset: 2 }]);
+    expect(promoted(failover.step())).toEqual([back]);
   });
 
   test('rests on the dead node, the new one and the epoch', () => {
