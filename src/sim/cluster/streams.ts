@@ -60,7 +60,7 @@ export class ShardStreams {
   }
 
   find(keyId: string, { value, calledAtUs }: KeyWrite): Place | undefined {
-    const effects = this.#byKey.get(keyId) ?? [];
+    const effects = this.effectsOf(keyId);
     const since = effects.filter((effect) => effect.value === value && effect.atUs >= calledAtUs);
     const own = since.at(-1);
     // Of what several clients take from a queue, nobody can tell whose is which.
@@ -71,6 +71,10 @@ export class ShardStreams {
     }
     const before = value === undefined ? effects.at(-1) : undefined;
     return before && { ...before, kind: 'before' };
+  }
+
+  effectsOf(keyId: string): readonly Effect[] {
+    return this.#byKey.get(keyId) ?? [];
   }
 
   /** The first effect that a copy at this position lacks, of each stream from its epoch on. */

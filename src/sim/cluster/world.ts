@@ -61,6 +61,7 @@ import { conversationsOf } from './replies/conversation.ts';
 import { withoutPeer } from './without-peer.ts';
 import { trackedKeysOf } from './tracked-keys.ts';
 import type { ShardJudge, TrackedWrite } from './shard-judge.ts';
+import type { Effect } from './streams.ts';
 import { accountsOf, createTenants, type Account } from './tenants.ts';
 
 /** What a supervisor waits before it starts a process again that has stopped by itself. */
@@ -339,6 +340,13 @@ export class ClusterSubject implements Subject {
     const leader = this.leader();
     const peer = leader === undefined ? undefined : this.#running.get(leader)?.peer;
     return peer?.isLeading === true ? peer : undefined;
+  }
+
+  /** What primaries were seen to write to a key of a tenant. */
+  effectsOf(tenant: string, key: string): readonly Effect[] {
+    const account = this.#accounts.find(({ name }) => name === tenant);
+    if (account === undefined) return [];
+    return this.#judgeOf(key, account).streams.effectsOf(`${account.number}/${key}`);
   }
 
   #checkHistories(): void {

@@ -6,6 +6,7 @@ import type { CacheStats } from '../../sdk/index.ts';
 import type { SimProcess } from '../process.ts';
 import { OracleViolation, type Simulation } from '../simulation.ts';
 import { misledUntilUs } from '../cluster/misled.ts';
+import type { Effect } from '../cluster/streams.ts';
 import { type AppliedWrite, FIRST_WRITE, type Origin } from './origin.ts';
 import type {
   CallRecord,
@@ -33,6 +34,8 @@ export interface JudgeOptions {
   /** Cache nodes. */
   readonly nodes: readonly SimProcess[];
   readonly origin: () => Origin;
+  /** What nodes have written to a key. */
+  readonly effectsOf: (key: string) => readonly Effect[];
   /**
    * Of two services' writes behind that come closer to each other, either may be the last one: where the
    * cache was away for both, their ages are compared over a slow network.
@@ -218,8 +221,19 @@ export class Judge implements ServiceListener {
     // A near cache hears that a value it got by `GET` has ended as of any other change.
     const nearUs = nearTtlMs > 0 && read.kind === 'get' ? NEAR_US_MAX * SLACK : 0;
     const ageUs = read.askedUs - storedUs;
-    if (ageUs <= livesUs + nearUs + this.#wallsApartUs) return;
+    const lateUs = Math.max(0, this.#filledUs(read) - storedUs - timeoutMs * 1000);
+    if (ageUs <= lateUs + livesUs + nearUs + this.#wallsApartUs) return;
     this.#violated('expired', `${what}, ${Math.round(ageUs / 1000)} ms after it was stored`);
+  }
+
+  /**
+   * When a node first stored what the read's load has brought; 0: nobody saw it. Its time begins then,
+   * which is after the client's timeout where the request was held up, or the node was.
+   */
+  #filledUs({ key, load }: CallRecord): number {
+    if (load === 0) return 0;
+    const mark = `"load":${load},`;
+    return this.#options.effectsOf(key).find(({ value }) => value?.includes(mark))?.atUs ?? 0;
   }
 
   /** The time when a value ends goes from node to node, each with a wall clock of its own. */

@@ -79,6 +79,23 @@ test(
   },
 );
 
+test('the time of a value begins when a node stores it', { timeout: TIMEOUT_MS }, async () => {
+  const { options, peers, ...drawn } = withOutage(1);
+  const servers = peers.map(({ name }) => name).filter((name) => /^[mn]/.test(name));
+  const scenario: SdkScenario = {
+    ...drawn,
+    peers,
+    // While the first load goes on, and for long after its end.
+    faults: [{ id: 0, kind: 'starve', atMs: 120, peers: servers, forMs: 600 }],
+    options: {
+      ...options,
+      origin: { latencyMs: 200, capacity: 100, failures: 0, outages: [] },
+      service: { ...options.service, timeoutMs: 50, ttlMs: 100, graceMs: 0, loadTimeoutMs: 2000 },
+    },
+  };
+  expect((await runScenarioAsync(sdkWorld, scenario)).failure).toBeUndefined();
+});
+
 /** A service that writes behind all the time, and is killed in the middle of it. */
 function withCrash(seed: number): SdkScenario {
   const { options, ...drawn } = sdkWorld.draw(seed);

@@ -125,6 +125,7 @@ class SdkSubject implements Subject {
       settings,
       nodes,
       origin: () => this.#origin,
+      effectsOf: (key) => this.#cluster.effectsOf(settings.tenant, key),
       writesApartMs: isQuick ? 0 : SLOW_MS,
     });
     this.#origin = new Origin(simulation, origin, this.#judge);
