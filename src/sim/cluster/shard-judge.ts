@@ -237,6 +237,11 @@ export class ShardJudge {
         early.findLast(({ copy }) => copy.process === process && copy.life === life)?.copy ?? [],
     );
     this.#handovers.push({ ...handover, atUs, endedAtUs, keepers, told, awaited });
+    if (kind !== 'failover') return;
+    // Its stream parts from its successor's, even where that one has just died and nobody knows it yet.
+    for (const [process, { node }] of this.#awaited) {
+      if (node === oldPrimary) this.#awaited.delete(process);
+    }
   }
 
   began(lead: Lead): void {
