@@ -26,6 +26,8 @@ export interface NodesView {
   copiesOf(shard: ShardId): Copy[];
   /** Whether the meta peers have declared it dead. */
   isDown(node: NodeId): boolean;
+  /** Whether it was told to end in order. */
+  isStopping(process: SimProcess): boolean;
 }
 
 export const extentOf = ({ history, backlog }: HeldShard): Extent => ({

@@ -34,6 +34,7 @@ export class Ledger implements NodesView {
   readonly #nodes: ReadonlyMap<SimProcess, JudgedNode>;
   readonly #ids: ReadonlyMap<SimProcess, NodeId>;
   readonly #down = new Set<NodeId>();
+  readonly #stopping = new Set<SimProcess>();
 
   constructor(
     simulation: Simulation,
@@ -57,6 +58,14 @@ export class Ledger implements NodesView {
 
   isDown(node: NodeId): boolean {
     return this.#down.has(node);
+  }
+
+  isStopping(process: SimProcess): boolean {
+    return this.#stopping.has(process);
+  }
+
+  stops(process: SimProcess): void {
+    this.#stopping.add(process);
   }
 
   copiesOf(shard: ShardId): Copy[] {
@@ -119,6 +128,7 @@ export class Ledger implements NodesView {
     const node = this.#nodes.get(process);
     if (node !== undefined) this.stepped(process, node, node.cluster?.isOpenNow() === true);
     this.#seen.delete(process);
+    this.#stopping.delete(process);
     for (const held of node?.cluster?.replication.shards ?? []) {
       if (held.isWhole) this.judgeOf(held.id).lookAt(this.#copyOf(process, held));
     }

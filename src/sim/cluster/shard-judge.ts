@@ -83,7 +83,7 @@ interface JudgedHandover extends Handover {
   readonly told: readonly Copy[];
   /**
    * What the living had that were declared dead so short a time ago that they are waited for, or have come
-   * back since.
+   * back since. One that is stopped does not come back.
    */
   readonly awaited: readonly Copy[];
 }
@@ -229,6 +229,7 @@ export class ShardJudge {
     const awaited = [...this.#awaited.values()].filter(
       (copy) =>
         livesStill(copy) &&
+        !this.#nodes.isStopping(copy.process) &&
         (atUs - copy.deadSinceUs < AWAITED_US || !this.#nodes.isDown(copy.node)),
     );
     const early = this.#seen.filter((seen) => seen.atUs < atUs - TOLD_US);

@@ -515,6 +515,7 @@ export class ClusterSubject implements Subject {
     const { life } = process;
     const { restartMs } = operation;
     this.#simulation.note(process, 'is stopped in order');
+    this.#ledger.stops(process);
     process.enter(life, 'stop', () => {
       node.stop(() => {
         process.kill();
