@@ -1,11 +1,13 @@
 /**
  * Whether tenants have what their quotas promise, as only someone sees who looks into all nodes at
  * once: while a tenant as a whole is inside its quota, nothing of it is evicted where its node has
- * room, and while it is far below, none of its calls is refused.
+ * room, and while it is far below, none of its calls is refused. Nor is a connection, unless one node
+ * has had a whole equal part of them: as one has that was paused, where all who tried meanwhile wait.
  */
 import type { Cluster } from '../../node/index.ts';
 import type { SimProcess } from '../process.ts';
 import type { JudgedNode } from './judged-node.ts';
+import { isNode, isProxy } from './scenario.ts';
 import { OracleViolation, type Simulation } from '../simulation.ts';
 
 /** Inside: what nodes count at different times adds up to a little more than there is. */
@@ -31,6 +33,8 @@ export class QuotaJudge {
   readonly #seen = new WeakMap<TenantState, Seen>();
   /** When clients of a tenant have called, of late. */
   readonly #calls = new Map<string, number[]>();
+  /** Tenants of whose connections one node has had an equal part. */
+  readonly #crowded = new Set<string>();
 
   constructor(simulation: Simulation, nodes: ReadonlyMap<SimProcess, JudgedNode>) {
     this.#simulation = simulation;
@@ -47,6 +51,7 @@ export class QuotaJudge {
 
   /** A client was told so. */
   refusedConnection(tenant: string): void {
+    if (this.#crowded.has(tenant)) return;
     let connections = 0;
     let connectionsMax = Infinity;
     for (const state of this.#statesOf(tenant)) {
@@ -61,6 +66,7 @@ export class QuotaJudge {
   /** A node has taken a step. */
   stepped({ name }: SimProcess, { cluster, engine }: JudgedNode): void {
     for (const tenant of cluster?.tenants.all() ?? []) {
+      if (tenant.connections >= tenant.connectionsMax) this.#lookAtCrowd(tenant);
       const now = { evicted: evictedOf(tenant), refused: tenant.refused };
       const before = this.#seen.get(tenant) ?? { evicted: 0, refused: 0 };
       if (now.evicted === before.evicted && now.refused === before.refused) continue;
@@ -69,6 +75,14 @@ export class QuotaJudge {
       if (now.evicted > before.evicted && !isNodeFull) this.#checkEviction(name, tenant);
       if (now.refused > before.refused) this.#checkRefusal(name, tenant);
     }
+  }
+
+  #lookAtCrowd({ record, connections }: TenantState): void {
+    const { name, maxConnections = Infinity } = record;
+    const servers = this.#simulation.processes.filter(
+      (process) => isNode(process.name) || isProxy(process.name),
+    );
+    if (connections >= Math.floor(maxConnections / servers.length)) this.#crowded.add(name);
   }
 
   #checkEviction(node: string, { record }: TenantState): void {
