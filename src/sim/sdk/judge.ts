@@ -47,6 +47,8 @@ export class Judge implements ServiceListener {
   violation: OracleViolation | undefined;
   readonly #options: JudgeOptions;
   readonly #loads = new Map<number, LoadRecord>();
+  /** By load: when a reader first had its value from the cache. */
+  readonly #foundUs = new Map<number, number>();
   /** By key: writes whose callers were told that they are done. */
   readonly #done = new Map<string, CallRecord[]>();
   /** By key: the last write behind that was accepted, and not given up. */
@@ -227,13 +229,16 @@ export class Judge implements ServiceListener {
   }
 
   /**
-   * When a node first stored what the read's load has brought; 0: nobody saw it. Its time begins then,
-   * which is after the client's timeout where the request was held up, or the node was.
+   * When a node first stored what the read's load has brought; 0: no load has. Its time begins then, which
+   * is after the client's timeout where the request was held up, or the node was. What a primary without
+   * replicas writes is not seen: that was stored when it was first found, at the latest.
    */
-  #filledUs({ key, load }: CallRecord): number {
+  #filledUs({ key, load, outcome, endedUs }: CallRecord): number {
     if (load === 0) return 0;
+    if (outcome !== 'loaded' && !this.#foundUs.has(load)) this.#foundUs.set(load, endedUs);
     const mark = `"load":${load},`;
-    return this.#options.effectsOf(key).find(({ value }) => value?.includes(mark))?.atUs ?? 0;
+    const stored = this.#options.effectsOf(key).find(({ value }) => value?.includes(mark));
+    return stored?.atUs ?? this.#foundUs.get(load) ?? 0;
   }
 
   /** The time when a value ends goes from node to node, each with a wall clock of its own. */
