@@ -97,8 +97,9 @@ export class Attempts {
       return;
     }
     const askedUs = this.#runtime.clock.monotonicUs();
+    const agesFromUs = hot.nowUs();
     const take = (reply: Reply, isCopy: boolean): void => {
-      hot.learn(args, reply, askedUs);
+      hot.learn(args, reply, agesFromUs);
       if (isCopy) hot.count++;
       resolve(reply, isCopy);
     };
