@@ -175,8 +175,9 @@ export class EarlyValues<Value> {
     const { named, settings, onTrouble } = this.#options;
     const name = named(key);
     const isLate = (): boolean => this.#clock.monotonicUs() > untilUs;
+    const onNote = (id: number): void => this.#noted(key, kept, id);
     // The value matters more: where only the note fails, it is made before the source gets the write.
-    const noting = this.#cache.newest.add(name, kept.bytes, isLate).then(
+    const noting = this.#cache.newest.add(name, kept.bytes, { isLate, onNote }).then(
       (count) => (kept.count = count),
       (error: unknown) => onTrouble(key, error),
     );
@@ -184,6 +185,12 @@ export class EarlyValues<Value> {
     // Nothing may be on its way once the next write is made, perhaps by another process.
     await Promise.allSettled([noting, putting]);
     await putting;
+  }
+
+  /** A note of a write may be made when the next one waits already: that is not to take it for a later one. */
+  #noted(key: string, kept: KeptValue<Value>, id: number): void {
+    const next = this.#options.find(key);
+    if (next !== undefined && next !== kept) next.seen = [...next.seen, id];
   }
 
   /** @returns whether the source is to get what the write is now */
@@ -215,6 +222,7 @@ export class EarlyValues<Value> {
       count,
       seen,
       ageMs: () => (this.#clock.monotonicUs() - sinceUs) / 1000,
+      onNote: (id) => this.#noted(key, kept, id),
     });
     kept.count = newest.count;
     return (await this.#becomes(key, kept, newest.bytes)) || newest.hasOthers;

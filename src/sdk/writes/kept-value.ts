@@ -14,7 +14,7 @@ export class KeptValue<Value> {
   readonly sinceUs: number;
   /** That of its note in the cache, which tells its place among the writes of others. */
   count: number | undefined;
-  /** Notes of the key that this process had made or seen before the cache was told of this value. */
+  /** Notes of the key that this process had seen before the cache was told of this value, or made of earlier ones. */
   seen: readonly number[] = [];
   /** The cache has it. */
   isTold = false;

@@ -20,12 +20,21 @@ import type { LeaseProtocol } from '../reads/lease-protocol.ts';
 /** Bytes of the codec; undefined for a key that was deleted. */
 export type WrittenBytes = Uint8Array | undefined;
 
+/** Who has a note made. */
+export interface Noter {
+  /** Is told of each note before that is sent, by the id that `seen` has. */
+  readonly onNote?: (id: number) => void;
+}
+
 /** A write of this process. */
-export interface OwnWrite {
+export interface OwnWrite extends Noter {
   readonly bytes: WrittenBytes;
   /** That of its note; undefined: there was none. */
   readonly count: number | undefined;
-  /** Notes that this process had made or seen before the write: they are older, whatever clocks say. */
+  /**
+   * Notes that this process had seen before the write, or has made of earlier ones: they are older,
+   * whatever clocks say.
+   */
   readonly seen: readonly number[];
   /** Its age now. */
   readonly ageMs: () => number;
@@ -98,12 +107,16 @@ export class NewestWrites {
    * @param isLate whether its caller has waited long enough
    * @returns the count of its note; undefined where others write all the time
    */
-  async add(key: string, bytes: WrittenBytes, isLate?: () => boolean): Promise<number | undefined> {
+  async add(
+    key: string,
+    bytes: WrittenBytes,
+    { isLate, onNote }: Noter & { readonly isLate?: () => boolean } = {},
+  ): Promise<number | undefined> {
     const name = nameOf(key);
     for (let tries = 1; tries <= TRIES_MAX && isLate?.() !== true; tries++) {
       const { note, token } = await this.#find(name, true);
       const count = (note?.count ?? 0) + 1;
-      if (await this.#replace(name, token, { bytes, count, ageMs: 0 })) return count;
+      if (await this.#replace(name, token, { bytes, count, ageMs: 0 }, onNote)) return count;
     }
     return undefined;
   }
@@ -151,7 +164,7 @@ export class NewestWrites {
       const count = own.count ?? (note?.count ?? 0) + 1;
       // It is on its way about as long as the question was.
       const ageMs = own.ageMs() + (toMs - fromMs) / 2;
-      if (await this.#replace(name, token, { bytes, count, ageMs })) {
+      if (await this.#replace(name, token, { bytes, count, ageMs }, own.onNote)) {
         hadOthers ??= note !== undefined;
         // The order of such a write does not depend on its age.
         if (own.count !== undefined) return { bytes, count, hasOthers: hadOthers };
@@ -197,6 +210,7 @@ export class NewestWrites {
     name: string,
     token: string | undefined,
     note: Omit<Note, 'id'>,
+    onNote: Noter['onNote'],
   ): Promise<boolean> {
     const { random, timers } = this.#runtime;
     if (token === undefined) {
@@ -206,6 +220,7 @@ export class NewestWrites {
     const id = random.uint32();
     // It may be there also where the answer does not come.
     this.#learn(name, id);
+    onNote?.(id);
     return this.#leases.set(name, token, packed({ ...note, id }), NOTE_MS);
   }
 
