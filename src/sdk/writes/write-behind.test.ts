@@ -221,6 +221,35 @@ test('a codec that fails late with what the journal holds is told of by the next
   });
 });
 
+test('a journal that could not be read at the start is saved later, though nothing is written', async () => {
+  const service = new Service(10);
+  service.isSourceUp = false;
+  expect(await service.settle(service.writes.add('k', 1))).toBeUndefined();
+  service.machine.disk.kill();
+  const { codec } = service;
+  service.codec = { encode: String, decode: () => Promise.reject(new Error('now')) as never };
+  expect(await service.settle(service.start().ready())).toBeInstanceOf(Error);
+  service.codec = codec;
+  service.isSourceUp = true;
+  await service.run(500);
+  expect(service.source.get('k')).toBe(1);
+});
+
+test('a store that is closed tries its journal no more', async () => {
+  const service = new Service(10);
+  service.isSourceUp = false;
+  await service.settle(service.writes.add('k', 1));
+  service.machine.disk.kill();
+  let tries = 0;
+  const decode = () => Promise.reject(new Error(`try ${(tries += 1)}`)) as never;
+  service.codec = { encode: String, decode };
+  await service.settle(service.start().ready());
+  await service.settle(service.writes.close());
+  const before = tries;
+  await service.run(500);
+  expect(tries).toBe(before);
+});
+
 test('what the source is to get once more does not replace what was written since', async () => {
   const service = new Service(4);
   const { writes, source } = service;

@@ -36,6 +36,8 @@ export interface WriteBehindOwner<Value> {
 const DRAIN_MS_MAX = 10_000;
 /** A journal that could not be opened is tried again by the first write after this. */
 const REOPEN_US = 1_000_000;
+/** While nobody knows what it holds it is tried without a write, too: after pauses that grow up to this. */
+const REOPEN_MS_MAX = 30_000;
 const CLOSED_WORDS = 'the client was closed before the source had taken the write';
 
 export class WriteBehind<Value> {
@@ -52,6 +54,9 @@ export class WriteBehind<Value> {
   #opening: Promise<void> | undefined;
   #failure: { readonly error: unknown; readonly untilUs: number } | undefined;
   #hasRestored = false;
+  #reopening: Timer | undefined;
+  #reopenMs = REOPEN_US / 1000;
+  #isClosed = false;
   /** What the last save that failed has thrown. */
   #lastError: unknown;
   /** Writes that the source never got. */
@@ -148,6 +153,8 @@ export class WriteBehind<Value> {
 
   /** Saves what waits. What the source does not take in time stays in the journal, or is given up. */
   async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#reopening?.cancel();
     const late = this.#runtime.timers.after(DRAIN_MS_MAX, () => {
       const left = this.#queue.giveUp();
       const message = `the source has not taken the last writes within ${DRAIN_MS_MAX} ms`;
@@ -189,10 +196,22 @@ export class WriteBehind<Value> {
       .catch((error: unknown) => {
         this.#failure = { error, untilUs: this.#runtime.clock.monotonicUs() + REOPEN_US };
         this.#trouble(journal.path, error);
+        this.#reopenLater();
         throw error;
       })
       .finally(() => (this.#opening = undefined));
     return this.#opening;
+  }
+
+  /** Writes of an earlier process may wait in it, and this one may never write. */
+  #reopenLater(): void {
+    this.#reopening?.cancel();
+    if (this.#hasRestored || this.#isClosed) return;
+    this.#reopening = this.#runtime.timers.after(this.#reopenMs, () => {
+      this.#failure = undefined;
+      void this.whenKnown();
+    });
+    this.#reopenMs = Math.min(REOPEN_MS_MAX, 2 * this.#reopenMs);
   }
 
   async #restore(journal: Journal): Promise<void> {
