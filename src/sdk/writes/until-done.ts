@@ -1,4 +1,4 @@
-/** Keys for which the cache could not do what it has to: it is asked again until it is done. */
+/** Keys for which the cache or a disk could not do what it has to: it is asked again until it is done. */
 import type { ClientRuntime, Timer } from '../../runtime/index.ts';
 import { PORTION_MAX } from '../portions.ts';
 

@@ -8,6 +8,7 @@ import type { ClientRuntime, Timer } from '../../runtime/index.ts';
 import { CHANNELS } from '../channels.ts';
 import { Journal } from './journal.ts';
 import { inPieces } from '../portions.ts';
+import { UntilDone } from './until-done.ts';
 import { type QueueSettings, type Write, WriteQueue } from './write-queue.ts';
 
 export interface WriteBehindSettings extends QueueSettings {
@@ -36,8 +37,6 @@ export interface WriteBehindOwner<Value> {
 const DRAIN_MS_MAX = 10_000;
 /** A journal that could not be opened is tried again by the first write after this. */
 const REOPEN_US = 1_000_000;
-/** While nobody knows what it holds it is tried without a write, too: after pauses that grow up to this. */
-const REOPEN_MS_MAX = 30_000;
 const CLOSED_WORDS = 'the client was closed before the source had taken the write';
 
 export class WriteBehind<Value> {
@@ -48,15 +47,14 @@ export class WriteBehind<Value> {
   readonly #journal: Journal | undefined;
   /** Who waits for the source to have these keys. */
   readonly #flushes = new Set<{ readonly left: Set<string>; readonly done: () => void }>();
+  /** Writes of an earlier process may wait in a journal that did not open, and this one may never write. */
+  readonly #unopened: UntilDone;
   #timer: Timer | undefined;
   /** Writes on their way to the journal. */
   readonly #accepting = new Set<{ readonly key: string }>();
   #opening: Promise<void> | undefined;
   #failure: { readonly error: unknown; readonly untilUs: number } | undefined;
   #hasRestored = false;
-  #reopening: Timer | undefined;
-  #reopenMs = REOPEN_US / 1000;
-  #isClosed = false;
   /** What the last save that failed has thrown. */
   #lastError: unknown;
   /** Writes that the source never got. */
@@ -71,6 +69,7 @@ export class WriteBehind<Value> {
     this.#owner = owner;
     this.#queueMax = settings.queueMax;
     this.#queue = new WriteQueue(settings);
+    this.#unopened = new UntilDone(runtime.timers, () => this.ready());
     this.#journal =
       settings.journal === undefined ? undefined : this.#journalAt(runtime, settings.journal);
     // What is there is saved without waiting for somebody to ask.
@@ -153,8 +152,7 @@ export class WriteBehind<Value> {
 
   /** Saves what waits. What the source does not take in time stays in the journal, or is given up. */
   async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#reopening?.cancel();
+    this.#unopened.close();
     const late = this.#runtime.timers.after(DRAIN_MS_MAX, () => {
       const left = this.#queue.giveUp();
       const message = `the source has not taken the last writes within ${DRAIN_MS_MAX} ms`;
@@ -196,22 +194,11 @@ export class WriteBehind<Value> {
       .catch((error: unknown) => {
         this.#failure = { error, untilUs: this.#runtime.clock.monotonicUs() + REOPEN_US };
         this.#trouble(journal.path, error);
-        this.#reopenLater();
+        if (!this.#hasRestored) this.#unopened.add(journal.path, undefined);
         throw error;
       })
       .finally(() => (this.#opening = undefined));
     return this.#opening;
-  }
-
-  /** Writes of an earlier process may wait in it, and this one may never write. */
-  #reopenLater(): void {
-    this.#reopening?.cancel();
-    if (this.#hasRestored || this.#isClosed) return;
-    this.#reopening = this.#runtime.timers.after(this.#reopenMs, () => {
-      this.#failure = undefined;
-      void this.whenKnown();
-    });
-    this.#reopenMs = Math.min(REOPEN_MS_MAX, 2 * this.#reopenMs);
   }
 
   async #restore(journal: Journal): Promise<void> {
