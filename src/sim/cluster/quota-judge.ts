@@ -2,7 +2,7 @@
  * Whether tenants have what their quotas promise, as only someone sees who looks into all nodes at
  * once: while a tenant as a whole is inside its quota, nothing of it is evicted where its node has
  * room, and while it is far below, none of its calls is refused. Nor is a connection, unless one node
- * has had a whole equal part of them: as one has that was paused, where all who tried meanwhile wait.
+ * has just had a whole equal part of them: as one has that was paused, where all who tried meanwhile wait.
  */
 import type { Cluster } from '../../node/index.ts';
 import type { SimProcess } from '../process.ts';
@@ -17,6 +17,8 @@ const HALF = 0.5;
 /** A node that is fuller evicts for itself. */
 const NODE_FULL = 0.6;
 const SECOND_US = 1_000_000;
+/** A client hears within it that it was refused, or has given up. */
+const HEARD_US = 3 * SECOND_US;
 
 type Tenants = Cluster['tenants'];
 type TenantState = ReturnType<Tenants['all']> extends Iterable<infer State> ? State : never;
@@ -33,8 +35,8 @@ export class QuotaJudge {
   readonly #seen = new WeakMap<TenantState, Seen>();
   /** When clients of a tenant have called, of late. */
   readonly #calls = new Map<string, number[]>();
-  /** Tenants of whose connections one node has had an equal part. */
-  readonly #crowded = new Set<string>();
+  /** By tenant: when one node last had an equal part of its connections. */
+  readonly #crowdedAtUs = new Map<string, number>();
 
   constructor(simulation: Simulation, nodes: ReadonlyMap<SimProcess, JudgedNode>) {
     this.#simulation = simulation;
@@ -51,7 +53,8 @@ export class QuotaJudge {
 
   /** A client was told so. */
   refusedConnection(tenant: string): void {
-    if (this.#crowded.has(tenant)) return;
+    const crowdedAtUs = this.#crowdedAtUs.get(tenant) ?? -Infinity;
+    if (this.#simulation.queue.nowUs < crowdedAtUs + HEARD_US) return;
     let connections = 0;
     let connectionsMax = Infinity;
     for (const state of this.#statesOf(tenant)) {
@@ -82,7 +85,8 @@ export class QuotaJudge {
     const servers = this.#simulation.processes.filter(
       (process) => isNode(process.name) || isProxy(process.name),
     );
-    if (connections >= Math.floor(maxConnections / servers.length)) this.#crowded.add(name);
+    if (connections < Math.floor(maxConnections / servers.length)) return;
+    this.#crowdedAtUs.set(name, this.#simulation.queue.nowUs);
   }
 
   #checkEviction(node: string, { record }: TenantState): void {

@@ -202,11 +202,8 @@ export class Judge implements ServiceListener {
   #isExcused(write: CallRecord, read: CallRecord): boolean {
     const { settings, nodes } = this.#options;
     const isNear = settings.nearTtlMs > 0;
-    if (
-      isNear &&
-      read.askedUs < write.endedUs + NEAR_US_MAX * SLACK + this.#missedUs(read, write.endedUs)
-    )
-      return true;
+    const nearUs = NEAR_US_MAX * SLACK + this.#missedUs(read, write.endedUs);
+    if (isNear && read.askedUs < write.endedUs + nearUs) return true;
     const isOfReplica = settings.hedge && read.kind === 'get';
     if (isOfReplica && read.askedUs < write.endedUs + REPLICA_US_MAX * SLACK) return true;
     if (misledUntilUs(nodes) > write.atUs) return true;
@@ -234,10 +231,9 @@ export class Judge implements ServiceListener {
   }
 
   /** For how long both clocks of the reader have stood still since then: its near cache cannot know of that. */
-  #missedUs({ service }: CallRecord, sinceUs: number): number {
-    const { simulation, settings } = this.#options;
-    if (settings.nearTtlMs === 0) return 0;
-    const lapses = simulation.processNamed(service)?.clock.lapses ?? [];
+  #missedUs({ service, outcome }: CallRecord, sinceUs: number): number {
+    if (outcome !== 'near') return 0;
+    const lapses = this.#options.simulation.processNamed(service)?.clock.lapses ?? [];
     return lapses
       .filter(({ untilUs }) => untilUs > sinceUs)
       .reduce((sum, { fromUs, untilUs }) => sum + untilUs - fromUs, 0);
