@@ -9,7 +9,6 @@ import { makeProxy } from '../../proxy/index.ts';
 import type { RaftCore } from '../../raft/core.ts';
 import type { Effects } from '../../raft/effects.ts';
 import type { Runtime } from '../../runtime/index.ts';
-import type { SimClock } from '../clock.ts';
 import type { Draws } from '../keyed-random.ts';
 import type { SimProcess } from '../process.ts';
 import { OracleViolation, type Simulation } from '../simulation.ts';
@@ -21,6 +20,7 @@ import { DataClient } from './client.ts';
 import { Convergence } from './convergence.ts';
 import { judgeKey } from './key-history.ts';
 import { Ledger } from './ledger.ts';
+import { NodeSituations } from './node-situations.ts';
 import { OnlyPrimaries } from './only-primaries.ts';
 import {
   cacheNodeOptions,
@@ -97,8 +97,6 @@ const ORACLES = [
   },
 ] as const satisfies readonly Oracle[];
 
-type Cluster = NonNullable<CacheNode['cluster']>;
-
 /** One life of a meta peer. */
 interface Running {
   /** Once it is open. */
@@ -136,14 +134,9 @@ export class ClusterSubject implements Subject {
   readonly #convergence: Convergence;
   readonly #onlyPrimaries: OnlyPrimaries;
   readonly #quotas: QuotaJudge | undefined;
-  /** Who served as a primary, when it was last looked at. */
-  readonly #wasOpen = new Map<SimProcess, boolean>();
+  readonly #situations: NodeSituations;
   /** Acknowledged writes that a failover has lost, known once the run is over. */
   readonly lostWrites = new Map<TrackedWrite, Account>();
-  readonly #sleptUs = new Map<SimClock, number>();
-  readonly #wasFrozen = new Map<SimProcess, string>();
-  /** How often a node has told clients that the cluster is down. */
-  readonly #refusals = new Map<SimProcess, number>();
   readonly #supervisor: Supervisor;
   #isReadingAll = false;
   #leaders = 0;
@@ -166,6 +159,7 @@ export class ClusterSubject implements Subject {
     this.#ledger = new Ledger(simulation, this.nodes, this.#ids);
     this.#convergence = new Convergence(this.nodes, this.#byId);
     this.#onlyPrimaries = new OnlyPrimaries(simulation, this.nodes);
+    this.#situations = new NodeSituations(simulation, () => this.leader());
     const { quotas } = scenario.options;
     this.#quotas = quotas === undefined ? undefined : new QuotaJudge(simulation, this.nodes);
     this.#chronicle = new Chronicle(
@@ -301,10 +295,8 @@ export class ClusterSubject implements Subject {
     this.#ledger.ended(process);
     this.#running.delete(process);
     this.nodes.delete(process);
-    this.#wasOpen.delete(process);
     this.#onlyPrimaries.forget(process);
-    this.#wasFrozen.delete(process);
-    this.#refusals.delete(process);
+    this.#situations.forget(process);
     this.#simulation.note(process, process.hasPower ? 'killed' : 'power lost');
   }
 
@@ -391,63 +383,8 @@ export class ClusterSubject implements Subject {
       const words = `${process.name} uses ${engine.usedBytes} bytes of ${engine.memoryBytes}`;
       throw new OracleViolation('memory', words);
     }
-    this.#lookAtRefusals(process, node);
-    const { routing } = cluster;
-    const wasOpen = this.#wasOpen.get(process) ?? false;
-    this.#wasOpen.set(process, isOpen);
-    if (wasOpen && !isOpen && routing.duties.includes(DUTY.primary)) {
-      this.#simulation.reachable('cluster: a primary’s lease runs out');
-    }
-    this.#lookAtSleep(process, cluster, isOpen);
-    this.#lookAtFreezes(process, cluster);
+    this.#situations.stepped(process, node, isOpen);
     this.#onlyPrimaries.stepped(process, cluster, isOpen);
-  }
-
-  #lookAtRefusals(process: SimProcess, { stats, cluster }: CacheNode): void {
-    const refusals = stats.errorsByCode.get('CLUSTERDOWN') ?? 0;
-    if (refusals === (this.#refusals.get(process) ?? 0)) return;
-    this.#refusals.set(process, refusals);
-    // One that has just started knows of nobody, and says so.
-    this.#simulation.sometimes(
-      cluster?.routing.map.epoch !== 0,
-      'cluster: a client is told that the cluster is down',
-    );
-  }
-
-  #lookAtSleep({ clock }: SimProcess, { routing }: Cluster, isOpen: boolean): void {
-    if (clock.stoodStillUs === (this.#sleptUs.get(clock) ?? 0)) return;
-    this.#sleptUs.set(clock, clock.stoodStillUs);
-    if (!routing.duties.includes(DUTY.primary)) return;
-    const point = isOpen ? 'and does not know that it slept' : 'and its lease is over';
-    this.#simulation.reachable(`cluster: a primary wakes, ${point}`);
-  }
-
-  #lookAtFreezes(process: SimProcess, { routing, states, replication }: Cluster): void {
-    let frozen = '';
-    for (const held of replication.shards) {
-      if (held.isFrozen && held.role === 'primary' && states.isReady(held.id))
-        frozen += `${held.id} `;
-    }
-    const before = this.#wasFrozen.get(process) ?? '';
-    if (frozen !== '') {
-      const leader = this.leader();
-      this.#simulation.sometimes(
-        leader === undefined,
-        'cluster: a shard is held back while its leader is dead',
-      );
-    }
-    if (frozen === before) return;
-    this.#wasFrozen.set(process, frozen);
-    this.#simulation.note(process, frozen === '' ? 'holds nothing back' : `holds back ${frozen}`);
-    if (frozen.length > before.length) {
-      this.#simulation.reachable('cluster: a shard is held back');
-      this.#simulation.signal('frozen', process);
-    }
-    const letGo = before.split(' ').find((id) => id !== '' && !frozen.includes(`${id} `));
-    this.#simulation.sometimes(
-      letGo !== undefined && routing.duties[Number(letGo)] === DUTY.primary,
-      'cluster: a shard is let go on',
-    );
   }
 
   #client(name: string, operations: readonly DataOperation[]): DataClient {
