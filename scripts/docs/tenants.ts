@@ -18,7 +18,7 @@ cachectl tenant show shop
 
 ## What one cannot do to another
 
-- **Quotas** are for the whole cluster. Above them a request is answered \`-QUOTA\`, and its client waits.
+- **Quotas** are for the whole cluster. Above them a request is answered \`-QUOTA\`, and its client waits. Each node has its part of the connections, and parts are set anew each second. So a burst of connections at one node can be refused while others have room.
 - **Processor.** While clients of several tenants come to a node, they are served in turns: next is the tenant that has had the least time. The number of its connections, deep pipelines and costly scripts do not matter. One command is never interrupted.
 - **Memory.** If a node is full, keys go of the tenant that is furthest above its share. With \`--max-memory\` that is its share; the rest is there for all others in equal parts.
 
