@@ -97,9 +97,8 @@ export class Attempts {
       return;
     }
     const askedUs = this.#runtime.clock.monotonicUs();
-    const agesFromUs = hot.nowUs();
     const take = (reply: Reply, isCopy: boolean): void => {
-      hot.learn(args, reply, agesFromUs);
+      hot.learn(args, reply, askedUs);
       if (isCopy) hot.count++;
       resolve(reply, isCopy);
     };

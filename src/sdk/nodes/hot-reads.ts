@@ -11,7 +11,7 @@
  * Memory is bounded by the number of hot keys that a node tells of, and by the bytes of a value.
  */
 import { type Reply, replyText } from '../../resp/index.ts';
-import { type ClientRuntime, ContinuousClock } from '../../runtime/index.ts';
+import type { ClientRuntime } from '../../runtime/index.ts';
 import type { Argument } from './call.ts';
 import { freshMsIn } from '../reads/lease-protocol.ts';
 import { isArray } from './topology.ts';
@@ -34,7 +34,6 @@ export class HotReads {
   /** Reads that did not go to a primary. */
   count = 0;
   readonly #clock: ClientRuntime['clock'];
-  readonly #continuous: ContinuousClock;
   readonly #byNode = new Map<string, ReadonlySet<string>>();
   readonly #kept = new Map<string, Kept>();
   /** Until when an answer may be older than what this client has written. */
@@ -43,13 +42,7 @@ export class HotReads {
 
   constructor(clock: ClientRuntime['clock'], lagMs: number) {
     this.#clock = clock;
-    this.#continuous = new ContinuousClock(clock);
     this.partMs = lagMs / 2;
-  }
-
-  /** The time by which answers grow old: also while the machine sleeps. */
-  nowUs(): number {
-    return this.#continuous.monotonicUs();
   }
 
   /** A node has told something; it tells of all of its hot keys at a time. */
@@ -74,7 +67,7 @@ export class HotReads {
   /** What a node has answered a moment ago, to the same command. */
   answer([name, key]: readonly Argument[]): Reply | undefined {
     const kept = this.#kept.get(textOf(key));
-    const nowUs = this.nowUs();
+    const nowUs = this.#clock.monotonicUs();
     if (kept === undefined || kept.untilUs <= nowUs) return undefined;
     if (name !== 'GET' && kept.freshUntilUs <= nowUs) return undefined;
     this.count++;
@@ -84,7 +77,7 @@ export class HotReads {
 
   /**
    * @param args of a `GET`, or of a `LEASE.GET`
-   * @param askedUs when whoever has answered was asked, by `nowUs`
+   * @param askedUs when whoever has answered was asked
    */
   learn([name, key, , window]: readonly Argument[], reply: Reply, askedUs: number): void {
     const text = textOf(key);

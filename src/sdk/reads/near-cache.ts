@@ -7,12 +7,11 @@
  *   node does not answer for its keys. Each node with values here is asked once a second, and has a
  *   second to answer; one that is cut off from its cluster refuses within another, when its lease
  *   ends. That bounds how old a value can be: 3 s, or `ttl` where that is shorter.
- * - The time in which the machine sleeps counts: no message comes then either.
  * - Memory is bounded by bytes, and the engine of the nodes decides what stays (tinylfu).
  */
 import { type Domain, Engine } from '../../engine/index.ts';
 import { type Reply, replyText } from '../../resp/index.ts';
-import { type ClientRuntime, ContinuousClock, copyBytes, type Timer } from '../../runtime/index.ts';
+import { type ClientRuntime, copyBytes, type Timer } from '../../runtime/index.ts';
 import { keyBytes } from '../nodes/key-bytes.ts';
 import type { Argument } from '../nodes/call.ts';
 import { isArray } from '../nodes/topology.ts';
@@ -40,7 +39,6 @@ const MAINTAINED_BYTES = 16 * 1024;
 export class NearCache {
   hits = 0;
   readonly #runtime: ClientRuntime;
-  readonly #clock: ContinuousClock;
   readonly #settings: NearSettings;
   readonly #source: NearSource;
   readonly #engine: Engine;
@@ -56,7 +54,6 @@ export class NearCache {
 
   constructor(runtime: ClientRuntime, settings: NearSettings, source: NearSource) {
     this.#runtime = runtime;
-    this.#clock = new ContinuousClock(runtime.clock);
     this.#settings = settings;
     this.#source = source;
     this.#engine = new Engine({ memoryBytes: settings.maxBytes, random: runtime.random });
@@ -174,6 +171,6 @@ export class NearCache {
 
   /** Whole, and above 0, which means no deadline. */
   #nowMs(): number {
-    return Math.floor(this.#clock.at(this.#clock.wallUs()) / 1000) + 1;
+    return Math.floor(this.#runtime.clock.monotonicUs() / 1000) + 1;
   }
 }

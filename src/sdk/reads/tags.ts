@@ -9,7 +9,7 @@
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import { type Reply, replyText } from '../../resp/index.ts';
-import { type ClientRuntime, ContinuousClock } from '../../runtime/index.ts';
+import type { ClientRuntime } from '../../runtime/index.ts';
 import type { Ask } from '../nodes/call.ts';
 import type { TagVersions } from './packing.ts';
 import { inPortions, PORTION_MAX } from '../portions.ts';
@@ -24,8 +24,6 @@ const ENDS_MAX = 10_000;
 
 export class Tags {
   readonly #runtime: ClientRuntime;
-  /** Versions come nearer to their end while this machine sleeps. */
-  readonly #clock: ContinuousClock;
   readonly #ask: Ask;
   readonly #portion: number;
   /** The version of each tag, and until when it lives at least. */
@@ -34,7 +32,6 @@ export class Tags {
   /** @param callsMax that may be under way at a time */
   constructor(runtime: ClientRuntime, ask: Ask, callsMax: number) {
     this.#runtime = runtime;
-    this.#clock = new ContinuousClock(runtime.clock);
     this.#ask = ask;
     this.#portion = Math.min(PORTION_MAX, callsMax);
   }
@@ -112,7 +109,7 @@ export class Tags {
   }
 
   #nowMs(): number {
-    return this.#clock.monotonicUs() / 1000;
+    return this.#runtime.clock.monotonicUs() / 1000;
   }
 }
 
