@@ -223,10 +223,12 @@ test('no script keeps a node for much longer than it may', async () => {
     const keys = 'for i = ARGV[1], ARGV[1] + 9999 do redis.call("set", "key" .. i, 1) end';
     await asking.ask('EVAL', keys, '0', `${from}`);
   }
+  await asking.ask('MSET', 'a', 'ab'.repeat(5000), 'b', 'ba'.repeat(5000));
   const text = 'local s = ("<a>"):rep(3e6)';
   const numbers = 'local t = {} for i = 1, 1e5 do t[i] = i % 1009 end';
   for (const script of [
     'while true do redis.call("keys", "none*") end',
+    'while true do redis.pcall("lcs", "a", "b", "len") end',
     `${text} while true do cjson.encode(s) end`,
     `${text} s = '"' .. s .. '"' while true do cjson.decode(s) end`,
     `${text} while true do redis.sha1hex(s) end`,

@@ -3,6 +3,11 @@ import { OutputBuffer } from '../../runtime/index.ts';
 import { LUA_TYPE, type LuaFunction, type LuaMachine } from '../machine.ts';
 
 const PIECES_BYTES = 1024;
+/** Errors show 80 bytes of a name at most. A program without one is its own, however long it is. */
+const NAME_BYTES_MAX = 4096;
+
+const nameOf = (bytes: Uint8Array): string =>
+  Buffer.from(bytes.subarray(0, NAME_BYTES_MAX)).toString('latin1');
 
 export function chunkFunctions(lua: LuaMachine): Readonly<Record<string, LuaFunction>> {
   const compile = (program: Uint8Array, name: string): number =>
@@ -19,10 +24,11 @@ export function chunkFunctions(lua: LuaMachine): Readonly<Record<string, LuaFunc
     loadstring: (count) => {
       const program = lua.checkBytes(1);
       const name = hasName(count) ? lua.checkBytes(2) : program;
-      return compile(program, Buffer.from(name).toString('latin1'));
+      lua.step(program.length);
+      return compile(program, nameOf(name));
     },
     load: (count) => {
-      const name = hasName(count) ? Buffer.from(lua.checkBytes(2)).toString('latin1') : '=(load)';
+      const name = hasName(count) ? nameOf(lua.checkBytes(2)) : '=(load)';
       lua.checkType(1, LUA_TYPE.function);
       const program = new OutputBuffer(PIECES_BYTES);
       for (;;) {

@@ -37,6 +37,7 @@ export interface LongCommand {
 export interface LongCommandsHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'log'>;
   readonly steps: { readonly isUnderWay: boolean };
+  readonly scripts: { readonly isOverdue: boolean };
   readonly turn: { readonly isPressed: boolean };
   beginBatch(): void;
   countError(text: string): void;
@@ -84,7 +85,15 @@ export class LongCommands {
     const { clock } = this.#node.runtime;
     const startUs = clock.monotonicUs();
     let isWorkDone = work.step();
-    while (!isWorkDone && this.#node.steps.isUnderWay) isWorkDone = work.step();
+    while (!isWorkDone && this.#node.steps.isUnderWay) {
+      // What writes is not left half done.
+      if (call.command?.isWrite === false && this.#node.scripts.isOverdue) {
+        work.end?.();
+        call.fail('ERR the time of the script is over');
+        return;
+      }
+      isWorkDone = work.step();
+    }
     if (isWorkDone) {
       if (work.failure !== undefined) {
         call.fail(work.failure);

@@ -109,6 +109,11 @@ export class Scripts {
     return this.#scripts.size;
   }
 
+  /** Whether commands come from a script whose time is over: it ends with the one under way. */
+  get isOverdue(): boolean {
+    return this.isRunning && this.#machineInUse?.host.isOverdue === true;
+  }
+
   find(sha: string): Script | undefined {
     return this.#scripts.get(sha.toLowerCase());
   }
@@ -356,6 +361,10 @@ class NodeHost implements ScriptHost {
   constructor(node: ScriptsHost) {
     this.#node = node;
     this.#timeLimit = new TimeLimit(node.runtime);
+  }
+
+  get isOverdue(): boolean {
+    return this.#timeLimit.isOver();
   }
 
   /** The time of a script begins. */

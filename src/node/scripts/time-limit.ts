@@ -20,6 +20,7 @@ export class TimeLimit {
   #endUsedUs = Infinity;
   /** When to look at the clock next: the time cannot be up before. */
   #lookAtUs = Infinity;
+  #isOver = false;
 
   constructor({ clock, processor }: { readonly clock: Clock; readonly processor: Processor }) {
     this.#clock = clock;
@@ -36,14 +37,17 @@ export class TimeLimit {
     // All the time since that reading may have gone to others than this script.
     this.#endUsedUs = this.#usedUs + (nowUs - this.#readAtUs) + usMax;
     this.#lookAtUs = nowUs + usMax;
+    this.#isOver = false;
   }
 
-  /** False before the first script has begun. */
+  /** False before the first script has begun. Once true, it is so until the next begins. */
   isOver(): boolean {
+    if (this.#isOver) return true;
     const nowUs = this.#clock.monotonicUs();
     if (nowUs <= this.#lookAtUs) return false;
     const leftUs = this.#endUsedUs - this.#processor.usedUs();
     this.#lookAtUs = nowUs + Math.max(leftUs, READ_AGAIN_US);
-    return leftUs < 0;
+    this.#isOver = leftUs < 0;
+    return this.#isOver;
   }
 }
