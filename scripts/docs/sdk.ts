@@ -102,7 +102,7 @@ All of it comes from \`node:diagnostics_channel\`, where you can listen yourself
 
 ## The near cache
 
-With \`near: { maxBytes: '64mb' }\`, \`get\`, \`getMany\` and \`getOrSet\` answer from this process' memory what was read before. Nodes tell when a key changes, so another client's change is seen as soon as that message comes. Where no message can come the near cache is emptied: when a connection is lost or slots change their owner, and when a node does not answer for its keys, which is asked once a second. If the network is cut, a value may be up to 3 seconds old. It is never kept longer than \`ttl\`. The time in which the machine sleeps does not count: for up to 3 seconds after it wakes, a value can be older by that much. What this client writes it sees at once, and a read that waits for another client's load ends with it.
+With \`near: { maxBytes: '64mb' }\`, \`get\`, \`getMany\` and \`getOrSet\` answer from this process' memory what was read before. Nodes tell when a key changes, so another client's change is seen as soon as that message comes. Where no message can come the near cache is emptied: when a connection is lost or slots change their owner, and when a node does not answer for its keys, which is asked once a second. If the network is cut, a value may be up to 3 seconds old. It is never kept longer than \`ttl\`. On Linux, the time in which the machine sleeps counts. A virtual machine that is paused may not know of that time: for up to 3 seconds after it goes on, a value can be older by that much. What this client writes it sees at once, and a read that waits for another client's load ends with it.
 
 Memory is bounded by \`maxBytes\`; what is used often stays. It needs RESP3: cachectl, Redis 6 and newer, Valkey.
 

@@ -10,9 +10,6 @@
  * - Where the wall clock is set forward, it leaps by as much: that cannot be told from sleep, and a
  *   promise that ends too soon does no harm. Where it is set back, nothing happens.
  * - Where both clocks stood still, it did, too: nothing in the machine can tell.
- *
- * Linux' own clock that counts sleep is to be had in Node by `os.uptime()` alone, which reads a file
- * at each call: 100 times the cost.
  */
 import type { Clock, Runtime } from './ports.ts';
 

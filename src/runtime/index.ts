@@ -3,9 +3,10 @@
  * share. The real implementation is in `node/`; the simulator has its own.
  *
  * Reading order: `ports.ts`, `invariant.ts`, `bytes.ts`, `queue.ts`, `shared-output.ts`,
- * `continuous-clock.ts`; then `node/` for how the real one does it.
+ * `continuous-clock.ts`, `boottime.ts`; then `node/` for how the real one does it.
  */
 export * from './ports.ts';
+export { boottimeUs } from './boottime.ts';
 export { ContinuousClock, withContinuousClock } from './continuous-clock.ts';
 export { invariant, InvariantError } from './invariant.ts';
 export { copyBytes, haveSameBytes, viewOf, withView } from './bytes.ts';

@@ -16,6 +16,13 @@ export interface Clock {
   monotonicUs(): number;
   /** Since 1970-01-01 UTC. May step in either direction. */
   wallUs(): number;
+  /**
+   * For how long the monotonic clock has stood still while the machine slept. Never goes back. Absent
+   * where the machine does not tell. Read through `boottimeUs`.
+   *
+   * @param nowUs the monotonic time, just read
+   */
+  sleptUs?(nowUs: number): number;
 }
 
 export interface Timer {

@@ -36,6 +36,8 @@ export class SimClock implements Clock {
   #baseUs: number;
   #driftPpm: number;
   #wallAheadUs: number;
+  /** Of the sleeps that are over, those that the machine knows of. */
+  #sleptUs = 0;
   readonly #sleeps: Array<{ readonly fromUs: number; readonly untilUs: number }> = [];
   /** While the machine sleeps. */
   #sleep: { readonly sinceUs: number; readonly wallRuns: boolean } | undefined;
@@ -58,6 +60,10 @@ export class SimClock implements Clock {
     return this.monotonicUs() + this.#wallAheadUs + this.#sleptWallUs();
   }
 
+  sleptUs(): number {
+    return this.#sleptUs + this.#sleptWallUs();
+  }
+
   /** The machine falls asleep. */
   stop(wallRuns: boolean): void {
     invariant(this.#sleep === undefined, 'a clock that stands still is not stopped');
@@ -71,6 +77,7 @@ export class SimClock implements Clock {
     const untilUs = this.#queue.nowUs;
     const nowUs = this.monotonicUs();
     this.#wallAheadUs += this.#sleptWallUs();
+    this.#sleptUs += this.#sleptWallUs();
     this.#sleep = undefined;
     this.#baseUs = nowUs;
     this.#sinceUs = untilUs;

@@ -1,14 +1,20 @@
+import { uptime } from 'node:os';
 import type { Clock, Processor, Timer, Timers } from '../ports.ts';
 import { Queue } from '../queue.ts';
 import { coalescing } from './coalescing.ts';
+import { sleepCounter } from './sleep.ts';
 
 // As they are when this is loaded: tests of a service may put other clocks and timers in their place,
 // and an answer that comes over the network would wait for them for ever.
 const { setTimeout, clearTimeout, setImmediate, performance, Date } = globalThis;
 
+const monotonicUs = (): number => Math.floor(performance.now() * 1000);
+
 export const clock: Clock = {
-  monotonicUs: () => Math.floor(performance.now() * 1000),
+  monotonicUs,
   wallUs: () => Date.now() * 1000,
+  // Elsewhere the uptime is too coarse, or goes by the wall clock.
+  ...(process.platform === 'linux' && { sleptUs: sleepCounter(uptime, monotonicUs) }),
 };
 
 /** Time of the thread that asks: others compile and collect meanwhile. */

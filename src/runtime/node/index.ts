@@ -3,7 +3,7 @@
  * touch clock, timers, randomness, network and disk.
  *
  * Reading order:
- * - `clock.ts`, `random.ts` and `disk.ts`.
+ * - `clock.ts` with `sleep.ts`, `random.ts` and `disk.ts`.
  * - The network of servers: `stream-binding.ts` and `connection.ts`, which make it fast, with
  *   `coalescing.ts`, `waiting-output.ts` and `early-input.ts`; then `network.ts`. `cuttable-network.ts`
  *   shows a partition.

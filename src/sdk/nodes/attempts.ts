@@ -11,7 +11,7 @@
  */
 import type { CachectlError } from '../../cluster/errors.ts';
 import type { Reply } from '../../resp/index.ts';
-import type { ClientRuntime, Timer } from '../../runtime/index.ts';
+import { boottimeUs, type ClientRuntime, type Timer } from '../../runtime/index.ts';
 import { Budget } from './budget.ts';
 import type { Argument } from './call.ts';
 import { Latencies } from './latencies.ts';
@@ -97,8 +97,9 @@ export class Attempts {
       return;
     }
     const askedUs = this.#runtime.clock.monotonicUs();
+    const agesFromUs = boottimeUs(this.#runtime.clock);
     const take = (reply: Reply, isCopy: boolean): void => {
-      hot.learn(args, reply, askedUs);
+      hot.learn(args, reply, agesFromUs);
       if (isCopy) hot.count++;
       resolve(reply, isCopy);
     };

@@ -15,7 +15,10 @@ test('no answer is older than allowed, nor than what this client has written', (
   const LAG_MS = 100;
   const steps = fc.array(
     fc.oneof(
-      fc.record({ kind: fc.constant('wait' as const), ms: fc.integer({ min: 0, max: 80 }) }),
+      fc.record({
+        kind: fc.constantFrom('wait' as const, 'sleep' as const),
+        ms: fc.integer({ min: 0, max: 80 }),
+      }),
       fc.record({ kind: fc.constant('write' as const), isOwn: fc.boolean() }),
       fc.record({ kind: fc.constant('read' as const), takesMs: fc.integer({ min: 0, max: 60 }) }),
     ),
@@ -24,14 +27,20 @@ test('no answer is older than allowed, nor than what this client has written', (
   fc.assert(
     fc.property(steps, (all) => {
       let nowMs = 0;
-      const clock = { monotonicUs: () => nowMs * 1000, wallUs: () => 0 };
+      let sleptMs = 0;
+      const clock = {
+        monotonicUs: () => (nowMs - sleptMs) * 1000,
+        wallUs: () => 0,
+        sleptUs: () => sleptMs * 1000,
+      };
       const hot = new HotReads(clock, LAG_MS);
       hot.onPush('n1', ['hot-keys', [bytes('k')]]);
       /** Versions of the value, by when each began. */
       const versions = [{ fromMs: -Infinity, isOwn: false }];
       const versionAt = (ms: number): number => versions.findLastIndex((one) => one.fromMs <= ms);
       for (const step of all) {
-        if (step.kind === 'wait') nowMs += step.ms;
+        if (step.kind === 'sleep') sleptMs += step.ms;
+        if ('ms' in step) nowMs += step.ms;
         else if (step.kind === 'write') {
           if (step.isOwn) hot.wrote('k');
           versions.push({ fromMs: nowMs, isOwn: step.isOwn });

@@ -11,7 +11,7 @@
  * Memory is bounded by the number of hot keys that a node tells of, and by the bytes of a value.
  */
 import { type Reply, replyText } from '../../resp/index.ts';
-import type { ClientRuntime } from '../../runtime/index.ts';
+import { boottimeUs, type ClientRuntime } from '../../runtime/index.ts';
 import type { Argument } from './call.ts';
 import { freshMsIn } from '../reads/lease-protocol.ts';
 import { isArray } from './topology.ts';
@@ -67,7 +67,7 @@ export class HotReads {
   /** What a node has answered a moment ago, to the same command. */
   answer([name, key]: readonly Argument[]): Reply | undefined {
     const kept = this.#kept.get(textOf(key));
-    const nowUs = this.#clock.monotonicUs();
+    const nowUs = boottimeUs(this.#clock);
     if (kept === undefined || kept.untilUs <= nowUs) return undefined;
     if (name !== 'GET' && kept.freshUntilUs <= nowUs) return undefined;
     this.count++;
@@ -77,7 +77,7 @@ export class HotReads {
 
   /**
    * @param args of a `GET`, or of a `LEASE.GET`
-   * @param askedUs when whoever has answered was asked
+   * @param askedUs when whoever has answered was asked, by `boottimeUs`
    */
   learn([name, key, , window]: readonly Argument[], reply: Reply, askedUs: number): void {
     const text = textOf(key);

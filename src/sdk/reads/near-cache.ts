@@ -7,11 +7,12 @@
  *   node does not answer for its keys. Each node with values here is asked once a second, and has a
  *   second to answer; one that is cut off from its cluster refuses within another, when its lease
  *   ends. That bounds how old a value can be: 3 s, or `ttl` where that is shorter.
+ * - The time in which the machine sleeps counts: no message comes then either.
  * - Memory is bounded by bytes, and the engine of the nodes decides what stays (tinylfu).
  */
 import { type Domain, Engine } from '../../engine/index.ts';
 import { type Reply, replyText } from '../../resp/index.ts';
-import { type ClientRuntime, copyBytes, type Timer } from '../../runtime/index.ts';
+import { boottimeUs, type ClientRuntime, copyBytes, type Timer } from '../../runtime/index.ts';
 import { keyBytes } from '../nodes/key-bytes.ts';
 import type { Argument } from '../nodes/call.ts';
 import { isArray } from '../nodes/topology.ts';
@@ -171,6 +172,6 @@ export class NearCache {
 
   /** Whole, and above 0, which means no deadline. */
   #nowMs(): number {
-    return Math.floor(this.#runtime.clock.monotonicUs() / 1000) + 1;
+    return Math.floor(boottimeUs(this.#runtime.clock) / 1000) + 1;
   }
 }

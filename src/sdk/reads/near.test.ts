@@ -168,3 +168,18 @@ test.each([true, false])(
     expect(near.answer(['GET', 'k'])).toEqual(Buffer.from('new'));
   },
 );
+
+test.each([
+  ['its own time is over', 500, 600],
+  ['no news can have come for long', 60_000, 3000],
+])('a near cache asks anew once its machine has slept until %s', (_words, ttlMs, sleepMs) => {
+  const world = createWorld();
+  const source = { ownerOf: () => 'node', check: () => {} };
+  const near = new NearCache(world.runtime, { maxBytes: 1024 * 1024, ttlMs }, source);
+  near.learn(['GET', 'k'], Buffer.from('old'));
+  expect(near.answer(['GET', 'k'])).toEqual(Buffer.from('old'));
+  world.client.sleep(true);
+  world.run(sleepMs);
+  world.client.wake();
+  expect(near.answer(['GET', 'k'])).toBeUndefined();
+});

@@ -9,7 +9,7 @@
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import { type Reply, replyText } from '../../resp/index.ts';
-import type { ClientRuntime } from '../../runtime/index.ts';
+import { boottimeUs, type ClientRuntime } from '../../runtime/index.ts';
 import type { Ask } from '../nodes/call.ts';
 import type { TagVersions } from './packing.ts';
 import { inPortions, PORTION_MAX } from '../portions.ts';
@@ -108,8 +108,9 @@ export class Tags {
     this.#ends.delete(oldest);
   }
 
+  /** Versions come nearer to their end while this machine sleeps. */
   #nowMs(): number {
-    return this.#runtime.clock.monotonicUs() / 1000;
+    return boottimeUs(this.#runtime.clock) / 1000;
   }
 }
 

@@ -202,7 +202,8 @@ export class Judge implements ServiceListener {
   #isExcused(write: CallRecord, read: CallRecord): boolean {
     const { settings, nodes } = this.#options;
     const isNear = settings.nearTtlMs > 0;
-    if (isNear && read.askedUs < write.endedUs + NEAR_US_MAX * SLACK) return true;
+    const nearUs = NEAR_US_MAX * SLACK + this.#missedUs(read, write.endedUs);
+    if (isNear && read.askedUs < write.endedUs + nearUs) return true;
     const isOfReplica = settings.hedge && read.kind === 'get';
     if (isOfReplica && read.askedUs < write.endedUs + REPLICA_US_MAX * SLACK) return true;
     if (misledUntilUs(nodes) > write.atUs) return true;
@@ -224,8 +225,18 @@ export class Judge implements ServiceListener {
     const nearUs = nearTtlMs > 0 && read.kind === 'get' ? NEAR_US_MAX * SLACK : 0;
     const ageUs = read.askedUs - storedUs;
     const lateUs = Math.max(0, this.#filledUs(read) - storedUs - timeoutMs * 1000);
-    if (ageUs <= lateUs + livesUs + nearUs + this.#wallsApartUs) return;
+    const unknownUs = this.#wallsApartUs + this.#missedUs(read, storedUs);
+    if (ageUs <= lateUs + livesUs + nearUs + unknownUs) return;
     this.#violated('expired', `${what}, ${Math.round(ageUs / 1000)} ms after it was stored`);
+  }
+
+  /** For how long both clocks of the reader have stood still since then: its near cache cannot know of that. */
+  #missedUs({ service, outcome }: CallRecord, sinceUs: number): number {
+    if (outcome !== 'near') return 0;
+    const lapses = this.#options.simulation.processNamed(service)?.clock.lapses ?? [];
+    return lapses
+      .filter(({ untilUs }) => untilUs > sinceUs)
+      .reduce((sum, { fromUs, untilUs }) => sum + untilUs - fromUs, 0);
   }
 
   /**
