@@ -32,6 +32,8 @@ export class SimClock implements Clock {
   /** Virtual time in which it has stood still. */
   stoodStillUs = 0;
   readonly #queue: EventQueue;
+  /** Until when a callback has been told the time: no sleep and no new rate takes that back. */
+  #toldUntilUs = 0;
   #sinceUs = 0;
   #baseUs: number;
   #driftPpm: number;
@@ -53,7 +55,7 @@ export class SimClock implements Clock {
   }
 
   monotonicUs(): number {
-    return this.#localAt((this.#sleep?.sinceUs ?? this.#queue.nowUs) + this.aheadUs);
+    return this.#localAt(this.#queue.nowUs - this.#asleepUs() + this.aheadUs);
   }
 
   wallUs(): number {
@@ -64,14 +66,26 @@ export class SimClock implements Clock {
     return this.#sleptUs + this.#sleptWallUs();
   }
 
-  /** The machine falls asleep. */
+  /** The callback under way is over: says what it has taken. */
+  endWork(): number {
+    const { aheadUs } = this;
+    this.aheadUs = 0;
+    if (aheadUs > 0) this.#toldUntilUs = this.#queue.nowUs + aheadUs;
+    return aheadUs;
+  }
+
+  /** The machine falls asleep: once a callback that takes its time is over. */
   stop(wallRuns: boolean): void {
     invariant(this.#sleep === undefined, 'a clock that stands still is not stopped');
-    this.#sleep = { sinceUs: this.#queue.nowUs, wallRuns };
+    this.#sleep = { sinceUs: Math.max(this.#queue.nowUs, this.#toldUntilUs), wallRuns };
   }
 
   /** It wakes; harmless where it has not slept. */
   goOn(): void {
+    if (this.#sleep !== undefined && this.#sleep.sinceUs > this.#queue.nowUs) {
+      this.#sleep = undefined;
+      this.#wasSetBack = false;
+    }
     if (this.#sleep === undefined) return;
     const { sinceUs, wallRuns } = this.#sleep;
     const untilUs = this.#queue.nowUs;
@@ -109,13 +123,19 @@ export class SimClock implements Clock {
     return atUs;
   }
 
+  /** For how long it has stood still in the sleep under way. */
+  #asleepUs(): number {
+    return this.#sleep === undefined ? 0 : Math.max(0, this.#queue.nowUs - this.#sleep.sinceUs);
+  }
+
   #sleptWallUs(): number {
-    return this.#sleep?.wallRuns === true ? this.#queue.nowUs - this.#sleep.sinceUs : 0;
+    return this.#sleep?.wallRuns === true ? this.#asleepUs() : 0;
   }
 
   setDrift(driftPpm: number): void {
-    this.#baseUs = this.monotonicUs();
-    this.#sinceUs = this.#sleep?.sinceUs ?? this.#queue.nowUs;
+    const sinceUs = this.#sleep?.sinceUs ?? Math.max(this.#queue.nowUs, this.#toldUntilUs);
+    this.#baseUs = this.#localAt(sinceUs);
+    this.#sinceUs = sinceUs;
     this.#driftPpm = driftPpm;
   }
 

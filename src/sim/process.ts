@@ -249,8 +249,7 @@ export class SimProcess {
 
   /** The callback under way is over: says what it has taken. */
   endWork(): number {
-    const { aheadUs } = this.clock;
-    this.clock.aheadUs = 0;
+    const aheadUs = this.clock.endWork();
     if (aheadUs > 0) this.#busyUntilUs = this.#simulation.queue.nowUs + aheadUs;
     return aheadUs;
   }
