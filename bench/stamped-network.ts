@@ -73,5 +73,6 @@ function stamped(connection: Connection, note: Note): Connection {
     resume: () => connection.resume(),
     close: () => connection.close(),
     destroy: () => connection.destroy(),
+    reset: () => connection.reset(),
   };
 }

@@ -149,6 +149,10 @@ class End implements Connection {
     this.#peer?.end(new SystemError('ECONNRESET', 'the connection was reset'));
   }
 
+  reset(): void {
+    this.destroy();
+  }
+
   arrive(arrival: Arrival): void {
     this.#arrived.push(arrival);
     this.#deliver();

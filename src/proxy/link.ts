@@ -20,7 +20,7 @@ import {
 } from '../runtime/index.ts';
 import { Dialer } from '../sdk/nodes/index.ts';
 import { outlive, type ProxyRuntime } from './outlive.ts';
-import type { Effect, ReplyTaker, Request } from './request.ts';
+import { CHANGES, type Effect, type ReplyTaker, type Request } from './request.ts';
 import { SentRequests, type UnderWay } from './sent-requests.ts';
 
 /** What could not be answered when a connection was lost, in order. */
@@ -160,11 +160,13 @@ export class Link implements ConnectionHandler {
     const connection = this.#connection;
     this.#connection = undefined;
     this.#dialer.cancel();
-    connection?.destroy();
     this.#begun.clear();
     this.scripts.clear();
     this.#refusal = '';
     const requests = this.#sent.takeAll();
+    // What is given up must not be carried out after what its client sends next.
+    if (requests.sent.some(({ effect }) => effect === CHANGES)) connection?.reset();
+    else connection?.destroy();
     const [first, ...others] = requests.sent;
     const hasBegun = this.#isInParts;
     this.#isInParts = false;

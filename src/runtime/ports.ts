@@ -126,6 +126,12 @@ export interface Connection {
   close(): void;
   /** Closes now; queued output is lost. */
   destroy(): void;
+  /**
+   * The same, and the peer is told that it is broken: the machine sends nothing again, and the peer drops
+   * what it has not carried out. For requests that are given up, since later ones may go another way.
+   * Where the reset is lost, the peer finds out only when it sends, or by keepalive.
+   */
+  reset(): void;
 }
 
 export interface Listener {

@@ -9,7 +9,7 @@ import type { ClientRuntime } from '../runtime/index.ts';
 import { type CallSettings, type Key, NO_SETTINGS } from './call-options.ts';
 import { CHANNELS, tellCall } from './channels.ts';
 import { type ClientEvent, Events } from './events.ts';
-import { type Argument, Attempts, Gates, Router } from './nodes/index.ts';
+import { type Argument, Attempts, changesValue, Gates, READS, Router } from './nodes/index.ts';
 import type { Settings } from './options.ts';
 import { PORTION_MAX } from './portions.ts';
 import { isLoadedElsewhere, NearCache } from './reads/index.ts';
@@ -24,8 +24,6 @@ export interface CallsListener {
   onLate(args: readonly Argument[], reply: Reply): void;
 }
 
-/** Commands that change nothing. `LEASE.GET` may give a token, of which two are one too many. */
-const READS: ReadonlySet<Argument> = new Set(['GET', 'PTTL', 'EXISTS']);
 /** A node that does not answer for its keys within this may not tell of their changes. */
 const NEAR_CHECK_MS = 1_000;
 
@@ -128,7 +126,7 @@ export class Calls {
     const isRead = READS.has(args[0]);
     const onReply = (reply: Reply, isCopy: boolean): void => {
       if (near !== undefined) {
-        if (!isRead && args[0] !== 'LEASE.GET') near.forget(key);
+        if (changesValue(args)) near.forget(key);
         else if (!isCopy) near.learn(args, reply);
       }
       const value = read(reply);

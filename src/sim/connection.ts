@@ -23,7 +23,7 @@ const SPENT_BYTE = 0xdb;
 
 /** Bytes, or how the sender's side ends: in order, or broken. */
 type Piece =
-  | { readonly bytes: Bytes; dueUs: number }
+  | { readonly bytes: Bytes; readonly sentUs: number; dueUs: number }
   | { readonly end: 'end' | 'reset'; dueUs: number };
 
 /** The first `length` of a spare array. */
@@ -91,6 +91,21 @@ export class Pipe {
     this.#push({ end: how, dueUs });
   }
 
+  /** What would have to be sent again never arrives. Nor does the reset, where the link is cut. */
+  reset(): void {
+    const { link } = this;
+    if (this.#isHeld || link.cuts > 0) {
+      this.discard();
+      return;
+    }
+    const nowUs = this.#network.simulation.queue.nowUs + link.from.clock.aheadUs;
+    const first = this.#underWay.findIndex((piece) => 'bytes' in piece && piece.sentUs > nowUs);
+    if (first >= 0) this.#underWay.length = first;
+    this.#waiting.length = 0;
+    this.#waitingBytes = 0;
+    this.end('reset');
+  }
+
   /** The receiver has taken so many bytes. */
   consumed(bytes: number): void {
     this.#unreadBytes -= bytes;
@@ -141,10 +156,10 @@ export class Pipe {
     }
     this.pieces += 1;
     this.#lastSentUs = now;
-    const { dueUs, isReset } = this.#network.schedulePiece(this, bytes.length);
+    const { dueUs, sentUs, isReset } = this.#network.schedulePiece(this, bytes.length);
     const array = this.#network.spares.take(bytes.length);
     copyBytes(bytes, 0, array, 0, bytes.length);
-    this.#push({ bytes: { array, length: bytes.length }, dueUs });
+    this.#push({ bytes: { array, length: bytes.length }, sentUs, dueUs });
     if (isReset) {
       this.#network.simulation.queue.schedule(0, () => {
         this.#from.fail('ECONNRESET');
@@ -327,6 +342,13 @@ export class Endpoint implements Connection {
     if (this.#isClosed || !this.process.admitEffect()) return;
     const isReset = this.#inbox.length > 0 || this.#network.endsWithReset(this.out);
     if (!this.#isClosing) this.out.end(isReset ? 'reset' : 'end');
+    this.#isClosing = true;
+    this.#close(undefined);
+  }
+
+  reset(): void {
+    if (this.#isClosed || !this.process.admitEffect()) return;
+    if (!this.#isClosing) this.out.reset();
     this.#isClosing = true;
     this.#close(undefined);
   }

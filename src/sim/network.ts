@@ -164,8 +164,8 @@ export class SimNetwork {
     };
   }
 
-  /** When bytes sent now on `pipe` arrive, and whether they break it. */
-  schedulePiece(pipe: Pipe, bytes: number): { dueUs: number; isReset: boolean } {
+  /** When bytes sent now on `pipe` arrive, when they are sent for the last time, and whether they break it. */
+  schedulePiece(pipe: Pipe, bytes: number): { dueUs: number; sentUs: number; isReset: boolean } {
     const { settings } = this;
     const { link, key, pieces } = pipe;
     link.bytes += bytes;
@@ -175,11 +175,11 @@ export class SimNetwork {
       leaves = Math.max(now, link.freeAtUs) + Math.ceil((bytes * 1000) / link.bytesPerMs);
       link.freeAtUs = leaves;
     }
-    let dueUs =
-      leaves + link.extraUs + latencyUs(settings.latency, this.#stream.uint32(key, pieces));
-    if (settings.loss[0] > 0) dueUs += this.#lossUs(key, pieces);
+    const sentUs = settings.loss[0] > 0 ? leaves + this.#lossUs(key, pieces) : leaves;
+    const dueUs =
+      sentUs + link.extraUs + latencyUs(settings.latency, this.#stream.uint32(key, pieces));
     const isReset = settings.reset[0] > 0 && this.#stream.chance(settings.reset, key, pieces, 2);
-    return { dueUs, isReset };
+    return { dueUs, sentUs, isReset };
   }
 
   /** Where to cut what arrives, 0: nowhere. */

@@ -107,4 +107,8 @@ class GarbledConnection implements Connection {
   destroy(): void {
     this.#connection.destroy();
   }
+
+  reset(): void {
+    this.#connection.reset();
+  }
 }

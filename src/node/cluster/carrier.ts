@@ -75,7 +75,9 @@ export class Carrier {
     this.#isEnded = true;
     this.#timer.cancel();
     this.#attempt?.cancel();
-    this.#connection?.destroy();
+    // What is given up must not be carried out after what its client sends next.
+    if (this.#waiting.length > 0) this.#connection?.reset();
+    else this.#connection?.destroy();
     this.#onEnd();
     const outcome = this.#hasGreeted ? 'unknown' : 'unsent';
     for (const done of this.#waiting.splice(0)) done(outcome);

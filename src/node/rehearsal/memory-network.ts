@@ -140,6 +140,10 @@ class MemoryConnection implements Connection {
     this.#closeSoon(undefined);
   }
 
+  reset(): void {
+    this.destroy();
+  }
+
   #closeSoon(error: SystemError | undefined): void {
     this.#isClosing = true;
     if (this.#isClosed) return;

@@ -51,6 +51,8 @@ export interface Origin {
   /** Absent: it is in plain text. */
   readonly secured?: Secured;
   readonly received?: Uint8Array;
+  /** Below TLS, where this side has made the connection. */
+  readonly tcp?: Socket | undefined;
 }
 
 const noHandler: ConnectionHandler = {
@@ -67,6 +69,8 @@ export class HandleConnection implements Connection, Heard {
   readonly remote: Address;
   readonly secured: Secured | undefined;
   readonly #socket: Socket;
+  /** Undefined for one of TLS that others have made: it is closed in place of a reset. */
+  readonly #tcp: Socket | undefined;
   readonly #handle: StreamHandle;
   #handler: ConnectionHandler = noHandler;
   #isWriting = false;
@@ -84,7 +88,8 @@ export class HandleConnection implements Connection, Heard {
   #error: SystemError | undefined;
 
   /** @param socket connected, with reading not begun */
-  constructor(socket: Socket, handle: StreamHandle, { secured, received }: Origin = {}) {
+  constructor(socket: Socket, handle: StreamHandle, { secured, received, tcp }: Origin = {}) {
+    this.#tcp = secured === undefined ? socket : tcp;
     this.#socket = socket;
     this.#handle = handle;
     this.secured = secured;
@@ -199,6 +204,12 @@ export class HandleConnection implements Connection, Heard {
   destroy(): void {
     this.#closing = true;
     this.#socket.destroy();
+  }
+
+  reset(): void {
+    // One that is closing cannot be reset any more.
+    if (!this.#closing && this.#socket.writable) this.#tcp?.resetAndDestroy();
+    this.destroy();
   }
 
   #onRead(result: number): void {

@@ -207,6 +207,11 @@ class CuttableConnection implements Connection {
     setImmediate(() => this.#tell(undefined));
   }
 
+  reset(): void {
+    if (this.#isHeld) this.destroy();
+    else this.#connection.reset();
+  }
+
   #onClose(error: SystemError | undefined): void {
     this.#onGone();
     this.#tell(error);

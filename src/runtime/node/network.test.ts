@@ -102,6 +102,27 @@ describe.each([
     await closed(listener);
   });
 
+  it('tells the peer that a connection which was reset is broken, and closes it once', async () => {
+    const accepted = Promise.withResolvers<Connection>();
+    const listener = await listen((connection) => accepted.resolve(connection));
+    const client = await connect(listener.address);
+    const server = await accepted.promise;
+    const endOf = (connection: Connection, onData: () => void): Promise<string> =>
+      new Promise((resolve) => {
+        connection.start({
+          onData,
+          onDrain() {},
+          onEnd: () => resolve('in order'),
+          onClose: (error) => resolve(error?.code ?? 'closed'),
+        });
+      });
+    const ends = [endOf(client, () => {}), endOf(server, () => client.reset())];
+    client.send(output(Buffer.from('SET k old')));
+    expect(await Promise.all(ends)).toEqual(['closed', 'ECONNRESET']);
+    client.reset();
+    await closed(listener);
+  });
+
   it('delivers a last reply although unread input was left behind', async () => {
     const listener = await listen((connection) => {
       connection.start({

@@ -31,6 +31,7 @@ export class SocketConnection implements Connection {
   readonly remote: Address;
   readonly secured: Secured | undefined;
   readonly #socket: Socket;
+  readonly #tcp: Socket;
   #handler = noHandler;
   #started = false;
   #paused = false;
@@ -44,8 +45,12 @@ export class SocketConnection implements Connection {
     if (!this.#closing && !this.#closed) this.#handler.onDrain();
   };
 
-  /** @param socket connected and paused, with what it reads given to `onRead` */
-  constructor(socket: Socket, secured?: Secured) {
+  /**
+   * @param socket connected and paused, with what it reads given to `onRead`
+   * @param tcp below it, where it is one of TLS
+   */
+  constructor(socket: Socket, secured?: Secured, tcp = socket) {
+    this.#tcp = tcp;
     this.#socket = socket;
     this.secured = secured;
     this.local = { host: socket.localAddress ?? '', port: socket.localPort ?? 0 };
@@ -117,6 +122,12 @@ export class SocketConnection implements Connection {
   destroy(): void {
     this.#closing = true;
     this.#socket.destroy();
+  }
+
+  reset(): void {
+    // One that is closing cannot be reset any more.
+    if (!this.#closing && this.#socket.writable) this.#tcp.resetAndDestroy();
+    this.destroy();
   }
 }
 

@@ -10,6 +10,14 @@ export type Arguments = readonly Argument[] & { readonly traceParent?: string };
 /** Sends a command about a key within the client's timeout. */
 export type Ask = (key: string, args: readonly Argument[]) => Promise<Reply>;
 
+/** Commands that change nothing. `LEASE.GET` may give a token, of which two are one too many. */
+export const READS: ReadonlySet<Argument> = new Set(['GET', 'PTTL', 'EXISTS']);
+
+/** Whether it may change what a key holds. */
+export function changesValue([name]: readonly Argument[]): boolean {
+  return !READS.has(name) && name !== 'LEASE.GET' && name !== 'TRACE.PARENT';
+}
+
 export class Call {
   readonly args: Arguments;
   /** When nobody waits any more: µs of the monotonic clock. */

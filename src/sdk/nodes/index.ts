@@ -10,6 +10,7 @@
  */
 export { Attempts } from './attempts.ts';
 export type { Argument } from './call.ts';
+export { changesValue, READS } from './call.ts';
 export { Dialer } from './dialer.ts';
 export { Gates } from './gate.ts';
 export { type NodeStatus, Router } from './router.ts';

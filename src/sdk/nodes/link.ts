@@ -8,6 +8,8 @@
  * - A node that answers few calls in time is left alone for moments: see `breaker.ts`.
  * - Calls under way are bounded, those that nobody waits for any more included. A node that
  *   answers nothing at all is given up after the connect timeout.
+ * - A connection that is given up with a write under way is reset: else the write might be carried out
+ *   after later ones, which go by the next connection.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import {
@@ -28,7 +30,7 @@ import {
   type Timer,
 } from '../../runtime/index.ts';
 import { Breaker } from './breaker.ts';
-import { type Argument, Call } from './call.ts';
+import { type Argument, Call, changesValue } from './call.ts';
 import { type Credentials, Dialer, type Purpose } from './dialer.ts';
 import { Fifo } from './fifo.ts';
 
@@ -265,10 +267,12 @@ export class Link implements ConnectionHandler {
   #end(error: CachectlError): void {
     const connection = this.#connection;
     this.#connection = undefined;
-    connection?.destroy();
+    const sent = this.#sent.takeAll();
+    if (sent.some((call) => call.isAwaited && changesValue(call.args))) connection?.reset();
+    else connection?.destroy();
     this.#timer?.cancel();
     this.#timerUs = Infinity;
-    for (const call of [...this.#sent.takeAll(), ...this.#unsent.takeAll()]) call.fail(error);
+    for (const call of [...sent, ...this.#unsent.takeAll()]) call.fail(error);
     this.#checkIdle();
   }
 

@@ -2,11 +2,13 @@
  * The network of clients that speak TLS, by Node's documented interfaces alone. A file of its own, since
  * Node's TLS takes longer to load than all else that a client has.
  */
-import { connect, type ConnectionOptions } from 'node:tls';
+import type { Socket } from 'node:net';
+import { connect, createSecureContext, type ConnectionOptions } from 'node:tls';
 import type { Address, ClientRuntime, ConnectAttempt, ConnectHandler } from '../../ports.ts';
 import { clientRuntime } from '../client.ts';
 import { SocketConnection } from '../socket-connection.ts';
 import { handshakeError } from './handshake-error.ts';
+import { overTcp } from './over-tcp.ts';
 
 const KEEP_ALIVE_MS = 300_000;
 
@@ -26,8 +28,26 @@ function connectByTls(
   handler: ConnectHandler,
   tls: ClientTls,
 ): ConnectAttempt {
-  const socket = connect({ ...tls, host, port });
-  socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
+  // What is wrong with the certificates or the key is thrown now.
+  const secureContext = createSecureContext(tls);
+  const options = {
+    host,
+    port,
+    noDelay: true,
+    keepAlive: true,
+    keepAliveInitialDelay: KEEP_ALIVE_MS,
+  };
+  return overTcp(options, handler, (tcp) =>
+    shakeHands(tcp, { ...tls, host, secureContext }, handler),
+  );
+}
+
+function shakeHands(
+  tcp: Socket,
+  options: ConnectionOptions,
+  handler: ConnectHandler,
+): ConnectAttempt {
+  const socket = connect({ ...options, socket: tcp });
   const onError = (error: Error): void => handler.onError(handshakeError(error));
   let isConnected = false;
   socket.once('error', onError);
@@ -36,7 +56,7 @@ function connectByTls(
     socket.removeListener('error', onError);
     // It begins to read when the connection is started.
     socket.pause();
-    const connection = new SocketConnection(socket, { isMember: false });
+    const connection = new SocketConnection(socket, { isMember: false }, tcp);
     socket.on('data', (bytes: Buffer) => connection.onRead(bytes, bytes.length));
     handler.onConnect(connection);
   });

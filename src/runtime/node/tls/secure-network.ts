@@ -32,6 +32,7 @@ import { isMember, MEMBER_NAME } from './certificate-files.ts';
 import { notOfMember, type Credentials } from './credentials.ts';
 import { firstBytesOf, isHandshake, turnAway } from './first-bytes.ts';
 import { handshakeError, isInPlainText } from './handshake-error.ts';
+import { overTcp } from './over-tcp.ts';
 
 const HANDSHAKE_MS = 10_000;
 /** For so long a member that did not speak TLS is called plainly. */
@@ -109,15 +110,22 @@ export class SecureNetwork implements Network {
   connect(address: Address, handler: ConnectHandler, security: Security = 'plain'): ConnectAttempt {
     if (security === 'plain') return this.#plain.connect(address, handler);
     const name = `${address.host} ${address.port}`;
-    const { allowsPlain } = this.#options;
-    if (allowsPlain && (this.#plainUntilMs.get(name) ?? 0) > Date.now()) {
+    if (this.#options.allowsPlain && (this.#plainUntilMs.get(name) ?? 0) > Date.now()) {
       return this.#connectPlainly(address, handler);
     }
+    const options = { ...SOCKET_OPTIONS, host: address.host, port: address.port };
+    return overTcp(options, handler, (tcp) => this.#shakeHands(tcp, name, address, handler));
+  }
+
+  #shakeHands(
+    tcp: Socket,
+    name: string,
+    address: Address,
+    handler: ConnectHandler,
+  ): ConnectAttempt {
     let attempt: ConnectAttempt | undefined;
     const socket = connectSecurely({
-      ...SOCKET_OPTIONS,
-      host: address.host,
-      port: address.port,
+      socket: tcp,
       secureContext: this.#credentials.context,
       servername: MEMBER_NAME,
       ALPNProtocols: [LINE_END],
@@ -126,7 +134,7 @@ export class SecureNetwork implements Network {
     const onError = (error: NodeJS.ErrnoException): void => {
       // Some close where they do not understand.
       const isPlain = isInPlainText(error) || error.code === 'ECONNRESET';
-      if (allowsPlain && !socket.connecting && isPlain) {
+      if (this.#options.allowsPlain && isPlain) {
         this.#plainUntilMs.set(name, Date.now() + PLAIN_MS);
         attempt = this.#connectPlainly(address, handler);
       } else {
@@ -138,7 +146,8 @@ export class SecureNetwork implements Network {
       socket.removeListener('error', onError);
       this.#plainUntilMs.delete(name);
       const fault = this.#faultOf(socket);
-      const connection = fault === undefined ? this.#over(socket, { isMember: true }) : undefined;
+      const connection =
+        fault === undefined ? this.#over(socket, { isMember: true }, tcp) : undefined;
       if (connection !== undefined) {
         handler.onConnect(connection);
         return;
@@ -214,13 +223,13 @@ export class SecureNetwork implements Network {
     this.#options.onRefused(socket.remoteAddress ?? 'a caller that has gone', reason);
   }
 
-  #over(socket: TLSSocket, secured: Secured): Connection | undefined {
+  #over(socket: TLSSocket, secured: Secured, tcp?: Socket): Connection | undefined {
     const certificate = socket.getPeerX509Certificate();
     if (certificate !== undefined) {
       this.#certified.set(socket, certificate);
       socket.once('close', () => this.#certified.delete(socket));
     }
-    return connectionOver(socket, { secured });
+    return connectionOver(socket, { secured, tcp });
   }
 
   /** Whoever was let in by an authority that is not known any more. */

@@ -1,0 +1,31 @@
+/** Connects by TCP first, and has TLS laid over that: Node resets no socket but one of TCP. */
+import { connect, type Socket, type TcpNetConnectOpts } from 'node:net';
+import type { ConnectAttempt, ConnectHandler } from '../../ports.ts';
+import { handshakeError } from './handshake-error.ts';
+
+export function overTcp(
+  options: TcpNetConnectOpts,
+  handler: ConnectHandler,
+  secure: (tcp: Socket) => ConnectAttempt,
+): ConnectAttempt {
+  const tcp = connect(options);
+  const onError = (error: Error): void => handler.onError(handshakeError(error));
+  let handshake: ConnectAttempt | undefined;
+  tcp.once('error', onError);
+  tcp.once('connect', () => {
+    tcp.removeListener('error', onError);
+    tcp.on('error', () => {});
+    handshake = secure(tcp);
+  });
+  return {
+    cancel: () => {
+      if (handshake !== undefined) {
+        handshake.cancel();
+        return;
+      }
+      tcp.removeListener('error', onError);
+      tcp.on('error', () => {});
+      tcp.destroy();
+    },
+  };
+}
