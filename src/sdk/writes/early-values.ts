@@ -150,6 +150,8 @@ export class EarlyValues<Value> {
         } catch (error) {
           this.#options.onTrouble(key, error);
           this.#unconfirmed.add(key, kept);
+          // Its note takes several calls in a row, which may fail for long: the old value is not to wait for it.
+          this.#cache.removeLater(this.#options.named(key));
           return false;
         }
       }),
