@@ -10,7 +10,8 @@ const PAUSE_MS_MAX = 5_000;
 export class UntilDone<About = undefined> {
   readonly #timers: ClientRuntime['timers'];
   readonly #run: (key: string, about: About) => Promise<void>;
-  readonly #keys = new Map<string, About>();
+  /** Each `add` makes an entry of its own: a try that began before it does not end it. */
+  readonly #keys = new Map<string, { readonly about: About }>();
   #timer: Timer | undefined;
   #pauseMs = PAUSE_MS_FIRST;
   #isClosed = false;
@@ -23,7 +24,7 @@ export class UntilDone<About = undefined> {
   /** In place of what was to be done for the key before. */
   add(key: string, about: About): void {
     this.#keys.delete(key);
-    this.#keys.set(key, about);
+    this.#keys.set(key, { about });
     const [oldest] = this.#keys.keys();
     if (oldest !== undefined && this.#keys.size > KEYS_MAX) this.#keys.delete(oldest);
     this.#schedule();
@@ -52,9 +53,9 @@ export class UntilDone<About = undefined> {
   async #runSome(): Promise<void> {
     const some = Array.from(this.#keys).slice(0, PORTION_MAX);
     const outcomes = await Promise.allSettled(
-      some.map(async ([key, about]) => {
-        await this.#run(key, about);
-        if (this.#keys.get(key) === about) this.#keys.delete(key);
+      some.map(async ([key, entry]) => {
+        await this.#run(key, entry.about);
+        if (this.#keys.get(key) === entry) this.#keys.delete(key);
       }),
     );
     const isDone = outcomes.some(({ status }) => status === 'fulfilled');
