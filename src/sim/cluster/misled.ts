@@ -4,7 +4,7 @@
  * does not promise.
  */
 import type { SimProcess } from '../process.ts';
-import type { KeyRead } from './key-history.ts';
+import type { KeyRead, KeyWrite } from './key-history.ts';
 import { LEASE_US_MAX } from './scenario.ts';
 
 /** Until when any of them may have acted so. */
@@ -15,8 +15,9 @@ export function misledUntilUs(processes: readonly SimProcess[]): number {
   return lastUs + LEASE_US_MAX;
 }
 
-/** Whether the process may have answered this read so. */
-export function mayHaveMisled({ clock }: SimProcess, { calledAtUs, returnedAtUs }: KeyRead) {
+/** Whether the process may have answered this call so. */
+export function mayHaveMisled({ clock }: SimProcess, call: KeyRead | KeyWrite): boolean {
+  const { calledAtUs, returnedAtUs = Infinity } = call;
   return clock.lapses.some(
     ({ untilUs }) => returnedAtUs >= untilUs && calledAtUs < untilUs + LEASE_US_MAX,
   );

@@ -311,10 +311,14 @@ export class ShardJudge {
   }
 
   /** Why the read must not miss the write; undefined: it may. */
-  faultOfMiss({ place, loss }: TrackedWrite, read: KeyRead): string | undefined {
+  faultOfMiss(write: TrackedWrite, read: KeyRead): string | undefined {
+    const { place, loss } = write;
     if (place === undefined) return 'nobody knows where it was';
+    // A deletion that found nothing leaves no effect which tells whose answer it had.
+    const calls = place.kind !== 'own' && write.value === undefined ? [read, write] : [read];
     const isOfTheMisled = this.#leads.some(
-      ({ epoch, process }) => epoch < place.epoch && mayHaveMisled(process, read),
+      ({ epoch, process }) =>
+        epoch < place.epoch && calls.some((call) => mayHaveMisled(process, call)),
     );
     if (isOfTheMisled) return undefined;
     if (loss !== undefined && loss.atUs <= read.returnedAtUs) return loss.fault;
