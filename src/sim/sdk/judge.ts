@@ -147,12 +147,17 @@ export class Judge implements ServiceListener {
 
   /** Whether this write was over, or made by the same service before, when the accepted one began. */
   #isOlder(write: string, accepted: CallRecord): boolean {
-    const { settings, nodes } = this.#options;
     const [service] = write.split('.');
-    const isOfSame = service === accepted.service;
-    // One that was started anew knows its earlier writes by their age alone.
-    if (isOfSame && !this.#hasEnded) return numberOf(write) < numberOf(accepted.write ?? '');
     const other = this.#behind.get(write);
+    // One that was started anew knows its earlier writes by their age alone.
+    if (service === accepted.service && !this.#hasEnded) {
+      if (numberOf(write) >= numberOf(accepted.write ?? '')) return false;
+      // Another service may have taken it for the newest, and brought it in place of its own.
+      const isShared = [...this.#behind.values()].some(
+        (call) => call.key === accepted.key && call.service !== service,
+      );
+      return !(isShared && this.#mayHaveLostOrder(other ?? accepted));
+    }
     // Its service has ended in the middle of it.
     if (other === undefined) return write === FIRST_WRITE;
     const { writesApartMs } = this.#options;
@@ -160,10 +165,14 @@ export class Judge implements ServiceListener {
     if (apartUs <= writesApartMs * 1000 + this.#wallsApartUs) return false;
     // What it had sent to the origin may have come there after its end.
     if (this.#forgetful.has(service)) return false;
-    if (misledUntilUs(nodes) > other.atUs) return false;
-    // A failover may lose which was the later one, unless a quorum has it.
-    const mayLose = settings.tenant !== 'quorum';
-    return !(mayLose && this.#failoversUs.some((atUs) => atUs >= other.atUs));
+    return !this.#mayHaveLostOrder(other);
+  }
+
+  /** Whether the cache may have lost which writes came after this one: a failover may, unless a quorum has it. */
+  #mayHaveLostOrder({ atUs }: CallRecord): boolean {
+    const { settings, nodes } = this.#options;
+    if (misledUntilUs(nodes) > atUs) return true;
+    return settings.tenant !== 'quorum' && this.#failoversUs.some((failedUs) => failedUs >= atUs);
   }
 
   /** What is written behind is read once the origin has it all. */
