@@ -5,8 +5,8 @@
  * Promise: each job that was acknowledged is given to the group, and read. The group is given none twice as a new
  * one. Only a failover that was allowed to lose the write, or the taking, excuses it.
  *
- * Ids go by clocks. Where a failover has lost the newest ones, a job may get an id below those that were read
- * before: who goes by ids passes it over.
+ * Ids go by clocks. Where a failover has lost the newest ones, a job may get an id below theirs: who has had one
+ * of those, however late, and goes by ids passes it over.
  */
 import type { Reply } from '../../resp/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
@@ -26,8 +26,6 @@ const LOWEST = '0-0';
 interface Job {
   readonly write: TrackedWrite;
   readonly id: string;
-  /** Whether somebody had gone on beyond its id before it was added. */
-  readonly isBehind: boolean;
 }
 
 interface Entry {
@@ -42,6 +40,8 @@ export class JobStream extends JobClient {
   readonly #given = new Map<string, TrackedWrite[]>();
   readonly #taken = new Set<string>();
   readonly #read = new Set<string>();
+  /** The ids that somebody has gone on to, each with the number of its job. */
+  readonly #reached: Array<{ readonly id: string; readonly number: number }> = [];
   #jobs = 0;
   #isAdding = false;
   #readUpTo = LOWEST;
@@ -75,15 +75,13 @@ export class JobStream extends JobClient {
     }
     const job = `${this.options.name}.${(this.#jobs += 1)}`;
     const write = this.newWrite(job);
-    const [readUpTo, takenUpTo] = [this.#readUpTo, this.#takenUpTo];
     this.#isAdding = true;
     this.call(router, ['XADD', this.key, '*', FIELD, job], (outcome) => {
       this.#isAdding = false;
       const id = outcome.kind === 'reply' ? valueIn(outcome.reply) : undefined;
       if (id !== undefined) {
         this.acknowledge(write);
-        const isBehind = compare(id, readUpTo) <= 0 || compare(id, takenUpTo) <= 0;
-        this.#added.set(job, { write, id, isBehind });
+        this.#added.set(job, { write, id });
       }
       goOn();
     });
@@ -144,6 +142,7 @@ export class JobStream extends JobClient {
     for (const { id, job } of entries) {
       if (job !== undefined) this.#taken.add(job);
       this.#takenUpTo = later(this.#takenUpTo, id);
+      this.#reach({ id, job });
     }
     this.call(router, ['XACK', this.key, GROUP, ...entries.map(({ id }) => id)], () => {
       if (this.#isAdding) goOn();
@@ -169,6 +168,7 @@ export class JobStream extends JobClient {
       const entries = outcome.kind === 'reply' ? entriesOfOne(outcome.reply) : [];
       for (const { id, job } of entries) {
         this.#readUpTo = later(this.#readUpTo, id);
+        this.#reach({ id, job });
         if (job !== undefined) this.#read.add(job);
       }
       const { simulation } = this.options;
@@ -182,6 +182,16 @@ export class JobStream extends JobClient {
     });
   }
 
+  #reach({ id, job }: Entry): void {
+    this.#reached.push({ id, number: job === undefined ? this.#jobs : numberOf(job) });
+  }
+
+  /** Whether somebody has gone on beyond its id by an earlier job. */
+  #isBehind(job: string, id: string): boolean {
+    const own = numberOf(job);
+    return this.#reached.some((other) => other.number < own && compare(id, other.id) <= 0);
+  }
+
   #seenFrom(calledAtUs: number): KeyRead {
     return { calledAtUs, returnedAtUs: this.options.simulation.queue.nowUs, value: undefined };
   }
@@ -193,8 +203,8 @@ export class JobStream extends JobClient {
       const why = whyKept(first, { calledAtUs, returnedAtUs, value: job });
       if (why !== undefined) return `${job} of ${this.key} was given as a new one twice: ${why}`;
     }
-    for (const [job, { write, isBehind, id }] of this.#added) {
-      if (isBehind) continue;
+    for (const [job, { write, id }] of this.#added) {
+      if (this.#isBehind(job, id)) continue;
       const missed = [
         { what: 'given to nobody', had: this.#taken, seen: this.#emptied },
         { what: 'not read', had: this.#read, seen: this.#ended },
@@ -225,5 +235,7 @@ function compare(one: string, other: string): number {
   const [otherMs, otherNumber] = other.split('-').map(Number);
   return ms - otherMs || number - otherNumber;
 }
+
+const numberOf = (job: string): number => Number(job.split('.')[1]);
 
 const later = (one: string, other: string): string => (compare(one, other) < 0 ? other : one);
