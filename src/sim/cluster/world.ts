@@ -139,6 +139,8 @@ export class ClusterSubject implements Subject {
   readonly lostWrites = new Map<TrackedWrite, Account>();
   readonly #supervisor: Supervisor;
   #isReadingAll = false;
+  /** By whose map the copies were last looked at. A moment later only one that stands still may seem to lead. */
+  #lastLeader: MetaPeer | undefined;
   #leaders = 0;
   #lookedAtUs = -Infinity;
   #missing: string | undefined = 'nobody has looked yet';
@@ -267,6 +269,7 @@ export class ClusterSubject implements Subject {
     const core = this.#supervisor.core.filter(({ name }) => isNode(name));
     const peer = this.leadingPeer();
     if (peer === undefined) return 'no meta peer leads';
+    this.#lastLeader = peer;
     const missing = this.#convergence.pending(peer, core);
     if (missing !== undefined || this.#isReadingAll) return missing;
     this.#isReadingAll = true;
@@ -306,7 +309,7 @@ export class ClusterSubject implements Subject {
 
   finalChecks(): void {
     this.#checkHistories();
-    const peer = this.leadingPeer();
+    const peer = this.#lastLeader;
     const words = peer && this.#convergence.difference(peer, this.#supervisor.core);
     if (words !== undefined) throw new OracleViolation('equal-copies', words);
   }
