@@ -55,11 +55,15 @@ export class SimProcess {
   tlsOf: (life: number) => SimTls = () => 'none';
   /** Each callback takes this long, and what is due meanwhile waits. */
   callbackUs = 0;
+  /** For how long it was paused while its clock went on, in all pauses that are over. */
+  heldUpUs = 0;
   readonly #simulation: Simulation;
   readonly #settings: ProcessSettings;
   #status: 'running' | 'paused' | 'down' = 'down';
   #hasPower = true;
   #life = 0;
+  /** By its own clock. */
+  #pausedAtUs = 0;
   #isAsleep = false;
   #isStarved = false;
   /** Somebody else looks at it: what it is asked takes no time. */
@@ -161,12 +165,15 @@ export class SimProcess {
 
   /** Nothing is called until `resume`; its clock goes on. */
   pause(): void {
-    if (this.#status === 'running') this.#status = 'paused';
+    if (this.#status !== 'running') return;
+    this.#status = 'paused';
+    this.#pausedAtUs = this.clock.monotonicUs();
   }
 
   resume(): void {
     if (this.#status !== 'paused' || this.#isAsleep) return;
     this.#status = 'running';
+    this.heldUpUs += this.clock.monotonicUs() - this.#pausedAtUs;
     if (this.#isStarved) this.#backlog = sorted(this.#backlog, ({ what }) => what !== 'timer');
     else this.#shuffleBacklog();
     this.#isStarved = false;

@@ -1,18 +1,21 @@
 /**
- * Notices a call that goes on when its time is up, by the clock of the process that it is of. So it
- * holds nothing against the client for what the process itself has slept through.
+ * Notices a call that goes on when its time is up, by the clock of the process that it is of. It
+ * holds nothing against the client for what the process itself has slept through, or was paused for.
  */
 import type { Timer, Timers } from '../../runtime/index.ts';
+import type { SimProcess } from '../process.ts';
 
 /** Timers may be this late, and what they begin may take as long again. */
 const LATE_MS = 100;
 
 export class Deadline {
+  readonly #process: SimProcess;
   readonly #timers: Timers;
   readonly #onOverdue: () => void;
   #timer: Timer | undefined;
 
-  constructor(timers: Timers, onOverdue: () => void) {
+  constructor(process: SimProcess, timers: Timers, onOverdue: () => void) {
+    this.#process = process;
     this.#timers = timers;
     this.#onOverdue = onOverdue;
   }
@@ -20,9 +23,15 @@ export class Deadline {
   /** From now on the call has so long. */
   set(milliseconds: number): void {
     this.clear();
+    const { heldUpUs } = this.#process;
+    const check = (): void => {
+      const lostMs = (this.#process.heldUpUs - heldUpUs) / 1000;
+      if (lostMs > 0) this.set(Math.min(milliseconds, lostMs));
+      else this.#onOverdue();
+    };
     this.#timer = this.#timers.after(milliseconds + LATE_MS, () => {
-      // A process that was paused has its timers come together.
-      this.#timer = this.#timers.after(LATE_MS, this.#onOverdue);
+      // A process that is slow has its timers come together.
+      this.#timer = this.#timers.after(LATE_MS, check);
     });
   }
 

@@ -226,7 +226,9 @@ export class ServiceProcess {
     const service = life.process.name;
     const atUs = simulation.queue.nowUs;
     const about = { ...call, service, tenant: settings.tenant, atUs, askedUs: atUs };
-    const deadline = new Deadline(life.runtime.timers, () => listener.onOverdue?.(service, call));
+    const deadline = new Deadline(life.process, life.runtime.timers, () =>
+      listener.onOverdue?.(service, call),
+    );
     let ended: Ended;
     life.calls.add(call);
     try {
