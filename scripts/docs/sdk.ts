@@ -72,7 +72,7 @@ ${rows.join('\n')}
 
 ## When something fails
 
-Every error is a \`CachectlError\` with a \`code\` of [errors](errors.md). A call is settled within its timeout, whatever the network does. After \`ERR_CACHECTL_TIMEOUT\` and \`ERR_CACHECTL_CONNECT\` a write may have been carried out all the same. Where the client gives a connection up with a write under way, it resets it, so that the write does not come after later ones. If the network loses the reset, the node counts the connection for up to 5 minutes more.
+Every error is a \`CachectlError\` with a \`code\` of [errors](errors.md). A call is settled within its timeout, whatever the network does. After \`ERR_CACHECTL_TIMEOUT\` and \`ERR_CACHECTL_CONNECT\` a write may have been carried out all the same. Where the client gives a connection up with a write under way, it resets it. A node that sees the reset drops the write, which might else come after later ones. A node does not see it if the network loses it, or while it has stopped reading from that client. After a lost reset the node counts the connection until it sends on it, or until keepalive ends it after about 5 minutes.
 
 Cache trouble is a miss: \`get\` and \`getMany\` answer \`undefined\` where the node is not reached, does not answer in time, has too much to do, or answers an error. \`stats().readsFailedAsMiss\` counts them. \`onReadError: 'throw'\` turns that off. Mistakes, such as a wrong secret or an option that is not allowed, are always errors.
 

@@ -3,7 +3,7 @@
  * It counts the time in which the machine sleeps, and no step of the wall clock moves it.
  *
  * A `ContinuousClock` also sees a virtual machine that was paused and had its wall clock put right.
- * That is worth its leaps to the holder of a lease; a client never asks for the time of day.
+ * That is worth its leaps to the holder of a lease, and not to a client's cache.
  */
 import type { Clock } from './ports.ts';
 

@@ -82,13 +82,15 @@ export class SimClock implements Clock {
 
   /** It wakes; harmless where it has not slept. */
   goOn(): void {
-    if (this.#sleep !== undefined && this.#sleep.sinceUs > this.#queue.nowUs) {
-      this.#sleep = undefined;
-      this.#wasSetBack = false;
-    }
     if (this.#sleep === undefined) return;
     const { sinceUs, wallRuns } = this.#sleep;
     const untilUs = this.#queue.nowUs;
+    // All of the sleep was within a long callback.
+    if (sinceUs > untilUs) {
+      this.#sleep = undefined;
+      this.#wasSetBack = false;
+      return;
+    }
     const nowUs = this.monotonicUs();
     this.#wallAheadUs += this.#sleptWallUs();
     this.#sleptUs += this.#sleptWallUs();
