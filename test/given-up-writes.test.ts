@@ -1,0 +1,115 @@
+/**
+ * A machine sends again what a cut has lost, also after the connection was closed. A write that a proxy or a
+ * node has given up would so come to its primary after later ones.
+ */
+import { describe, expect, test } from 'vitest';
+import { Carrier } from '../src/node/cluster/carrier.ts';
+import { Link } from '../src/proxy/link.ts';
+import { CHANGES, NOBODY } from '../src/proxy/request.ts';
+import { encodeRequest } from '../src/resp/index.ts';
+import { OutputBuffer, type Connection, type Runtime } from '../src/runtime/index.ts';
+import { CALM_NETWORK, Simulation } from '../src/sim/index.ts';
+
+const PRIMARY = { host: 'primary', port: 7000 };
+const WAY = [PRIMARY, 'plain'] as const;
+/** Linux sends again for a quarter of an hour. */
+const NETWORK = { ...CALM_NETWORK, giveUpUs: 900_000_000 };
+
+/** Gives a function that sends a write. */
+type Sender = (runtime: Runtime, onGivenUp: () => void) => (value: string) => void;
+
+const proxy: Sender = (runtime, onGivenUp) => {
+  const link: Link = new Link(
+    runtime,
+    { way: WAY, greeting: [['PING']] },
+    {
+      underWay: { bytes: 0, bytesMax: 1024 },
+      onWritten: () => runtime.timers.defer(() => link.flush()),
+      onSentBack() {},
+      onLost: onGivenUp,
+    },
+  );
+  const look = (): void => {
+    link.look(runtime.clock.monotonicUs());
+    runtime.timers.after(100, look);
+  };
+  look();
+  return (value) => {
+    encodeRequest(link.out, ['SET', 'key', value]);
+    link.add(NOBODY, 0, 0, CHANGES, 1, runtime.clock.monotonicUs());
+  };
+};
+
+const carrier: Sender = (runtime, onGivenUp) => {
+  const carrying = new Carrier(runtime, WAY, ['PING'], onGivenUp);
+  return (value) =>
+    carrying.carry(
+      (out) => encodeRequest(out, ['SET', 'key', value]),
+      () => {},
+    );
+};
+
+/** Sends one write before a cut of that length and one into it. */
+function writeIntoCut(sender: Sender, cutMs: number) {
+  const simulation = new Simulation({ seed: 1, network: NETWORK });
+  const run = (ms: number): void => simulation.queue.runUntil(simulation.queue.nowUs + ms * 1000);
+  const start = (name: string, program: (runtime: Runtime) => void) => {
+    const process = simulation.addProcess({
+      name,
+      zone: 'z1',
+      clock: { offsetUs: 0, driftPpm: 0, wallUs: 0 },
+      timerLatenessUsMax: 0,
+      decideDisk: () => ({ delayUs: 1 }),
+      program,
+    });
+    process.start();
+    run(1);
+    return process;
+  };
+  const outcome = { arrived: [] as string[], isGivenUp: false };
+  const answer = (connection: Connection): void =>
+    connection.start({
+      onData(bytes, from, to) {
+        const [, , command, , , , value] = Buffer.from(bytes.subarray(from, to))
+          .toString()
+          .split('\r\n');
+        if (command === 'SET') outcome.arrived.push(value);
+        const reply = new OutputBuffer(8);
+        reply.append(Buffer.from('+OK\r\n'));
+        connection.send(reply);
+      },
+      onDrain() {},
+      onEnd: () => connection.close(),
+      onClose() {},
+    });
+  const primary = start(PRIMARY.host, ({ network }) =>
+    network.listen(PRIMARY, { onListening() {}, onError() {}, onConnection: answer }),
+  );
+  let send: ReturnType<Sender>;
+  const from = start('sender', (runtime) => {
+    send = sender(runtime, () => (outcome.isGivenUp = true));
+  });
+  from.enter(from.life, 'write', () => send('before'));
+  run(100);
+  const link = simulation.network.link(from, primary);
+  simulation.network.cut(link);
+  from.enter(from.life, 'write', () => send('within'));
+  run(cutMs);
+  const { isGivenUp } = outcome;
+  simulation.network.heal(link);
+  run(60_000);
+  return { arrived: outcome.arrived, isGivenUp };
+}
+
+describe.each([
+  ['a proxy', proxy],
+  ['a node that carries it on', carrier],
+])('a write that %s has sent into a cut', (_, sender) => {
+  test('arrives when the cut heals in time', () => {
+    expect(writeIntoCut(sender, 500)).toEqual({ arrived: ['before', 'within'], isGivenUp: false });
+  });
+
+  test('never arrives once it is given up', () => {
+    expect(writeIntoCut(sender, 20_000)).toEqual({ arrived: ['before'], isGivenUp: true });
+  });
+});
