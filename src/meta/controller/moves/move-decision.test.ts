@@ -128,6 +128,33 @@ test('a copy that leaves stays where the one in its place has died', () => {
   }
 });
 
+describe.each([
+  ['was to have no successor', null],
+  ['has lost its successor', ahead],
+])('a copy that leaves and %s', (_, to) => {
+  const move = moveOf({ from: other, to, phase: 'dropping', leavesAt: asEpoch(7) });
+  const view = viewOf(
+    { replicas: [behind], learners: [other] },
+    new Map([[behind, reportOf(100)]]),
+  );
+  const isLive = (node: NodeId) => node !== other;
+
+  test('stays where the shard has too few', () => {
+    const change = { replicas: [behind, other], learners: [] };
+    expect(decideMove(move, view)).toMatchObject({ phase: 'aborted', change });
+  });
+
+  test('goes where the shard has enough', () => {
+    expect(decideMove(move, { ...view, copies: 2 })).toMatchObject({ phase: 'done' });
+  });
+
+  test('is waited for as long as its node may come back', () => {
+    expect(decideMove(move, { ...view, isLive })).toEqual({ kind: 'wait' });
+    const isGone = (node: NodeId) => !isLive(node);
+    expect(decideMove(move, { ...view, isLive, isGone })).toMatchObject({ phase: 'done' });
+  });
+});
+
 test.each([
   [0, 'pending', 'copying'],
   [1, 'pending', 'waits'],

@@ -11,7 +11,8 @@
  * is asked in a failover, but a primary that has this map does not count it any more. By the second
  * it goes, once the primary has shown that it has this map, and enough of the replicas all that it
  * had by then. Were it to go at once, it might take along the only copy of a write beside that of
- * the primary, which has counted it.
+ * the primary, which has counted it. It stays where nobody has taken its place and the shard has too
+ * few copies by then: nodes may have come and gone since the move was planned.
  *
  * What a step rests on is in the store, but for the answers to freeze and seal, which a new leader
  * asks for again: under the same id, since that is the revision at which switching began.
@@ -284,12 +285,22 @@ function drop(move: Move, view: MoveView): MoveDecision {
     const others = replicas.filter((node) => node !== to);
     return back(others, 'the target died too soon');
   }
+  if (isMissed(move, view)) {
+    return view.isLive(from) ? back(replicas, 'the shard has too few copies without it') : WAIT;
+  }
   if (isReplaced(view)) return { kind: 'step', phase: 'done', change: { learners: rest } };
   // None of those that stay has what this one has, or will have it before long.
   const isInVain = replicas.every((node) => view.reportOf(node)?.isLacking === true);
   return replicas.length > 0 && isInVain
     ? back(replicas, 'no other replica has room for it')
     : WAIT;
+}
+
+/** Whether nobody has taken the place of a source that is of use, or may be again, and a place is free. */
+function isMissed({ from, to }: Move, { shard, copies, isGone, reportOf }: MoveView): boolean {
+  if (from === null || isGone(from) || reportOf(from)?.isLacking === true) return false;
+  const left = replicaSet(shard).filter((node) => !isGone(node));
+  return left.length < copies && (to === null || !replicaSet(shard).includes(to));
 }
 
 /** Whether enough replicas have all that the source may have been counted for. */
