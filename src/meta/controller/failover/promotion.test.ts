@@ -328,6 +328,8 @@ describe('a promotion', () => {
       for (const node of others) failover.report(node, [{ epoch: 3, offset }]);
       expect(promoted(failover.step(1000))).toEqual(isAwaited ? [] : [others[0]]);
       failover.alive.delete(late);
+      if (isAwaited) expect(promoted(failover.step())).toEqual([]);
+      failover.setState(late, 'down');
       expect(promoted(failover.step())).toEqual([others[0]]);
     }
   });

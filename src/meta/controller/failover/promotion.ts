@@ -89,7 +89,7 @@ export class PromotionLoop implements ControllerLoop {
     if (!fleet.isAnyUp) this.#lostSinceUs.clear();
     keepTime(this.#lostSinceUs, new Set(lost.map(({ id }) => id)), time.nowUs);
     const asked = lost.flatMap(({ replicas, learners }) => [...replicas, ...learners]);
-    const living = new Set(asked.filter((node) => fleet.isLive(node)));
+    const living = new Set(asked.filter((node) => !fleet.isDown(node)));
     keepTime(this.#livingSinceUs, living, time.nowUs);
     if (lost.length === 0) {
       this.#seal = undefined;
@@ -180,10 +180,10 @@ export class PromotionLoop implements ControllerLoop {
     });
   }
 
-  /** Whether it lives and has not said how far its copy is, though it may still do so. */
+  /** Whether it lives, by the store, and has not said how far its copy is, though it may still do so. */
   #owesAnswer(fleet: Fleet, { positions }: Asked, node: NodeId, nowUs: number): boolean {
     const sinceUs = this.#livingSinceUs.get(node) ?? nowUs;
-    return fleet.isLive(node) && !positions.has(node) && nowUs < sinceUs + LOST_US;
+    return !fleet.isDown(node) && !positions.has(node) && nowUs < sinceUs + LOST_US;
   }
 
   /**
