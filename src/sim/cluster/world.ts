@@ -139,7 +139,7 @@ export class ClusterSubject implements Subject {
   readonly lostWrites = new Map<TrackedWrite, Account>();
   readonly #supervisor: Supervisor;
   #isReadingAll = false;
-  /** By whose map the copies were last looked at. A moment later only one that stands still may seem to lead. */
+  /** The last that began to lead: between two terms, only one that stands still may seem to. */
   #lastLeader: MetaPeer | undefined;
   #leaders = 0;
   #lookedAtUs = -Infinity;
@@ -269,7 +269,8 @@ export class ClusterSubject implements Subject {
     const core = this.#supervisor.core.filter(({ name }) => isNode(name));
     const peer = this.leadingPeer();
     if (peer === undefined) return 'no meta peer leads';
-    this.#lastLeader = peer;
+    // The leases that it has given run for a moment yet, and then all may change.
+    if (this.leader()?.status !== 'running') return 'the meta leader stands still';
     const missing = this.#convergence.pending(peer, core);
     if (missing !== undefined || this.#isReadingAll) return missing;
     this.#isReadingAll = true;
@@ -372,6 +373,7 @@ export class ClusterSubject implements Subject {
     this.#chronicle.stepped(process, peer);
     if (peer.isLeading && !running.wasLeading) {
       this.#leaders += 1;
+      this.#lastLeader = peer;
       this.#simulation.note(process, 'leads');
       this.#simulation.sometimes(this.#leaders > 1, 'cluster: a second leader takes over');
       this.#simulation.signal('leading', process);
