@@ -211,7 +211,7 @@ export class ShardJudge {
     const { epoch, kind, bootId, oldPrimary } = handover;
     const last = this.#handovers.at(-1);
     // Where a node is given the shard again before it has led, what it lacks was lost the first time.
-    const isAgain = kind === 'renewed' && last?.kind === 'renewed' && last.bootId === bootId;
+    const isAgain = kind === 'renewed' && last !== undefined && last.bootId === bootId;
     if (isAgain && !this.#leads.some((lead) => lead.epoch === last.epoch)) {
       this.#handovers.push({ ...last, epoch });
       return;
