@@ -7,13 +7,13 @@ import { Carrier } from '../src/node/cluster/carrier.ts';
 import { Link } from '../src/proxy/link.ts';
 import { CHANGES, NOBODY } from '../src/proxy/request.ts';
 import { encodeRequest } from '../src/resp/index.ts';
+import { RpcWorld } from '../src/rpc/test-support.ts';
 import { OutputBuffer, type Connection, type Runtime } from '../src/runtime/index.ts';
-import { CALM_NETWORK, Simulation } from '../src/sim/index.ts';
 
 const PRIMARY = { host: 'primary', port: 7000 };
 const WAY = [PRIMARY, 'plain'] as const;
 /** Linux sends again for a quarter of an hour. */
-const NETWORK = { ...CALM_NETWORK, giveUpUs: 900_000_000 };
+const NETWORK = { giveUpUs: 900_000_000 };
 
 /** Gives a function that sends a write. */
 type Sender = (runtime: Runtime, onGivenUp: () => void) => (value: string) => void;
@@ -51,21 +51,8 @@ const carrier: Sender = (runtime, onGivenUp) => {
 
 /** Sends one write before a cut of that length and one into it. */
 function writeIntoCut(sender: Sender, cutMs: number) {
-  const simulation = new Simulation({ seed: 1, network: NETWORK });
-  const run = (ms: number): void => simulation.queue.runUntil(simulation.queue.nowUs + ms * 1000);
-  const start = (name: string, program: (runtime: Runtime) => void) => {
-    const process = simulation.addProcess({
-      name,
-      zone: 'z1',
-      clock: { offsetUs: 0, driftPpm: 0, wallUs: 0 },
-      timerLatenessUsMax: 0,
-      decideDisk: () => ({ delayUs: 1 }),
-      program,
-    });
-    process.start();
-    run(1);
-    return process;
-  };
+  const world = new RpcWorld({ network: NETWORK });
+  const { simulation } = world;
   const outcome = { arrived: [] as string[], isGivenUp: false };
   const answer = (connection: Connection): void =>
     connection.start({
@@ -82,22 +69,23 @@ function writeIntoCut(sender: Sender, cutMs: number) {
       onEnd: () => connection.close(),
       onClose() {},
     });
-  const primary = start(PRIMARY.host, ({ network }) =>
+  const primary = world.add(PRIMARY.host, ({ network }) =>
     network.listen(PRIMARY, { onListening() {}, onError() {}, onConnection: answer }),
   );
   let send: ReturnType<Sender>;
-  const from = start('sender', (runtime) => {
+  const from = world.add('sender', (runtime) => {
     send = sender(runtime, () => (outcome.isGivenUp = true));
   });
+  world.run(1);
   from.enter(from.life, 'write', () => send('before'));
-  run(100);
+  world.run(100);
   const link = simulation.network.link(from, primary);
   simulation.network.cut(link);
   from.enter(from.life, 'write', () => send('within'));
-  run(cutMs);
+  world.run(cutMs);
   const { isGivenUp } = outcome;
   simulation.network.heal(link);
-  run(60_000);
+  world.run(60_000);
   return { arrived: outcome.arrived, isGivenUp };
 }
 

@@ -110,7 +110,7 @@ test('a copy that leaves stays where none of the others has room', () => {
   const reports = new Map([[ahead, reportOf(100, true)]]);
   const move = moveOf({ from: other, to: null, phase: 'dropping', leavesAt: asEpoch(7) });
   const change = { replicas: [ahead, other], learners: [] };
-  const view = viewOf({ replicas: [ahead], learners: [other] }, reports);
+  const view = { ...viewOf({ replicas: [ahead], learners: [other] }, reports), copies: 2 };
   expect(decideMove(move, view)).toMatchObject({ phase: 'aborted', change });
 });
 
