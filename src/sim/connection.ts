@@ -150,7 +150,8 @@ export class Pipe {
     const now = this.#network.simulation.queue.nowUs + from.clock.aheadUs;
     this.#unreadBytes += bytes.length;
     const last = this.#underWay.at(-1);
-    if (last !== undefined && 'bytes' in last && this.#lastSentUs === now) {
+    // Where the pipe is lost, the last piece under way is not the last that was sent.
+    if (!this.isLost && last !== undefined && 'bytes' in last && this.#lastSentUs === now) {
       this.#append(last.bytes, bytes);
       return;
     }

@@ -134,6 +134,58 @@ describe('a connection', () => {
     );
   });
 
+  test('gives its receiver the beginning of what was sent, without a gap, whatever befalls it', () => {
+    const step = fc.oneof(
+      { weight: 6, arbitrary: fc.record({ bytes: fc.constantFrom(1, 40, 3000, 200_000) }) },
+      { weight: 3, arbitrary: fc.record({ waitMs: fc.constantFrom(1, 3, 20, 500) }) },
+      {
+        weight: 3,
+        arbitrary: fc.record({
+          fault: fc.constantFrom('lose', 'cut', 'repair', 'pause', 'resume', 'reset', 'close'),
+        }),
+      },
+    );
+    fc.assert(
+      fc.property(fc.array(step, { minLength: 8, maxLength: 30 }), fc.nat(), (steps, seed) => {
+        const { simulation, a, b, client, server, run } = connectPair(
+          {
+            latency: { shape: 'uniform', minUs: 2000, spreadUs: 6000 },
+            split: [1, 3],
+            loss: [1, 9],
+          },
+          seed,
+        );
+        const { network } = simulation;
+        const link = network.link(a, b);
+        const faults = {
+          lose: () => network.loseConnections(a, b),
+          cut: () => network.cut(link),
+          repair: () => network.repair(link),
+          pause: () => server.connection.pause(),
+          resume: () => server.connection.resume(),
+          reset: () => client.connection.reset(),
+          close: () => client.connection.close(),
+        };
+        const sent: Buffer[] = [];
+        for (const each of steps) {
+          if ('fault' in each) faults[each.fault]();
+          else if ('waitMs' in each) run(each.waitMs);
+          else {
+            const bytes = Buffer.alloc(each.bytes, sent.length);
+            sent.push(bytes);
+            client.send(bytes);
+          }
+        }
+        faults.repair();
+        faults.resume();
+        run(60_000);
+        const beginning = Buffer.concat(sent).subarray(0, server.received.length);
+        expect(server.received.equals(beginning)).toBe(true);
+      }),
+      { numRuns: 300 },
+    );
+  });
+
   test('closes in order: what was sent arrives, then the end, then both sides are closed', () => {
     const { client, server, run } = connectPair();
     client.send('last words');
