@@ -93,6 +93,15 @@ describe('a node', () => {
     expect(leases.isAlive(node)).toBe(false);
   });
 
+  test.each(['inherited', 'registered'] as const)(
+    'that is %s and not heard yet is given more time, too, where the leader was held up',
+    (how) => {
+      const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
+      leases[how](node, 'one', 0);
+      expectDeathAt(leases, 600_000, HELD_US + BUSY_US);
+    },
+  );
+
   test('is heard as the boot that is registered, and as no other', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
     expect(leases.heard(heartbeat('one'), 0)).toBe(false);

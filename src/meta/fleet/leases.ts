@@ -30,8 +30,8 @@ interface Life {
   /** When its lease ends, unless it is heard. */
   untilUs: number;
   heartbeat: HeartbeatCall | undefined;
-  /** The connection that it was heard over is there. */
-  isConnected: boolean;
+  /** The connection that it was heard over has ended. One that was not heard yet may be on its way. */
+  isDisconnected: boolean;
   /** Its heartbeats are answered no more; what it holds runs out. */
   isExpiring: boolean;
   isDead: boolean;
@@ -95,7 +95,7 @@ export class Leases {
     const sinceUs = nowUs - (life.heardAtUs ?? nowUs);
     if (sinceUs > LATE_HEARTBEATS * this.#times.heartbeatMs * 1000) this.#lateAtUs = nowUs;
     life.heardAtUs = nowUs;
-    life.isConnected = true;
+    life.isDisconnected = false;
     life.untilUs = Math.max(life.untilUs, nowUs + this.#heldUs());
     life.heartbeat = heartbeat;
     return true;
@@ -104,7 +104,7 @@ export class Leases {
   /** The connection over which it was heard last has ended. */
   disconnected(node: NodeId): void {
     const life = this.#lives.get(node);
-    if (life !== undefined) life.isConnected = false;
+    if (life !== undefined) life.isDisconnected = true;
   }
 
   /** It has said that it acts as primary no more. */
@@ -132,7 +132,7 @@ export class Leases {
     const isBusy = nowUs - this.#lateAtUs < BUSY_FOR_MS * 1000;
     const moreUs = isBusy ? this.#rules.patienceMs(this.#times) * 1000 : 0;
     for (const life of this.#lives.values()) {
-      if (nowUs >= life.untilUs + (life.isConnected ? moreUs : 0)) life.isDead = true;
+      if (nowUs >= life.untilUs + (life.isDisconnected ? 0 : moreUs)) life.isDead = true;
     }
   }
 
@@ -167,7 +167,7 @@ export class Leases {
     const unheard = {
       heardAtUs: undefined,
       heartbeat: undefined,
-      isConnected: false,
+      isDisconnected: false,
       isExpiring: false,
       isDead: false,
       hasLeft: false,
