@@ -1,4 +1,4 @@
-/** On a busy machine nobody is dead: the cluster keeps its leader and its primaries, and serves on. */
+/** On a busy machine nobody is dead: the cluster keeps its primaries, also where its leader changes. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -7,25 +7,37 @@ import { parseScenarioFile } from '../scenario-file.ts';
 import { WORLDS } from '../worlds.ts';
 import { clusterWorld } from './index.ts';
 
-const name = join(import.meta.dirname, '../../../scenarios/cluster/busy-machine.yaml');
-
-test('a cluster on a busy machine goes on serving', { timeout: 300_000 }, () => {
+/** Five runs of a scenario, each with what was said while its faults lasted. */
+function runsOf(file: string) {
+  const name = join(import.meta.dirname, '../../../scenarios/cluster', file);
   const { resolve } = parseScenarioFile(readFileSync(name, 'utf8'), name, WORLDS);
-  for (let seed = 1; seed <= 5; seed += 1) {
+  return [1, 2, 3, 4, 5].map((seed) => {
     const scenario = resolve(seed);
     // Nobody administers meanwhile.
     const operations = scenario.operations.filter(({ client }) => client < 4);
-    const run = runScenario(clusterWorld, { ...scenario, operations });
-    const { failure, points, transitions } = run;
+    const { failure, points, transitions } = runScenario(clusterWorld, { ...scenario, operations });
     expect(failure, `seed ${seed}`).toBeUndefined();
-    const met = points.entries().flatMap(([point, { hits }]) => (hits > 0 ? [point] : []));
-    expect(met).toContain('cluster: a primary’s lease runs out');
-    expect(met).not.toContain('cluster: a client is told that the cluster is down');
     const words = transitions.map((transition) => transition.words);
     const from = words.findIndex((text) => text.startsWith('fault 0'));
     const to = words.findIndex((text) => text.startsWith('healed'));
-    const during = words.slice(from, to);
+    return { points, during: words.slice(from, to) };
+  });
+}
+
+const isTakeover = (text: string): boolean => /^leads$|is down$|^shard.*: failover/.test(text);
+
+test('a cluster on a busy machine goes on serving', { timeout: 300_000 }, () => {
+  for (const { points, during } of runsOf('busy-machine.yaml')) {
+    const met = points.entries().flatMap(([point, { hits }]) => (hits > 0 ? [point] : []));
+    expect(met).toContain('cluster: a primary’s lease runs out');
+    expect(met).not.toContain('cluster: a client is told that the cluster is down');
     expect(during.filter((text) => text.includes('no processor'))).toHaveLength(7);
-    expect(during.filter((text) => /^leads$|is down$|^shard.*: failover/.test(text))).toEqual([]);
+    expect(during.filter(isTakeover)).toEqual([]);
+  }
+});
+
+test('a new leader on a busy machine waits for nodes that are late', { timeout: 300_000 }, () => {
+  for (const { during } of runsOf('busy-election.yaml')) {
+    expect(during.filter(isTakeover)).toEqual(['leads']);
   }
 });
