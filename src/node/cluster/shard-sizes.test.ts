@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { shardBySlot, slotOfKey } from '../../cluster/index.ts';
+import { changeShards } from '../../cluster/index.ts';
 import { Engine, type Domain } from '../../engine/index.ts';
 import { idOf, mapOf } from './test-support.ts';
 import { ShardSizes } from './shard-sizes.ts';
@@ -126,4 +127,19 @@ test('counts are what there is, whatever comes, goes, expires, is evicted or flu
     }),
     { numRuns: 60 },
   );
+});
+
+test('a node has been given shards if it leads new ones, or its own in a new epoch', () => {
+  const sizes = new ShardSizes();
+  const [self, other] = [idOf('a'), idOf('b')];
+  const first = mapOf(1, [self, other]);
+  const [own, foreign] = first.shards.map(({ id }) => id);
+  const followed = changeShards(first, [{ id: own, replicas: [other] }]);
+  const away = changeShards(followed, [{ id: own, primary: null }]);
+  const back = changeShards(away, [{ id: own, primary: self }]);
+  const left = changeShards(back, [{ id: foreign, primary: null }]);
+  const taken = changeShards(left, [{ id: foreign, primary: self }]);
+  // The node hears nothing of the map in which it was away.
+  const given = [first, followed, back, left, taken].map((map) => sizes.lead(map, self));
+  expect(given).toEqual([true, false, true, false, true]);
 });

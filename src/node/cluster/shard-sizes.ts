@@ -6,7 +6,7 @@
  * is what it has in the shards that the node leads, from the moment when the map says so: however long
  * it takes to go through their records.
  */
-import type { NodeId, ShardMap } from '../../cluster/index.ts';
+import type { Epoch, NodeId, ShardMap } from '../../cluster/index.ts';
 import type { Domain, Engine, RecordObserver } from '../../engine/index.ts';
 import { slotIn } from '../slots.ts';
 
@@ -29,6 +29,7 @@ export class ShardSizes implements RecordObserver {
   readonly #byDomain: Array<Sizes | undefined> = [];
   /** By shard. */
   #isLed: readonly boolean[] = [];
+  #epochs: readonly Epoch[] = [];
 
   /** Where the records are that it is told of. */
   watch(arena: Engine['arena']): void {
@@ -44,15 +45,17 @@ export class ShardSizes implements RecordObserver {
   /**
    * There is a new map. Of shards that the node does not lead it has copies, or what is left of them.
    *
-   * @returns whether it leads shards that it did not lead before
+   * @returns whether it has been given shards: others, or its own anew after it was taken for dead
    */
   lead({ shards }: ShardMap, self: NodeId): boolean {
     const before = this.#isLed;
     this.#isLed = shards.map(({ primary }) => primary === self);
-    let hasTaken = false;
+    const hasTaken = shards.some(
+      ({ primary, epoch }, shard) => primary === self && epoch !== this.#epochs[shard],
+    );
+    this.#epochs = shards.map(({ epoch }) => epoch);
     for (const [shard, isNow] of this.#isLed.entries()) {
       if (isNow === (before[shard] ?? false)) continue;
-      hasTaken ||= isNow;
       for (const own of this.#byDomain) {
         const bytes = own?.bytes[shard] ?? 0;
         own?.domain?.account.addCopyBytes(isNow ? -bytes : bytes);

@@ -81,7 +81,7 @@ export class TenantState {
   #share: QuotaShare | undefined;
   /** Undefined: nobody has told them since the node's shards have changed. */
   #memoryShares: QuotaShare | undefined;
-  /** The node has just come to lead shards: see `Tenants.tookShards`. */
+  /** The node has just come to lead shards: see `Tenants.mapChanged`. */
   #isSettling = false;
   #shareEndsUs = Infinity;
   #isShareOld = false;

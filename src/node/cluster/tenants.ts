@@ -194,7 +194,7 @@ export class Tenants {
    * There is a new map.
    *
    * @param nodes that share a quota which has not been divided yet
-   * @param hasTaken whether the node leads shards that it did not lead before: with them comes a part
+   * @param hasTaken whether the node has been given shards, be it its own anew: with them comes a part
    *   of every quota
    */
   mapChanged(nodes: number, hasTaken: boolean, nowUs: number): void {
