@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { shardBySlot, slotOfKey } from '../../cluster/index.ts';
-import { changeShards } from '../../cluster/index.ts';
+import { changeShards, shardBySlot, slotOfKey } from '../../cluster/index.ts';
 import { Engine, type Domain } from '../../engine/index.ts';
 import { idOf, mapOf } from './test-support.ts';
 import { ShardSizes } from './shard-sizes.ts';
