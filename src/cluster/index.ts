@@ -11,8 +11,8 @@
  * - What is decided: `placement/` (who should serve what), `quota-shares.ts` and `memory-shares.ts`
  *   (what each node may use of a tenant's quota), `hit-curve.ts` (what other memory would bring), `rollout.ts` with `rollout-gates.ts`
  *   and `tenant-rollout.ts` (when nodes get new settings).
- * - How parts speak to each other: `wire.ts` (nodes and the meta leader), `timing.ts` (how long they
- *   wait), `errors.ts` (what can go wrong), `metric.ts` (what each measures), `trace.ts` (commands
+ * - How parts speak to each other: `wire.ts` (nodes and the meta leader), `timing.ts` with `silences.ts`
+ *   (how long they wait), `errors.ts` (what can go wrong), `metric.ts` (what each measures), `trace.ts` (commands
  *   that clients trace).
  * - How people write things: `quantities.ts` (sizes, durations, addresses), `setting-kinds.ts`,
  *   `event-classes.ts`, `text.ts` (files), `suggest.ts` and `few.ts` (messages).
@@ -39,12 +39,14 @@ export {
   type TraceSink,
 } from './trace.ts';
 export { nodesDigest, withChanges } from './map-changes.ts';
+export { Silences } from './silences.ts';
 export {
   BUSY_FOR_MS,
   busyMs,
   GONE_AFTER_MS,
   grantedMs,
   heldMs,
+  patienceMs,
   LEASE_TIMES,
   ROOM_AFTER_MS,
   THROTTLE_AGAIN_MS,

@@ -155,6 +155,11 @@ export const heartbeatCallSchema = z.strictObject({
    * the same need not send it. Absent, and refused, as `measures` is.
    */
   nodesDigest: z.string().max(64).optional(),
+  /**
+   * The longest that the node has had no processor of late, until the first answer of a connection: a new
+   * leader learns by it that machines are busy. Absent, and refused, as `measures` is.
+   */
+  heldUpMs: count.optional(),
 });
 
 /** The lease is renewed by the answer itself; an error instead of it renews nothing. */

@@ -6,9 +6,9 @@
  * one and see whether the oracles notice. Production knows `CONTROLLER_RULES` alone.
  */
 import {
-  busyMs,
   grantedMs,
   heldMs,
+  patienceMs,
   type LeaseTimes,
   type ReachedPosition,
   type Shard,
@@ -24,8 +24,8 @@ export interface ControllerRules {
   grantedMs(times: LeaseTimes): number;
   /** How long after the receipt of a heartbeat its node may hold a lease. */
   heldMs(times: LeaseTimes): number;
-  /** How much longer it is waited for, where machines are busy and its connection is there. */
-  patienceMs(times: LeaseTimes): number;
+  /** How much longer it is waited for, where its connection is there and heartbeats came so late. */
+  patienceMs(times: LeaseTimes, lateMs: number): number;
   /**
    * How long after its election a leader declares nobody dead: its predecessor may have granted a
    * lease just before.
@@ -62,7 +62,7 @@ const JOIN_LAG_MS = 1000;
 export const CONTROLLER_RULES: ControllerRules = Object.freeze({
   grantedMs,
   heldMs,
-  patienceMs: busyMs,
+  patienceMs,
   graceMs: heldMs,
   confirmsLeadership: () => true,
   mayReplace: ({ isAlive, isDown }: { isAlive: boolean; isDown: boolean }) => !isAlive && isDown,

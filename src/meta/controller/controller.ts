@@ -254,7 +254,7 @@ export class Controller {
     for (const [node, feed] of this.#feeds) {
       if (feed.session !== session) continue;
       this.#feeds.delete(node);
-      this.#leases.disconnected(node);
+      this.#leases.disconnected(node, this.#nowUs());
     }
   }
 
@@ -400,6 +400,7 @@ export class Controller {
       heartbeatMs,
       leaseMs: rules.grantedMs(times),
     };
+    this.#leases.applied(facts.id, facts.bootId);
     this.#registrations.add(facts, (error) => {
       answer(error === undefined ? { ok: true, body } : { ok: false, error });
     });

@@ -13,6 +13,7 @@ import { CONTROLLER_RULES } from '../rules.ts';
 const node = nodeIdOfName('a');
 const HELD_US = (LEASE_TIMES.leaseMs + LEASE_TIMES.marginMs) * 1000;
 const BUSY_US = busyMs(LEASE_TIMES) * 1000;
+const PATIENCE_US_MAX = 8_000_000;
 const LOOK_US = 50_000;
 
 const heartbeat = (bootId: string) =>
@@ -46,7 +47,7 @@ describe('a node', () => {
             expect(leases.isAlive(node)).toBe(!isDead);
           }
           expect(leases.heard(heartbeat('one'), nowUs)).toBe(!isDead);
-          leases.disconnected(node);
+          leases.disconnected(node, nowUs);
           if (!isDead) heardUs = nowUs;
         }
       }),
@@ -72,7 +73,7 @@ describe('a node', () => {
     };
     expectDeathAt(late(), 600_000, 600_000 + HELD_US + BUSY_US);
     const closed = late();
-    closed.disconnected(node);
+    closed.disconnected(node, 600_000);
     expectDeathAt(closed, 600_000, 600_000 + HELD_US);
     const calm = late();
     const longAfterUs = 600_000 + BUSY_FOR_MS * 1000;
@@ -84,9 +85,55 @@ describe('a node', () => {
     expectDeathAt(calm, longAfterUs, longAfterUs + HELD_US);
   });
 
-  test('that a predecessor has let in is given the whole grace', () => {
-    const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 5_000_000);
+  /** A new leader of two nodes, which has heard the other one at once. */
+  function elected(atUs: number, heldUpMs = 0): Leases {
+    const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, atUs);
+    const other = nodeIdOfName('b');
     leases.inherited(node, 'one');
+    leases.inherited(other, 'one');
+    leases.heard({ ...heartbeat('one'), id: other, heldUpMs }, atUs);
+    return leases;
+  }
+
+  test('is given twice as much more as a node says that it was held up, within bounds', () => {
+    fc.assert(
+      fc.property(fc.integer({ min: 11, max: 200 }), (steps) => {
+        const heldUpUs = steps * LOOK_US;
+        const moreUs = Math.min(Math.max(BUSY_US, 2 * heldUpUs), PATIENCE_US_MAX);
+        expectDeathAt(elected(0, heldUpUs / 1000), 0, HELD_US + moreUs);
+      }),
+    );
+  });
+
+  test('is not given more for what a node says that has been heard before', () => {
+    const leases = elected(0);
+    leases.heard(heartbeat('one'), 0);
+    leases.heard({ ...heartbeat('one'), heldUpMs: 5000 }, 0);
+    expectDeathAt(leases, 0, HELD_US);
+  });
+
+  test('is waited for while most have not reached a new leader, unless its name is asked for', () => {
+    const alone = (): Leases => {
+      const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
+      leases.inherited(node, 'one');
+      leases.applied(node, 'one');
+      return leases;
+    };
+    expectDeathAt(alone(), 0, HELD_US + PATIENCE_US_MAX);
+    const restarted = alone();
+    restarted.applied(node, 'two');
+    expectDeathAt(restarted, 0, HELD_US);
+  });
+
+  test('that has left a leader which was held up is not taken for ended', () => {
+    const leases = elected(0);
+    leases.heard(heartbeat('one'), 0);
+    leases.disconnected(node, 600_000);
+    expectDeathAt(leases, 600_000, HELD_US + BUSY_US);
+  });
+
+  test('that a predecessor has let in is given the whole grace', () => {
+    const leases = elected(5_000_000);
     for (let us = 5_000_000; us < 5_000_000 + HELD_US; us += LOOK_US) leases.look(us);
     expect(leases.isAlive(node)).toBe(true);
     leases.look(5_000_000 + HELD_US);
@@ -96,7 +143,7 @@ describe('a node', () => {
   test.each(['inherited', 'registered'] as const)(
     'that is %s and not heard yet is given more time, too, where the leader was held up',
     (how) => {
-      const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
+      const leases = elected(0);
       leases[how](node, 'one', 0);
       expectDeathAt(leases, 600_000, HELD_US + BUSY_US);
     },

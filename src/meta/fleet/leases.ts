@@ -9,15 +9,11 @@
  * to be read: after such a stall the nodes are given time to be heard before they are judged.
  *
  * Nor is a node dead that gets no processor for a while. Where heartbeats of living nodes have come late
- * of late, silent ones are given more time, but for those whose connection has ended: as a process that
- * dies ends it.
+ * of late, silent ones are given more time, and the more the later these came. So are they where most
+ * nodes have not reached a new leader: so many are seldom dead at once. Not those whose connection has
+ * ended: as a process that dies ends it.
  */
-import {
-  BUSY_FOR_MS,
-  type HeartbeatCall,
-  type LeaseTimes,
-  type NodeId,
-} from '../../cluster/index.ts';
+import { Silences, type HeartbeatCall, type LeaseTimes, type NodeId } from '../../cluster/index.ts';
 import type { ControllerRules } from '../rules.ts';
 
 /** A heartbeat is late this many intervals after the last one. */
@@ -25,6 +21,10 @@ const LATE_HEARTBEATS = 2;
 
 interface Life {
   readonly bootId: string;
+  /** It was there before the election. */
+  readonly isInherited: boolean;
+  /** The election, or its registration after that. */
+  readonly sinceUs: number;
   /** The last receipt; undefined: none since the election. */
   heardAtUs: number | undefined;
   /** When its lease ends, unless it is heard. */
@@ -38,31 +38,43 @@ interface Life {
   hasLeft: boolean;
 }
 
+const UNHEARD = Object.freeze({
+  heardAtUs: undefined,
+  heartbeat: undefined,
+  isDisconnected: false,
+  isExpiring: false,
+  isDead: false,
+  hasLeft: false,
+});
+
 export class Leases {
   readonly #times: LeaseTimes;
   readonly #rules: ControllerRules;
-  readonly #graceUntilUs: number;
+  readonly #electedAtUs: number;
   readonly #lives = new Map<NodeId, Life>();
   #lookedAtUs: number;
-  #judgesFromUs = 0;
-  /** When a heartbeat last came late from a node that lived. */
-  #lateAtUs = -Infinity;
+  /** When this leader last went on after it had been held up. */
+  #heldUpAtUs = -Infinity;
+  readonly #late = new Silences();
 
   constructor(times: LeaseTimes, rules: ControllerRules, electedAtUs: number) {
     this.#times = times;
     this.#rules = rules;
-    this.#graceUntilUs = electedAtUs + rules.graceMs(times) * 1000;
+    this.#electedAtUs = electedAtUs;
     this.#lookedAtUs = electedAtUs;
   }
 
   /** Was registered before the election: its lease may be of a predecessor's granting. */
   inherited(node: NodeId, bootId: string): void {
-    this.#begin(node, bootId, this.#graceUntilUs);
+    const sinceUs = this.#electedAtUs;
+    const untilUs = sinceUs + this.#rules.graceMs(this.#times) * 1000;
+    this.#lives.set(node, { bootId, isInherited: true, sinceUs, untilUs, ...UNHEARD });
   }
 
   /** Is registered by this leader, so that only this leader has granted leases to this boot. */
   registered(node: NodeId, bootId: string, nowUs: number): void {
-    this.#begin(node, bootId, nowUs + this.#heldUs());
+    const untilUs = nowUs + this.#heldUs();
+    this.#lives.set(node, { bootId, isInherited: false, sinceUs: nowUs, untilUs, ...UNHEARD });
   }
 
   /** Whether this boot of it has begun a life here, be that over or not. */
@@ -92,8 +104,14 @@ export class Leases {
     const life = this.#lives.get(heartbeat.id);
     if (life === undefined || life.bootId !== heartbeat.bootId) return false;
     if (life.isDead || life.isExpiring) return false;
-    const sinceUs = nowUs - (life.heardAtUs ?? nowUs);
-    if (sinceUs > LATE_HEARTBEATS * this.#times.heartbeatMs * 1000) this.#lateAtUs = nowUs;
+    this.#noteHoldUp(nowUs);
+    // What went before its election, a leader can only be told.
+    const isFirst = life.isInherited && life.heardAtUs === undefined;
+    const silenceUs = Math.max(
+      nowUs - Math.max(life.heardAtUs ?? life.sinceUs, this.#heldUpAtUs),
+      isFirst ? (heartbeat.heldUpMs ?? 0) * 1000 : 0,
+    );
+    if (silenceUs > this.#lateUs()) this.#late.add(silenceUs, nowUs);
     life.heardAtUs = nowUs;
     life.isDisconnected = false;
     life.untilUs = Math.max(life.untilUs, nowUs + this.#heldUs());
@@ -101,10 +119,20 @@ export class Leases {
     return true;
   }
 
-  /** The connection over which it was heard last has ended. */
-  disconnected(node: NodeId): void {
+  /**
+   * The connection over which it was heard last has ended. That tells nothing where this leader has just
+   * been held up: nodes leave one that is silent.
+   */
+  disconnected(node: NodeId, nowUs: number): void {
+    this.#noteHoldUp(nowUs);
     const life = this.#lives.get(node);
-    if (life !== undefined) life.isDisconnected = true;
+    if (life !== undefined && !this.#isCatchingUp(nowUs)) life.isDisconnected = true;
+  }
+
+  /** A process asks to be registered. If it is a new one of a known name, the old one has likely ended. */
+  applied(node: NodeId, bootId: string): void {
+    const life = this.#lives.get(node);
+    if (life !== undefined && life.bootId !== bootId) life.isDisconnected = true;
   }
 
   /** It has said that it acts as primary no more. */
@@ -122,15 +150,11 @@ export class Leases {
 
   /** Finds those whose time is over. To be called at least every heartbeat interval. */
   look(nowUs: number): void {
-    const spanUs = this.#times.heartbeatMs * 1000;
-    if (nowUs - this.#lookedAtUs > 2 * spanUs) {
-      this.#judgesFromUs = nowUs + 2 * spanUs;
-      this.#lateAtUs = nowUs;
-    }
-    this.#lookedAtUs = nowUs;
-    if (nowUs < this.#judgesFromUs) return;
-    const isBusy = nowUs - this.#lateAtUs < BUSY_FOR_MS * 1000;
-    const moreUs = isBusy ? this.#rules.patienceMs(this.#times) * 1000 : 0;
+    this.#noteHoldUp(nowUs);
+    if (this.#isCatchingUp(nowUs)) return;
+    const lateUs = this.#areMostUnheard() ? Infinity : this.#late.longestUs(nowUs);
+    const moreUs =
+      lateUs === undefined ? 0 : this.#rules.patienceMs(this.#times, lateUs / 1000) * 1000;
     for (const life of this.#lives.values()) {
       if (nowUs >= life.untilUs + (life.isDisconnected ? 0 : moreUs)) life.isDead = true;
     }
@@ -163,16 +187,29 @@ export class Leases {
       : Math.max(0, Math.round((nowUs - heardAtUs) / 1000));
   }
 
-  #begin(node: NodeId, bootId: string, untilUs: number): void {
-    const unheard = {
-      heardAtUs: undefined,
-      heartbeat: undefined,
-      isDisconnected: false,
-      isExpiring: false,
-      isDead: false,
-      hasLeft: false,
-    };
-    this.#lives.set(node, { bootId, untilUs, ...unheard });
+  #noteHoldUp(nowUs: number): void {
+    if (nowUs - this.#lookedAtUs > this.#lateUs()) {
+      this.#heldUpAtUs = nowUs;
+      this.#late.add(0, nowUs);
+    }
+    this.#lookedAtUs = nowUs;
+  }
+
+  #isCatchingUp(nowUs: number): boolean {
+    return nowUs < this.#heldUpAtUs + this.#lateUs();
+  }
+
+  /** Of the nodes that were there at the election. */
+  #areMostUnheard(): boolean {
+    let lead = 0;
+    for (const { isInherited, heardAtUs, isDisconnected } of this.#lives.values()) {
+      if (isInherited && !isDisconnected) lead += heardAtUs === undefined ? 1 : -1;
+    }
+    return lead > 0;
+  }
+
+  #lateUs(): number {
+    return LATE_HEARTBEATS * this.#times.heartbeatMs * 1000;
   }
 
   #heldUs(): number {

@@ -10,7 +10,7 @@
  * An answer that speaks of a newer map than the node has renews nothing: a node that was declared
  * dead and has come back must not serve by the map from before.
  */
-import { BUSY_FOR_MS, busyMs, LEASE_TIMES, TIMING, type Epoch } from '../../cluster/index.ts';
+import { busyMs, LEASE_TIMES, Silences, TIMING, type Epoch } from '../../cluster/index.ts';
 
 export interface AnsweredHeartbeat {
   readonly sentAtUs: number;
@@ -50,8 +50,7 @@ export class Lease {
   #untilUs = 0;
   #isGivenUp = false;
   #lookedAtUs = 0;
-  /** When it last went on after it had been held up. */
-  #heldUpAtUs = -Infinity;
+  readonly #holdUps = new Silences();
   /** For how long it has listened in vain since the lease ended. */
   #listenedUs = 0;
 
@@ -75,10 +74,16 @@ export class Lease {
   /** To be called with each heartbeat. */
   look(nowUs: number): void {
     const sinceUs = nowUs - Math.max(this.#lookedAtUs, this.#untilUs);
-    const isHeldUp = nowUs - this.#lookedAtUs > LOOKS_APART_US_MAX;
-    if (isHeldUp) this.#heldUpAtUs = nowUs;
+    const apartUs = nowUs - this.#lookedAtUs;
+    if (apartUs > LOOKS_APART_US_MAX) this.#holdUps.add(this.#lookedAtUs > 0 ? apartUs : 0, nowUs);
     else if (sinceUs > 0) this.#listenedUs += sinceUs;
     this.#lookedAtUs = Math.max(this.#lookedAtUs, nowUs);
+  }
+
+  /** The longest that the node was held up of late; 0: it was not. */
+  heldUpMs(nowUs: number): number {
+    this.look(nowUs);
+    return Math.round((this.#holdUps.longestUs(nowUs) ?? 0) / 1000);
   }
 
   isHeld(nowUs: number): boolean {
@@ -93,7 +98,7 @@ export class Lease {
   dueMs(nowUs: number): number {
     if (this.#untilUs === 0) return 0;
     this.look(nowUs);
-    const isBusy = nowUs - this.#heldUpAtUs < BUSY_FOR_MS * 1000;
+    const isBusy = this.#holdUps.longestUs(nowUs) !== undefined;
     const leftMs = (isBusy ? DUE_MS + busyMs(LEASE_TIMES) : DUE_MS) - this.#listenedUs / 1000;
     if (leftMs > 0) return leftMs;
     // Clients have been told that the cluster is down: so it stays until there is a lease.

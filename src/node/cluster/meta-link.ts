@@ -383,9 +383,7 @@ export class MetaLink {
       tenantsRevision: this.#tenantsRevision,
       configVersion: this.#configVersion,
       ...report,
-      ...(isOlder || this.#answeredIn === this.#connections || this.#mapTaken === undefined
-        ? {}
-        : { nodesDigest: nodesDigest(this.#mapTaken) }),
+      ...(isOlder || this.#answeredIn === this.#connections ? {} : this.#firstWords()),
     };
     const sentAtUs = this.#runtime.clock.monotonicUs();
     const connection = this.#connections;
@@ -404,6 +402,13 @@ export class MetaLink {
         : UNKNOWN_CODES.has(outcome.error.code);
       if (isDue && connection === this.#connections) this.#register();
     });
+  }
+
+  /** What a leader is told that may be new. */
+  #firstWords(): Pick<HeartbeatCall, 'nodesDigest' | 'heldUpMs'> {
+    if (this.#mapTaken === undefined) return {};
+    const heldUpMs = this.lease.heldUpMs(this.#runtime.clock.monotonicUs());
+    return { nodesDigest: nodesDigest(this.#mapTaken), heldUpMs };
   }
 
   #answered(outcome: RpcOutcome, sentAtUs: number, leaseMs: number): void {

@@ -41,3 +41,9 @@ test('a new leader on a busy machine waits for nodes that are late', { timeout: 
     expect(during.filter(isTakeover)).toEqual(['leads']);
   }
 });
+
+test('leaders wait the longer, the later nodes have been', { timeout: 300_000 }, () => {
+  for (const { during } of runsOf('busy-for-long.yaml')) {
+    expect(during.filter(isTakeover)).toEqual(['leads', 'leads']);
+  }
+});

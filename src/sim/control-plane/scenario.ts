@@ -57,6 +57,11 @@ export const controlOptions = z.strictObject({
   replicas: z.int().min(0).max(8),
   /** One watcher each. */
   watched: z.array(z.string()).readonly(),
+  /**
+   * Leaders do not wait longer on busy machines. No promise may rest on that wait, and it outlasts the
+   * faults in which a mistake would show.
+   */
+  isImpatient: z.boolean().optional(),
 });
 
 export type ControlOperation = z.infer<typeof controlOperation>;
@@ -246,6 +251,7 @@ function drawOptions(seed: number, nodes: number): ControlOptions {
     shards: draws.pick([1, 3, 4]),
     replicas: draws.between(0, Math.min(2, nodes - 1)),
     watched: ['sim/a/', 'sim/', ''],
+    isImpatient: draws.chance([1, 2]),
   };
 }
 

@@ -449,7 +449,10 @@ class ControlPlaneSubject implements Subject {
           marginMs: options.marginMs,
         },
         storeOptions: { historyRevisionsMax: options.historyRevisionsMax },
-        rules: this.#mistakes.rules ?? {},
+        rules: {
+          ...(options.isImpatient === true ? { patienceMs: () => 0 } : {}),
+          ...this.#mistakes.rules,
+        },
         foundingRules: this.#mistakes.foundingRules ?? {},
         observer: {
           onStep: (core, _input, effects) => {

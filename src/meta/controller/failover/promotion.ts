@@ -10,13 +10,15 @@
  * A shard is not decided until enough replicas have answered to have every write that a tenant was
  * promised; those that are dead do not count. Nor while one that lives owes its answer, and had more by its
  * last heartbeat than any that has answered: it is late, and the others may have been away for long. One that
- * has sent this leader no heartbeat since it came back may have more, too.
+ * has sent this leader no heartbeat since it came back, or for seconds, may have more, too.
  *
  * A shard of which no copy is left that lives begins empty, after a while in which any node that had one may
  * come back with its memory. That while begins when any node lives, and whoever has come back is asked first.
  * A shard without a primary was that of a node which has come back without it.
  */
 import {
+  busyMs,
+  heldMs,
   GONE_AFTER_MS,
   asEpoch,
   LAG_UNKNOWN_MS,
@@ -170,11 +172,15 @@ export class PromotionLoop implements ControllerLoop {
     return { shard, to: best.node, epoch, offset, lagMs: lagMs + sinceMs, isEmpty: false };
   }
 
-  /** Whether a node that is to answer yet had a better copy by its last heartbeat, or has sent none. */
+  /**
+   * Whether a node that is to answer yet had a better copy by its last heartbeat, or has sent none for so
+   * long that it may have.
+   */
   #isOutdone(fleet: Fleet, asked: Asked, best: Candidate, nowUs: number): boolean {
+    const toldMs = heldMs(this.#times) + busyMs(this.#times);
     return asked.candidates.some((node) => {
       if (!this.#owesAnswer(fleet, asked, node, nowUs)) return false;
-      if (fleet.heardAgoMs(node) === undefined) return true;
+      if ((fleet.heardAgoMs(node) ?? Infinity) > toldMs) return true;
       const told = fleet.copyOf(node, asked.shard.id);
       return told?.isCaughtUp === true && this.#rules.isBetter(told, best);
     });
