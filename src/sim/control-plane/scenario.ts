@@ -251,7 +251,7 @@ function drawOptions(seed: number, nodes: number): ControlOptions {
     shards: draws.pick([1, 3, 4]),
     replicas: draws.between(0, Math.min(2, nodes - 1)),
     watched: ['sim/a/', 'sim/', ''],
-    isImpatient: draws.chance([1, 2]),
+    isImpatient: !draws.chance([1, 2]),
   };
 }
 
