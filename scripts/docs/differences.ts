@@ -37,7 +37,7 @@ Some replies have no single right value. The test lets \`TTL\` and the like diff
 
 Lua scripts give what they give in Redis, to the words of their errors. These are different:
 
-- A script that takes more processor time than \`script-timeout\` (500 ms) is ended with an error. Redis lets it go on, and answers \`BUSY\` to everybody else. So \`lua-time-limit\` and \`busy-reply-threshold\`, which say from when on, can be read but not set. What it has written by then stays, as after any error. A read that takes many steps, such as \`KEYS\` or \`LCS\`, is broken off. A command that writes is finished first. A script with values of several megabytes may end late: we saw up to 540 ms.
+- A script that takes more processor time than \`script-timeout\` (500 ms) is ended with an error. Redis lets it go on, and answers \`BUSY\` to everybody else. So \`lua-time-limit\` and \`busy-reply-threshold\`, which say from when on, can be read but not set. What it has written by then stays, as after any error. A read that takes many steps, such as \`KEYS\` or \`LCS\`, is broken off. A command that writes is finished first.
 - Scripts may use \`script-memory\` (64 MB for each tenant).
 - In a cluster a script cannot flush.
 - \`pairs\` shows nothing of \`_G\` and of libraries such as \`string\`.

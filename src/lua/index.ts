@@ -10,7 +10,8 @@
  *   `libraries/json-reader.ts` and `libraries/json-writer.ts`, `libraries/message-pack.ts` (`cmsgpack`),
  *   `libraries/struct.ts` and `libraries/bit.ts`; and where Lua's own functions differ:
  *   `libraries/integers.ts`, `libraries/random.ts` and `libraries/chunks.ts`.
- *   `libraries/shared-tables.ts` keeps scripts apart.
+ *   `libraries/shared-tables.ts` keeps scripts apart, and `libraries/string-argument.ts` reads parts of
+ *   long strings.
  */
 export { LUA_TYPE, type LuaMachine } from './machine.ts';
 export { Sandbox, type LuaLibrary } from './sandbox.ts';

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { LuaMachine } from './machine.ts';
+import { Sandbox } from './sandbox.ts';
 
 const MIB = 1024 * 1024;
 
@@ -29,4 +30,45 @@ test('programs call as many functions of ours as there are', () => {
   const sum = names.map((name) => `${name}()`).join(' + ');
   expect(lua.load(Buffer.from(`return ${sum}`), '@test') && lua.call(0, 1)).toBe(true);
   expect(lua.number(-1)).toBe((200 * 199) / 2);
+});
+
+/** How often a program that does the same so many times is looked at. */
+function looksIn(rounds: number, call: string): number {
+  let looks = 0;
+  const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onSteps: () => looks++ }, () => ({}));
+  const program = `local text = ... for _ = 1, ${rounds} do pcall(${call}) end`;
+  expect(lua.load(Buffer.from(program), '@test')).toBe(true);
+  lua.pushBytes(Buffer.alloc(10 * MIB, 'z'));
+  looks = 0;
+  expect(lua.call(1, 0)).toBe(true);
+  return looks;
+}
+
+test.each(['cmsgpack.unpack, text', 'tonumber, text, 16', 'cmsgpack.unpack_limit, text, 0'])(
+  'a program is looked at for each copy of a long string: %s',
+  (call) => {
+    expect(looksIn(10, call)).toBeGreaterThanOrEqual(10);
+  },
+);
+
+test.each(['cmsgpack.unpack_one, text, 5', 'struct.unpack, "c3", text, 5'])(
+  'to read a part of a long string is no more work than the part: %s',
+  (call) => {
+    expect(looksIn(100, call)).toBeLessThanOrEqual(2);
+  },
+);
+
+test('parts of a string are read right while the memory grows', () => {
+  const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onSteps: () => undefined }, () => ({}));
+  const program = `
+    local one, other = ('ab'):rep(1e6), ('cd'):rep(2e6)
+    local packed, encoded = struct.pack('ssi', one, other, 7), cmsgpack.pack({one, other, 7})
+    one, other = nil
+    collectgarbage()
+    collectgarbage('stop')
+    local a, b, c = struct.unpack('ssi', packed)
+    local _, all = cmsgpack.unpack_one(encoded)
+    return table.concat({#a, a:sub(-2), #b, b:sub(-2), c, #all[1], #all[2], all[3]}, ' ')`;
+  expect(lua.load(Buffer.from(program), '@test') && lua.call(0, 1)).toBe(true);
+  expect(lua.text(-1)).toBe('2000000 ab 4000000 cd 7 2000000 4000000 7');
 });

@@ -151,6 +151,7 @@ export class LuaMachine {
   /** Each byte a character. */
   text(index: number): string {
     const { buffer, byteOffset, length } = this.bytes(index);
+    this.step(length);
     return Buffer.from(buffer, byteOffset, length).toString('latin1');
   }
 
@@ -178,6 +179,7 @@ export class LuaMachine {
 
   pushBytes(bytes: Uint8Array, start = 0, end = bytes.length): void {
     const length = end - start;
+    this.step(length);
     const pointer = this.#room(length);
     const memory = this.#memory();
     copyBytes(bytes, start, memory, pointer, length);
@@ -294,8 +296,8 @@ export class LuaMachine {
   }
 
   /**
-   * A long table is work like a long program, and so is a long string: functions of ours that copy one
-   * say so.
+   * A long table is work like a long program, and so is a long string. The copies that are made here
+   * are counted here; functions of ours that go through the machine's own bytes say so.
    */
   step(bytes = 0): void {
     this.#ownSteps += 1 + (bytes >> 10);
@@ -450,8 +452,9 @@ export class LuaMachine {
 
   /** A copy of the string in an argument, or an error. */
   checkBytes(index: number): Uint8Array {
-    this.#lua.luaL_checklstring(this.#state, index, 0);
-    return this.bytes(index).slice();
+    const bytes = this.stringBytes(index);
+    this.step(bytes.length);
+    return bytes.slice();
   }
 
   /** As `checkBytes`, but the machine's own bytes: see `bytes`. */

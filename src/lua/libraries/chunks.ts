@@ -24,7 +24,6 @@ export function chunkFunctions(lua: LuaMachine): Readonly<Record<string, LuaFunc
     loadstring: (count) => {
       const program = lua.checkBytes(1);
       const name = hasName(count) ? lua.checkBytes(2) : program;
-      lua.step(program.length);
       return compile(program, nameOf(name));
     },
     load: (count) => {

@@ -100,6 +100,7 @@ function formatIntegers(lua: LuaMachine, count: number): void {
   if (at > count || lua.typeOf(1) !== LUA_TYPE.string) return;
   at = 1;
   const format = lua.text(1).replaceAll(CONVERSION, (conversion, ...groups: string[]) => {
+    lua.step();
     const [flags, width, precision, letter] = groups;
     if (conversion !== '%%') at++;
     if (letter === undefined || flags.length > FLAGS_MAX || at > count || isHeld(at)) {
@@ -148,7 +149,9 @@ const INTEGER = /^[ \t\n\v\f\r]*([-+]?)(0x(?=[\da-f]))?([\da-z]+)[ \t\n\v\f\r]*$
 const UNSIGNED_MAX = 2n ** 64n - 1n;
 
 /** Whether it is a `0x` without digits, which the interpreter takes for 0. */
-function isPrefixOnly(text: Uint8Array): boolean {
+function isPrefixOnly(lua: LuaMachine): boolean {
+  const text = lua.bytes(1);
+  lua.step(text.length);
   const hasPrefix = text.length >= 2 && (text.includes(0x78) || text.includes(0x58));
   return hasPrefix && /^\s*[-+]?0x\s*$/i.test(Buffer.from(text).toString('latin1'));
 }
@@ -156,7 +159,7 @@ function isPrefixOnly(text: Uint8Array): boolean {
 /** `tonumber(text, base)`: where 32 bits may not hold it, the number takes the place of the arguments. */
 function readInteger(lua: LuaMachine, count: number): void {
   const base = count < 2 || lua.typeOf(2) === LUA_TYPE.nil ? 10 : lua.number(2);
-  if (base === 10 && lua.typeOf(1) === LUA_TYPE.string && isPrefixOnly(lua.bytes(1))) {
+  if (base === 10 && lua.typeOf(1) === LUA_TYPE.string && isPrefixOnly(lua)) {
     lua.pushText('');
     lua.replace(1);
     return;
@@ -169,7 +172,7 @@ function readInteger(lua: LuaMachine, count: number): void {
   const { string, number } = LUA_TYPE;
   const type = lua.typeOf(1);
   if (base < 2 || base >= 37 || base === 10 || (type !== string && type !== number)) return;
-  const value = unsignedIn(lua.text(1).split('\0', 1)[0], Math.trunc(base));
+  const value = unsignedIn(lua, lua.text(1).split('\0', 1)[0], Math.trunc(base));
   if (value === undefined) lua.pushText('');
   else lua.pushNumber(value);
   lua.replace(1);
@@ -177,11 +180,12 @@ function readInteger(lua: LuaMachine, count: number): void {
 }
 
 /** As C's `strtoul` reads it; undefined: something else. */
-function unsignedIn(text: string, base: number): number | undefined {
+function unsignedIn(lua: LuaMachine, text: string, base: number): number | undefined {
   const [, sign, prefix = '', body] = INTEGER.exec(text) ?? [];
   if (body === undefined) return undefined;
   let value = 0n;
   for (const digit of `${base === 16 ? '' : prefix}${body}`.toLowerCase()) {
+    lua.step();
     const worth = DIGITS.indexOf(digit);
     if (worth >= base) return undefined;
     if (value <= UNSIGNED_MAX) value = value * BigInt(base) + BigInt(worth);

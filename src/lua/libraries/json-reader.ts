@@ -53,7 +53,6 @@ export class JsonReader {
     this.#lua = lua;
     this.#settings = settings;
     if (text.length >= 2 && (text[0] === 0 || text[1] === 0)) lua.failHere(UTF_16);
-    lua.step(text.length);
     // A text ends at its first NUL, as strings of C do.
     const end = text.indexOf(0);
     this.#text = Buffer.from(text.buffer, text.byteOffset, text.length)
@@ -75,18 +74,13 @@ export class JsonReader {
   #pushValue(token: Token, depth: number): void {
     const lua = this.#lua;
     const { name, value } = token;
-    if (typeof value === 'string') this.#pushString(value);
+    if (typeof value === 'string') lua.pushText(value);
     else if (typeof value === 'number') lua.pushNumber(value);
     else if (typeof value === 'boolean') lua.pushBoolean(value);
     else if (name === 'T_NULL') lua.pushToken(0);
     else if (name === 'T_OBJ_BEGIN') this.#pushObject(this.#deeper(depth));
     else if (name === 'T_ARR_BEGIN') this.#pushArray(this.#deeper(depth));
     else this.#refuse('value', token);
-  }
-
-  #pushString(text: string): void {
-    this.#lua.step(text.length);
-    this.#lua.pushText(text);
   }
 
   #deeper(depth: number): number {
@@ -102,7 +96,7 @@ export class JsonReader {
     if (token.name === 'T_OBJ_END') return;
     for (;;) {
       if (token.name !== 'T_STRING') this.#refuse('object key string', token);
-      this.#pushString(String(token.value));
+      lua.pushText(String(token.value));
       token = this.#next();
       if (token.name !== 'T_COLON') this.#refuse('colon', token);
       this.#pushValue(this.#next(), depth);

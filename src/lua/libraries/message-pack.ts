@@ -3,6 +3,7 @@ import { OutputBuffer, viewOf } from '../../runtime/index.ts';
 import { LUA_TYPE, type LuaFunction, type LuaMachine } from '../machine.ts';
 import { toInt } from '../numbers.ts';
 import type { SharedTables } from './shared-tables.ts';
+import { StringArgument } from './string-argument.ts';
 
 /** What is nested more deeply is written as nil. */
 const DEPTH_MAX = 16;
@@ -140,17 +141,25 @@ class PackWriter {
 const TOO_MANY =
   'stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)';
 
+type Packed = Pick<StringArgument, 'bytes'>;
+
 class PackReader {
   at: number;
   readonly #lua: LuaMachine;
-  readonly #bytes: Uint8Array;
-  readonly #view: DataView;
+  readonly #packed: Packed;
 
-  constructor(lua: LuaMachine, bytes: Uint8Array, at: number) {
+  constructor(lua: LuaMachine, packed: Packed, at: number) {
     this.#lua = lua;
-    this.#bytes = bytes;
-    this.#view = viewOf(bytes);
+    this.#packed = packed;
     this.at = at;
+  }
+
+  get #bytes(): Uint8Array {
+    return this.#packed.bytes;
+  }
+
+  get #view(): DataView {
+    return viewOf(this.#bytes);
   }
 
   get isAtEnd(): boolean {
@@ -174,6 +183,7 @@ class PackReader {
   /** Pushes the next value. */
   push(): void {
     const lua = this.#lua;
+    lua.step();
     const code = this.#view.getUint8(this.#take(1));
     if (code <= 0x7f) lua.pushNumber(code);
     else if (code <= 0x8f) this.#pushTable(code & 15, false);
@@ -239,7 +249,7 @@ class PackReader {
 
   #pushString(length: number): void {
     const at = this.#take(length);
-    this.#lua.pushBytes(this.#bytes, at, at + length);
+    this.#lua.pushBytes(this.#bytes.slice(at, at + length));
   }
 
   #pushTable(items: number, isArray: boolean): void {
@@ -264,22 +274,24 @@ export function messagePackLibrary(
   shared: SharedTables,
 ): Readonly<Record<string, LuaFunction | string>> {
   /** Pushes up to so many values; gives where the next one is. */
-  const unpack = (bytes: Uint8Array, from: number, limit: number): PackReader => {
-    const reader = new PackReader(lua, bytes, from);
+  const unpack = (packed: Packed, from: number, limit: number): PackReader => {
+    const reader = new PackReader(lua, packed, from);
     for (let values = 0; !reader.isAtEnd && values < limit; values++) {
       if (!lua.hasRoom(1)) lua.failHere(TOO_MANY);
       reader.push();
     }
     return reader;
   };
-  const unpackAll = (bytes: Uint8Array): number => {
+  const unpackAll = (): number => {
+    const bytes = lua.checkBytes(1);
     lua.top = 0;
-    unpack(bytes, 0, INT_MAX);
+    unpack({ bytes }, 0, INT_MAX);
     return lua.top;
   };
   const unpackFrom = (limit: number, offset: number): number => {
-    const bytes = lua.checkBytes(1);
-    if (limit === 0 && offset === 0) return unpackAll(bytes);
+    if (limit === 0 && offset === 0) return unpackAll();
+    const packed = new StringArgument(lua, 1);
+    const { bytes } = packed;
     if (offset < 0 || limit < 0) {
       const message = `offset of ${toInt(offset)} and limit of ${bytes.length}`;
       lua.failHere(`Invalid request to unpack with ${message}.`);
@@ -289,7 +301,7 @@ export function messagePackLibrary(
     }
     // The offset comes before the values, in the place that is kept for it.
     lua.top = 1;
-    const { at, isAtEnd } = unpack(bytes, offset, limit);
+    const { at, isAtEnd } = unpack(packed, offset, limit);
     lua.pushNumber(isAtEnd ? -1 : at);
     lua.replace(1);
     return lua.top;
@@ -306,7 +318,7 @@ export function messagePackLibrary(
       lua.pushBytes(writer.out.bytes, 0, writer.out.length);
       return 1;
     },
-    unpack: () => unpackAll(lua.checkBytes(1)),
+    unpack: unpackAll,
     unpack_one: () => unpackFrom(1, lua.checkLong(2, 0)),
     unpack_limit: () => unpackFrom(lua.checkLong(2), lua.checkLong(3, 0)),
     _NAME: 'cmsgpack',

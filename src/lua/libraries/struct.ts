@@ -2,6 +2,7 @@
 import { OutputBuffer } from '../../runtime/index.ts';
 import type { LuaFunction, LuaMachine } from '../machine.ts';
 import { toLong, toUnsignedLong } from '../numbers.ts';
+import { StringArgument } from './string-argument.ts';
 
 interface Item {
   readonly option: string;
@@ -171,18 +172,18 @@ class Structs {
   unpack(): number {
     const lua = this.#lua;
     const format = new Format(lua);
-    const bytes = lua.checkBytes(2);
+    const data = new StringArgument(lua, 2);
     // Before the beginning is far behind the end, where places have no sign.
     const from = lua.checkLong(3, 1);
     if (from === 0) lua.badArgument(3, 'offset must be 1 or greater');
     let at = from - 1;
-    if (!format.isEmpty) this.#checkData(bytes, at, 0);
+    if (!format.isEmpty) this.#checkData(data.bytes, at, 0);
     lua.top = 3;
     for (let item = format.next(at); item !== undefined; item = format.next(at)) {
       at += item.padding;
-      this.#checkData(bytes, at, item.size);
+      this.#checkData(data.bytes, at, item.size);
       if (!lua.hasRoom(2)) lua.failHere('stack overflow (too many results)');
-      at += this.#read(bytes, at, item);
+      at += this.#read(data.bytes, at, item);
     }
     lua.pushNumber(at + 1);
     return lua.top - 3;
@@ -208,13 +209,16 @@ class Structs {
     }
     if (option === 's') {
       const end = bytes.indexOf(0, at);
-      if (end === -1) lua.failHere('unfinished string in data');
-      lua.pushBytes(bytes, at, end);
+      if (end === -1) {
+        lua.step(bytes.length - at);
+        lua.failHere('unfinished string in data');
+      }
+      lua.pushBytes(bytes.slice(at, end));
       return end - at + 1;
     }
     const length = size === 0 ? this.#lengthBefore() : size;
     this.#checkData(bytes, at, length);
-    lua.pushBytes(bytes, at, at + length);
+    lua.pushBytes(bytes.slice(at, at + length));
     return length;
   }
 

@@ -2,7 +2,13 @@ import { expect, it } from 'vitest';
 import { GarbageWatch, type HeapState } from './heap.ts';
 
 const MB = 1_000_000;
-const QUIET: HeapState = { nowMs: 0, bytesUsed: 20 * MB, connections: 0, workShare: 0.01 };
+const QUIET: HeapState = {
+  nowMs: 0,
+  bytesUsed: 20 * MB,
+  connections: 0,
+  workShare: 0.01,
+  heldMs: 0,
+};
 
 /** After how many seconds garbage is collected, at a state that stays. */
 function secondsUntil(watch: GarbageWatch, state: HeapState): number {
@@ -32,6 +38,14 @@ it('does so after a while where the process is never quiet', () => {
   watch.collected(QUIET);
   const state = { ...QUIET, nowMs: 60_000, bytesUsed: 60 * MB, workShare: 0.9 };
   expect(secondsUntil(watch, state)).toBe(10);
+});
+
+it('does not add a collection to long turns, nor to the gaps between them', () => {
+  const watch = new GarbageWatch();
+  watch.collected(QUIET);
+  const state = { ...QUIET, nowMs: 60_000, bytesUsed: 60 * MB };
+  expect(secondsUntil(watch, { ...state, heldMs: 150 })).toBe(Infinity);
+  expect(secondsUntil(watch, { ...state, nowMs: 700_000 })).toBe(1);
 });
 
 it('does so seldom where it helps little', () => {

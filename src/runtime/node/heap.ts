@@ -22,6 +22,8 @@ const COLLECTIONS_GAP_MS = 20_000;
 const QUIET_SHARE = 0.5;
 /** A process that is never quiet has waited long enough. */
 const WAIT_MS_MAX = 10_000;
+/** Clients that have waited for a longer turn, as of a script, are not to wait for a collection, too. */
+const HELD_MS_MAX = 25;
 
 function collectGarbage(): void {
   setFlagsFromString('--expose-gc');
@@ -37,6 +39,8 @@ export interface HeapState {
   readonly connections: number;
   /** The share of the time since the last look in which the process has worked. */
   readonly workShare: number;
+  /** For how long the process's own work has held this look up. */
+  readonly heldMs: number;
 }
 
 /** Decides when it is time to collect garbage. */
@@ -45,6 +49,7 @@ export class GarbageWatch {
   #sinceMs = Infinity;
   /** When it was looked at last. */
   #connectionsBefore = 0;
+  #heldMsBefore = 0;
   #isSteady = true;
   /** The last collection came while clients were coming or leaving: it has not found all. */
   #isPartial = false;
@@ -62,7 +67,9 @@ export class GarbageWatch {
     this.#isSteady = state.connections === this.#connectionsBefore;
     this.#connectionsBefore = state.connections;
     const { bytesUsed, connections, nowMs } = this.#last;
-    const isDue = state.nowMs >= nowMs + COLLECTIONS_GAP_MS;
+    const hasLongTurns = Math.max(state.heldMs, this.#heldMsBefore) > HELD_MS_MAX;
+    this.#heldMsBefore = state.heldMs;
+    const isDue = !hasLongTurns && state.nowMs >= nowMs + COLLECTIONS_GAP_MS;
     // While clients are leaving, a part of what they leave is not garbage yet.
     const isQuiet = this.#isSteady && state.workShare < QUIET_SHARE;
     if (this.#isPartial && isDue && isQuiet) return true;
@@ -83,7 +90,7 @@ export function keepHeapSmall(): void {
   let before = performance.eventLoopUtilization();
   const look = (): HeapState => {
     const now = performance.eventLoopUtilization();
-    const { utilization } = performance.eventLoopUtilization(now, before);
+    const { utilization, active, idle } = performance.eventLoopUtilization(now, before);
     before = now;
     const old = getHeapSpaceStatistics().filter(({ space_name }) => space_name !== YOUNG_SPACE);
     return {
@@ -91,6 +98,7 @@ export function keepHeapSmall(): void {
       bytesUsed: old.reduce((sum, { space_used_size }) => sum + space_used_size, 0),
       connections: openConnections.count,
       workShare: utilization,
+      heldMs: Math.min(active, active + idle - LOOK_MS),
     };
   };
   setInterval(() => {
