@@ -6,11 +6,7 @@ import { Module, type WasmModule } from './web-assembly.ts';
 
 /** Rounds of its loops between two calls of `LOOK_IMPORT`: less than a millisecond. */
 export const STEPS_BETWEEN = 10_000;
-/**
- * 1 MB more than its stack and its own data take. It says 256, of which most machines use few; but the
- * garbage collector counts them all, and goes to work for them.
- */
-const MEMORY_PAGES = 80;
+export const MEMORY_IMPORT = 'memory';
 /** By which it asked for the time, which it gets from nobody. */
 export const LOOK_IMPORT = 'emscripten_date_now';
 
@@ -19,6 +15,6 @@ let compiled: WasmModule | undefined;
 /** Compiled at the first call. */
 export function luaModule(): WasmModule {
   const path = createRequire(import.meta.url).resolve('wasmoon-lua5.1/dist/liblua5.1.wasm');
-  compiled ??= new Module(metered(readFileSync(path), STEPS_BETWEEN, LOOK_IMPORT, MEMORY_PAGES));
+  compiled ??= new Module(metered(readFileSync(path), STEPS_BETWEEN, LOOK_IMPORT, MEMORY_IMPORT));
   return compiled;
 }

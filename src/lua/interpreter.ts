@@ -5,12 +5,12 @@
  * Lua leaves a function at an error by a long jump, which is an exception here. Any other exception goes
  * through all of the interpreter, which is of no use after that.
  */
-import { luaModule, LOOK_IMPORT } from './binary.ts';
-import { Instance, Module } from './web-assembly.ts';
+import { luaModule, LOOK_IMPORT, MEMORY_IMPORT } from './binary.ts';
+import { Instance, Memory, Module, type WasmMemory } from './web-assembly.ts';
 
 /** What is used of what the interpreter exports, by the names of Lua's C interface. */
 export interface LuaExports {
-  readonly memory: { readonly buffer: ArrayBuffer; grow(pages: number): number };
+  readonly memory: WasmMemory;
   readonly __indirect_function_table: {
     readonly length: number;
     get(index: number): (...args: number[]) => number;
@@ -76,6 +76,11 @@ export interface LuaExports {
 }
 
 const PAGE_BYTES = 64 * 1024;
+/**
+ * At first 1 MB more than its stack and its own data take: the garbage collector counts all pages, and goes
+ * to work for them. At most 2 GB.
+ */
+const MEMORY_PAGES = Object.freeze({ initial: 80, maximum: 32_768 });
 /** At least so much more, since what was seen of the memory has to be looked at anew. */
 const GROWTH_BYTES = 1024 * 1024;
 /** As the interpreter's C library has it: there is no such call. */
@@ -104,6 +109,8 @@ const CALLABLE = new Module(
 
 export interface InterpreterHost {
   readonly memoryBytesMax: number;
+  /** Of an interpreter that is used no more. */
+  readonly spareMemory?: WasmMemory | undefined;
   /** Called again and again while it runs; what it throws ends it. */
   onSteps(): void;
   /** This many bytes were copied in one step. */
@@ -111,7 +118,9 @@ export interface InterpreterHost {
 }
 
 export function startInterpreter(host: InterpreterHost): LuaExports {
-  let octets = new Uint8Array(0);
+  const memory = host.spareMemory ?? new Memory(MEMORY_PAGES);
+  let octets = new Uint8Array(memory.buffer);
+  if (host.spareMemory !== undefined) octets.fill(0);
   /** Calls a function in which Lua may throw. */
   const invoke = (pointer: number, one: number, other: number): void => {
     const stack = lua.stackSave();
@@ -125,7 +134,6 @@ export function startInterpreter(host: InterpreterHost): LuaExports {
   };
   const grow = (bytes: number): number => {
     if (bytes > host.memoryBytesMax) return 0;
-    const { memory } = lua;
     const { byteLength } = memory.buffer;
     const wanted = Math.min(Math.max(bytes, byteLength + GROWTH_BYTES), host.memoryBytesMax);
     memory.grow(Math.ceil((wanted - byteLength) / PAGE_BYTES));
@@ -143,7 +151,7 @@ export function startInterpreter(host: InterpreterHost): LuaExports {
     emscripten_memcpy_js: (to, from, bytes) => {
       host.onCopy(bytes);
       // What was seen before the memory grew has no length any more.
-      if (octets.length === 0) octets = new Uint8Array(lua.memory.buffer);
+      if (octets.length === 0) octets = new Uint8Array(memory.buffer);
       octets.copyWithin(to, from, from + bytes);
     },
     emscripten_resize_heap: grow,
@@ -157,6 +165,7 @@ export function startInterpreter(host: InterpreterHost): LuaExports {
   for (const { module: from, name } of Module.imports(module)) {
     (imports[from] ??= {})[name] = given[name] ?? (() => NO_SYSTEM);
   }
+  imports[MEMORY_IMPORT] = { [MEMORY_IMPORT]: memory };
   const { exports: lua } = new Instance<LuaExports>(module, imports);
   lua.emscripten_stack_init();
   lua.__wasm_call_ctors();

@@ -72,3 +72,20 @@ test('parts of a string are read right while the memory grows', () => {
   expect(lua.load(Buffer.from(program), '@test') && lua.call(0, 1)).toBe(true);
   expect(lua.text(-1)).toBe('2000000 ab 4000000 cd 7 2000000 4000000 7');
 });
+
+test('a machine in the memory of another finds nothing of that one, and is as a new one', () => {
+  const limits = { memoryBytesMax: 64 * MIB, onSteps: () => undefined };
+  const resultOf = (lua: LuaMachine, program: string): string => {
+    expect(lua.load(Buffer.from(program), '@test') && lua.call(0, 1)).toBe(true);
+    return lua.text(-1);
+  };
+  const first = new LuaMachine(limits);
+  resultOf(first, `kept = ('sec' .. 'ret'):rep(1e6)`);
+  const spareMemory = first.release();
+  expect(Buffer.from(spareMemory.buffer).includes('secret')).toBe(true);
+  const second = new LuaMachine({ ...limits, spareMemory });
+  expect(second.memoryBytes).toBe(spareMemory.buffer.byteLength);
+  expect(Buffer.from(spareMemory.buffer).includes('secret')).toBe(false);
+  const program = `return tostring(kept) .. tostring({}) .. #('x'):rep(1e7)`;
+  expect(resultOf(second, program)).toBe(resultOf(new LuaMachine(limits), program));
+});

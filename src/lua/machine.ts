@@ -9,6 +9,7 @@ import { copyBytes, invariant, withView, type OutputBuffer } from '../runtime/in
 import { STEPS_BETWEEN } from './binary.ts';
 import { formatNumber, toInt, toLong } from './numbers.ts';
 import { Callables, startInterpreter, type LuaExports } from './interpreter.ts';
+import type { WasmMemory } from './web-assembly.ts';
 
 export const LUA_TYPE = Object.freeze({
   none: -1,
@@ -28,6 +29,8 @@ export type LuaFunction = (argumentCount: number) => number;
 
 export interface LuaLimits {
   readonly memoryBytesMax: number;
+  /** Of a machine that is used no more, in place of a new one. */
+  readonly spareMemory?: WasmMemory | undefined;
   /** Called about once in a millisecond while the machine works; what it throws ends the program. */
   readonly onSteps: () => void;
 }
@@ -68,9 +71,9 @@ export class LuaMachine {
 
   constructor(limits: LuaLimits) {
     this.#limits = limits;
-    const { memoryBytesMax, onSteps } = limits;
+    const { memoryBytesMax, spareMemory, onSteps } = limits;
     const onCopy = (bytes: number): void => this.step(bytes);
-    this.#lua = startInterpreter({ memoryBytesMax, onSteps, onCopy });
+    this.#lua = startInterpreter({ memoryBytesMax, spareMemory, onSteps, onCopy });
     this.#callables = new Callables(this.#lua);
     this.#lengthAt = this.#lua.malloc(4);
     this.#room(SCRATCH_BYTES);
@@ -92,6 +95,12 @@ export class LuaMachine {
   /** The size of its memory, which never shrinks. */
   get memoryBytes(): number {
     return this.#lua.memory.buffer.byteLength;
+  }
+
+  /** Gives its memory up, for another machine. Nothing is to be asked of it after that. */
+  release(): WasmMemory {
+    this.isSpent = true;
+    return this.#lua.memory;
   }
 
   get top(): number {

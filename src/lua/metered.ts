@@ -47,13 +47,13 @@ const PREFIXED_OPERANDS = [0, 0, 0, 0, 0, 0, 0, 0, 2, 1, 2, 1, 2, 1, 2, 1, 1, 1]
 /**
  * @param stepsBetween two calls of the import
  * @param lookImport name of the import, which takes nothing and returns one value
- * @param memoryPages with which its memory begins; by default as many as it says itself
+ * @param memoryImport name by which it is given its memory, in place of one of its own
  */
 export function metered(
   binary: Uint8Array,
   stepsBetween: number,
   lookImport: string,
-  memoryPages?: number,
+  memoryImport?: string,
 ): Uint8Array {
   const reader = new Reader(binary, HEADER_BYTES);
   const parts: Uint8Array[] = [binary.subarray(0, HEADER_BYTES)];
@@ -66,9 +66,10 @@ export function metered(
     const content = binary.subarray(reader.at, reader.at + size);
     reader.at += size;
     let changed = content;
-    if (id === SECTION.import) ({ look, globals: counter } = readImports(content, lookImport));
-    else if (id === SECTION.memory && memoryPages !== undefined) {
-      changed = withPages(content, memoryPages);
+    if (id === SECTION.memory && memoryImport !== undefined) continue;
+    if (id === SECTION.import) {
+      ({ look, globals: counter } = readImports(content, lookImport));
+      if (memoryImport !== undefined) changed = withMemory(content, memoryImport);
     } else if (id === SECTION.global) {
       const section = new Reader(content);
       const own = section.number();
@@ -87,14 +88,13 @@ export function metered(
   return Buffer.concat(parts);
 }
 
-/** Of the one memory that there is. */
-function withPages(content: Uint8Array, pages: number): Uint8Array {
+/** The imports, and a memory of any size after them. */
+function withMemory(content: Uint8Array, name: string): Uint8Array {
   const reader = new Reader(content);
-  reader.number();
-  reader.byte();
-  const start = content.subarray(0, reader.at);
-  reader.number();
-  return Buffer.concat([start, unsigned(pages), content.subarray(reader.at)]);
+  const count = unsigned(reader.number() + 1);
+  const named = [name.length, ...Buffer.from(name)];
+  const added = Uint8Array.of(...named, ...named, IMPORT_KIND.memory, 0, 0);
+  return Buffer.concat([count, content.subarray(reader.at), added]);
 }
 
 function readImports(content: Uint8Array, wanted: string): { look: number; globals: number } {

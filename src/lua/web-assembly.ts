@@ -5,6 +5,11 @@ export interface WasmModule {
   readonly [Symbol.toStringTag]: string;
 }
 
+export interface WasmMemory {
+  readonly buffer: ArrayBuffer;
+  grow(pages: number): number;
+}
+
 type Imports = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
 interface Platform {
@@ -12,6 +17,7 @@ interface Platform {
     new (bytes: Uint8Array): WasmModule;
     imports(of: WasmModule): ReadonlyArray<{ readonly module: string; readonly name: string }>;
   };
+  readonly Memory: new (pages: { initial: number; maximum: number }) => WasmMemory;
   // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- only the caller knows what a module exports
   readonly Instance: new <Exports>(
     of: WasmModule,
@@ -21,4 +27,4 @@ interface Platform {
 
 declare const WebAssembly: Platform;
 
-export const { Module, Instance } = WebAssembly;
+export const { Module, Instance, Memory } = WebAssembly;

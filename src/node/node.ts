@@ -241,6 +241,7 @@ export class CacheNode implements NodeParts {
     const deadlineUs = clock.monotonicUs() + DRAIN_MS * 1000;
     const look = (): void => {
       if (this.sessions.size === 0 && !isListening) {
+        this.scripts.flush();
         done();
         return;
       }

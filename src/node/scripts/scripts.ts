@@ -20,6 +20,7 @@ import { writeFailure, writeLuaValue } from './lua-to-reply.ts';
 import { redisLibrary, systemLibrary, type ScriptHost } from './redis-library.ts';
 import { ScriptRequest } from './script-request.ts';
 import { readHeading, type Heading } from './shebang.ts';
+import { SpareMemory } from './spare-memory.ts';
 import { TimeLimit } from './time-limit.ts';
 
 export interface Script {
@@ -68,7 +69,7 @@ const LOG_LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
 class ScriptEnded extends Error {}
 
 export interface ScriptsHost {
-  readonly runtime: Pick<Runtime, 'clock' | 'log' | 'processor'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'log' | 'processor' | 'timers'>;
   readonly settings: Pick<NodeSettings, 'scriptBytesMax' | 'scriptMsMax'>;
   readonly table: Pick<CommandTable, 'byName' | 'find'>;
   readonly scripts: { isRunning: boolean };
@@ -100,6 +101,7 @@ export class Scripts {
   /** By tenant, in the order in which they were used. */
   readonly #machines = new Map<string, Machine>();
   #machineInUse: Machine | undefined;
+  readonly #spare = new SpareMemory();
 
   constructor(node: ScriptsHost) {
     this.#node = node;
@@ -191,6 +193,7 @@ export class Scripts {
     this.#machineInUse = undefined;
     this.#scripts.clear();
     this.#machines.clear();
+    this.#spare.forget();
     this.#loadedBytes = 0;
   }
 
@@ -249,9 +252,11 @@ export class Scripts {
     return `ERR the script has broken its machine: ${message}`;
   }
 
-  #drop({ name }: Machine): void {
+  #drop({ name, sandbox }: Machine): void {
     this.#machines.delete(name);
     this.#machineInUse = undefined;
+    // One that is only too large must not leave the next one so.
+    if (sandbox.lua.isSpent) this.#spare.keep(sandbox.lua.release(), this.#node.runtime.timers);
   }
 
   #machineOf({ session }: Call): Machine {
@@ -277,8 +282,10 @@ export class Scripts {
 
   #newMachine(name: string): Machine {
     const host = new NodeHost(this.#node);
+    const memoryBytesMax = this.#node.settings.scriptBytesMax;
     const limits = {
-      memoryBytesMax: this.#node.settings.scriptBytesMax,
+      memoryBytesMax,
+      spareMemory: this.#spare.take(memoryBytesMax),
       onSteps: () => host.look(),
     };
     return {
