@@ -66,10 +66,12 @@ export class ShardStreams {
     // Of what several clients take from a queue, nobody can tell whose is which.
     const isSure = value !== undefined || since.length === 1;
     if (own !== undefined) return { ...own, kind: isSure ? 'own' : 'unseen' };
-    if (this.#unseen !== undefined && this.#unseen.atUs >= calledAtUs) {
+    const before = value === undefined ? effects.at(-1) : undefined;
+    // What a deletion rests on may be in a part that nobody saw, too.
+    const fromUs = Math.min(calledAtUs, before?.atUs ?? Infinity);
+    if (this.#unseen !== undefined && this.#unseen.atUs >= fromUs) {
       return { ...this.#unseen, kind: 'unseen' };
     }
-    const before = value === undefined ? effects.at(-1) : undefined;
     return before && { ...before, kind: 'before' };
   }
 
