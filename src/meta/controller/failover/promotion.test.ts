@@ -54,6 +54,7 @@ class Failover {
   readonly alive = new Set<NodeId>(replicas);
   /** Those that live, and have sent this leader no heartbeat yet. */
   readonly unheard = new Set<NodeId>();
+  readonly silentMs = new Map<NodeId, number>();
   readonly reports = new Map<NodeId, ReportCall>();
   readonly loop: PromotionLoop;
   readonly #facts: LearnerFacts;
@@ -64,7 +65,7 @@ class Failover {
       heartbeatOf: (node) => this.#heartbeatOf(node),
       heardAgoMs: (node) => {
         if (node === dead) return this.#facts.heardAgoMs;
-        return this.unheard.has(node) ? undefined : 0;
+        return this.unheard.has(node) ? undefined : (this.silentMs.get(node) ?? 0);
       },
     },
     (id) => (id === this.sealId ? this.reports : new Map()),
@@ -343,6 +344,20 @@ describe('a promotion', () => {
     expect(promoted(failover.step(400))).toEqual([]);
     failover.report(back, [{ epoch: 3, offset: 2 }]);
     expect(promoted(failover.step())).toEqual([back]);
+  });
+
+  test('waits for a node that lives and was last heard seconds ago: it may have more by now', () => {
+    const [late, ...others] = replicas;
+    for (const [silentMs, isAwaited] of [
+      [2600, false],
+      [2601, true],
+    ] as const) {
+      const failover = new Failover();
+      failover.silentMs.set(late, silentMs);
+      failover.step();
+      for (const node of others) failover.report(node, [{ epoch: 3, offset: 100 }]);
+      expect(promoted(failover.step(400))).toEqual(isAwaited ? [] : [others[0]]);
+    }
   });
 
   test('rests on the dead node, the new one and the epoch', () => {
