@@ -139,7 +139,7 @@ export class ClusterSubject implements Subject {
   readonly lostWrites = new Map<TrackedWrite, Account>();
   readonly #supervisor: Supervisor;
   #isReadingAll = false;
-  /** The last that began to lead: between two terms, only one that stands still may seem to. */
+  /** The leader that knows most: one that stood still may seem to lead after its successor. */
   #lastLeader: MetaPeer | undefined;
   #leaders = 0;
   #lookedAtUs = -Infinity;
@@ -371,9 +371,11 @@ export class ClusterSubject implements Subject {
 
   #lookAtPeer(process: SimProcess, running: Running, peer: MetaPeer): void {
     this.#chronicle.stepped(process, peer);
+    if (peer.isLeading && peer.state.revision >= (this.#lastLeader?.state.revision ?? 0)) {
+      this.#lastLeader = peer;
+    }
     if (peer.isLeading && !running.wasLeading) {
       this.#leaders += 1;
-      this.#lastLeader = peer;
       this.#simulation.note(process, 'leads');
       this.#simulation.sometimes(this.#leaders > 1, 'cluster: a second leader takes over');
       this.#simulation.signal('leading', process);
