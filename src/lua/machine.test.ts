@@ -58,19 +58,24 @@ test.each(['cmsgpack.unpack_one, text, 5', 'struct.unpack, "c3", text, 5'])(
   },
 );
 
-test('parts of a string are read right while the memory grows', () => {
+const LONG = ['a', 'b'].map((letter) => letter.repeat(3 * MIB));
+
+test.each([
+  ['struct', `struct.unpack('ssb', ...)`, `${LONG[0]}\0${LONG[1]}\0\x07`],
+  [
+    'cmsgpack',
+    'unpack((select(2, cmsgpack.unpack_one(...))))',
+    `\x93${LONG.map((text) => `\xdb\0\x30\0\0${text}`).join('')}\x07`,
+  ],
+])('%s reads the parts of a string right while the memory grows', (_, call, packed) => {
   const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onSteps: () => undefined }, () => ({}));
-  const program = `
-    local one, other = ('ab'):rep(1e6), ('cd'):rep(2e6)
-    local packed, encoded = struct.pack('ssi', one, other, 7), cmsgpack.pack({one, other, 7})
-    one, other = nil
-    collectgarbage()
-    collectgarbage('stop')
-    local a, b, c = struct.unpack('ssi', packed)
-    local _, all = cmsgpack.unpack_one(encoded)
-    return table.concat({#a, a:sub(-2), #b, b:sub(-2), c, #all[1], #all[2], all[3]}, ' ')`;
-  expect(lua.load(Buffer.from(program), '@test') && lua.call(0, 1)).toBe(true);
-  expect(lua.text(-1)).toBe('2000000 ab 4000000 cd 7 2000000 4000000 7');
+  const program = `local a, b, c = ${call} return table.concat({#a, a:sub(-1), #b, b:sub(-1), c}, ' ')`;
+  expect(lua.load(Buffer.from(program), '@test')).toBe(true);
+  lua.pushText(packed);
+  const bytesBefore = lua.memoryBytes;
+  expect(lua.call(1, 1)).toBe(true);
+  expect(lua.memoryBytes).toBeGreaterThan(bytesBefore + 3 * MIB);
+  expect(lua.text(-1)).toBe(`${3 * MIB} a ${3 * MIB} b 7`);
 });
 
 test('a machine in the memory of another finds nothing of that one, and is as a new one', () => {

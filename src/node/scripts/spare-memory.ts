@@ -9,7 +9,7 @@ import type { LuaMemory } from '../../lua/index.ts';
 import type { Timer, Timers } from '../../runtime/index.ts';
 
 const KEPT_MS = 1000;
-/** To empty more takes longer than to collect it. */
+/** Bounds the time that it takes to empty it, in which clients wait. */
 const BYTES_MAX = 128 * 1024 * 1024;
 
 export class SpareMemory {
