@@ -55,6 +55,8 @@ class Failover {
   /** Those that live, and have sent this leader no heartbeat yet. */
   readonly unheard = new Set<NodeId>();
   readonly silentMs = new Map<NodeId, number>();
+  /** Replicas whose heartbeats say that their copy is being made. */
+  readonly copying = new Set<NodeId>();
   readonly reports = new Map<NodeId, ReportCall>();
   readonly loop: PromotionLoop;
   readonly #facts: LearnerFacts;
@@ -152,14 +154,13 @@ class Failover {
 
   #heartbeatOf(node: NodeId): HeartbeatCall | undefined {
     const { lagBytes, lagMs = 0 } = this.#facts;
-    if (lagBytes === undefined || !this.state.map.shards[0].learners.includes(node)) return;
+    const isLearner = lagBytes !== undefined && this.state.map.shards[0].learners.includes(node);
+    if (!isLearner && !this.copying.has(node)) return;
     const report = {
       shard: 0,
-      role: 'learner',
-      epoch: 3,
-      offset: 7,
-      isCaughtUp: true,
-      lagBytes,
+      ...(isLearner
+        ? { role: 'learner', epoch: 3, offset: 7, isCaughtUp: true, lagBytes }
+        : { role: 'replica', epoch: 0, offset: 0, isCaughtUp: false, lagBytes: 0 }),
       lagMs,
       bytes: 0,
       items: 0,
@@ -358,6 +359,17 @@ describe('a promotion', () => {
       for (const node of others) failover.report(node, [{ epoch: 3, offset: 100 }]);
       expect(promoted(failover.step(400))).toEqual(isAwaited ? [] : [others[0]]);
     }
+  });
+
+  test('waits for a replica whose copy is being made anew: the one before may have had more', () => {
+    const failover = new Failover();
+    const [late, ...others] = replicas;
+    failover.copying.add(late);
+    failover.step();
+    for (const node of others) failover.report(node, [{ epoch: 3, offset: 1 }]);
+    expect(promoted(failover.step(400))).toEqual([]);
+    failover.report(late, [{ epoch: 3, offset: 2 }]);
+    expect(promoted(failover.step())).toEqual([late]);
   });
 
   test('rests on the dead node, the new one and the epoch', () => {

@@ -10,7 +10,8 @@
  * A shard is not decided until enough replicas have answered to have every write that a tenant was
  * promised; those that are dead do not count. Nor while one that lives owes its answer, and had more by its
  * last heartbeat than any that has answered: it is late, and the others may have been away for long. One that
- * has sent this leader no heartbeat since it came back, or for seconds, may have more, too.
+ * has sent this leader no heartbeat since it came back, or for seconds, may have more, too. So may one whose
+ * copy is being made anew.
  *
  * A shard of which no copy is left that lives begins empty, after a while in which any node that had one may
  * come back with its memory. That while begins when any node lives, and whoever has come back is asked first.
@@ -173,8 +174,8 @@ export class PromotionLoop implements ControllerLoop {
   }
 
   /**
-   * Whether a node that is to answer yet had a better copy by its last heartbeat, or has sent none for so
-   * long that it may have.
+   * Whether a node that is to answer yet had a better copy by its last heartbeat, or may have: it has sent
+   * none for long, or its copy is being made anew, and a heartbeat does not tell how far the one before was.
    */
   #isOutdone(fleet: Fleet, asked: Asked, best: Candidate, nowUs: number): boolean {
     const toldMs = heldMs(this.#times) + busyMs(this.#times);
@@ -182,7 +183,7 @@ export class PromotionLoop implements ControllerLoop {
       if (!this.#owesAnswer(fleet, asked, node, nowUs)) return false;
       if ((fleet.heardAgoMs(node) ?? Infinity) > toldMs) return true;
       const told = fleet.copyOf(node, asked.shard.id);
-      return told?.isCaughtUp === true && this.#rules.isBetter(told, best);
+      return told !== undefined && (!told.isCaughtUp || this.#rules.isBetter(told, best));
     });
   }
 
