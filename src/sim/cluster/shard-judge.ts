@@ -281,7 +281,7 @@ export class ShardJudge {
   }
 
   /** Why the write must not be lost by this lead; undefined: it may be. */
-  #faultOf({ promised }: TrackedWrite, place: Place, lead: Lead): string | undefined {
+  #faultOf({ promised, calledAtUs }: TrackedWrite, place: Place, lead: Lead): string | undefined {
     const { epoch, process } = lead;
     const led = `${process.name} leads shard ${this.#shard} without it since epoch ${epoch}`;
     const handover = this.#handovers.find((each) => each.epoch === epoch);
@@ -297,7 +297,7 @@ export class ShardJudge {
     const keeper = (promised === 'default' ? told : keepers).find((copy) => has(copy, place));
     const why =
       keeper === undefined
-        ? this.#beyondReceipt(place, handover, process)
+        ? this.#beyondReceipt(calledAtUs, place, handover, process)
         : `${keeper.process.name} had it, and has lived since`;
     return why && `${led}, by a ${kind}, though ${why}`;
   }
@@ -336,7 +336,8 @@ export class ShardJudge {
    * stood still.
    */
   #beyondReceipt(
-    { epoch, atUs }: Place,
+    calledAtUs: number,
+    { kind, epoch, atUs }: Place,
     { endedAtUs, msAtRisk, atUs: decidedAtUs }: JudgedHandover,
     successor: SimProcess,
   ): string | undefined {
@@ -344,7 +345,9 @@ export class ShardJudge {
     const writer = this.#leads.findLast((lead) => lead.epoch === epoch)?.process;
     const wasMisled = (at: number): boolean => writer?.clock.wasMisled(at, LEASE_US_MAX) === true;
     if (wasMisled(endedAtUs) || wasMisled(atUs)) return undefined;
-    if (atUs > endedAtUs) return 'it was acknowledged when the lease of its primary was over';
+    // The part that nobody saw may end with later writes, which were never acknowledged.
+    const earliestUs = kind === 'unseen' ? Math.min(calledAtUs, atUs) : atUs;
+    if (earliestUs > endedAtUs) return 'it was acknowledged when the lease of its primary was over';
     if (msAtRisk === undefined) return undefined;
     if (successor.clock.hasMissed(atUs, decidedAtUs)) return undefined;
     const ms = Math.round((endedAtUs - atUs) / 1000);
