@@ -228,6 +228,34 @@ describe('a process', () => {
     expect(calls.map(([, at]) => at)).toEqual([1000, 1700, 2400, 3100, 3800]);
   });
 
+  test('never runs a callback within a long one, however it is paused: its clock does not go back', () => {
+    const step = fc.tuple(fc.constantFrom('pause', 'starve', 'resume'), fc.nat(30));
+    const works = fc.array(fc.nat(50_000), { minLength: 3 });
+    fc.assert(
+      fc.property(works, fc.array(step), (worksUs, steps) => {
+        const told: number[] = [];
+        const { process, run } = makeProcess(({ timers, clock }) => {
+          for (const workUs of worksUs) {
+            timers.after(1, () => {
+              told.push(clock.monotonicUs());
+              process.work(workUs);
+              told.push(clock.monotonicUs());
+            });
+          }
+        });
+        process.start();
+        for (const [kind, afterMs] of steps) {
+          run(afterMs);
+          process[kind]();
+        }
+        process.resume();
+        run(10_000);
+        expect(told).toHaveLength(2 * worksUs.length);
+        expect(told).toEqual(told.toSorted((one, other) => one - other));
+      }),
+    );
+  });
+
   test('has timers that are never early, and that are silent once cancelled', () => {
     const late: number[] = [];
     const { process, run } = makeProcess(({ timers, clock }) => {

@@ -266,6 +266,8 @@ export class SimProcess {
     const { queue } = this.#simulation;
     queue.schedule(Math.max(0, this.#busyUntilUs - queue.nowUs), () => {
       if (life !== this.#life || this.#status !== 'running') return;
+      // A pause has made two such events, and the other goes on once its callback is over.
+      if (this.#busyUntilUs > queue.nowUs) return;
       const next = this.#backlog.shift();
       if (next !== undefined) this.#call(next.what, next.run);
       if (life === this.#life && this.#status === 'running' && this.#backlog.length > 0) {
