@@ -2,29 +2,16 @@
  * The network between the processes of a cluster, as connections that can be cut.
  *
  * Each process listens on 127.0.0.1 and is known by 127.0.0.2, on the same port: there, this
- * forwards. Who has opened a connection shows in its first words, since a node says its id to
- * whomever it speaks to. What a cut holds back arrives when it is healed, as TCP has it.
+ * forwards. What a cut holds back arrives when it is healed, as TCP has it.
+ *
+ * It runs in a thread of its own. In the test's, each long turn of a client would cut all processes
+ * off from each other: node-redis takes 200 ms of processor time to begin.
  */
 import { once } from 'node:events';
-import { connect, createServer, type Server, type Socket } from 'node:net';
+import { Worker } from 'node:worker_threads';
 
-const REAL_HOST = '127.0.0.1';
 /** By this host the processes are known. */
 export const PROXY_HOST = '127.0.0.2';
-/** What somebody says first; later it says nothing new about who it is. */
-const WORDS_BYTES = 64 * 1024;
-/** To a meta peer, and to a node that it follows. */
-const NODE_SAYS =
-  /(?:node\.(?:register|heartbeat)\r\n[^]*?"id":"|HELLO\r\n[^]*?\r\n)([0-9a-f]{40})/;
-
-interface Pair {
-  readonly client: Socket;
-  readonly server: Socket;
-  readonly port: number;
-  /** The node that has opened the connection, as far as it has said so. */
-  from: string | undefined;
-  wordsHeard: number;
-}
 
 /** Which connections pass nothing. */
 export interface Cut {
@@ -34,87 +21,36 @@ export interface Cut {
   readonly ports: readonly number[];
 }
 
-export class FaultProxy implements AsyncDisposable {
-  readonly #servers: Server[] = [];
-  readonly #pairs = new Set<Pair>();
-  #cut: Cut | undefined;
-  #held: Array<() => void> = [];
+/** What the thread is told. It answers `forward`, once it listens. */
+export type Order =
+  | { readonly kind: 'forward'; readonly host: string; readonly port: number }
+  | { readonly kind: 'cut'; readonly cut: Cut }
+  | { readonly kind: 'heal' };
 
-  /** Forwards this port. */
+export class FaultProxy implements AsyncDisposable {
+  readonly #thread = new Worker(new URL('fault-proxy-thread.ts', import.meta.url));
+
+  /** Forwards this port. One call at a time. */
   async forward(port: number): Promise<void> {
-    const server = createServer({ noDelay: true }, (client) => this.#accept(client, port));
-    server.listen(port, PROXY_HOST);
-    await once(server, 'listening');
-    this.#servers.push(server);
+    this.#order({ kind: 'forward', host: PROXY_HOST, port });
+    await once(this.#thread, 'message');
   }
 
   /** From now on nothing passes between the node and others, in either direction. */
   cut(cut: Cut): void {
-    this.#cut = cut;
+    this.#order({ kind: 'cut', cut });
   }
 
   /** All that was held back goes on its way. */
   heal(): void {
-    this.#cut = undefined;
-    const held = this.#held;
-    this.#held = [];
-    for (const pass of held) pass();
+    this.#order({ kind: 'heal' });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const { client, server } of this.#pairs) {
-      client.destroy();
-      server.destroy();
-    }
-    await Promise.all(
-      this.#servers.map((server) => new Promise<void>((resolve) => server.close(() => resolve()))),
-    );
+    await this.#thread.terminate();
   }
 
-  #accept(client: Socket, port: number): void {
-    const server = connect({ host: REAL_HOST, port, noDelay: true });
-    const pair: Pair = { client, server, port, from: undefined, wordsHeard: 0 };
-    this.#pairs.add(pair);
-    client.on('data', (bytes: Buffer) => {
-      if (pair.wordsHeard < WORDS_BYTES) this.#listen(pair, bytes);
-      this.#pass(pair, client, server, bytes);
-    });
-    server.on('data', (bytes: Buffer) => this.#pass(pair, server, client, bytes));
-    const end = (): void => {
-      this.#pairs.delete(pair);
-      this.#whenOpen(pair, () => {
-        client.destroy();
-        server.destroy();
-      });
-    };
-    for (const socket of [client, server]) socket.on('error', end).on('close', end);
-  }
-
-  #listen(pair: Pair, bytes: Buffer): void {
-    pair.wordsHeard += bytes.length;
-    pair.from ??= NODE_SAYS.exec(bytes.toString('latin1'))?.[1];
-  }
-
-  #pass(pair: Pair, from: Socket, to: Socket, bytes: Buffer): void {
-    if (this.#isCut(pair)) {
-      from.pause();
-      this.#held.push(() => {
-        to.write(bytes);
-        from.resume();
-      });
-    } else if (!to.write(bytes) && !from.isPaused()) {
-      from.pause();
-      to.once('drain', () => from.resume());
-    }
-  }
-
-  /** The end of a connection does not pass a cut, either. */
-  #whenOpen(pair: Pair, pass: () => void): void {
-    if (this.#isCut(pair)) this.#held.push(pass);
-    else pass();
-  }
-
-  #isCut({ from, port }: Pair): boolean {
-    return this.#cut !== undefined && (from === this.#cut.node || this.#cut.ports.includes(port));
+  #order(order: Order): void {
+    this.#thread.postMessage(order, []);
   }
 }
