@@ -83,6 +83,8 @@ export class TenantState {
   #memoryShares: QuotaShare | undefined;
   /** The node has just come to lead shards: see `Tenants.mapChanged`. */
   #isSettling = false;
+  /** The share was given before it came to lead them, perhaps for none at all. */
+  #isShareOfBefore = false;
   #shareEndsUs = Infinity;
   #isShareOld = false;
   #operationsAllowed: TokenBucket | undefined;
@@ -136,12 +138,15 @@ export class TenantState {
     if (!this.#isSettling) this.#memoryShares = share;
     this.#shareEndsUs = endsUs;
     this.#isShareOld = false;
+    this.#isShareOfBefore = false;
   }
 
   /** `limit` is to follow. */
   set isSettling(isSettling: boolean) {
     this.#isSettling = isSettling;
-    if (isSettling) this.#memoryShares = undefined;
+    if (!isSettling) return;
+    this.#memoryShares = undefined;
+    this.#isShareOfBefore = true;
   }
 
   /**
@@ -164,8 +169,8 @@ export class TenantState {
 
   /**
    * Works out the limits: the share that the leader gave, half of its rates once that is old, and
-   * an equal part of each rate among the nodes where no share has come yet. Of memory it is all then,
-   * since what is evicted is gone; and of everything while the node settles.
+   * an equal part of each rate among the nodes where no share has come yet for the shards that it leads.
+   * Of memory it is all then, since what is evicted is gone; and of everything while the node settles.
    */
   limit(nodes: number, nowUs: number): void {
     const part = this.#isShareOld ? 0.5 : 1;
@@ -178,7 +183,8 @@ export class TenantState {
     ): TokenBucket | undefined => {
       if (quota === undefined) return undefined;
       const equal = quota / nodes;
-      const rate = this.#isSettling ? quota : (given ?? equal) * part;
+      const own = Math.max(given ?? equal, this.#isShareOfBefore ? equal : 0);
+      const rate = this.#isSettling ? quota : own * part;
       const lent = Math.min(equal, Math.max(rate * LENT_SECONDS, equal * LENT_MIN));
       if (bucket === undefined) return new TokenBucket(rate, nowUs, lent);
       bucket.setRate(rate, nowUs, lent);
