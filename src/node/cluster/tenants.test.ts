@@ -358,4 +358,34 @@ describe('tenants', () => {
     tell(5 * MIB, 6_000_000);
     expect(shop.account.bytesMax).toBe(5 * MIB);
   });
+
+  test.each([
+    { given: 10, rate: 250 },
+    { given: 600, rate: 600 },
+  ])(
+    'find a rate of $rate where a node that had $given has taken shards, and is told no new share',
+    ({ given, rate }) => {
+      const { tenants } = createTenants();
+      const record = tenantOf('shop', 1, { maxQps: 1000 });
+      tenants.apply(tenantsPush(2, [record], [namespaceOf('shop', 'default', 1)]), 0);
+      const shop = tenants.named('shop');
+      if (shop === undefined) throw new Error('the tenant was pushed');
+      const tell = (nowUs: number): void => {
+        const shares = [{ tenant: 'shop', opsPerSecond: given }];
+        tenants.applyQuotas({ ttlMs: 60_000, shares }, nowUs);
+      };
+      /** In the last of 20 seconds: a burst is over by then, and paid back. */
+      const admitted = (fromUs: number): number => {
+        const calls = Array.from({ length: 20_000 }, (_, call) => fromUs + call * 1000);
+        const refusals = calls.map((nowUs) => shop.refusal(nowUs));
+        return refusals.slice(-1000).filter((refusal) => refusal === undefined).length;
+      };
+      tell(0);
+      tenants.mapChanged(4, true, 1_000_000);
+      tenants.tick(4_100_000);
+      expect(admitted(5_000_000)).toBeCloseTo(rate, -1);
+      tell(25_000_000);
+      expect(admitted(25_000_000)).toBeLessThanOrEqual(given + 1);
+    },
+  );
 });
