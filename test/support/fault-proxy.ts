@@ -5,7 +5,7 @@
  * forwards. What a cut holds back arrives when it is healed, as TCP has it.
  *
  * It runs in a thread of its own. In the test's, each long turn of a client would cut all processes
- * off from each other: node-redis takes 200 ms of processor time to begin.
+ * off from each other: on a busy machine for seconds.
  */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
