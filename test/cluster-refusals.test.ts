@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { z } from 'zod';
-import { nodeIdOfName } from '../src/cluster/index.ts';
+import { nodeIdOfName, slotOfKey } from '../src/cluster/index.ts';
 import {
   FRAME_BYTES_MAX,
   FrameReader,
@@ -111,7 +111,8 @@ describe('a node', () => {
     await rebalance();
     await using strict = await WireClient.to(victim.port);
     await using patient = await WireClient.to(victim.port);
-    const key = await keyOf(strict, 'old');
+    const key = await keyOf(victim);
+    expect(String(await strict.ask('SET', key, 'old'))).toBe('+OK\r\n');
     await patient.ask('READONLY');
     if (isCut) cluster.cutOff(victim, { mayClientsPass: true });
     cluster.freeze(victim);
@@ -153,11 +154,18 @@ describe('a node', () => {
   });
 });
 
-/** A key of a shard that the node leads, which it is given the value of. */
-async function keyOf(node: WireClient, value: string): Promise<string> {
+/**
+ * A key of a shard that the node leads, by the map. Its replies do not tell: it carries requests on
+ * for shards that it has just handed over.
+ */
+async function keyOf({ name }: Part): Promise<string> {
+  const { shards } = await cluster.ask('shard.list', {});
+  const led = shards.filter(({ primary }) => primary === nodeIdOfName(name));
+  expect(led).not.toEqual([]);
   for (let number = 0; ; number++) {
     const key = `frozen:${number}`;
-    if (String(await node.ask('SET', key, value)) === '+OK\r\n') return key;
+    const slot = slotOfKey(Buffer.from(key), 0, key.length);
+    if (led.some(({ slotFirst, slotLast }) => slotFirst <= slot && slot <= slotLast)) return key;
   }
 }
 
