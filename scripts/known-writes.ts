@@ -1,4 +1,7 @@
-/** Writes one key after another, and knows what each must have. */
+/**
+ * Writes one key after another, and knows what each must have. Each write looks at what it replaces:
+ * else it would cover up a loss before anybody has read the key.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from 'ioredis';
 
@@ -13,6 +16,9 @@ export class KnownWrites {
   readonly #client: Cluster;
   /** By key: the number of its last write that was acknowledged, and of its last one. */
   readonly #writes = new Map<string, { acknowledged: number; last: number }>();
+  /** Keys that were found so since the last look. */
+  readonly #missing = new Set<string>();
+  readonly #old = new Set<string>();
   #failures = 0;
   #calls = 0;
 
@@ -40,22 +46,28 @@ export class KnownWrites {
     const own = ++write.last;
     this.#calls++;
     try {
-      await this.#client.set(key, `${own} ${VALUE}`);
+      const replaced = await this.#client.set(key, `${own} ${VALUE}`, 'GET');
+      this.#compare(key, replaced, write.acknowledged);
       write.acknowledged = own;
     } catch {
       this.#failures++;
     }
   }
 
-  /** Reads all of them. */
+  #compare(key: string, value: string | null, acknowledged: number): void {
+    if (acknowledged === 0) return;
+    if (value === null) this.#missing.add(key);
+    else if (Number.parseInt(value, 10) < acknowledged) this.#old.add(key);
+  }
+
+  /** Reads all of them, and adds what writes have found since the last look. */
   async look(): Promise<{ readonly words: string; readonly isWhole: boolean }> {
-    let missing = 0;
-    let old = 0;
     for (const [key, { acknowledged }] of this.#writes) {
-      const value = await this.#client.get(key);
-      if (value === null) missing++;
-      else if (Number.parseInt(value, 10) < acknowledged) old++;
+      this.#compare(key, await this.#client.get(key), acknowledged);
     }
+    const [missing, old] = [this.#missing.size, this.#old.size];
+    this.#missing.clear();
+    this.#old.clear();
     const calls = `${this.#failures} of ${this.#calls} writes failed`;
     const words = `${missing} of ${KEYS} keys missing, ${old} older than acknowledged; ${calls}`;
     return { words, isWhole: missing + old === 0 };

@@ -37,10 +37,13 @@ async function attempt(release: string): Promise<void> {
   try {
     await load.fill();
     const running = load.run();
-    // Peers first on the way there, and last on the way back.
-    await replaceAll(cluster, [...cluster.metas, ...cluster.nodes], cachectlBin);
+    await replaceAll(cluster, await leaderLast(cluster), cachectlBin);
+    await replaceAll(cluster, cluster.nodes, cachectlBin);
     await report(load, `after the upgrade from ${release}`);
-    await replaceAll(cluster, [...cluster.nodes, ...cluster.metas], earlier);
+    await replaceAll(cluster, cluster.nodes, earlier);
+    // A leader of the earlier release would evict below the quota.
+    await cluster.ask('tenant.update', { name: 'shop', maxMemoryBytes: null });
+    await replaceAll(cluster, await leaderLast(cluster), earlier);
     load.isOver = true;
     await running;
     await report(load, `after the way back to ${release}`);
@@ -58,6 +61,11 @@ function unpack(release: string): string {
   execFileSync('tar', ['-x', '-C', folder], { input: archive });
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
   return join(folder, 'bin', 'cachectl.js');
+}
+
+async function leaderLast(cluster: ClusterProcesses): Promise<Part[]> {
+  const leader = await cluster.leader();
+  return [...cluster.metas.filter((peer) => peer !== leader), leader];
 }
 
 async function replaceAll(
