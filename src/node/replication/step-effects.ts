@@ -7,7 +7,7 @@
  */
 import { REPLICATED_VALUE_BYTES_MAX } from '../../cluster/index.ts';
 import { beginsAnew, type Domain } from '../../engine/index.ts';
-import { OutputBuffer } from '../../runtime/index.ts';
+import { copyBytes, OutputBuffer } from '../../runtime/index.ts';
 import { appendEdit, appendRecord, appendRemoval } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { KeySpaces } from './shard-records.ts';
@@ -45,7 +45,9 @@ export class StepEffects {
       keys = new Map();
       this.#changed.set(held, keys);
     }
-    const key = bytes.slice(start, end);
+    // Not by `slice`: that of a Buffer copies nothing.
+    const key = new Uint8Array(end - start);
+    copyBytes(bytes, start, key, 0, key.length);
     const name = `${domain.id}:${Buffer.from(key.buffer).toString('latin1')}`;
     let changed = keys.get(name);
     if (changed === undefined) {

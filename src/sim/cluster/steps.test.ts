@@ -1,6 +1,7 @@
 /** What a transaction changes is at a copy whole, or not at all: at any moment, whatever happens. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { slotOfKey } from '../../cluster/index.ts';
 import { idOf, NAMES, SHARDS, TestWorld } from './test-support.ts';
 
 const LOOK_US = 100;
@@ -78,4 +79,22 @@ test('no copy ever has half of what was written together', () => {
 
 test('some copy has, where it is written one by one', () => {
   expect(fc.check(property(false), { numRuns: 300, endOnFailure: true }).failed).toBe(true);
+});
+
+test('keys that lie in one Buffer are told apart, and may be overwritten before the end', () => {
+  const world = new TestWorld(1, {});
+  const { engine, domain, replication, process } = world.running('a');
+  const bytes = Buffer.from(world.keysOf(0, 4).join(' '));
+  world.simulation.step(process, 'write together', () => {
+    replication.writer.beginStep();
+    for (const { 0: key, index: start } of String(bytes).matchAll(/\S+/g)) {
+      const end = start + key.length;
+      const ref = engine.set(domain, bytes, start, key.length, bytes, start, key.length, 0);
+      replication.changed(domain, bytes, start, end, slotOfKey(bytes, start, end), ref);
+    }
+    bytes.fill(0);
+    replication.writer.endStep();
+  });
+  world.run(100);
+  expect(world.difference()).toBeUndefined();
 });
