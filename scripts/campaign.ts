@@ -31,6 +31,8 @@ const PROPERTIES = 0.2;
 const DIFFERENTIAL_RUNS_A_MINUTE = 1500;
 /** Times the runs that a property has in `npm test`. */
 const EFFORT = 5;
+/** All tests but the slow ones that have seeds of their own: planted mistakes, and regression files. */
+const SEARCHING = '^(?!.*(within \\d+ seeds|found no more))';
 
 /** The seed of the next properties: each round draws anew what they are tried with. */
 let testSeed = seed;
@@ -57,7 +59,8 @@ const properties = globSync('src/**/*.test.ts', { cwd: root }).filter((file) =>
   /numRuns|EFFORT/.test(readFileSync(join(root, file), 'utf8')),
 );
 const propertiesUntilMs = performance.now() + minutes * 60_000 * PROPERTIES;
-do outcomes.push(run('node_modules/vitest/vitest.mjs', 'run', '--project', 'parts', ...properties));
+const searches = ['--project', 'parts', '--testNamePattern', SEARCHING, ...properties];
+do outcomes.push(run('node_modules/vitest/vitest.mjs', 'run', ...searches));
 while (outcomes.at(-1) === true && performance.now() < propertiesUntilMs);
 
 const runs = Math.ceil(minutes * (1 - SIMULATED - PROPERTIES) * DIFFERENTIAL_RUNS_A_MINUTE);
