@@ -251,6 +251,19 @@ test('no script keeps a node for much longer than it may', async () => {
   }
 });
 
+test('cjson reads long strings whole, wherever their escapes are', async () => {
+  await using patient = await startCacheNode({ scriptMsMax: 30_000 });
+  await using asking = await WireClient.to(patient.port);
+  const script = 'return redis.sha1hex(cjson.decode(ARGV[1])[2]) == redis.sha1hex(ARGV[2])';
+  for (const length of [65_535, 65_536, 65_537, 200_000]) {
+    const long = 'abc'.repeat(length).slice(0, length);
+    for (const text of [long, `${long}\n`, `"${long}\u0001${long}`]) {
+      const reply = await asking.ask('EVAL', script, '0', JSON.stringify(['a', text]), text);
+      expect(String(reply), `${length} of ${text.length}`).toBe(':1\r\n');
+    }
+  }
+});
+
 test('a script that wants too much memory gets an error, and the next one a fresh machine', async () => {
   await using patient = await startCacheNode({ scriptMsMax: 30_000 });
   await using asking = await WireClient.to(patient.port);

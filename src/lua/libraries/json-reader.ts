@@ -41,6 +41,8 @@ const INVALID_NUMBER = /\+|-?(?:0[x\d]|inf|nan)/iy;
 const SPACE = /[ \t\r\n]*/y;
 /** A piece of a string, and not too much at a time. */
 const PLAIN = /[^"\\]{0,65536}/y;
+/** A byte that is searched takes as long as so many that are copied. */
+const SEARCH_PRICE = 16;
 const UTF_16 = 'JSON parser does not support UTF-16 or UTF-32';
 
 export class JsonReader {
@@ -49,10 +51,12 @@ export class JsonReader {
   readonly #text: string;
   #at = 0;
 
+  /** @param text is not kept */
   constructor(lua: LuaMachine, settings: JsonSettings, text: Uint8Array) {
     this.#lua = lua;
     this.#settings = settings;
     if (text.length >= 2 && (text[0] === 0 || text[1] === 0)) lua.failHere(UTF_16);
+    lua.step(text.length * SEARCH_PRICE);
     // A text ends at its first NUL, as strings of C do.
     const end = text.indexOf(0);
     this.#text = Buffer.from(text.buffer, text.byteOffset, text.length)
@@ -160,19 +164,20 @@ export class JsonReader {
   #string(at: number): Token {
     const text = this.#text;
     const pieces: string[] = [];
+    let from = this.#at;
     for (;;) {
       PLAIN.lastIndex = this.#at;
-      const [plain] = PLAIN.exec(text) ?? [''];
-      this.#lua.step(plain.length);
-      pieces.push(plain);
-      this.#at += plain.length;
+      const [{ length }] = PLAIN.exec(text) ?? [''];
+      this.#lua.step(length * SEARCH_PRICE);
+      this.#at += length;
       const character = text[this.#at];
       if (character === undefined) return { name: 'unexpected end of string', at: this.#at };
+      if (character !== '"' && character !== '\\') continue;
+      pieces.push(text.slice(from, this.#at));
       if (character === '"') {
         this.#at++;
-        return { name: 'T_STRING', value: pieces.length === 1 ? plain : pieces.join(''), at };
+        return { name: 'T_STRING', value: pieces.length === 1 ? pieces[0] : pieces.join(''), at };
       }
-      if (character !== '\\') continue;
       const escapeAt = this.#at;
       const escape = text[escapeAt + 1];
       this.#at += 2;
@@ -185,6 +190,7 @@ export class JsonReader {
       } else {
         return { name: 'invalid escape code', at: escapeAt };
       }
+      from = this.#at;
     }
   }
 

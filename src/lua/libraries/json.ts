@@ -118,7 +118,7 @@ export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary 
     }),
     decode: withSettings((settings, count) => {
       expectOne(count);
-      new JsonReader(lua, settings, lua.checkBytes(1)).read();
+      new JsonReader(lua, settings, lua.stringBytes(1)).read();
       return 1;
     }),
     encode_sparse_array: setter(3, (settings) => {
