@@ -8,7 +8,7 @@ import { decides } from './promises.ts';
 interface Reign {
   readonly term: number;
   readonly heardAtUs: Map<PeerId, number>;
-  steppedAtUs: number;
+  tickedAtUs: number;
   /** When it went on after it had been held up: meanwhile it could neither ask nor listen. */
   awakeAtUs: number;
 }
@@ -38,14 +38,10 @@ export class Attention {
     }
     let reign = this.#reigns.get(id);
     if (reign?.term !== core.term) {
-      reign = { term: core.term, heardAtUs: new Map(), steppedAtUs: nowUs, awakeAtUs: nowUs };
+      reign = { term: core.term, heardAtUs: new Map(), tickedAtUs: nowUs, awakeAtUs: nowUs };
       this.#reigns.set(id, reign);
     }
-    if (nowUs - reign.steppedAtUs > this.#electionTimeoutUs * HELD_UP_SHARE) {
-      reign.awakeAtUs = nowUs;
-    }
-    reign.steppedAtUs = nowUs;
-    const { heardAtUs, awakeAtUs } = reign;
+    const { heardAtUs } = reign;
     const { configuration } = core.log;
     for (const peer of configuration.addresses.keys()) {
       if (!heardAtUs.has(peer)) heardAtUs.set(peer, nowUs);
@@ -55,6 +51,10 @@ export class Attention {
     }
     // What else it does, it may do before it comes to look.
     if (input.kind !== 'tick') return undefined;
+    // It asks at ticks alone, whatever other steps it has taken between them.
+    if (nowUs - reign.tickedAtUs > this.#electionTimeoutUs * HELD_UP_SHARE) reign.awakeAtUs = nowUs;
+    reign.tickedAtUs = nowUs;
+    const { awakeAtUs } = reign;
     const limitUs = this.#electionTimeoutUs * TIMEOUTS_MAX;
     const silenceUs = (peer: PeerId): number =>
       peer === id ? 0 : nowUs - Math.max(heardAtUs.get(peer) ?? nowUs, awakeAtUs);

@@ -34,6 +34,16 @@ test('and so with any mixture of troubles, which shrinks to the one that matters
   );
 }, 60_000);
 
+test('a leader whose tick came late counts as held up, though it took other steps meanwhile', () => {
+  const messages = { loss: 13, repeat: 92, reorder: 126 };
+  const peers = { crash: 0, cut: 1, change: 6, transfer: 0, pause: 4, burst: 1 };
+  const disks = { snapshot: 1, damage: 0, stall: 1, slow: 0 };
+  const roughness = { ...messages, ...peers, ...disks };
+  expect(
+    findViolation({ seed: 1_319_830_597, peers: 5, voters: 4, roughness }, 600),
+  ).toBeUndefined();
+});
+
 test('the same seed tells the same story', () => {
   const [first, second] = [1, 2].map(() => {
     const world = new World(worldOf(7));
