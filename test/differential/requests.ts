@@ -450,8 +450,14 @@ function withoutLongWaits(tokens: readonly Token[]): Token[] {
   const isByFirst = typeof name === 'string' && WAITS_BY_FIRST.test(name);
   const isByLast = typeof name === 'string' && WAITS_BY_LAST.test(name);
   const at = isByFirst ? 1 : tokens.length - 1;
-  const mayWait = (isByFirst || isByLast) && Number.isFinite(Number(tokens[at])) && at > 0;
-  return mayWait && !(Number(tokens[at]) < 0) ? tokens.with(at, '0.01') : [...tokens];
+  const mayWait = (isByFirst || isByLast) && at > 0 && at < tokens.length && isTimeout(tokens[at]);
+  return mayWait ? tokens.with(at, '0.01') : [...tokens];
+}
+
+/** Whether a server may take it for one: C reads fractions in hexadecimal, too. */
+function isTimeout(token: Token): boolean {
+  if (typeof token !== 'string' || token.startsWith('0x')) return true;
+  return Number.isFinite(Number(token)) && Number(token) >= 0;
 }
 
 function requestOf(spec: CommandSpec, prefix: readonly string[] = []): fc.Arbitrary<Token[]> {
