@@ -41,7 +41,6 @@ export {
 export { nodesDigest, withChanges } from './map-changes.ts';
 export { Silences } from './silences.ts';
 export {
-  BUSY_FOR_MS,
   busyMs,
   GONE_AFTER_MS,
   grantedMs,

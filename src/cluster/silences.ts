@@ -1,5 +1,5 @@
 /** For how long living processes have been silent of late: the measure of a busy machine. Pure. */
-import { BUSY_FOR_MS } from './timing.ts';
+import { BUSY_FOR_MS } from '../runtime/index.ts';
 
 export class Silences {
   /** Each is shorter and later than the one before it. */

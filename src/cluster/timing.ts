@@ -73,9 +73,6 @@ export function timingOf(times: LeaseTimes) {
 
 export const TIMING = timingOf(LEASE_TIMES);
 
-/** How long machines are taken to be busy after somebody was late for want of a processor. */
-export const BUSY_FOR_MS = 10_000;
-
 /**
  * A node that is silent for so long is taken to be gone with what it had: its copies are made anew
  * elsewhere, moves do without it, and a shard that nobody else has begins empty. One decision, and

@@ -43,7 +43,9 @@ export class RaftCore {
   readonly #forwardedReads: ForwardedReads;
   #candidacy: Candidacy | undefined;
   #leader: Leader | undefined;
-  #electionDueUs = 0;
+  #waitsSinceUs = 0;
+  /** For how many election timeouts it waits: from one to two. */
+  #waitsTimeouts = 1;
   /** Whether this peer has given its leader time anew, and not heard from it since. */
   #hasWaitedLonger = false;
   #restore: SnapshotMetadata | undefined;
@@ -96,6 +98,10 @@ export class RaftCore {
     return Math.min(this.#leader?.wakeAtUs ?? this.#electionDueUs, this.#forwardedReads.wakeAtUs);
   }
 
+  get #electionDueUs(): number {
+    return this.#waitsSinceUs + Math.round(this.#waitsTimeouts * this.#state.electionTimeoutUs);
+  }
+
   /** @param nowUs monotonic; never less than at the last step. */
   step(input: Input, nowUs: number): Effects {
     const state = this.#state;
@@ -125,6 +131,9 @@ export class RaftCore {
     switch (input.kind) {
       case 'tick':
         this.#tick();
+        break;
+      case 'patience':
+        this.#state.patienceUs = input.patienceUs;
         break;
       case 'message':
         this.#receive(input.message);
@@ -164,6 +173,7 @@ export class RaftCore {
         break;
       case 'unreachable':
         this.#leader?.replication.unreachable(input.peer);
+        if (input.peer === this.#state.leader) this.#state.isLeaderUnreachable = true;
         break;
     }
   }
@@ -406,8 +416,10 @@ export class RaftCore {
   }
 
   #resetElectionTimer(): void {
-    const { electionTimeoutUs, nowUs } = this.#state;
-    this.#electionDueUs = nowUs + electionTimeoutUs + (this.#random.uint32() % electionTimeoutUs);
+    const { limits, nowUs } = this.#state;
+    const spanUs = limits.electionTimeoutMs * 1000;
+    this.#waitsSinceUs = nowUs;
+    this.#waitsTimeouts = 1 + (this.#random.uint32() % spanUs) / spanUs;
   }
 
   #roleChanged(): void {

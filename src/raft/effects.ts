@@ -126,6 +126,8 @@ export interface ConfigurationChange {
 export type Input =
   /** Time has passed. */
   | { readonly kind: 'tick' }
+  /** From now on the election timeout is so much longer: the peer's machine is busy. 0: it is not. */
+  | { readonly kind: 'patience'; readonly patienceUs: number }
   | { readonly kind: 'message'; readonly message: Message }
   /** All `Persist`s through `sequence` are durable. */
   | { readonly kind: 'persisted'; readonly sequence: number }

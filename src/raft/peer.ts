@@ -25,6 +25,7 @@ import type {
   SnapshotReadRequest,
 } from './effects.ts';
 import type { RaftLimits } from './options.ts';
+import { Patience } from './patience.ts';
 import { PeerMachine } from './peer-machine.ts';
 import { PendingProposals, PendingReads } from './peer-requests.ts';
 import type { ReadOutcome, SubmitOutcome } from './peer-requests.ts';
@@ -91,6 +92,8 @@ interface Batch {
 const NUMBERS_PER_LIFE = 2 ** 21;
 /** Proposals that wait for their outcome. */
 const PROPOSALS_MAX = 16_384;
+/** A peer sleeps for so many heartbeat intervals at most, so that it soon notices a busy machine. */
+const SLEEP_HEARTBEATS_MAX = 2;
 
 export class RaftPeer {
   readonly id: PeerId;
@@ -103,6 +106,9 @@ export class RaftPeer {
   #inputs: Input[] = [];
   #isStepping = false;
   #isStopped = false;
+  readonly #patience: Patience;
+  /** What the core was told last. */
+  #patienceUs = 0;
   #wake: { readonly atUs: number; readonly timer: Timer } | undefined;
   /** Commands of this turn of the event loop: few inputs, and few messages, for all of them. */
   #batches: Batch[] = [];
@@ -115,6 +121,7 @@ export class RaftPeer {
     const { runtime, limits, core, machine, log, snapshots, transport } = parts;
     this.id = id;
     this.#parts = parts;
+    this.#patience = new Patience(limits.heartbeatIntervalMs);
     this.#lastNumber = runtime.random.uint32() * NUMBERS_PER_LIFE;
     this.#storage = new PeerStorage(
       log,
@@ -139,7 +146,11 @@ export class RaftPeer {
     );
     transport.setPeers(core.log.configuration.addresses);
     transport.start({
-      onMessage: (message) => this.#step({ kind: 'message', message }),
+      onMessage: (message) => {
+        this.#step({ kind: 'message', message });
+        const { from } = message;
+        if (from === core.leader) this.#patience.heard(from, runtime.clock.monotonicUs());
+      },
       onUnreachable: (peer) => this.#step({ kind: 'unreachable', peer }),
     });
     this.#step({ kind: 'tick' });
@@ -363,21 +374,29 @@ export class RaftPeer {
   /** A timer that goes off too early is harmless, so it is set anew only to go off earlier. */
   #armTimer(): void {
     if (this.#isStopped) return;
-    const { core, runtime } = this.#parts;
-    const atUs = Math.min(core.wakeAtUs, this.#proposals.wakeAtUs);
-    if (this.#wake !== undefined && this.#wake.atUs <= atUs) return;
+    const { core, limits, runtime } = this.#parts;
+    const dueUs = Math.min(core.wakeAtUs, this.#proposals.wakeAtUs);
+    if (this.#wake !== undefined && this.#wake.atUs <= dueUs) return;
     this.#wake?.timer.cancel();
-    const delayMs = Math.ceil(Math.max(0, atUs - runtime.clock.monotonicUs()) / 1000);
-    const timer = runtime.timers.after(delayMs, () => this.#wakeUp());
+    const nowUs = runtime.clock.monotonicUs();
+    const atUs = Math.min(dueUs, nowUs + SLEEP_HEARTBEATS_MAX * limits.heartbeatIntervalMs * 1000);
+    const delayMs = Math.ceil(Math.max(0, atUs - nowUs) / 1000);
+    const timer = runtime.timers.after(delayMs, () => this.#wakeUp(nowUs + delayMs * 1000));
     this.#wake = { atUs, timer };
   }
 
-  #wakeUp(): void {
+  #wakeUp(dueAtUs: number): void {
     this.#wake = undefined;
     if (this.#isStopped) return;
     const { core, runtime } = this.#parts;
     const nowUs = runtime.clock.monotonicUs();
     this.#proposals.expire(nowUs);
+    this.#patience.woke(dueAtUs, nowUs);
+    const patienceUs = this.#patience.moreUs(nowUs);
+    if (patienceUs !== this.#patienceUs) {
+      this.#patienceUs = patienceUs;
+      this.#step({ kind: 'patience', patienceUs });
+    }
     if (core.wakeAtUs <= nowUs) this.#step({ kind: 'tick' });
     else this.#armTimer();
   }

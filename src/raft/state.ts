@@ -40,6 +40,10 @@ export class RaftState {
   nowUs: number;
   /** When the leader was last heard from, or this peer has come back from where it could not listen. */
   leaderHeardAtUs = 0;
+  /** What the last input of that kind has said. */
+  patienceUs = 0;
+  /** The transport has lost the leader since its last word: then it is more likely dead than late. */
+  isLeaderUnreachable = false;
 
   constructor(
     identity: RaftIdentity,
@@ -77,7 +81,7 @@ export class RaftState {
   }
 
   get electionTimeoutUs(): number {
-    return this.limits.electionTimeoutMs * 1000;
+    return this.limits.electionTimeoutMs * 1000 + (this.isLeaderUnreachable ? 0 : this.patienceUs);
   }
 
   get heartbeatIntervalUs(): number {
@@ -117,6 +121,7 @@ export class RaftState {
   setLeader(leader: PeerId | undefined): void {
     if (leader === this.#leader) return;
     this.#leader = leader;
+    this.isLeaderUnreachable = false;
     this.outbox.event({ kind: 'leader', leader, term: this.term });
   }
 
@@ -128,6 +133,7 @@ export class RaftState {
     );
     this.setLeader(leader);
     this.leaderHeardAtUs = this.nowUs;
+    this.isLeaderUnreachable = false;
   }
 
   send(to: PeerId, body: MessageBody): void {

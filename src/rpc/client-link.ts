@@ -4,6 +4,7 @@
  *
  * A server that owes something (it is asked for a sign of life where nothing else is owed) and
  * sends no byte for `silenceMs` to twice that is given up: a paused process keeps its connections.
+ * `Patience` may add to that.
  */
 import { CachectlError } from '../cluster/errors.ts';
 import { formatAddress } from '../cluster/quantities.ts';
@@ -28,6 +29,7 @@ import type {
   Timer,
 } from '../runtime/index.ts';
 import { decodeServerMessage, type RpcOutcome } from './messages.ts';
+import type { Patience } from './patience.ts';
 
 export interface LinkHandler {
   /** Calls may be sent from now on. */
@@ -43,6 +45,7 @@ export interface LinkSettings {
   readonly connectTimeoutMs: number;
   readonly silenceMs: number;
   readonly messageBytesMax: number;
+  readonly patience: Patience;
 }
 
 /** A look that is later than this share of the time between two was held up. */
@@ -65,7 +68,8 @@ export class ClientLink implements ConnectionHandler {
   #willFlush = false;
   #timer: Timer;
   #hasArrived = false;
-  #isPinged = false;
+  /** Undefined: no sign of life is owed. */
+  #pingedAtUs: number | undefined;
 
   constructor(
     runtime: ClientRuntime,
@@ -78,7 +82,9 @@ export class ClientLink implements ConnectionHandler {
     this.#runtime = runtime;
     this.#settings = settings;
     this.#handler = handler;
-    const { messageBytesMax: replyBytesMax, connectTimeoutMs } = settings;
+    const { messageBytesMax: replyBytesMax, patience } = settings;
+    const patienceMs = Math.round(patience.moreUs(runtime.clock.monotonicUs()) / 1000);
+    const connectTimeoutMs = settings.connectTimeoutMs + patienceMs;
     this.#parser = new ReplyParser({
       ...REPLY_LIMITS,
       depthMax: 1,
@@ -123,6 +129,9 @@ export class ClientLink implements ConnectionHandler {
 
   onData(bytes: Uint8Array, start: number, end: number): void {
     if (this.#isOver) return;
+    if (this.#pingedAtUs !== undefined && !this.#hasArrived) {
+      this.#settings.patience.heard(this.#pingedAtUs, this.#runtime.clock.monotonicUs());
+    }
     this.#hasArrived = true;
     this.#parser.push(bytes, start, end);
     for (;;) {
@@ -190,19 +199,21 @@ export class ClientLink implements ConnectionHandler {
     this.#timer.cancel();
     this.#hasArrived = false;
     const { clock, timers } = this.#runtime;
-    const { silenceMs } = this.#settings;
-    const lateFromUs = clock.monotonicUs() + silenceMs * LATE_SHARE * 1000;
+    const { silenceMs, patience } = this.#settings;
+    const sinceUs = clock.monotonicUs();
     this.#timer = timers.after(silenceMs, () => {
+      const nowUs = clock.monotonicUs();
+      patience.woke(sinceUs + silenceMs * 1000, nowUs);
       // Who was held up itself, as on a busy machine, has neither asked nor listened meanwhile.
-      if (this.#hasArrived || clock.monotonicUs() > lateFromUs) {
-        this.#isPinged = false;
-      } else if (this.#isPinged) {
-        this.#lose('ERR_CACHECTL_CONNECT', 'the server has fallen silent');
-        return;
-      } else {
-        this.#isPinged = true;
+      if (this.#hasArrived || nowUs > sinceUs + silenceMs * LATE_SHARE * 1000) {
+        this.#pingedAtUs = undefined;
+      } else if (this.#pingedAtUs === undefined) {
+        this.#pingedAtUs = nowUs;
         encodeRequest(this.#output, ['PING']);
         this.#flushLater();
+      } else if (nowUs - this.#pingedAtUs >= patience.moreUs(nowUs)) {
+        this.#lose('ERR_CACHECTL_CONNECT', 'the server has fallen silent');
+        return;
       }
       this.#watch();
     });

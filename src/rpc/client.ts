@@ -16,6 +16,7 @@ import { AddressBook } from './address-book.ts';
 import { ClientLink, type ClientRuntime } from './client-link.ts';
 import { RPC_CLIENT_LIMITS, type RpcClientLimits } from './limits.ts';
 import { encodeBody, type RpcOutcome } from './messages.ts';
+import { Patience } from './patience.ts';
 import { GROUP_TOPIC, parseGroup } from './server-group.ts';
 
 /** Whether there is a connection. It may be to a server that does not lead. */
@@ -82,6 +83,7 @@ export class RpcClient {
   readonly #retired = new Set<ClientLink>();
   #retryTimer: Timer | undefined;
   readonly #book: AddressBook;
+  readonly #patience = new Patience();
   /** Tries that led nowhere since a server answered a call. */
   #rounds = 0;
   /** Whether the server that is connected has answered a call. */
@@ -188,7 +190,8 @@ export class RpcClient {
   #dial(address: Address): void {
     const { token, connectTimeoutMs } = this.#options;
     const { messageBytesMax } = this.#limits;
-    const settings = { token, connectTimeoutMs, silenceMs: connectTimeoutMs / 2, messageBytesMax };
+    const waits = { connectTimeoutMs, silenceMs: connectTimeoutMs / 2, patience: this.#patience };
+    const settings = { token, messageBytesMax, ...waits };
     const link: ClientLink = new ClientLink(this.#runtime, address, settings, {
       onReady: () => {
         this.#options.onState?.({ kind: 'connected', address });

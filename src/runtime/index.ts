@@ -3,11 +3,12 @@
  * share. The real implementation is in `node/`; the simulator has its own.
  *
  * Reading order: `ports.ts`, `invariant.ts`, `bytes.ts`, `queue.ts`, `shared-output.ts`,
- * `continuous-clock.ts`, `boottime.ts`; then `node/` for how the real one does it.
+ * `continuous-clock.ts`, `boottime.ts`, `hold-ups.ts`; then `node/` for how the real one does it.
  */
 export * from './ports.ts';
 export { boottimeUs } from './boottime.ts';
 export { ContinuousClock, withContinuousClock } from './continuous-clock.ts';
+export { BUSY_FOR_MS, HoldUps } from './hold-ups.ts';
 export { invariant, InvariantError } from './invariant.ts';
 export { copyBytes, haveSameBytes, viewOf, withView } from './bytes.ts';
 export { Queue } from './queue.ts';

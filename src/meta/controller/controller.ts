@@ -44,6 +44,7 @@ import {
   type Fleet,
   FleetWatch,
   Leases,
+  LOOK_MS,
   HotKeyReports,
   LastTold,
   Answers,
@@ -114,8 +115,6 @@ interface Slot {
   wakeAtUs: number;
 }
 
-/** How often nodes are judged, and the loops see what heartbeats have brought. */
-const LOOK_MS = 50;
 const RETRY_MS = 200;
 /** Nodes tell them every 15 seconds. */
 const REQUEST_TIMES_KEPT_MS = 35_000;

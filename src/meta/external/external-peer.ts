@@ -27,6 +27,7 @@ import {
   type Term,
 } from '../../raft/index.ts';
 import { EMPTY_CONFIGURATION } from '../../raft/configuration.ts';
+import { Patience } from '../../raft/patience.ts';
 import { PendingProposals, type SubmitOutcome } from '../../raft/peer-requests.ts';
 import { Proposer } from '../../raft/proposer.ts';
 import {
@@ -70,6 +71,9 @@ export class ExternalPeer implements Host {
   #lead: Lead | undefined;
   #lastNumber: number;
   #tickDueAtUs = 0;
+  readonly #patience: Patience;
+  /** The transport has lost the leader since its last word: then it is more likely dead than late. */
+  #unreachableLeader: PeerId | undefined;
   /** Time in which this peer could not listen counts once in each silence. */
   #isExcused = false;
   #timer: Timer | undefined;
@@ -82,6 +86,7 @@ export class ExternalPeer implements Host {
     this.limits = { ...RAFT_LIMITS, ...options.limits };
     this.rules = { ...EXTERNAL_RULES, ...options.rules };
     const { electionTimeoutMs, heartbeatIntervalMs } = this.limits;
+    this.#patience = new Patience(heartbeatIntervalMs);
     this.troubles = new Troubles(runtime.log);
     this.#lastNumber = runtime.random.uint32() * NUMBERS_PER_LIFE;
     this.machine = new SessionStateMachine(stateMachine, SESSION_LIMITS, SESSION_RULES);
@@ -102,7 +107,9 @@ export class ExternalPeer implements Host {
   start(): void {
     this.options.transport.start({
       onMessage: (message) => this.#take(message),
-      onUnreachable: () => undefined,
+      onUnreachable: (peer) => {
+        if (peer === this.#succession.leader) this.#unreachableLeader = peer;
+      },
     });
     this.#succession.beginWaiting();
     this.#tickDueAtUs = nowUsOf(this);
@@ -111,6 +118,13 @@ export class ExternalPeer implements Host {
 
   get term(): Term {
     return this.#succession.term;
+  }
+
+  get electionTimeoutUs(): number {
+    const { leader } = this.#succession;
+    const isLeaderLost = leader !== undefined && leader === this.#unreachableLeader;
+    const patienceUs = isLeaderLost ? 0 : this.#patience.moreUs(nowUsOf(this));
+    return this.limits.electionTimeoutMs * 1000 + patienceUs;
   }
 
   get role(): Role {
@@ -171,7 +185,7 @@ export class ExternalPeer implements Host {
         done(NOT_LEADING);
         return;
       }
-      const sinceUs = nowUsOf(this) - this.limits.electionTimeoutMs * 1000;
+      const sinceUs = nowUsOf(this) - this.electionTimeoutUs;
       const able = [...this.#lead.followers]
         .filter(([peer, { atUs }]) => atUs >= sinceUs && othersOf(this).has(peer))
         .toSorted(([, one], [, other]) => other.match - one.match)
@@ -273,6 +287,7 @@ export class ExternalPeer implements Host {
     if (this.#isStopped) return;
     const { heartbeatIntervalMs } = this.limits;
     const nowUs = nowUsOf(this);
+    this.#patience.woke(this.#tickDueAtUs, nowUs);
     const lateUs = nowUs - this.#tickDueAtUs;
     if (lateUs > heartbeatIntervalMs * 1000 && !this.#isExcused) {
       this.#isExcused = true;
@@ -333,6 +348,8 @@ export class ExternalPeer implements Host {
     if (this.#lead !== undefined && term <= this.term) return;
     if (!this.#succession.heard(from, term)) return;
     this.#isExcused = false;
+    this.#unreachableLeader = undefined;
+    this.#patience.heard(from, nowUsOf(this));
     if (this.#lead !== undefined) this.#end(this.#lead);
     if (isNews) {
       this.#proposals.leaderChanged(from);

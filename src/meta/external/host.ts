@@ -46,6 +46,8 @@ export interface Host {
   readonly machine: SessionStateMachine;
   readonly troubles: Troubles;
   readonly term: number;
+  /** That of the limits, and more while this peer's machine is busy. */
+  readonly electionTimeoutUs: number;
   /** Reads all that is in the log by now; one at a time, for all who ask. */
   catchUp(): Steps<void>;
   send(to: PeerId, body: MessageBody): void;

@@ -101,9 +101,8 @@ export class Lead {
 
   /** Whether it has been seen of late that this peer leads, so that nobody has to take over. */
   get isSeen(): boolean {
-    const { electionTimeoutMs } = this.#host.limits;
     // A store that is slow all the time is no reason for others to take over: they would fare no better.
-    const patienceUs = Math.max(electionTimeoutMs * 1000, LOOKS_MISSED_MAX * this.#lookUs);
+    const patienceUs = Math.max(this.#host.electionTimeoutUs, LOOKS_MISSED_MAX * this.#lookUs);
     return nowUsOf(this.#host) - this.#seenAtUs < patienceUs;
   }
 

@@ -31,7 +31,8 @@ export class Succession {
   #leaderAtUs = -Infinity;
   /** Since when this peer waits for one. */
   #waitsSinceUs = -Infinity;
-  #patienceUs = 0;
+  /** For how many election timeouts: from one to two. */
+  #waitsTimeouts = 0;
   #canvass: Canvass | undefined;
   /** Asks the store, or takes over. */
   #isBusy = false;
@@ -69,17 +70,14 @@ export class Succession {
 
   /** Whether somebody was heard to lead of late. */
   get hearsLeader(): boolean {
-    const { electionTimeoutMs } = this.#host.limits;
-    const isRecent = nowUsOf(this.#host) - this.#leaderAtUs < electionTimeoutMs * 1000;
+    const isRecent = nowUsOf(this.#host) - this.#leaderAtUs < this.#host.electionTimeoutUs;
     return this.#leader !== undefined && isRecent;
   }
 
   /** Waits for a word of the leader from now on, be there one or not. */
   beginWaiting(): void {
-    const { options, limits } = this.#host;
-    const drawn = options.runtime.random.uint32() / 2 ** 32;
     this.#waitsSinceUs = nowUsOf(this.#host);
-    this.#patienceUs = limits.electionTimeoutMs * (1 + drawn) * 1000;
+    this.#waitsTimeouts = 1 + this.#host.options.runtime.random.uint32() / 2 ** 32;
     this.#canvass = undefined;
   }
 
@@ -108,6 +106,10 @@ export class Succession {
   get patienceMs(): number | undefined {
     const leftUs = this.#waitsSinceUs + this.#patienceUs - nowUsOf(this.#host);
     return leftUs > 0 ? Math.ceil(leftUs / 1000) : undefined;
+  }
+
+  get #patienceUs(): number {
+    return this.#waitsTimeouts * this.#host.electionTimeoutUs;
   }
 
   /** To be called all the time while this peer does not lead. */

@@ -11,6 +11,6 @@ export { ClusterState } from './cluster-state.ts';
 export { type Fleet, FleetWatch, keepTime, type Life, type Member, unheardFleet } from './fleet.ts';
 export { HotKeyReports } from './hot-key-reports.ts';
 export { LastTold } from './last-told.ts';
-export { Leases } from './leases.ts';
+export { Leases, LOOK_MS } from './leases.ts';
 export { configOf } from './node-config.ts';
 export { ToldTenants } from './told-tenants.ts';

@@ -1,12 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import {
-  BUSY_FOR_MS,
-  busyMs,
-  heartbeatCallSchema,
-  LEASE_TIMES,
-  nodeIdOfName,
-} from '../../cluster/index.ts';
+import { busyMs, heartbeatCallSchema, LEASE_TIMES, nodeIdOfName } from '../../cluster/index.ts';
+import { BUSY_FOR_MS } from '../../runtime/index.ts';
 import { Leases } from './leases.ts';
 import { CONTROLLER_RULES } from '../rules.ts';
 
@@ -130,6 +125,22 @@ describe('a node', () => {
     leases.heard(heartbeat('one'), 0);
     leases.disconnected(node, 600_000);
     expectDeathAt(leases, 600_000, HELD_US + BUSY_US);
+  });
+
+  test.each([
+    { lateMs: 100, isConnected: true, moreUs: 8 * 100_000 },
+    { lateMs: 100, isConnected: false, moreUs: 0 },
+    { lateMs: 200, isConnected: false, moreUs: 8 * 200_000 },
+  ])('is given more time by a leader that is late time and again: %j', (row) => {
+    const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
+    leases.registered(node, 'one', 0);
+    let nowUs = 0;
+    for (let round = 0; round < 12; round++) {
+      nowUs += LOOK_US + row.lateMs * 1000;
+      leases.heard(heartbeat('one'), nowUs);
+    }
+    if (!row.isConnected) leases.disconnected(node, nowUs);
+    expectDeathAt(leases, nowUs, nowUs + HELD_US + row.moreUs);
   });
 
   test('that a predecessor has let in is given the whole grace', () => {

@@ -11,11 +11,15 @@
  * Nor is a node dead that gets no processor for a while. Where heartbeats of living nodes have come late
  * of late, silent ones are given more time, and the more the later these came. So are they where most
  * nodes have not reached a new leader: so many are seldom dead at once. Not those whose connection has
- * ended: as a process that dies ends it.
+ * ended: as a process that dies ends it. But a leader whose own timers run late time and again waits
+ * longer for all: living nodes leave one that is so slow.
  */
 import { Silences, type HeartbeatCall, type LeaseTimes, type NodeId } from '../../cluster/index.ts';
+import { HoldUps } from '../../runtime/index.ts';
 import type { ControllerRules } from '../rules.ts';
 
+/** How often nodes are judged. */
+export const LOOK_MS = 50;
 /** A heartbeat is late this many intervals after the last one. */
 const LATE_HEARTBEATS = 2;
 
@@ -56,6 +60,7 @@ export class Leases {
   /** When this leader last went on after it had been held up. */
   #heldUpAtUs = -Infinity;
   readonly #late = new Silences();
+  readonly #holdUps = new HoldUps();
 
   constructor(times: LeaseTimes, rules: ControllerRules, electedAtUs: number) {
     this.#times = times;
@@ -148,15 +153,19 @@ export class Leases {
     return this.#lives.get(node)?.hasLeft === true;
   }
 
-  /** Finds those whose time is over. To be called at least every heartbeat interval. */
+  /** Finds those whose time is over. To be called every `LOOK_MS`. */
   look(nowUs: number): void {
     this.#noteHoldUp(nowUs);
     if (this.#isCatchingUp(nowUs)) return;
     const lateUs = this.#areMostUnheard() ? Infinity : this.#late.longestUs(nowUs);
     const moreUs =
       lateUs === undefined ? 0 : this.#rules.patienceMs(this.#times, lateUs / 1000) * 1000;
+    const ownUs = this.#holdUps.patienceUs(nowUs);
+    // Some long turns, as a large cluster has them, do not make nodes leave.
+    const awayUs = ownUs > this.#times.leaseMs * 1000 ? ownUs : 0;
     for (const life of this.#lives.values()) {
-      if (nowUs >= life.untilUs + (life.isDisconnected ? 0 : moreUs)) life.isDead = true;
+      const waitUs = life.isDisconnected ? awayUs : Math.max(moreUs, ownUs);
+      if (nowUs >= life.untilUs + waitUs) life.isDead = true;
     }
   }
 
@@ -188,6 +197,7 @@ export class Leases {
   }
 
   #noteHoldUp(nowUs: number): void {
+    this.#holdUps.note(this.#lookedAtUs + LOOK_MS * 1000, nowUs);
     if (nowUs - this.#lookedAtUs > this.#lateUs()) {
       this.#heldUpAtUs = nowUs;
       this.#late.add(0, nowUs);

@@ -2,9 +2,9 @@
  * Clients that wait until it is known who serves: a shard is on its way to another node, or the
  * node's lease has run out and may be renewed by the next answer, as when the leader has changed.
  *
- * For a shard each waits for two seconds, and for as long again where the node has a lease: the leader lives,
- * and is only late. For a lease he waits as long as it may be renewed. Then he is told that the cluster is
- * down: but the shard stays held back, since only the leader knows what was decided.
+ * For a shard each waits for two seconds, and for as long again where the node has a lease or may get one:
+ * the leader lives, and is only late. For a lease he waits as long as it may be renewed. Then he is told that
+ * the cluster is down: but the shard stays held back, since only the leader knows what was decided.
  */
 import { TIMING, type ShardId } from '../../cluster/index.ts';
 import type { Runtime, Timer } from '../../runtime/index.ts';
@@ -21,9 +21,7 @@ interface Waiting {
 }
 
 interface Lease {
-  /** For how long it is held yet. */
-  leaseLeftMs(): number;
-  /** For how long it may be renewed yet, where it has ended. */
+  /** For how long it may be renewed yet, from its end on. */
   leaseDueMs(): number;
 }
 
@@ -62,7 +60,7 @@ export class HeldBack {
     return this.#timers.after(waitMs, () => {
       const waiting = this.#waiting.get(session);
       // A node that was held up itself has not waited for so long.
-      const isDue = forLease ? this.#lease.leaseDueMs() > 0 : this.#lease.leaseLeftMs() > 0;
+      const isDue = this.#lease.leaseDueMs() > 0;
       if (!isDue || waiting === undefined || waiting.isLast) {
         this.#expire(session);
         return;

@@ -110,6 +110,19 @@ describe('a lease', () => {
     expect(lease.untilUs).toBe(0);
   });
 
+  test.each([
+    { holdUps: 0, dueMs: 500 },
+    { holdUps: 1, dueMs: 2000 },
+    { holdUps: 8, dueMs: 5300 },
+  ])('is waited for $dueMs ms by a node that was held up $holdUps times', ({ holdUps, dueMs }) => {
+    const lease = new Lease();
+    let nowUs = 5000;
+    lease.look(nowUs);
+    for (let round = 0; round < holdUps; round++) lease.look((nowUs += 600_000));
+    lease.answered({ ...heartbeat, sentAtUs: nowUs, receivedAtUs: nowUs });
+    expect(lease.dueMs(nowUs)).toBe(dueMs);
+  });
+
   test('that was given up stays so', () => {
     const lease = new Lease();
     lease.answered(heartbeat);

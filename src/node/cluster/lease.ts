@@ -11,6 +11,7 @@
  * dead and has come back must not serve by the map from before.
  */
 import { busyMs, LEASE_TIMES, Silences, TIMING, type Epoch } from '../../cluster/index.ts';
+import { HoldUps } from '../../runtime/index.ts';
 
 export interface AnsweredHeartbeat {
   readonly sentAtUs: number;
@@ -42,15 +43,19 @@ export const LEASE_RULES: LeaseRules = Object.freeze({
 
 /** A new leader stands, as a rule, before leases end; where it does not, soon after. */
 const DUE_MS = TIMING.leaseDueMs;
+const HEARTBEAT_US = LEASE_TIMES.heartbeatMs * 1000;
 /** A node looks at the clock with each heartbeat, so one that did not for longer was held up. */
-const LOOKS_APART_US_MAX = LEASE_TIMES.heartbeatMs * 1200;
+const LOOKS_APART_US_MAX = 1.2 * HEARTBEAT_US;
+/** A meta peer stands for election within so many. */
+const ELECTION_TIMEOUTS_MAX = 2;
 
 export class Lease {
   readonly #rules: LeaseRules;
   #untilUs = 0;
   #isGivenUp = false;
   #lookedAtUs = 0;
-  readonly #holdUps = new Silences();
+  readonly #silences = new Silences();
+  readonly #holdUps = new HoldUps();
   /** For how long it has listened in vain since the lease ended. */
   #listenedUs = 0;
 
@@ -75,7 +80,8 @@ export class Lease {
   look(nowUs: number): void {
     const sinceUs = nowUs - Math.max(this.#lookedAtUs, this.#untilUs);
     const apartUs = nowUs - this.#lookedAtUs;
-    if (apartUs > LOOKS_APART_US_MAX) this.#holdUps.add(this.#lookedAtUs > 0 ? apartUs : 0, nowUs);
+    if (this.#lookedAtUs > 0) this.#holdUps.note(this.#lookedAtUs + HEARTBEAT_US, nowUs);
+    if (apartUs > LOOKS_APART_US_MAX) this.#silences.add(this.#lookedAtUs > 0 ? apartUs : 0, nowUs);
     else if (sinceUs > 0) this.#listenedUs += sinceUs;
     this.#lookedAtUs = Math.max(this.#lookedAtUs, nowUs);
   }
@@ -83,7 +89,7 @@ export class Lease {
   /** The longest that the node was held up of late; 0: it was not. */
   heldUpMs(nowUs: number): number {
     this.look(nowUs);
-    return Math.round((this.#holdUps.longestUs(nowUs) ?? 0) / 1000);
+    return Math.round((this.#silences.longestUs(nowUs) ?? 0) / 1000);
   }
 
   isHeld(nowUs: number): boolean {
@@ -93,13 +99,15 @@ export class Lease {
   /**
    * For how long another answer is expected to renew it yet, once it has ended; 0: no longer. A node
    * that was held up, as on a busy machine, could not hear one meanwhile: that time does not count. And
-   * the leader may be held up as well.
+   * the leader may be held up as well, or its successor be elected so much later.
    */
   dueMs(nowUs: number): number {
     if (this.#untilUs === 0) return 0;
     this.look(nowUs);
-    const isBusy = this.#holdUps.longestUs(nowUs) !== undefined;
-    const leftMs = (isBusy ? DUE_MS + busyMs(LEASE_TIMES) : DUE_MS) - this.#listenedUs / 1000;
+    const isBusy = this.#silences.longestUs(nowUs) !== undefined;
+    const electionMs = (ELECTION_TIMEOUTS_MAX * this.#holdUps.patienceUs(nowUs)) / 1000;
+    const moreMs = isBusy ? Math.max(busyMs(LEASE_TIMES), electionMs) : 0;
+    const leftMs = DUE_MS + moreMs - this.#listenedUs / 1000;
     if (leftMs > 0) return leftMs;
     // Clients have been told that the cluster is down: so it stays until there is a lease.
     this.#listenedUs = Infinity;

@@ -21,6 +21,8 @@ const HELD_UP_SHARE = 1 / 3;
 export class Attention {
   readonly #electionTimeoutUs: number;
   readonly #reigns = new Map<PeerId, Reign>();
+  /** So much longer a peer may wait, since its machine is busy. */
+  readonly #patienceUs = new Map<PeerId, number>();
 
   constructor(electionTimeoutMs: number) {
     this.#electionTimeoutUs = electionTimeoutMs * 1000;
@@ -32,6 +34,7 @@ export class Attention {
    * @returns for how long it has heard from no quorum, in µs, where it should not lead any more
    */
   stepped(id: PeerId, core: RaftCore, input: Input, nowUs: number): number | undefined {
+    if (input.kind === 'patience') this.#patienceUs.set(id, input.patienceUs);
     if (core.role !== 'leader') {
       this.#reigns.delete(id);
       return undefined;
@@ -55,7 +58,7 @@ export class Attention {
     if (nowUs - reign.tickedAtUs > this.#electionTimeoutUs * HELD_UP_SHARE) reign.awakeAtUs = nowUs;
     reign.tickedAtUs = nowUs;
     const { awakeAtUs } = reign;
-    const limitUs = this.#electionTimeoutUs * TIMEOUTS_MAX;
+    const limitUs = (this.#electionTimeoutUs + (this.#patienceUs.get(id) ?? 0)) * TIMEOUTS_MAX;
     const silenceUs = (peer: PeerId): number =>
       peer === id ? 0 : nowUs - Math.max(heardAtUs.get(peer) ?? nowUs, awakeAtUs);
     if (decides(configuration, (peer) => silenceUs(peer) <= limitUs)) return undefined;
@@ -64,6 +67,7 @@ export class Attention {
 
   /** The process of a peer has ended. */
   ended(id: PeerId): void {
+    this.#patienceUs.delete(id);
     this.#reigns.delete(id);
   }
 }

@@ -209,6 +209,58 @@ const STORIES = {
     hold up 600
     expect a follower
   `,
+  'peers on a busy machine wait longer for a silent leader, and it for them': `
+    peers a b c
+    elect a
+    patience a 2000
+    patience b 2000
+    cut a b
+    cut a c
+    pass 2400
+    expect a leader
+    expect b follows a
+    expect c term 2
+    pass 2000
+    expect a follower
+    expect c term 3
+  `,
+  'but no longer once the machine is calm': `
+    peers a b c
+    elect a
+    patience b 2400
+    patience c 2400
+    crash a
+    pass 1300
+    expect b term 2
+    patience b 0
+    patience c 0
+    pass 1300
+    expect b term 3
+  `,
+  'nor for a leader whose connections have ended': `
+    peers a b c
+    elect a
+    patience b 2000
+    patience c 2000
+    crash a
+    lost b>a
+    lost c>a
+    pass 1300
+    expect b term 3
+  `,
+  'unless it is heard again': `
+    peers a b c
+    elect a
+    patience b 2000
+    patience c 2000
+    lost b>a
+    lost c>a
+    pass 200
+    crash a
+    pass 2000
+    expect b follows a
+    expect c follows a
+  `,
   'a vote is not sent before it is on the disk': `
     peers a b c
     slow b

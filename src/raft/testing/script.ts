@@ -11,6 +11,7 @@
  *     settle                messages arrive until there are none
  *     pass 500              milliseconds pass: timers go off, messages arrive
  *     hold up 500           so long nobody gets a processor; then timers go off
+ *     patience a 2000       a's machine is busy: its election timeout is so much longer
  *     deliver a>b [KIND]    what is under way from a to b arrives; `repeat`: and stays under way;
  *                           `reverse`: the last comes first
  *     drop a>b [KIND]       it is lost; `a>*` and `*>b` name many links
@@ -107,6 +108,8 @@ class Stage {
       case 'hold':
         this.#nowUs += Number(rest[0]) * 1000;
         return this.#pass(STEP_US / 1000);
+      case 'patience':
+        return void this.#step(who, { kind: 'patience', patienceUs: Number(rest[0]) * 1000 });
       case 'deliver':
         return this.#deliver(who, rest[0], false);
       case 'repeat':

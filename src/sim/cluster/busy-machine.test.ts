@@ -20,15 +20,15 @@ function runsOf(file: string) {
     const words = transitions.map((transition) => transition.words);
     const from = words.findIndex((text) => text.startsWith('fault 0'));
     const to = words.findIndex((text) => text.startsWith('healed'));
-    return { points, during: words.slice(from, to) };
+    const met = points.entries().flatMap(([point, { hits }]) => (hits > 0 ? [point] : []));
+    return { met, during: words.slice(from, to) };
   });
 }
 
 const isTakeover = (text: string): boolean => /^leads$|is down$|^shard.*: failover/.test(text);
 
 test('a cluster on a busy machine goes on serving', { timeout: 300_000 }, () => {
-  for (const { points, during } of runsOf('busy-machine.yaml')) {
-    const met = points.entries().flatMap(([point, { hits }]) => (hits > 0 ? [point] : []));
+  for (const { met, during } of runsOf('busy-machine.yaml')) {
     expect(met).toContain('cluster: a primary’s lease runs out');
     expect(met).not.toContain('cluster: a client is told that the cluster is down');
     expect(during.filter((text) => text.includes('no processor'))).toHaveLength(7);
@@ -45,5 +45,12 @@ test('a new leader on a busy machine waits for nodes that are late', { timeout: 
 test('leaders wait the longer, the later nodes have been', { timeout: 300_000 }, () => {
   for (const { during } of runsOf('busy-for-long.yaml')) {
     expect(during.filter(isTakeover)).toEqual(['leads', 'leads']);
+  }
+});
+
+test('peers that are late themselves keep a leader that is later', { timeout: 300_000 }, () => {
+  for (const { met, during } of runsOf('busy-by-turns.yaml')) {
+    expect(during.filter(isTakeover)).toEqual([]);
+    expect(met).not.toContain('cluster: a client is told that the cluster is down');
   }
 });

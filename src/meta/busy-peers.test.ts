@@ -1,0 +1,55 @@
+/** Who leads while the machines of the meta peers are busy. */
+import { describe, expect, test } from 'vitest';
+import { TIMING } from '../cluster/index.ts';
+import type { SimProcess } from '../sim/index.ts';
+import { type Keeper, MetaWorld } from './test-support.ts';
+
+const SEEDS = [1, 2, 3, 4, 5];
+
+function led(keptBy: Keeper, seed: number) {
+  const world = new MetaWorld({ seed, keptBy });
+  world.run(3000);
+  const { leader } = world;
+  const leading = world.processOf(leader);
+  const following = world.processes.filter((process) => process !== leading);
+  const starve = (processes: readonly SimProcess[], forMs: number, rounds = 1): void => {
+    for (let round = 0; round < rounds; round++) {
+      for (const process of processes) process.starve();
+      world.run(forMs);
+      for (const process of processes) process.resume();
+      world.run(70);
+    }
+  };
+  const { term } = leader.raftStatus();
+  const isReplaced = (): boolean =>
+    [...world.peers.values()].some((peer) => peer.raftStatus().term > term);
+  return { world, leading, following, starve, isReplaced };
+}
+
+describe.each(['peers', 'etcd'] as const)('with the metadata at %s, a leader', (keptBy) => {
+  test.each(SEEDS)('that is later than its followers on a busy machine leads on (%i)', (seed) => {
+    const { leading, following, starve, isReplaced } = led(keptBy, seed);
+    starve(following, 200);
+    starve([leading], 230, 8);
+    starve([leading], 1400);
+    expect(isReplaced()).toBe(false);
+  });
+
+  test.each(SEEDS)('whose machine alone is busy is replaced (%i)', (seed) => {
+    const { leading, starve, isReplaced } = led(keptBy, seed);
+    starve([leading], 230, 8);
+    expect(isReplaced()).toBe(false);
+    starve([leading], 1400);
+    expect(isReplaced()).toBe(true);
+  });
+
+  test.each(SEEDS)('that is killed on a busy machine is not waited for (%i)', (seed) => {
+    const { world, leading, starve, isReplaced } = led(keptBy, seed);
+    starve(world.processes, 500, 8);
+    world.run(200);
+    expect(isReplaced()).toBe(false);
+    leading.kill();
+    world.run(3 * TIMING.electionTimeoutMs);
+    expect(isReplaced()).toBe(true);
+  });
+});

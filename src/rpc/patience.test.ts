@@ -1,0 +1,75 @@
+import { describe, expect, test } from 'vitest';
+import { Echo, Outcomes, RpcWorld } from './test-support.ts';
+
+/** A client that has been served. */
+function served() {
+  const world = new RpcWorld();
+  const server = world.serve('m1', new Echo());
+  const client = world.client(['m1']);
+  const ask = (): Outcomes => {
+    const outcomes = new Outcomes();
+    client.call('a', 1, 10_000, outcomes.take);
+    return outcomes;
+  };
+  /** Whether a call outlasts a silence of the server. */
+  const outlasts = (silenceMs: number): boolean => {
+    server.pause();
+    const outcomes = ask();
+    world.run(silenceMs);
+    server.resume();
+    world.run(300);
+    ask();
+    world.run(100);
+    return outcomes.last?.ok === true;
+  };
+  const holdUpClient = (): void => {
+    const process = world.simulation.processNamed('client1');
+    for (let round = 0; round < 8; round++) {
+      process?.starve();
+      world.run(600);
+      process?.resume();
+      world.run(10);
+    }
+  };
+  /** It answers signs of life late, and in time. */
+  const slowServer = (): void => {
+    for (let round = 0; round < 6; round++) {
+      server.pause();
+      world.run(240);
+      server.resume();
+      world.run(10 + 20 * round);
+    }
+  };
+  expect(outlasts(0)).toBe(true);
+  return { world, outlasts, slowServer, holdUpClient };
+}
+
+describe('a client', () => {
+  test('leaves a slow server as soon as any, where its own machine is not busy', () => {
+    const { outlasts, slowServer } = served();
+    slowServer();
+    expect(outlasts(1200)).toBe(false);
+  });
+
+  test('on a busy machine leaves a server at once that has been quick', () => {
+    const { outlasts, holdUpClient } = served();
+    holdUpClient();
+    expect(outlasts(1200)).toBe(false);
+  });
+
+  test('waits longer where both are late, but not without end', () => {
+    const { outlasts, slowServer, holdUpClient } = served();
+    holdUpClient();
+    slowServer();
+    expect([outlasts(1800), outlasts(3500)]).toEqual([true, false]);
+  });
+
+  test('is as before once both have been on time for a while', () => {
+    const { world, outlasts, slowServer, holdUpClient } = served();
+    holdUpClient();
+    slowServer();
+    world.run(11_000);
+    holdUpClient();
+    expect(outlasts(1200)).toBe(false);
+  });
+});
