@@ -33,11 +33,11 @@ function served() {
   };
   /** It answers signs of life late, and in time. */
   const slowServer = (): void => {
-    for (let round = 0; round < 6; round++) {
+    for (let round = 0; round < 16; round++) {
       server.pause();
       world.run(240);
       server.resume();
-      world.run(10 + 20 * round);
+      world.run(10 + 20 * (round % 6));
     }
   };
   expect(outlasts(0)).toBe(true);
@@ -48,7 +48,7 @@ describe('a client', () => {
   test('leaves a slow server as soon as any, where its own machine is not busy', () => {
     const { outlasts, slowServer } = served();
     slowServer();
-    expect(outlasts(1200)).toBe(false);
+    expect(outlasts(900)).toBe(false);
   });
 
   test('on a busy machine leaves a server at once that has been quick', () => {

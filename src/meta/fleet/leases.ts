@@ -160,7 +160,8 @@ export class Leases {
     const lateUs = this.#areMostUnheard() ? Infinity : this.#late.longestUs(nowUs);
     const moreUs =
       lateUs === undefined ? 0 : this.#rules.patienceMs(this.#times, lateUs / 1000) * 1000;
-    const ownUs = this.#holdUps.patienceUs(nowUs);
+    const mostUs = this.#rules.patienceMs(this.#times, Infinity) * 1000;
+    const ownUs = Math.min(this.#holdUps.patienceUs(nowUs), mostUs);
     // Some long turns, as a large cluster has them, do not make nodes leave.
     const awayUs = ownUs > this.#times.leaseMs * 1000 ? ownUs : 0;
     for (const life of this.#lives.values()) {
