@@ -25,7 +25,7 @@ const CAUGHT_WITHIN: ReadonlyArray<readonly [string, number, string, number, Con
     'answers heartbeats without asking the store',
     60,
     'one-leased-primary',
-    160,
+    16,
     { rules: { confirmsLeadership: () => false } },
   ],
 ];

@@ -105,6 +105,7 @@ const CUT_OFFS_MAX = 2;
 const CUT_OFF_ID = 100_000;
 /** Nor one of those. */
 const LOST_DISK_ID = 200_000;
+const ISLAND_ID = 300_000;
 /** What the margin of leases covers is a tenth, on either side. */
 export const DRIFT_PPM_MAX = 95_000;
 
@@ -156,7 +157,7 @@ export function drawControlScenario(
         ...(keeper === 'store' ? EXTERNAL_FAULTS : CONTROL_FAULTS),
       }),
       ...drawCutOffs(seed, numbered('n', nodes)),
-      ...(keeper === 'store' ? [] : drawLostDisk(seed)),
+      ...(keeper === 'store' ? drawIsland(seed, numbered('n', nodes)) : drawLostDisk(seed)),
     ],
     operations: [
       ...drawClientOperations(seed),
@@ -200,6 +201,20 @@ function drawCutOffs(seed: number, nodes: readonly string[]): Fault[] {
     };
     return [cutOff, loss];
   });
+}
+
+/**
+ * What a leader asks the store for: it reaches one node alone, for so long that the rest go on without
+ * the two.
+ */
+function drawIsland(seed: number, nodes: readonly string[]): Fault[] {
+  const draws = new Stream(seed, 'control: island').sequence(0);
+  if (draws.chance([1, 2])) return [];
+  const node = draws.pick(nodes);
+  const rest = [...META_PEERS, ...STORE_MEMBERS, ...nodes].filter((name) => name !== node);
+  const links = rest.map((other) => `@leader~${other}`);
+  const atMs = draws.between(0, TIMING.faultsMs - 4000);
+  return [{ id: ISLAND_ID, atMs, kind: 'cut', links, forMs: draws.between(3000, 6000) }];
 }
 
 /**
