@@ -30,10 +30,13 @@ async function clientsOf(name: string, ports: readonly number[]): Promise<LoadCl
   return [ioredisClient(`${name} io`, options), await nodeRedisClient(`${name} nr`, options)];
 }
 
-/** Ends by itself, whatever becomes of this process. */
-function burn(): void {
-  const program = `const end = Date.now() + ${seconds * 1000}; while (Date.now() < end);`;
-  spawn(process.execPath, ['-e', program], { stdio: 'ignore' });
+/**
+ * They end by themselves, whatever becomes of this process. A shell starts them: each start would hold the
+ * clients up, the longer the more are running.
+ */
+function burn(processes: number): void {
+  const burners = 'while kill -0 $$; do :; done & '.repeat(processes);
+  spawn('sh', ['-c', `${burners}sleep ${seconds}`], { stdio: 'ignore' });
 }
 
 async function stopNowAndThen(pids: readonly number[], untilMs: number): Promise<void> {
@@ -59,7 +62,7 @@ const sides = [
 const loads = await Promise.all(
   sides.map(async ({ name, ports }) => new ClientLoad(await clientsOf(name, ports), LOAD)),
 );
-for (let index = 0; index < burnersACore * availableParallelism(); index++) burn();
+burn(burnersACore * availableParallelism());
 const untilMs = performance.now() + seconds * 1000;
 const pids = sides.flatMap(({ children }) => children.flatMap(({ child }) => child?.pid ?? []));
 await stopNowAndThen(pids, untilMs);
