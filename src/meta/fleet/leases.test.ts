@@ -10,6 +10,8 @@ const HELD_US = (LEASE_TIMES.leaseMs + LEASE_TIMES.marginMs) * 1000;
 const BUSY_US = busyMs(LEASE_TIMES) * 1000;
 const PATIENCE_US_MAX = 8_000_000;
 const LOOK_US = 50_000;
+/** What one long hold-up of the leader adds to its patience. */
+const HOLD_UP_US = 300_000;
 
 const heartbeat = (bootId: string) =>
   heartbeatCallSchema.parse({
@@ -124,7 +126,7 @@ describe('a node', () => {
     const leases = elected(0);
     leases.heard(heartbeat('one'), 0);
     leases.disconnected(node, 600_000);
-    expectDeathAt(leases, 600_000, HELD_US + BUSY_US);
+    expectDeathAt(leases, 600_000, HELD_US + BUSY_US + HOLD_UP_US);
   });
 
   test.each([
@@ -143,6 +145,12 @@ describe('a node', () => {
     expectDeathAt(leases, nowUs, nowUs + HELD_US + row.moreUs);
   });
 
+  test('is given twice as much more as the leader was held up, and its patience', () => {
+    const leases = elected(0);
+    leases.heard(heartbeat('one'), 0);
+    expectDeathAt(leases, 2_000_000, HELD_US + 2 * 2_000_000 + HOLD_UP_US);
+  });
+
   test('that a predecessor has let in is given the whole grace', () => {
     const leases = elected(5_000_000);
     for (let us = 5_000_000; us < 5_000_000 + HELD_US; us += LOOK_US) leases.look(us);
@@ -156,7 +164,7 @@ describe('a node', () => {
     (how) => {
       const leases = elected(0);
       leases[how](node, 'one', 0);
-      expectDeathAt(leases, 600_000, HELD_US + BUSY_US);
+      expectDeathAt(leases, 600_000, HELD_US + BUSY_US + HOLD_UP_US);
     },
   );
 
@@ -197,6 +205,6 @@ describe('a node', () => {
     leases.look(10_000_000);
     expect(leases.isAlive(node)).toBe(true);
     expect(leases.heard(heartbeat('one'), 10_000_000)).toBe(true);
-    expectDeathAt(leases, 10_000_000, 10_000_000 + HELD_US + BUSY_US);
+    expectDeathAt(leases, 10_000_000, 10_000_000 + HELD_US + PATIENCE_US_MAX);
   });
 });

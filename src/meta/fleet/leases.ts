@@ -165,7 +165,7 @@ export class Leases {
     // Some long turns, as a large cluster has them, do not make nodes leave.
     const awayUs = ownUs > this.#times.leaseMs * 1000 ? ownUs : 0;
     for (const life of this.#lives.values()) {
-      const waitUs = life.isDisconnected ? awayUs : Math.max(moreUs, ownUs);
+      const waitUs = life.isDisconnected ? awayUs : Math.min(moreUs + ownUs, mostUs);
       if (nowUs >= life.untilUs + waitUs) life.isDead = true;
     }
   }
@@ -201,7 +201,7 @@ export class Leases {
     this.#holdUps.note(this.#lookedAtUs + LOOK_MS * 1000, nowUs);
     if (nowUs - this.#lookedAtUs > this.#lateUs()) {
       this.#heldUpAtUs = nowUs;
-      this.#late.add(0, nowUs);
+      this.#late.add(nowUs - this.#lookedAtUs, nowUs);
     }
     this.#lookedAtUs = nowUs;
   }
