@@ -2,6 +2,8 @@
  * The 64-bit checksum at the end of what `DUMP` gives: polynomial 0xad93d23594c935a9, bits reflected,
  * as Redis has it. Of "123456789" it is e9c6d914c4b8d9ca.
  */
+import { viewOf } from '../runtime/index.ts';
+
 const POLYNOMIAL_REFLECTED = 0x95ac_9329_ac4b_c9b5n;
 
 /** The halves of what each byte adds, in 256 entries for each number of bytes, 0 to 7, that follow it. */
@@ -31,15 +33,12 @@ function sumOf(table: Int32Array, word: number, first: number): number {
   );
 }
 
-/**
- * The checksum of `bytes[start, end)`.
- *
- * @param before that of the bytes which came before them
- */
-export function crc64(bytes: Uint8Array, start: number, end: number, before = 0n): bigint {
-  let low = Number(BigInt.asIntN(32, before));
-  let high = Number(BigInt.asIntN(32, before >> 32n));
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+/** The low and the high half of the running checksum. */
+const sum = new Int32Array(2);
+
+function add(view: DataView, start: number, end: number): void {
+  let low = sum[0];
+  let high = sum[1];
   let at = start;
   for (; at + 8 <= end; at += 8) {
     const first = low ^ view.getInt32(at, true);
@@ -48,9 +47,31 @@ export function crc64(bytes: Uint8Array, start: number, end: number, before = 0n
     high = sumOf(HIGH, first, 1024) ^ sumOf(HIGH, second, 0);
   }
   for (; at < end; at++) {
-    const index = (low ^ bytes[at]) & 0xff;
+    const index = (low ^ view.getUint8(at)) & 0xff;
     low = ((low >>> 8) | (high << 24)) ^ LOW[index];
     high = (high >>> 8) ^ HIGH[index];
   }
-  return (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
+  sum[0] = low;
+  sum[1] = high;
+}
+
+/**
+ * The checksum of `bytes[start, end)`.
+ *
+ * @param before that of the bytes which came before them
+ */
+export function crc64(bytes: Uint8Array, start: number, end: number, before = 0n): bigint {
+  sum[0] = Number(BigInt.asIntN(32, before));
+  sum[1] = Number(BigInt.asIntN(32, before >> 32n));
+  add(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), start, end);
+  return (BigInt(sum[1] >>> 0) << 32n) | BigInt(sum[0] >>> 0);
+}
+
+/** Stores the checksum of `bytes[start, end)` in the eight bytes that follow, without allocating. */
+export function putCrc64(bytes: Uint8Array, start: number, end: number): void {
+  const view = viewOf(bytes);
+  sum[0] = sum[1] = 0;
+  add(view, start, end);
+  view.setInt32(end, sum[0], true);
+  view.setInt32(end + 4, sum[1], true);
 }

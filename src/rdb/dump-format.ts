@@ -5,9 +5,9 @@
  */
 import { parseInteger } from '../resp/index.ts';
 import { OutputBuffer, viewOf } from '../runtime/index.ts';
-import { crc64 } from './crc64.ts';
-import { intsetEntries, listpackEntries, ziplistEntries, zipmapEntries } from './packed-lists.ts';
-import { RdbReader } from './rdb-reader.ts';
+import { formOf, piecesOf, VENDOR_CODE_MIN, type CollectionName } from './collection-forms.ts';
+import { crc64, putCrc64 } from './crc64.ts';
+import { RdbReader, type Span } from './rdb-reader.ts';
 import { isStreamCode, readStream, type DumpedStream } from './stream-format.ts';
 
 /** Redis 7.0 and later take it. */
@@ -17,10 +17,10 @@ const FORMAT_VERSION_TIMED = 12;
 /** Valkey's own versions begin here. */
 const FORMAT_VERSION_VALKEY = 80;
 const VERSION_BYTES = 2;
-const FOOTER_BYTES = VERSION_BYTES + 8;
+export const FOOTER_BYTES = VERSION_BYTES + 8;
 const LENGTH_BYTES_MAX = 9;
-/** Valkey's hashes with deadlines; Redis had another form of this code before its release. */
-const CODE_VALKEY = 22;
+/** Valkey's hashes with deadlines. */
+export const VALKEY_TIMED_CODE = 22;
 
 const LENGTH_14 = 0x4000;
 const LENGTH_32 = 0x80;
@@ -29,11 +29,11 @@ const INT_8 = 0xc0;
 const INT_16 = 0xc1;
 const INT_32 = 0xc2;
 const INT_32_DIGITS_MAX = 11;
+const NUMBER = Buffer.alloc(5);
 
-export type CollectionName = 'hash' | 'timed hash' | 'set' | 'sorted set' | 'list';
 export type DumpedType = 'string' | 'stream' | CollectionName;
 
-const CODES: Readonly<Record<DumpedType, number>> = {
+export const CODES: Readonly<Record<DumpedType, number>> = {
   string: 0,
   list: 1,
   set: 2,
@@ -43,30 +43,18 @@ const CODES: Readonly<Record<DumpedType, number>> = {
   stream: 19,
 };
 
-/** What makes up an element: a name, a value or a score, a deadline. */
-export const PARTS_OF_ELEMENTS: Readonly<Record<CollectionName, number>> = {
-  list: 1,
-  set: 1,
-  hash: 2,
-  'sorted set': 2,
-  'timed hash': 3,
-};
-
-/** Writes a dump, piece by piece. */
-export class DumpWriter {
-  /** How much of it there is, as far as `pause` was told. */
-  bytes = 0;
+/** Writes lengths and strings in the RDB encoding. */
+export class RdbWriter {
   readonly #out: OutputBuffer;
-  readonly #version: number;
-  /** The checksum of that, and where in the output the rest begins. */
-  #sum = 0n;
-  #from: number;
 
-  constructor(type: DumpedType, out = new OutputBuffer(256)) {
+  constructor(out: OutputBuffer) {
     this.#out = out;
-    this.#from = out.length;
-    this.#out.append(Uint8Array.of(CODES[type]));
-    this.#version = type === 'timed hash' ? FORMAT_VERSION_TIMED : FORMAT_VERSION;
+  }
+
+  byte(byte: number): void {
+    const out = this.#out;
+    out.reserve(1);
+    out.bytes[out.length++] = byte;
   }
 
   length(length: number): void {
@@ -115,7 +103,7 @@ export class DumpWriter {
   /** Uncompressed; as a number where that takes less room than its digits. */
   string(bytes: Uint8Array, start: number, end: number): void {
     const value = end - start > INT_32_DIGITS_MAX ? NaN : parseInteger(bytes, start, end);
-    const number = Buffer.alloc(5);
+    const number = NUMBER;
     if (value >= -128 && value <= 127) {
       number[0] = INT_8;
       this.#out.append(number, 0, number.writeInt8(value, 1));
@@ -135,6 +123,25 @@ export class DumpWriter {
     const bytes = Buffer.alloc(8);
     bytes.writeDoubleLE(value);
     this.#out.append(bytes);
+  }
+}
+
+/** Writes a dump, piece by piece. */
+export class DumpWriter extends RdbWriter {
+  /** How much of it there is, as far as `pause` was told. */
+  bytes = 0;
+  readonly #out: OutputBuffer;
+  readonly #version: number;
+  /** The checksum of that, and where in the output the rest begins. */
+  #sum = 0n;
+  #from: number;
+
+  constructor(type: DumpedType, out = new OutputBuffer(256)) {
+    super(out);
+    this.#out = out;
+    this.#from = out.length;
+    this.byte(CODES[type]);
+    this.#version = type === 'timed hash' ? FORMAT_VERSION_TIMED : FORMAT_VERSION;
   }
 
   /** Somebody may take what is in the output, until `goOn`. */
@@ -186,42 +193,9 @@ export type Restored =
   /** It is nothing that is known, or not whole. */
   | { readonly kind: 'unknown' };
 
-interface Form {
-  readonly type: CollectionName;
-  /** See `Restored`; scores and deadlines are text. */
-  read(reader: RdbReader): Buffer[] | undefined;
-}
-
-/** How collections are read, by the first byte of a dump. */
-const FORMS: Readonly<Record<number, Form | undefined>> = {
-  1: { type: 'list', read: (reader) => strings(reader, 1) },
-  2: { type: 'set', read: (reader) => strings(reader, 1) },
-  3: { type: 'sorted set', read: (reader) => scored(reader, () => reader.doubleText()) },
-  4: { type: 'hash', read: (reader) => strings(reader, 2) },
-  5: { type: 'sorted set', read: (reader) => scored(reader, () => reader.double()) },
-  9: { type: 'hash', read: (reader) => packed(reader, zipmapEntries) },
-  10: { type: 'list', read: (reader) => packed(reader, ziplistEntries) },
-  11: { type: 'set', read: (reader) => packed(reader, intsetEntries) },
-  12: { type: 'sorted set', read: (reader) => packed(reader, ziplistEntries) },
-  13: { type: 'hash', read: (reader) => packed(reader, ziplistEntries) },
-  14: { type: 'list', read: (reader) => quicklist(reader, false) },
-  16: { type: 'hash', read: (reader) => packed(reader, listpackEntries) },
-  17: { type: 'sorted set', read: (reader) => packed(reader, listpackEntries) },
-  18: { type: 'list', read: (reader) => quicklist(reader, true) },
-  20: { type: 'set', read: (reader) => packed(reader, listpackEntries) },
-  22: { type: 'timed hash', read: (reader) => timedOfValkey(reader) },
-  24: { type: 'timed hash', read: (reader) => timed(reader) },
-  25: {
-    type: 'timed hash',
-    // The earliest deadline comes first, and then once more with its field.
-    read: (reader) => reader.time() && packed(reader, listpackEntries),
-  },
-};
-
 /** By the first byte of a dump. */
 const OTHER_TYPES: ReadonlyMap<number, string> = new Map(
   Object.entries({
-    'hash from a Redis prerelease': [23],
     'Redis array': [28],
     'value of a module': [6, 7],
   }).flatMap(([type, codes]) => codes.map((code) => [code, type] as const)),
@@ -229,7 +203,24 @@ const OTHER_TYPES: ReadonlyMap<number, string> = new Map(
 
 /** What collection a dump seems to hold, by its first byte; undefined: none. */
 export function collectionIn(code: number): CollectionName | undefined {
-  return FORMS[code]?.type;
+  return formOf(code, false)?.type;
+}
+
+export function isOfValkey(dump: Buffer): boolean {
+  const at = dump.length - FOOTER_BYTES;
+  return at >= 0 && dump.readUInt16LE(at) >= FORMAT_VERSION_VALKEY;
+}
+
+/** Appends the dump of an encoded value: one byte and `FOOTER_BYTES` more than the value. */
+export function appendDump(out: OutputBuffer, code: number, isValkey: boolean, value: Span): void {
+  out.reserve(1 + value.end - value.start + FOOTER_BYTES);
+  const { bytes, length: start } = out;
+  bytes[out.length++] = code;
+  out.append(value.bytes, value.start, value.end);
+  const ofVendor = isValkey ? FORMAT_VERSION_VALKEY : FORMAT_VERSION_TIMED;
+  viewOf(bytes).setUint16(out.length, code < VENDOR_CODE_MIN ? FORMAT_VERSION : ofVendor, true);
+  putCrc64(bytes, start, out.length + VERSION_BYTES);
+  out.length += FOOTER_BYTES;
 }
 
 /** What a dump, of this node or of a Redis, holds. */
@@ -240,17 +231,14 @@ export function readDump(dump: Buffer, lengthMax: number): Restored {
   if (!isWhole) return { kind: 'damaged' };
   const [code] = dump;
   const reader = new RdbReader(dump.subarray(1, end), lengthMax);
-  const form = FORMS[code];
-  const isOfValkey = dump.readUInt16LE(end) >= FORMAT_VERSION_VALKEY;
+  const form = formOf(code, isOfValkey(dump));
   if (code === CODES.string) {
     const bytes = reader.string();
     if (bytes !== undefined) return { kind: 'string', bytes };
-  } else if (form !== undefined && (code !== CODE_VALKEY || isOfValkey)) {
-    const { type, read } = form;
-    const entries = read(reader);
-    const isSound = entries !== undefined && entries.length > 0 && reader.isAtEnd;
-    if (isSound && entries.length % PARTS_OF_ELEMENTS[type] === 0) {
-      return { kind: 'collection', type, entries };
+  } else if (form !== undefined) {
+    const [entries] = piecesOf(reader, form, Infinity);
+    if (entries !== undefined && entries.length > 0 && reader.isAtEnd) {
+      return { kind: 'collection', type: form.type, entries };
     }
   } else if (isStreamCode(code)) {
     const stream = readStream(reader, code);
@@ -260,81 +248,6 @@ export function readDump(dump: Buffer, lengthMax: number): Restored {
     if (type !== undefined) return { kind: 'other', type };
   }
   return { kind: reader.isTooLong ? 'too long' : 'unknown' };
-}
-
-/** So many strings for each element that is counted. */
-function strings(reader: RdbReader, each: number): Buffer[] | undefined {
-  const count = reader.length() * each;
-  const found: Buffer[] = [];
-  while (found.length < count) {
-    const string = reader.string();
-    if (string === undefined) return undefined;
-    found.push(string);
-  }
-  return found;
-}
-
-/** A hash with deadlines, which are counted from the earliest; 0: none. */
-function timed(reader: RdbReader): Buffer[] | undefined {
-  const earliest = Number(reader.time());
-  const count = reader.length() * 3;
-  const found: Buffer[] = [];
-  while (found.length < count) {
-    const after = reader.length();
-    const [name, value] = [reader.string(), reader.string()];
-    if (name === undefined || value === undefined || Number.isNaN(after)) return undefined;
-    found.push(name, value, Buffer.from(after === 0 ? '0' : `${earliest + after - 1}`));
-  }
-  return found;
-}
-
-/** The same of Valkey, where a deadline follows on the value; -1: none. */
-function timedOfValkey(reader: RdbReader): Buffer[] | undefined {
-  const count = reader.length() * 3;
-  const found: Buffer[] = [];
-  while (found.length < count) {
-    const [name, value, deadline] = [reader.string(), reader.string(), reader.time()];
-    if (name === undefined || value === undefined || deadline === undefined) return undefined;
-    found.push(name, value, Number(deadline) === -1 ? Buffer.from('0') : deadline);
-  }
-  return found;
-}
-
-/** What stands before a node of a list that is one element, and no listpack. */
-const PLAIN = 1;
-
-/** A list in nodes: ziplists, or since Redis 7 listpacks and single elements. */
-function quicklist(reader: RdbReader, isNew: boolean): Buffer[] | undefined {
-  const found: Buffer[] = [];
-  for (let nodes = reader.length(); nodes > 0; nodes--) {
-    const isPlain = isNew && reader.length() === PLAIN;
-    const bytes = reader.string();
-    if (bytes === undefined) return undefined;
-    const entries = isPlain ? [bytes] : (isNew ? listpackEntries : ziplistEntries)(bytes);
-    if (entries === undefined) return undefined;
-    for (const entry of entries) found.push(entry);
-  }
-  return found;
-}
-
-/** Members, each with its score as text. */
-function scored(reader: RdbReader, score: () => Buffer | undefined): Buffer[] | undefined {
-  const count = reader.length() * 2;
-  const found: Buffer[] = [];
-  while (found.length < count) {
-    const [member, value] = [reader.string(), score()];
-    if (member === undefined || value === undefined) return undefined;
-    found.push(member, value);
-  }
-  return found;
-}
-
-function packed(
-  reader: RdbReader,
-  entriesOf: (bytes: Buffer) => Buffer[] | undefined,
-): Buffer[] | undefined {
-  const bytes = reader.string();
-  return bytes && entriesOf(bytes);
 }
 
 /** Dumps the string `bytes[start, end)`. */

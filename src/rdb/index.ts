@@ -1,17 +1,38 @@
 /**
- * Redis' RDB format, as `DUMP` payloads have it. Pure functions of bytes.
+ * Redis' RDB format: `DUMP` payloads and snapshot files. It does no I/O of its own.
  *
- * Reading order: `dump-format.ts` (a value with its checksum, `crc64.ts`), `rdb-reader.ts` (lengths
- * and strings), `packed-lists.ts` (the encodings of small collections) and `stream-format.ts`.
+ * No input makes a reader hang, or allocate more than the input could expand to.
+ *
+ * Reading order:
+ * - Values: `rdb-reader.ts` (lengths and strings), `collection-forms.ts` with `packed-lists.ts`,
+ *   `stream-format.ts` with `stream-groups.ts`, and `foreign-values.ts` (what is only skipped).
+ * - `dump-format.ts`: a value with its checksum (`crc64.ts`).
+ * - Files: `rdb-entry.ts` (one key), `file-reader.ts` and `file-writer.ts`.
  */
+export { type CollectionName, PARTS_OF_ELEMENTS, piecesOf } from './collection-forms.ts';
+export { crc64 } from './crc64.ts';
 export {
+  appendDump,
   collectionIn,
-  type CollectionName,
   dumpString,
   DumpWriter,
-  PARTS_OF_ELEMENTS,
+  FOOTER_BYTES,
   readDump,
   type Restored,
 } from './dump-format.ts';
+export { isRdbFile, RdbError, RdbFileReader } from './file-reader.ts';
+export { RdbFileWriter, type RdbFormat } from './file-writer.ts';
 export { ListpackWriter } from './packed-lists.ts';
-export { type DumpedGroup, type DumpedStream, HAS_FIRST_FIELDS, NUMBER_AT } from './stream-format.ts';
+export { RdbEntry } from './rdb-entry.ts';
+export { type ByteSource, RdbReader, Span } from './rdb-reader.ts';
+export {
+  type DumpedGroup,
+  type DumpedStream,
+  HAS_FIRST_FIELDS,
+  idText,
+  NUMBER_AT,
+  readStreamState,
+  skipStreamNodes,
+  streamNodesOf,
+} from './stream-format.ts';
+export { dumpGroups } from './stream-groups.ts';

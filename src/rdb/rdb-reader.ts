@@ -1,116 +1,297 @@
-/** Lengths and strings as Redis' RDB files have them. */
+/**
+ * Lengths and strings in the RDB encoding, read from a buffer or incrementally from a file.
+ *
+ * A declared length is checked against the size of the input before anything is allocated. Of a file,
+ * only one window is held in memory, and buffers that were returned stay valid.
+ */
+import { withView } from '../runtime/index.ts';
 
 /** The two highest bits of a first byte: how a length is written. */
 const LENGTH_6 = 0;
 const LENGTH_14 = 1;
 const ENCODED = 3;
+const LENGTH_32 = 0x80;
 const LENGTH_64 = 0x81;
-/** What follows an `ENCODED`. */
+/** What follows an `ENCODED`: integers of 1, 2 and 4 bytes, or LZF. */
 const INT_8 = 0xc0;
-const INT_16 = 0xc1;
-const INT_32 = 0xc2;
 const COMPRESSED = 0xc3;
+const INT_32_DIGITS_MAX = 11;
+/** Three bytes of LZF expand to at most 264. */
+const EXPANSION_MAX = 88;
+/** Redis' default `proto-max-bulk-len`, and the highest that a node allows. */
+const STRING_BYTES_MAX = 512 * 1024 * 1024;
+/** Counted for each string in `expandedBytes`, so that many empty ones add up. */
+const STRING_OVERHEAD_BYTES = 8;
+const WINDOW_BYTES = 256 * 1024;
+const NO_BYTES: Buffer = Buffer.alloc(0);
+
+/** A file that can be read at any position. */
+export interface ByteSource {
+  readonly size: number;
+  /** Returns a new buffer, which is shorter only if the file has shrunk. */
+  read(position: number, length: number): Buffer;
+}
+
+/** A string as a range of bytes. It is reused, so that reading a string allocates nothing. */
+export class Span {
+  bytes = NO_BYTES;
+  start = 0;
+  end = 0;
+  #scratch = NO_BYTES;
+
+  set(bytes: Buffer, start = 0, end = bytes.length): void {
+    this.bytes = bytes;
+    this.start = start;
+    this.end = end;
+  }
+
+  /** Points it to `length` writable bytes. */
+  allocate(length: number): Buffer {
+    if (length > WINDOW_BYTES) this.bytes = Buffer.allocUnsafe(length);
+    else {
+      if (length > this.#scratch.length) this.#scratch = Buffer.allocUnsafe(length * 2);
+      this.bytes = this.#scratch;
+    }
+    this.start = 0;
+    this.end = length;
+    return this.bytes;
+  }
+
+  /** The bytes, which stay valid when the span is reused. */
+  keep(): Buffer {
+    const { bytes, start, end } = this;
+    if (bytes === this.#scratch) this.#scratch = NO_BYTES;
+    return bytes.subarray(start, end);
+  }
+}
+
+const shared = new Span();
 
 export class RdbReader {
-  readonly #bytes: Buffer;
-  readonly #lengthMax: number;
-  #at = 0;
   /** Whether a string was longer than allowed. */
   isTooLong = false;
+  /** Whether the input ended too early. */
+  isCutOff = false;
+  /** Approximate size of all strings that were read or skipped, once expanded. */
+  expandedBytes = 0;
+  readonly size: number;
+  readonly #source: ByteSource | undefined;
+  readonly #lengthMax: number;
+  /** The window, where it begins in the input, and the position in it. */
+  #bytes: Buffer;
+  #base = 0;
+  #at = 0;
 
   /** @param lengthMax of a string, once it is expanded */
-  constructor(bytes: Buffer, lengthMax: number) {
-    this.#bytes = bytes;
+  constructor(input: Buffer | ByteSource, lengthMax = STRING_BYTES_MAX) {
+    const isWhole = input instanceof Uint8Array;
+    this.#bytes = isWhole ? input : NO_BYTES;
+    this.#source = isWhole ? undefined : input;
+    this.size = isWhole ? input.length : input.size;
     this.#lengthMax = lengthMax;
   }
 
+  get position(): number {
+    return this.#base + this.#at;
+  }
+
   get isAtEnd(): boolean {
-    return this.#at === this.#bytes.length;
+    return this.position === this.size;
   }
 
-  /** Undefined where there is none. */
-  string(): Buffer | undefined {
-    const first = this.#bytes[this.#at] ?? LENGTH_64;
-    if (first >>> 6 !== ENCODED) return this.take(this.length());
-    this.#at++;
-    if (first === COMPRESSED) return this.#expand(this.length(), this.length());
-    const size = { [INT_8]: 1, [INT_16]: 2, [INT_32]: 4 }[first];
-    const digits = size === undefined ? undefined : this.take(size);
-    if (size === undefined || digits === undefined) return undefined;
-    return Buffer.from(`${digits.readIntLE(0, size)}`);
+  /** An independent reader of the same input. */
+  fork(): RdbReader {
+    const fork = new RdbReader(this.#source ?? this.#bytes, this.#lengthMax);
+    fork.#bytes = this.#bytes;
+    fork.#base = this.#base;
+    return fork;
   }
 
-  /** A number in eight bytes, as text. */
-  double(): Buffer | undefined {
-    const bytes = this.take(8);
-    return bytes && Buffer.from(`${bytes.readDoubleLE()}`);
+  seek(position: number): void {
+    if (position < this.#base) {
+      this.#bytes = NO_BYTES;
+      this.#base = position;
+    }
+    this.#at = position - this.#base;
   }
 
-  /** Milliseconds since 1970 in eight bytes, as text. */
-  time(): Buffer | undefined {
-    const bytes = this.take(8);
-    return bytes && Buffer.from(`${bytes.readBigInt64LE()}`);
+  /** -1 at the end. */
+  byte(): number {
+    return this.#has(1) ? this.#bytes[this.#at++] : -1;
   }
 
-  /** A number in the digits that older releases wrote; its length may stand for one that has none. */
-  doubleText(): Buffer | undefined {
-    const length = this.take(1)?.[0] ?? Infinity;
-    const special = { 253: 'nan', 254: 'inf', 255: '-inf' }[length];
-    return special === undefined ? this.take(length) : Buffer.from(special);
+  /** The next byte, which is not consumed; -1 at the end. */
+  peek(): number {
+    return this.#has(1) ? this.#bytes[this.#at] : -1;
   }
 
   /** NaN where there is none. */
   length(): number {
-    const first = this.take(1)?.[0] ?? ENCODED << 6;
-    const kind = first >>> 6;
-    if (kind === LENGTH_6) return first;
-    const rest = this.take(kind === LENGTH_14 ? 1 : first === LENGTH_64 ? 8 : 4);
-    if (rest === undefined || kind === ENCODED) return NaN;
-    let length = kind === LENGTH_14 ? first & 0x3f : 0;
-    for (const byte of rest) length = length * 256 + byte;
+    const first = this.byte();
+    if (first >>> 6 === LENGTH_6) return first;
+    const isShort = first >>> 6 === LENGTH_14;
+    const size = isShort ? 1 : first === LENGTH_32 ? 4 : first === LENGTH_64 ? 8 : 0;
+    if (size === 0 || !this.#has(size)) return NaN;
+    let length = isShort ? first & 0x3f : 0;
+    for (let left = size; left > 0; left--) length = length * 256 + this.#bytes[this.#at++];
     return length;
   }
 
   /** A length that may need all of its 64 bits; undefined where there is none. */
   bigLength(): bigint | undefined {
-    if (this.#bytes[this.#at] === LENGTH_64) return this.take(9)?.readBigUInt64BE(1);
+    if (this.peek() === LENGTH_64) return this.take(9)?.readBigUInt64BE(1);
     const length = this.length();
     return Number.isNaN(length) ? undefined : BigInt(length);
   }
 
-  take(length: number): Buffer | undefined {
-    const end = this.#at + length;
-    if (!(end <= this.#bytes.length)) return undefined;
-    const taken = this.#bytes.subarray(this.#at, end);
-    this.#at = end;
-    return taken;
+  /** Undefined where there is none. */
+  string(): Buffer | undefined {
+    return this.locate(shared) ? shared.keep() : undefined;
   }
 
-  /** LZF: runs of bytes as they are, and references to what came up to 8 KiB before. */
-  #expand(compressedLength: number, length: number): Buffer | undefined {
-    const input = this.take(compressedLength);
-    this.isTooLong ||= input !== undefined && length > this.#lengthMax;
-    if (input === undefined || !(length <= this.#lengthMax)) return undefined;
-    const output = Buffer.alloc(length);
-    let from = 0;
-    let to = 0;
-    while (from < input.length) {
-      const control = input[from++];
-      if (control < 32) {
-        const run = input.subarray(from, from + control + 1);
-        if (run.length <= control || to + run.length > length) return undefined;
-        output.set(run, to);
-        from += run.length;
-        to += run.length;
-        continue;
-      }
-      let count = (control >>> 5) + 2;
-      if (count === 9) count += input[from++];
-      const source = to - ((control & 0x1f) << 8) - input[from++] - 1;
-      // Also false where the input has ended.
-      if (!(source >= 0 && to + count <= length)) return undefined;
-      for (let i = 0; i < count; i++) output[to++] = output[source + i];
-    }
-    return to === length ? output : undefined;
+  /** Reads a string into `span`; false where there is none. */
+  locate(span: Span): boolean {
+    const first = this.peek();
+    let isRead: boolean;
+    if (first >>> 6 !== ENCODED) isRead = this.locateRaw(span, this.length());
+    else if (first === COMPRESSED) isRead = this.#expand(span);
+    else isRead = first < COMPRESSED && this.#digits(span, 1 << (first - INT_8));
+    if (isRead) this.expandedBytes += span.end - span.start + STRING_OVERHEAD_BYTES;
+    return isRead;
   }
+
+  /** Points `span` to the next `length` bytes. */
+  locateRaw(span: Span, length: number): boolean {
+    if (!this.#has(length)) return false;
+    span.set(this.#bytes, this.#at, (this.#at += length));
+    return true;
+  }
+
+  skipString(): boolean {
+    const first = this.peek();
+    let stored: number;
+    let length: number;
+    if (first >>> 6 !== ENCODED) {
+      stored = length = this.length();
+    } else {
+      this.#at++;
+      stored = first === COMPRESSED ? this.length() : 1 << (first - INT_8);
+      length = first === COMPRESSED ? this.length() : stored;
+      if (first > COMPRESSED || !(length <= stored * EXPANSION_MAX)) return false;
+    }
+    if (!this.skip(stored)) return false;
+    this.expandedBytes += length + STRING_OVERHEAD_BYTES;
+    return true;
+  }
+
+  /** A number in eight bytes, as text. */
+  double(): Buffer | undefined {
+    if (!this.#has(8)) return undefined;
+    return Buffer.from(`${this.#bytes.readDoubleLE((this.#at += 8) - 8)}`);
+  }
+
+  /** A number in the digits that older releases wrote; its length may stand for one that has none. */
+  doubleText(): Buffer | undefined {
+    const length = this.byte();
+    const special = { 253: 'nan', 254: 'inf', 255: '-inf' }[length];
+    if (special !== undefined) return Buffer.from(special);
+    return length < 0 ? undefined : this.take(length);
+  }
+
+  /** Milliseconds since 1970 in eight bytes; NaN where there are none. */
+  time(): number {
+    if (!this.#has(8)) return NaN;
+    const at = (this.#at += 8) - 8;
+    return this.#bytes.readInt32LE(at + 4) * 2 ** 32 + this.#bytes.readUInt32LE(at);
+  }
+
+  take(length: number): Buffer | undefined {
+    return this.#has(length) ? this.#bytes.subarray(this.#at, (this.#at += length)) : undefined;
+  }
+
+  skip(length: number): boolean {
+    if (!this.#isWithin(length)) return false;
+    this.#at += length;
+    return true;
+  }
+
+  #isWithin(length: number): boolean {
+    if (length <= this.size - this.position) return true;
+    this.isCutOff ||= !Number.isNaN(length);
+    return false;
+  }
+
+  #has(length: number): boolean {
+    return this.#at + length <= this.#bytes.length || this.#load(length);
+  }
+
+  #load(length: number): boolean {
+    if (!this.#isWithin(length) || this.#source === undefined) return false;
+    if (length > this.#lengthMax) {
+      this.isTooLong = true;
+      return false;
+    }
+    const { position } = this;
+    const wanted = Math.min(Math.max(length, WINDOW_BYTES), this.size - position);
+    this.#bytes = withView(this.#source.read(position, wanted));
+    this.#base = position;
+    this.#at = 0;
+    this.isCutOff ||= this.#bytes.length < length;
+    return this.#bytes.length >= length;
+  }
+
+  #digits(span: Span, size: number): boolean {
+    if (!this.#has(1 + size)) return false;
+    const value = this.#bytes.readIntLE(this.#at + 1, size);
+    this.#at += 1 + size;
+    const digits = span.allocate(INT_32_DIGITS_MAX);
+    let at = INT_32_DIGITS_MAX;
+    let rest = Math.abs(value);
+    do {
+      digits[--at] = 0x30 + (rest % 10);
+      rest = Math.floor(rest / 10);
+    } while (rest > 0);
+    if (value < 0) digits[--at] = 0x2d;
+    span.start = at;
+    return true;
+  }
+
+  #expand(span: Span): boolean {
+    this.#at++;
+    const stored = this.length();
+    const length = this.length();
+    if (Number.isNaN(length) || !this.#has(stored)) return false;
+    this.isTooLong ||= length > this.#lengthMax;
+    if (length > this.#lengthMax || length > stored * EXPANSION_MAX) return false;
+    const from = this.#at;
+    this.#at += stored;
+    return expandLzf(this.#bytes, from, from + stored, span.allocate(length), length);
+  }
+}
+
+/** LZF: runs of bytes as they are, and references to what came up to 8 KiB before. */
+function expandLzf(
+  input: Buffer,
+  start: number,
+  end: number,
+  output: Buffer,
+  length: number,
+): boolean {
+  let from = start;
+  let to = 0;
+  while (from < end) {
+    const control = input[from++];
+    if (control < 32) {
+      if (from + control >= end || to + control >= length) return false;
+      for (let left = control; left >= 0; left--) output[to++] = input[from++];
+      continue;
+    }
+    let count = (control >>> 5) + 2;
+    if (from + (count === 9 ? 2 : 1) > end) return false;
+    if (count === 9) count += input[from++];
+    let source = to - ((control & 0x1f) << 8) - input[from++] - 1;
+    if (source < 0 || to + count > length) return false;
+    for (; count > 0; count--) output[to++] = output[source++];
+  }
+  return to === length;
 }

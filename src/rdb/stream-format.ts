@@ -16,7 +16,6 @@ const NOBODY = Buffer.alloc(0);
 const IS_DELETED = 1n;
 export const HAS_FIRST_FIELDS = 2n;
 export const NUMBER_AT = 8;
-const TIME_BYTES = 8;
 const ID_BYTES = 16;
 
 const newId = (): Uint8Array => new Uint8Array(ID_BYTES);
@@ -51,13 +50,21 @@ export interface DumpedGroup {
   readonly pending: readonly Pending[];
 }
 
-export interface DumpedStream {
-  readonly entries: readonly DumpedEntry[];
+export interface StreamState {
+  /** Entries in the stream. */
+  readonly count: number;
   readonly lastId: Uint8Array;
   readonly deletedIdMax: Uint8Array;
   readonly added: number;
   readonly groups: readonly DumpedGroup[];
 }
+
+export interface DumpedStream extends StreamState {
+  readonly entries: readonly DumpedEntry[];
+}
+
+/** An id as commands take it. */
+export const idText = (id: Uint8Array): string => `${halfOf(id, 0)}-${halfOf(id, NUMBER_AT)}`;
 
 export function isStreamCode(code: number): boolean {
   return Object.values(CODES).some((known) => known === code);
@@ -68,12 +75,37 @@ const halfOf = (id: Uint8Array, at: number): bigint => viewOf(id).getBigUint64(a
 /** Undefined where it is damaged. */
 export function readStream(reader: RdbReader, code: number): DumpedStream | undefined {
   const entries: DumpedEntry[] = [];
-  for (let left = reader.length(); left > 0; left--) {
-    const first = reader.string();
-    const packed = reader.string();
-    const isSound = first?.length === ID_BYTES && packed !== undefined;
-    if (!isSound || !unpack(first, packed, entries)) return undefined;
+  for (const node of streamNodesOf(reader)) {
+    if (node === undefined) return undefined;
+    for (const entry of node) entries.push(entry);
   }
+  const state = readStreamState(reader, code);
+  const isSound = state?.count === entries.length && areAscending(entries, state.lastId);
+  return isSound ? { ...state, entries } : undefined;
+}
+
+/** The entries of one listpack after another. Undefined is the last of a damaged stream. */
+export function* streamNodesOf(reader: RdbReader): Generator<DumpedEntry[] | undefined, void> {
+  for (let left = reader.length(); left !== 0; left--) {
+    const entries: DumpedEntry[] = [];
+    const first = Number.isNaN(left) ? undefined : reader.string();
+    const packed = reader.string();
+    const isSound =
+      first?.length === ID_BYTES && packed !== undefined && unpack(first, packed, entries);
+    yield isSound ? entries : undefined;
+    if (!isSound) return;
+  }
+}
+
+export function skipStreamNodes(reader: RdbReader): boolean {
+  for (let left = reader.length(); left !== 0; left--) {
+    if (Number.isNaN(left) || !reader.skipString() || !reader.skipString()) return false;
+  }
+  return true;
+}
+
+/** Reads what follows the entries; undefined where it is damaged. */
+export function readStreamState(reader: RdbReader, code: number): StreamState | undefined {
   const count = reader.length();
   const lastId = readId(reader);
   const isCounting = code !== CODES.oldest;
@@ -83,11 +115,11 @@ export function readStream(reader: RdbReader, code: number): DumpedStream | unde
   const added = isCounting ? reader.length() : count;
   const groups = readGroups(reader, code);
   if (code >= CODES.producers && !skipProducers(reader)) return undefined;
-  const isSound = count === entries.length && added >= count && areAscending(entries, lastId);
+  const isSound = added >= count;
   if (!isSound || lastId === undefined || deletedIdMax === undefined || groups === undefined) {
     return undefined;
   }
-  return { entries, lastId, deletedIdMax, added, groups };
+  return { count, lastId, deletedIdMax, added, groups };
 }
 
 /** Passes over the ids by which Redis deduplicates `XADD … IDMP`, which a node does not support. */
@@ -104,13 +136,13 @@ function skipProducers(reader: RdbReader): boolean {
   return skipNumbers();
 }
 
-function areAscending(entries: readonly DumpedEntry[], lastId: Uint8Array | undefined): boolean {
+function areAscending(entries: readonly DumpedEntry[], lastId: Uint8Array): boolean {
   let before: Uint8Array = newId();
   for (const { id } of entries) {
     if (Buffer.compare(before, id) >= 0) return false;
     before = id;
   }
-  return lastId !== undefined && Buffer.compare(before, lastId) <= 0;
+  return Buffer.compare(before, lastId) <= 0;
 }
 
 function readId(reader: RdbReader): Uint8Array | undefined {
@@ -138,6 +170,7 @@ function unpack(first: Buffer, packed: Buffer, entries: DumpedEntry[]): boolean 
   };
   const [live, deleted, fieldCount] = [number(), number(), number()];
   if (live === undefined || deleted === undefined || fieldCount === undefined) return false;
+  if (fieldCount < 0n || live < 0n || deleted < 0n) return false;
   const fields = texts.slice(at, at + Number(fieldCount));
   at += fields.length + 1;
   for (let left = live + deleted; left > 0n; left--) {
@@ -179,7 +212,7 @@ function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
   const delivered = new Map<string, Omit<Pending, 'consumer'>>();
   for (let left = reader.length(); left > 0; left--) {
     const id = reader.take(ID_BYTES);
-    const deliveredMs = readTime(reader);
+    const deliveredMs = reader.time();
     const times = reader.length();
     if (id === undefined || Number.isNaN(deliveredMs + times)) return undefined;
     delivered.set(id.toString('latin1'), { id: copyOf(id), deliveredMs, times });
@@ -199,8 +232,8 @@ function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
   const count = reader.length();
   while (consumers.length < count) {
     const consumer = reader.string();
-    const seenMs = readTime(reader);
-    const activeMs = code >= CODES.active ? readTime(reader) : seenMs;
+    const seenMs = reader.time();
+    const activeMs = code >= CODES.active ? reader.time() : seenMs;
     if (consumer === undefined || Number.isNaN(seenMs + activeMs)) return undefined;
     consumers.push({ name: consumer, seenMs, activeMs });
     if (!readOwned(consumer)) return undefined;
@@ -221,10 +254,4 @@ function copyOf(bytes: Uint8Array): Uint8Array {
   const id = newId();
   id.set(bytes);
   return id;
-}
-
-/** NaN where there is none. */
-function readTime(reader: RdbReader): number {
-  const bytes = reader.take(TIME_BYTES);
-  return bytes === undefined ? NaN : Number(bytes.readBigInt64LE());
 }

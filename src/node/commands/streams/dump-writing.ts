@@ -12,7 +12,12 @@ import {
 } from '../../../engine/index.ts';
 import { haveSameBytes, OutputBuffer, viewOf } from '../../../runtime/index.ts';
 import type { Work } from '../../command/work-in-steps.ts';
-import { HAS_FIRST_FIELDS, ListpackWriter, NUMBER_AT, type DumpWriter } from '../../../rdb/index.ts';
+import {
+  HAS_FIRST_FIELDS,
+  ListpackWriter,
+  NUMBER_AT,
+  type DumpWriter,
+} from '../../../rdb/index.ts';
 import { firstIdOf } from './read-counters.ts';
 
 /** Entries in one listpack. */

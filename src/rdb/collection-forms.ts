@@ -1,0 +1,167 @@
+/** The encodings of hashes, sets, sorted sets and lists, by their type code. */
+import { intsetEntries, listpackEntries, ziplistEntries, zipmapEntries } from './packed-lists.ts';
+import type { RdbReader } from './rdb-reader.ts';
+
+export type CollectionName = 'hash' | 'timed hash' | 'set' | 'sorted set' | 'list';
+
+/** What makes up an element: a name, a value or a score, a deadline. */
+export const PARTS_OF_ELEMENTS: Readonly<Record<CollectionName, number>> = {
+  list: 1,
+  set: 1,
+  hash: 2,
+  'sorted set': 2,
+  'timed hash': 3,
+};
+
+type Field = 'string' | 'length' | 'eight bytes' | 'double text';
+type Unpack = (bytes: Buffer) => Buffer[] | undefined;
+
+/** A value is a sequence of items: elements, or packed lists of them. */
+export interface Form {
+  readonly type: CollectionName;
+  /** Whether the earliest deadline of its fields comes first. */
+  readonly hasEarliest: boolean;
+  /** Whether the number of items precedes them; otherwise there is one. */
+  readonly isCounted: boolean;
+  readonly fields: readonly Field[];
+  /** Appends the parts of an item's elements; false if it is damaged. Scores and deadlines are text. */
+  read(reader: RdbReader, into: Buffer[], earliestMs: number): boolean;
+}
+
+const NO_DEADLINE = Buffer.from('0');
+/** What stands before a node of a list that is one element, and no listpack. */
+const PLAIN = 1;
+
+function add(into: Buffer[], part: Buffer | undefined): boolean {
+  if (part !== undefined) into.push(part);
+  return part !== undefined;
+}
+
+function addDeadline(into: Buffer[], deadlineMs: number): boolean {
+  if (Number.isNaN(deadlineMs)) return false;
+  return add(into, deadlineMs === 0 ? NO_DEADLINE : Buffer.from(`${deadlineMs}`));
+}
+
+function addPacked(reader: RdbReader, into: Buffer[], unpack: Unpack): boolean {
+  const bytes = reader.string();
+  const entries = bytes && unpack(bytes);
+  for (const entry of entries ?? []) into.push(entry);
+  return entries !== undefined;
+}
+
+const addOne = (reader: RdbReader, into: Buffer[]): boolean => add(into, reader.string());
+const addPair = (reader: RdbReader, into: Buffer[]): boolean =>
+  addOne(reader, into) && addOne(reader, into);
+
+function counted(type: CollectionName, fields: readonly Field[], read: Form['read']): Form {
+  return { type, hasEarliest: false, isCounted: true, fields, read };
+}
+
+function packed(type: CollectionName, unpack: Unpack): Form {
+  const read: Form['read'] = (reader, into) => addPacked(reader, into, unpack);
+  return { type, hasEarliest: false, isCounted: false, fields: ['string'], read };
+}
+
+/** Deadlines count from the earliest, plus one; 0: none. Without an earliest one they are absolute. */
+const TIMED = counted('timed hash', ['length', 'string', 'string'], (reader, into, earliestMs) => {
+  const after = reader.length();
+  return addPair(reader, into) && addDeadline(into, after === 0 ? 0 : earliestMs + after - 1);
+});
+
+/** A deadline follows on the value; -1: none. */
+const TIMED_OF_VALKEY = counted(
+  'timed hash',
+  ['string', 'string', 'eight bytes'],
+  (reader, into) => {
+    if (!addPair(reader, into)) return false;
+    const deadlineMs = reader.time();
+    return addDeadline(into, deadlineMs === -1 ? 0 : deadlineMs);
+  },
+);
+
+const FORMS: Readonly<Record<number, Form | undefined>> = {
+  1: counted('list', ['string'], addOne),
+  2: counted('set', ['string'], addOne),
+  3: counted(
+    'sorted set',
+    ['string', 'double text'],
+    (reader, into) => addOne(reader, into) && add(into, reader.doubleText()),
+  ),
+  4: counted('hash', ['string', 'string'], addPair),
+  5: counted(
+    'sorted set',
+    ['string', 'eight bytes'],
+    (reader, into) => addOne(reader, into) && add(into, reader.double()),
+  ),
+  9: packed('hash', zipmapEntries),
+  10: packed('list', ziplistEntries),
+  11: packed('set', intsetEntries),
+  12: packed('sorted set', ziplistEntries),
+  13: packed('hash', ziplistEntries),
+  14: counted('list', ['string'], (reader, into) => addPacked(reader, into, ziplistEntries)),
+  16: packed('hash', listpackEntries),
+  17: packed('sorted set', listpackEntries),
+  18: counted('list', ['length', 'string'], (reader, into) =>
+    reader.length() === PLAIN ? addOne(reader, into) : addPacked(reader, into, listpackEntries),
+  ),
+  20: packed('set', listpackEntries),
+  // Of the release candidates of Redis 7.4.
+  22: TIMED,
+  23: packed('timed hash', listpackEntries),
+  24: { ...TIMED, hasEarliest: true },
+  25: { ...packed('timed hash', listpackEntries), hasEarliest: true },
+};
+
+/** From this code on, Redis and Valkey assign different meanings. */
+export const VENDOR_CODE_MIN = 22;
+
+export function formOf(code: number, isValkey: boolean): Form | undefined {
+  if (!isValkey || code < VENDOR_CODE_MIN) return FORMS[code];
+  return code === VENDOR_CODE_MIN ? TIMED_OF_VALKEY : undefined;
+}
+
+/** Moves to the end of a value without decoding it; false if it is damaged. */
+export function skipCollection(reader: RdbReader, form: Form): boolean {
+  if (form.hasEarliest && !reader.skip(8)) return false;
+  const count = form.isCounted ? reader.length() : 1;
+  for (let item = 0; item < count; item++) {
+    for (const field of form.fields) if (!skipField(reader, field)) return false;
+  }
+  return !Number.isNaN(count);
+}
+
+function skipField(reader: RdbReader, field: Field): boolean {
+  switch (field) {
+    case 'string':
+      return reader.skipString();
+    case 'length':
+      return !Number.isNaN(reader.length());
+    case 'eight bytes':
+      return reader.skip(8);
+    case 'double text':
+      return reader.doubleText() !== undefined;
+  }
+}
+
+/**
+ * Decodes a value in pieces of whole items, each of about `pieceBytes`. A piece has the parts of its
+ * elements one after the other: see `PARTS_OF_ELEMENTS`. Undefined is the last piece of a damaged value.
+ */
+export function* piecesOf(
+  reader: RdbReader,
+  form: Form,
+  pieceBytes: number,
+): Generator<Buffer[] | undefined, void> {
+  const earliestMs = form.hasEarliest ? reader.time() : 1;
+  let left = form.isCounted ? reader.length() : 1;
+  let isSound = !Number.isNaN(earliestMs + left);
+  do {
+    const piece: Buffer[] = [];
+    const until = reader.expandedBytes + pieceBytes;
+    for (; isSound && left > 0 && reader.expandedBytes < until; left--) {
+      isSound =
+        form.read(reader, piece, earliestMs) && piece.length % PARTS_OF_ELEMENTS[form.type] === 0;
+    }
+    yield isSound ? piece : undefined;
+  } while (isSound && left > 0);
+}
