@@ -1,16 +1,17 @@
 /**
- * Runs the StatefulSets of deploy/kubernetes in network namespaces, without Kubernetes.
+ * Runs the StatefulSets of deploy/kubernetes in network namespaces, with a real API server and no kubelet.
  *
- * A pod gets a new address whenever it restarts; a DNS server and an API server stand in for those of
- * a cluster. A client writes throughout. Reports lost writes and wrong probe results.
+ * A pod gets a new address whenever it restarts. A client writes throughout. Reports lost writes and
+ * wrong probe results.
  *
- * It needs Linux, root, iproute2 and kubectl. All namespaces, mounts and processes end with it. Not here:
- * the scheduler, budgets and evictions, kube-proxy.
+ * It needs Linux, root, iproute2, kubectl, etcd and the Kubernetes servers. All namespaces, mounts and
+ * processes end with it. Not covered: disruption budgets, evictions and kube-proxy.
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from 'ioredis';
 import { z } from 'zod';
+import { kubernetesIsMissing } from '../test/support/kubernetes-api.ts';
 import { rendered, type Resource } from '../test/support/kubernetes.ts';
 import { KnownWrites } from './known-writes.ts';
 import { Machine } from './try-kubernetes/machine.ts';
@@ -18,7 +19,7 @@ import { type Pod, wordsOf } from './try-kubernetes/pod.ts';
 import { StatefulSet, type StatefulSetManifest } from './try-kubernetes/stateful-set.ts';
 
 const WITHIN = '--within';
-const COMMANDS = ['ip', 'setpriv', 'unshare', 'mount', 'chroot', 'kubectl'];
+const COMMANDS = ['ip', 'setpriv', 'unshare', 'mount', 'chroot'];
 const HEALTHY_MS = 240_000;
 
 function missing(): string | undefined {
@@ -26,6 +27,7 @@ function missing(): string | undefined {
   if (process.getuid?.() !== 0) return 'it needs root, for namespaces of its own';
   const absent = COMMANDS.find((name) => spawnSync('which', [name]).status !== 0);
   if (absent !== undefined) return `${absent} is not installed`;
+  if (kubernetesIsMissing()) return 'it needs the Kubernetes servers';
   const may = spawnSync('unshare', ['--net', '--mount', '--pid', '--fork', 'true']).status === 0;
   return may ? undefined : 'this machine does not let it make namespaces';
 }
@@ -64,7 +66,7 @@ function setOf(name: string): StatefulSet {
     kind === 'StatefulSet' && metadata.name === name;
   const manifest = resources.find(isIt);
   if (manifest === undefined) throw new Error(`there is no StatefulSet ${name}`);
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- test/kubernetes.test.ts has the schema judge it
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the API server has validated it
   return new StatefulSet(machine, manifest as unknown as StatefulSetManifest);
 }
 
@@ -75,7 +77,7 @@ function rebalanceCommand(): readonly string[] {
   return ['cachectl', ...args.split(',').map((one) => one.replaceAll('"', ''))];
 }
 
-await machine.start();
+await machine.start(resources);
 const meta = setOf('cachectl-meta');
 const node = setOf('cachectl-node');
 
@@ -194,5 +196,6 @@ client.disconnect();
 for (const words of [...meta.restarts, ...node.restarts]) {
   check(false, `a kubelet would restart no container: ${words}`);
 }
+await machine.api[Symbol.asyncDispose]();
 say(faults.length === 0 ? 'nothing was wrong' : `${faults.length} wrong`);
 process.exit(faults.length === 0 ? 0 : 1);

@@ -5,12 +5,10 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { firstToGo } from '../src/commands/frame/admin/stateful-set.ts';
 import { until } from './conformance/until.ts';
 import { KubernetesApi, kubernetesIsMissing } from './support/kubernetes-api.ts';
-import { rendered } from './support/kubernetes.ts';
+import { isCustom, rendered } from './support/kubernetes.ts';
 
 const manifests = join(import.meta.dirname, '../deploy/kubernetes');
 const overlays = readdirSync(join(manifests, 'overlays')).map((name) => `overlays/${name}`);
-/** Their definitions are not installed: kubernetes.test.ts checks them against the schemas. */
-const CUSTOM_GROUPS = /^(?:cert-manager\.io|monitoring\.coreos\.com)\//;
 
 describe.skipIf(kubernetesIsMissing())('a real Kubernetes', { timeout: 180_000 }, () => {
   let api: KubernetesApi;
@@ -18,7 +16,6 @@ describe.skipIf(kubernetesIsMissing())('a real Kubernetes', { timeout: 180_000 }
   beforeAll(async () => {
     api = new KubernetesApi();
     await api.start();
-    await until('the default namespace exists', async () => api.kubectl('get namespace default'));
     const labels = ['enforce', 'warn'].map(
       (mode) => `pod-security.kubernetes.io/${mode}=restricted`,
     );
@@ -31,7 +28,7 @@ describe.skipIf(kubernetesIsMissing())('a real Kubernetes', { timeout: 180_000 }
   });
 
   test.each(['base', ...overlays])('accepts %s under Pod Security "restricted"', async (path) => {
-    const builtIn = rendered(path).filter(({ apiVersion }) => !CUSTOM_GROUPS.test(apiVersion));
+    const builtIn = rendered(path).filter((resource) => !isCustom(resource));
     const output = await api.kubectl('create --dry-run=server --validate=strict -f -', builtIn);
     expect(output).toContain('statefulset.apps/cachectl-node created');
   });

@@ -13,7 +13,13 @@ import { environmentName, type Settings } from '../src/commands/frame/input/sett
 import { testFiles } from '../src/runtime/node/tls/test-support.ts';
 import { startCachectl } from './support/cachectl.ts';
 import { ClusterProcesses } from './support/cluster-processes.ts';
-import { kubectlIsMissing, rendered, schemaFault, type Resource } from './support/kubernetes.ts';
+import {
+  kubectlIsMissing,
+  isCustom,
+  rendered,
+  schemaFault,
+  type Resource,
+} from './support/kubernetes.ts';
 import { WireClient } from './support/wire-client.ts';
 
 interface Probe {
@@ -72,8 +78,9 @@ describe.skipIf(kubectlIsMissing())('what kubectl makes of', () => {
     const named = (kind: string, name: string): Resource | undefined =>
       resources.find((one) => one.kind === kind && one.metadata.name === name);
 
-    test('is as the schemas have it', async () => {
-      const faults = await Promise.all(resources.map(schemaFault));
+    // kubernetes-api.test.ts has a real API server validate the built-in kinds.
+    test('has custom resources that match their schemas', async () => {
+      const faults = await Promise.all(resources.filter(isCustom).map(schemaFault));
       expect(faults.filter((fault) => fault !== undefined)).toEqual([]);
     });
 

@@ -1,19 +1,17 @@
 /**
- * What stands in for the machines of a Kubernetes cluster: a bridge that joins pods, their DNS, and the API
- * server, as far as pods ask it. All of it is in namespaces that end with this process.
+ * Stands in for the machines of a Kubernetes cluster: a bridge that joins pods, and their DNS. The API
+ * server is a real one. Everything runs in namespaces that end with this process.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:https';
-import { once } from 'node:events';
-import { testFiles } from '../../src/runtime/node/tls/test-support.ts';
+import { KubernetesApi } from '../../test/support/kubernetes-api.ts';
+import type { Resource } from '../../test/support/kubernetes.ts';
 import { ClusterDns } from './dns.ts';
 
 export const NAMESPACE = 'default';
 const DOMAIN = `${NAMESPACE}.svc.cluster.local`;
 /** Where the DNS and the API server are. */
 const HOST = '10.99.0.1';
-const API_PORT = 6443;
 const RESOLV = `search ${DOMAIN} svc.cluster.local cluster.local\nnameserver ${HOST}\noptions ndots:5\n`;
 /** Hides what the real machine has there. */
 const SCRATCH = '/run';
@@ -35,17 +33,12 @@ export class Machine {
   readonly directory = `${SCRATCH}/cachectl`;
   /** Files of an account, as each pod has them. */
   readonly account = `${this.directory}/account`;
-  readonly environment = {
-    KUBERNETES_SERVICE_HOST: HOST,
-    KUBERNETES_SERVICE_PORT: String(API_PORT),
-  };
+  readonly api = new KubernetesApi();
   readonly pods = new Map<string, Reachable>();
-  /** How many pods each StatefulSet is to have, by its name. */
-  readonly replicas = new Map<string, number>();
   #addresses = 1;
   #links = 0;
 
-  async start(): Promise<void> {
+  async start(resources: readonly Resource[]): Promise<void> {
     run('mount', '-t', 'tmpfs', 'none', SCRATCH);
     for (const folder of [`${SCRATCH}/netns`, this.account]) mkdirSync(folder, { recursive: true });
     const resolv = `${this.directory}/resolv.conf`;
@@ -56,7 +49,11 @@ export class Machine {
     run('ip', 'address', 'add', `${HOST}/16`, 'dev', 'pods');
     run('ip', 'link', 'set', 'pods', 'up');
     await new ClusterDns((name) => this.#find(name)).listen(HOST);
-    await this.#serveApi();
+    await this.#startApi(resources);
+  }
+
+  get environment(): Readonly<Record<string, string>> {
+    return { KUBERNETES_SERVICE_HOST: HOST, KUBERNETES_SERVICE_PORT: String(this.api.port) };
   }
 
   get resolv(): string {
@@ -71,19 +68,14 @@ export class Machine {
     return found.map(({ address }) => address);
   }
 
-  async #serveApi(): Promise<void> {
-    const files = await testFiles({ hosts: [HOST] });
-    writeFileSync(`${this.account}/ca.crt`, readFileSync(files.ca));
-    writeFileSync(`${this.account}/token`, 'of-the-pod');
+  async #startApi(resources: readonly Resource[]): Promise<void> {
+    const { api } = this;
+    await api.start(HOST);
+    await api.kubectl('create -f -', resources);
+    const token = await api.kubectl('create token cachectl-node');
+    writeFileSync(`${this.account}/ca.crt`, readFileSync(api.caFile));
+    writeFileSync(`${this.account}/token`, token.trim());
     writeFileSync(`${this.account}/namespace`, NAMESPACE);
-    const identity = { cert: readFileSync(files.cert), key: readFileSync(files.key) };
-    const server = createServer(identity, ({ url = '' }, response) => {
-      const replicas = this.replicas.get(url.split('/').at(-1) ?? '');
-      response.writeHead(replicas === undefined ? 404 : 200);
-      response.end(JSON.stringify({ metadata: {}, spec: { replicas } }));
-    });
-    server.listen(API_PORT, HOST);
-    await once(server, 'listening');
   }
 
   /** A network namespace with an address that no pod has had before. */

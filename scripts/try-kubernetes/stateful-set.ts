@@ -33,7 +33,7 @@ export class StatefulSet {
 
   /** Those that are new begin together, and those that go end together. */
   async scale(replicas = this.#manifest.spec.replicas): Promise<readonly string[]> {
-    this.#machine.replicas.set(this.name, replicas);
+    await this.#machine.api.kubectl(`scale statefulset ${this.name} --replicas ${replicas}`);
     while (this.pods.length < replicas) this.#start(this.pods.length);
     const said = await Promise.all(this.pods.slice(replicas).map(async (pod) => this.#stop(pod)));
     this.pods.length = replicas;

@@ -31,7 +31,8 @@ export class KubernetesApi implements AsyncDisposable {
   caFile = '';
   readonly #children: ChildProcess[] = [];
 
-  async start(): Promise<void> {
+  /** @param host where the API server listens */
+  async start(host = '127.0.0.1'): Promise<void> {
     const at = async () => `http://127.0.0.1:${await freePort()}`;
     const [client, peer] = [await at(), await at()];
     this.#start('etcd', {
@@ -39,7 +40,7 @@ export class KubernetesApi implements AsyncDisposable {
       ...{ 'listen-peer-urls': peer, 'initial-advertise-peer-urls': peer },
       'initial-cluster': `default=${peer}`,
     });
-    const { cert, key, ca } = await testFiles();
+    const { cert, key, ca } = await testFiles({ hosts: [host] });
     const token = randomUUID();
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     this.#write('account.key', privateKey.export({ type: 'pkcs1', format: 'pem' }));
@@ -47,7 +48,7 @@ export class KubernetesApi implements AsyncDisposable {
     this.port = await freePort();
     this.caFile = ca;
     this.#start('kube-apiserver', {
-      ...{ 'etcd-servers': client, 'bind-address': '127.0.0.1', 'advertise-address': '127.0.0.1' },
+      ...{ 'etcd-servers': client, 'bind-address': host, 'advertise-address': host },
       ...{ 'secure-port': this.port, 'tls-cert-file': cert, 'tls-private-key-file': key },
       ...{ 'token-auth-file': 'tokens.csv', 'authorization-mode': 'RBAC' },
       ...{ 'endpoint-reconciler-type': 'none', 'service-cluster-ip-range': '10.96.0.0/24' },
@@ -55,7 +56,7 @@ export class KubernetesApi implements AsyncDisposable {
       'service-account-key-file': 'account.key',
       'service-account-signing-key-file': 'account.key',
     });
-    const cluster = { server: `https://127.0.0.1:${this.port}`, 'certificate-authority': ca };
+    const cluster = { server: `https://${host}:${this.port}`, 'certificate-authority': ca };
     const config = {
       ...{ apiVersion: 'v1', kind: 'Config', 'current-context': 'test' },
       clusters: [{ name: 'test', cluster }],
@@ -67,6 +68,7 @@ export class KubernetesApi implements AsyncDisposable {
     const own = { kubeconfig: 'config', 'secure-port': 0, 'leader-elect': 'false' };
     this.#start('kube-controller-manager', { ...own, controllers: 'statefulset,serviceaccount' });
     this.#start('kube-scheduler', own);
+    await until('the default namespace exists', async () => this.kubectl('get namespace default'));
   }
 
   /**

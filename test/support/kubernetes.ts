@@ -34,20 +34,24 @@ export function rendered(path: string): readonly Resource[] {
   return parseAllDocuments(stdout).map((document) => document.toJS() as Resource);
 }
 
-/** Packages that have the published schemas, by the group that they are for. */
-const SCHEMAS: ReadonlyArray<readonly [group: RegExp, module: string]> = [
-  [/^cert-manager\.io\//, '@kubernetes-models/cert-manager/'],
-  [/^monitoring\.coreos\.com\//, '@kubernetes-models/prometheus-operator/'],
-  [/^/, 'kubernetes-models/'],
-];
+/** Packages with the published schemas of custom resources, by API group. */
+const SCHEMAS: Readonly<Record<string, string | undefined>> = {
+  'cert-manager.io': '@kubernetes-models/cert-manager/',
+  'monitoring.coreos.com': '@kubernetes-models/prometheus-operator/',
+};
+
+const schemasOf = ({ apiVersion }: Resource) => SCHEMAS[apiVersion.split('/')[0]];
+
+/** Whether a plain API server lacks its definition. */
+export const isCustom = (resource: Resource): boolean => schemasOf(resource) !== undefined;
 
 type Model = new (resource: Resource) => { validate(): void };
 
-/** What the schema of its kind has against a resource; undefined: nothing. */
+/** Why a custom resource does not match its schema; undefined if it does. */
 export async function schemaFault(resource: Resource): Promise<string | undefined> {
   const { apiVersion, kind, metadata } = resource;
   const name = `${kind} ${metadata.name}`;
-  const module = SCHEMAS.find(([group]) => group.test(apiVersion))?.[1] ?? '';
+  const module = schemasOf(resource) ?? '';
   const models = (await import(module + apiVersion)) as Readonly<Record<string, Model | undefined>>;
   const Kind = models[kind];
   if (Kind === undefined) return `${name}: ${apiVersion} has no such kind`;
