@@ -1,6 +1,7 @@
 /** Primaries of a real cluster that are killed, and how long their slots take no writes. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
-import { nodeIdOfName, slotOfKey } from '../../src/cluster/index.ts';
+import { LEASE_TIMES, nodeIdOfName, slotOfKey } from '../../src/cluster/index.ts';
 import type { ClusterProcesses, Part } from '../../test/support/cluster-processes.ts';
 import { untilWritten } from './first-write.ts';
 
@@ -48,6 +49,8 @@ export async function killPrimaries(
   const keys = some(lost, KEYS_A_KILL).map(({ slotFirst }) => keyOfSlot[slotFirst]);
   if (keys.length === 0) throw new Error(`${[...names].join()} is the primary of nothing`);
   const ports = cluster.nodes.filter(({ name }) => !names.has(name)).map(({ port }) => port);
+  // The result depends on the time since the last heartbeat, which the steps above would fix.
+  await sleep(Math.random() * LEASE_TIMES.heartbeatMs);
   const startMs = performance.now();
   await Promise.all([...victims, ...others].map(async (victim) => cluster.kill(victim)));
   return untilWritten(keys, ports, startMs, LIMIT_MS);

@@ -513,7 +513,8 @@ export class Controller {
     this.#feed();
     this.#securePorts.tell(this.#feeds.values(), this.#leases, this.#nowUs());
     this.#due();
-    this.#timer = this.#host.runtime.timers.after(LOOK_MS, () => this.#look());
+    const waitMs = this.#leases.nextLookMs(this.#nowUs());
+    this.#timer = this.#host.runtime.timers.after(waitMs, () => this.#look());
   }
 
   /** All that happens in one turn of the event loop is one step. */

@@ -48,6 +48,21 @@ describe('a node', () => {
     );
   });
 
+  test('is found dead in the millisecond in which its lease ends', () => {
+    fc.assert(
+      fc.property(fc.integer({ min: 0, max: LOOK_US }), (heardUs) => {
+        const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
+        leases.registered(node, 'one', heardUs);
+        let nowUs = LOOK_US;
+        while (leases.isAlive(node)) {
+          nowUs += leases.nextLookMs(nowUs) * 1000;
+          leases.look(nowUs);
+        }
+        expect(Math.floor((nowUs - heardUs - HELD_US) / 1000)).toBe(0);
+      }),
+    );
+  });
+
   /** Alive at each look until `untilUs`, and dead from then on. */
   function expectDeathAt(leases: Leases, fromUs: number, untilUs: number, lagUs = 0): void {
     for (let us = fromUs; us < untilUs; us += LOOK_US) leases.look(us, lagUs);

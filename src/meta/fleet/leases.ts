@@ -173,7 +173,19 @@ export class Leases {
     return this.#lives.get(node)?.hasLeft === true;
   }
 
-  /** Finds those whose time is over. To be called every `LOOK_MS`. */
+  /**
+   * The time until the next `look`: `LOOK_MS`, or less if leases end before that. It is the last of
+   * those ends, so that nodes which fail together are declared dead in one commit.
+   */
+  nextLookMs(nowUs: number): number {
+    let waitUs = 0;
+    for (const { isDead, untilUs } of this.#lives.values()) {
+      if (!isDead && untilUs <= nowUs + LOOK_MS * 1000) waitUs = Math.max(waitUs, untilUs - nowUs);
+    }
+    return waitUs > 0 ? Math.ceil(waitUs / 1000) : LOOK_MS;
+  }
+
+  /** Finds those whose time is over. */
   look(nowUs: number, localLagUs = 0): void {
     this.#noteHoldUp(nowUs);
     if (this.#isCatchingUp(nowUs)) return;
