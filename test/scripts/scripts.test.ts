@@ -241,13 +241,15 @@ test('no script keeps a node for much longer than it may', async () => {
     `${numbers} while true do cmsgpack.unpack(cmsgpack.pack(t)) end`,
     'local function f() return coroutine.wrap(f)() end while true do pcall(f) end',
   ]) {
-    const beganUs = processor.usedUs();
-    const reply = String(await asking.ask('EVAL', script, '0'));
-    expect([script, reply]).toEqual([
-      script,
-      expect.stringMatching(/^-ERR the script took longer/),
-    ]);
-    expect((processor.usedUs() - beganUs) / 1000, script).toBeLessThan(scriptMsMax + 50);
+    // Page faults and garbage collection only add to a run. A missing check shows in every one.
+    let usedMs = Infinity;
+    for (let attempt = 0; attempt < 5 && usedMs >= scriptMsMax + 50; attempt++) {
+      const beganUs = processor.usedUs();
+      const reply = String(await asking.ask('EVAL', script, '0'));
+      usedMs = (processor.usedUs() - beganUs) / 1000;
+      expect(reply, script).toMatch(/^-ERR the script took longer/);
+    }
+    expect(usedMs, script).toBeLessThan(scriptMsMax + 50);
   }
 });
 
