@@ -125,7 +125,7 @@ export class Pod {
     this.#mount(volume, '/data');
     this.#mount(this.#machine.account, ACCOUNT);
     const { runAsUser, runAsGroup } = this.#spec.securityContext;
-    mkdirSync(join(root, 'tmp'));
+    mkdirSync(join(root, 'tmp'), { recursive: true });
     for (const own of [join(root, 'tmp'), volume]) chownSync(own, runAsUser, runAsGroup);
     this.#write('etc/resolv.conf', this.#machine.resolv);
     this.#write('etc/hosts', `127.0.0.1 localhost\n${this.address} ${this.name}\n`);
