@@ -2,7 +2,7 @@
  * The headline benchmark: throughput and CPU time of common workloads, compared with Redis and Valkey.
  *
  *     npm run bench -- redis [--server PATH]... [--pipelines 1,16] [--only 'GET|BullMQ']
- *                            [--rounds 3] [--seconds 0.5] [--against-checkout PATH]
+ *                            [--rounds 3] [--seconds 1] [--against-checkout PATH]
  *
  * One process of the built package serves all workloads. All servers are pinned to one core and
  * redis-benchmark, with 50 connections, to another. After a warm-up the servers take turns. A row has the
@@ -33,7 +33,7 @@ const { values: flags } = parseArgs({
     pipelines: { type: 'string', default: '1,16' },
     only: { type: 'string', default: '' },
     rounds: { type: 'string', default: '3' },
-    seconds: { type: 'string', default: '0.5' },
+    seconds: { type: 'string', default: '1' },
   },
 });
 const [rounds, seconds] = [Number(flags.rounds), Number(flags.seconds)];
