@@ -9,7 +9,7 @@
  *   `live-settings.ts`, `cluster-settings.ts` with `features.ts`, `health.ts`, `load-history.ts`, `usage-record.ts`, `audit-event.ts`.
  *   `metadata-keys.ts` says where they are kept, and `newer.ts` how those of a newer release are read.
  * - What is decided: `placement/` (who should serve what), `quota-shares.ts` and `memory-shares.ts`
- *   (what each node may use of a tenant's quota), `hit-curve.ts` (what other memory would bring), `rollout.ts` with `rollout-gates.ts`
+ *   (what each node may use of a tenant's quota), `hit-curve.ts` (what other memory would bring), `workload.ts` (the shape of its traffic), `rollout.ts` with `rollout-gates.ts`
  *   and `tenant-rollout.ts` (when nodes get new settings).
  * - How parts speak to each other: `wire.ts` (nodes and the meta leader) with `restore.ts`, `timing.ts`
  *   (how long they wait), `errors.ts` (what can go wrong), `metric.ts` (what each measures), `trace.ts` (commands
@@ -410,3 +410,11 @@ export {
   type User,
 } from './user.ts';
 export { adminTokenSchema, ROLES, type AdminToken } from './admin-token.ts';
+export {
+  mergeWorkloads,
+  WORKLOAD_TENANTS_MAX,
+  workloadCallSchema,
+  workloadSchema,
+  type Workload,
+  type WorkloadCall,
+} from './workload.ts';

@@ -7,7 +7,7 @@
  * - `service.ts` makes one commit of a call, or a linearizable read. `handlers.ts` and `host.ts` are what
  *   it gives to those who carry calls out; `calls.ts` offers them to others.
  * - They are carried out in `cluster.ts`, `nodes.ts`, `moves.ts`, `rebalance.ts`, `tenants.ts` with
- *   `secrets.ts`, `dependents.ts`, `priorities.ts`, `guardrails.ts`, `curves.ts`, `users.ts`, `tokens.ts`, `configs.ts`, `rollout-plans.ts`, `tenant-rollouts.ts`, `objectives.ts`, `usage.ts` with `node-load.ts`, `bills.ts`, `hot-keys.ts`, `losses.ts`, `slow-log.ts`, `upgrade.ts`, `lease-length.ts` and
+ *   `secrets.ts`, `dependents.ts`, `priorities.ts`, `guardrails.ts`, `curves.ts`, `users.ts`, `tokens.ts`, `configs.ts`, `rollout-plans.ts`, `tenant-rollouts.ts`, `objectives.ts`, `usage.ts` with `node-load.ts`, `bills.ts`, `hot-keys.ts`, `losses.ts`, `slow-log.ts`, `workloads.ts`, `upgrade.ts`, `lease-length.ts` and
  *   `peers.ts`.
  *   `shard-views.ts` says how shards and moves are; `words.ts`, `serving.ts` and `key-words.ts` say such things to
  *   people, and `redaction.ts` keeps secrets out of records.

@@ -40,6 +40,7 @@ const READS: ReadonlySet<string> = new Set([
   'objective.list',
   'hotkey.list',
   'slowlog.list',
+  'workload.list',
 ] satisfies OperationName[]);
 
 export const isRead = (name: string): boolean => READS.has(name);

@@ -19,6 +19,7 @@ import { billReads } from './bills.ts';
 import { clusterReads } from './cluster.ts';
 import { configReads, configWrites } from './configs.ts';
 import { curveReads } from './curves.ts';
+import { workloadReads } from './workloads.ts';
 import { Draft } from '../change/index.ts';
 import { guardrailReads, guardrailWrites } from './guardrails.ts';
 import type { Reading, Writing } from './handlers.ts';
@@ -58,6 +59,7 @@ const reads = {
   ...usageReads,
   ...billReads,
   ...curveReads,
+  ...workloadReads,
   ...nodeReads,
   ...moveReads,
   ...configReads,

@@ -1,6 +1,6 @@
 /** Rows of the table in `schemas.ts`: what nodes tell of their work. */
 import { z } from 'zod';
-import { nameSchema, revisionSchema } from '../../cluster/index.ts';
+import { nameSchema, revisionSchema, workloadSchema } from '../../cluster/index.ts';
 import { limit, nodeName, sinceMs } from './fields.ts';
 import { operation } from './operation.ts';
 import {
@@ -45,5 +45,22 @@ export const WORK_OPERATIONS = [
       revision: revisionSchema,
     }),
     GONE,
+  ),
+  operation(
+    'workload.list',
+    'GET /v1/workloads',
+    'List the read share, value sizes, TTLs and key skew of active tenants, sampled over 5 seconds.',
+    {},
+    z.strictObject({
+      workloads: z.array(
+        workloadSchema.extend({
+          proxiedPerSecond: z.int().min(0).meta({ description: 'Operations through proxies.' }),
+        }),
+      ),
+      silentNodes: z.array(z.string()).meta({
+        description: 'Nodes without data: down, just started, or their release does not report it.',
+      }),
+      revision: revisionSchema,
+    }),
   ),
 ] as const;

@@ -21,6 +21,7 @@ import {
   interruptionsCallSchema,
   lossesCallSchema,
   refusalsCallSchema,
+  workloadCallSchema,
   registerCallSchema,
   rejoinCallSchema,
   reportCallSchema,
@@ -40,6 +41,7 @@ import {
   type NodeFacts,
   type NodeId,
   type RefusalsCall,
+  type WorkloadCall,
   type RegisterAnswer,
   type WorkCall,
 } from '../../cluster/index.ts';
@@ -98,24 +100,18 @@ export interface ControllerOptions extends LoopOptions {
 export const NODE_METHODS = [
   ...['node.register', 'node.heartbeat', 'node.report', 'node.fenced', 'node.leave'],
   ...['node.busy', 'node.rejoin'],
-  'node.service-levels',
-  'node.hot-keys',
-  'node.request-times',
-  'node.details',
-  ...['node.losses', 'node.interruptions'],
-  'node.work',
+  ...['node.service-levels', 'node.hot-keys', 'node.request-times', 'node.details'],
+  ...['node.losses', 'node.interruptions', 'node.work', 'node.workloads'],
   ...['node.guardrails', 'node.curves', 'node.refusals'],
 ];
 
 /** What a node has told of itself beside its heartbeats. */
 export interface NodeAccount {
-  /** Undefined where it has told none of late. */
+  /** Each of these reports is undefined unless it is recent. */
   readonly requestTimes: RequestTimesCall | undefined;
-  /** The same. */
   readonly work: WorkCall | undefined;
-  /** The same. */
+  readonly workloads: WorkloadCall | undefined;
   readonly curves: CurvesCall | undefined;
-  /** The same. */
   readonly refusals: RefusalsCall | undefined;
   /** Undefined where it has told none in this session. */
   readonly details: NodeDetailsCall | undefined;
@@ -160,6 +156,7 @@ export class Controller {
   readonly #guardrails = new GuardrailLoop();
   readonly #requestTimes = new LastTold<RequestTimesCall>(REQUEST_TIMES_KEPT_MS);
   readonly #work = new LastTold<WorkCall>(WORK_KEPT_MS);
+  readonly #workloads = new LastTold<WorkloadCall>(WORK_KEPT_MS);
   readonly #curves = new LastTold<CurvesCall>(CURVES_KEPT_MS);
   readonly #refusals = new LastTold<RefusalsCall>(REFUSALS_KEPT_MS);
   readonly #securePorts: SecurePorts;
@@ -231,6 +228,7 @@ export class Controller {
     return {
       requestTimes: this.#requestTimes.of(node, this.#nowUs()),
       work: this.#work.of(node, this.#nowUs()),
+      workloads: this.#workloads.of(node, this.#nowUs()),
       curves: this.#curves.of(node, this.#nowUs()),
       refusals: this.#refusals.of(node, this.#nowUs()),
       details: feed?.details,
@@ -387,6 +385,8 @@ export class Controller {
       take(requestTimesCallSchema, (it) => this.#requestTimes.take(it.id, it, nowUs));
     else if (method === 'node.work')
       take(workCallSchema, (it) => this.#work.take(it.id, it, nowUs));
+    else if (method === 'node.workloads')
+      take(workloadCallSchema, (it) => this.#workloads.take(it.id, it, nowUs));
     else if (method === 'node.curves')
       take(curvesCallSchema, (it) => this.#curves.take(it.id, it, nowUs));
     else take(refusalsCallSchema, (it) => this.#refusals.take(it.id, it, nowUs));
@@ -502,6 +502,7 @@ export class Controller {
       this.#hotKeys.forget(id);
       this.#requestTimes.forget(id);
       this.#work.forget(id);
+      this.#workloads.forget(id);
       this.#curves.forget(id);
       this.#refusals.forget(id);
       this.#securePorts.forget(id);

@@ -279,6 +279,7 @@ test('every operation does as the document says', { timeout: 60_000 }, async () 
   await ok('config.delete', { name: 'limits' });
   await ok('event.list', { limit: 5, before: 1000, operation: 'config', sinceMs: 1 });
   await ok('slowlog.list', { limit: 1 });
+  await ok('workload.list');
   for (const id of ['hotkey.list', 'meta.peers', 'meta.snapshot', 'upgrade.finalize']) await ok(id);
   await ok('meta.set-lease', { leaseMs: 2000 });
   await ok('healthz');

@@ -7,6 +7,7 @@ import type { BlockedClients } from '../connection/blocked-clients.ts';
 import type { Session } from '../connection/session.ts';
 import type { Front } from '../front.ts';
 import type { KeyRate } from '../hot-keys/tracker.ts';
+import type { WorkloadSample } from '../hot-keys/workload-sample.ts';
 import type { RequestTimes } from '../monitoring/request-times.ts';
 import type { ProcessFacts } from '../process-facts.ts';
 import type { NodeSettings } from '../settings.ts';
@@ -76,6 +77,7 @@ export interface ClusterHost extends EntranceNode, ReplicatingNode {
     endShardChannels(isServed: (slot: number, session: Session) => boolean): void;
   };
   readonly hotKeys: {
+    readonly workload: WorkloadSample;
     leading(): readonly KeyRate[];
     leadingOfMinute(): readonly KeyRate[];
     isHot(rate: KeyRate): boolean;

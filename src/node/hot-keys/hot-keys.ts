@@ -21,6 +21,7 @@ import { MINUTE_MS, RECENT_MS } from './recent-keys.ts';
 import { Sampler } from './sampler.ts';
 import { HotKeySession, type SessionOptions } from './session.ts';
 import { HotKeyTracker, KEY_BYTES_KEPT, type KeyRate } from './tracker.ts';
+import { WorkloadSample } from './workload-sample.ts';
 
 /** Keys that are looked at of one command. */
 const KEYS_MAX = 16;
@@ -54,6 +55,7 @@ export class HotKeys {
   readonly #tracker: HotKeyTracker;
   readonly #hot = new HotSet();
   readonly followers = new HotKeyFollowers();
+  readonly workload = new WorkloadSample();
   #session: HotKeySession | undefined;
   /** Operations until the next one whose keys are counted, when `untilLook` was last set. */
   #untilSample = 1;
@@ -172,7 +174,10 @@ export class HotKeys {
       const reads = command.isLookup ? operations : 0;
       const uses = { operations, reads, bytes: (bytes / keys) * operations };
       if (this.#noted.isFull) this.#countNoted();
-      this.#noted.add(call, index, this.#idOf(call, index), tenant, uses);
+      const id = this.#idOf(call, index);
+      this.#noted.add(call, index, id, tenant, uses);
+      if (this.#node.cluster === undefined) return;
+      this.workload.add(call, command, index, id, tenant, operations);
     });
   }
 

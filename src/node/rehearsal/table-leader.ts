@@ -99,6 +99,7 @@ export class TableLeader {
       case 'node.work':
       case 'node.guardrails':
       case 'node.curves':
+      case 'node.workloads':
       case 'node.refusals':
         return { ok: true, body: {} };
       case 'shard.failover': {

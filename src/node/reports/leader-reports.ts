@@ -12,6 +12,7 @@ import type {
   ServiceLevelsCall,
   ToldKey,
   WorkCall,
+  WorkloadCall,
 } from '../../cluster/index.ts';
 import type { RpcClient, RpcOutcome } from '../../rpc/index.ts';
 
@@ -49,6 +50,10 @@ export class LeaderReports {
 
   tellRefusals(tenants: RefusalsCall['tenants']): void {
     this.#tell('node.refusals', { id: this.#facts.id, tenants } satisfies RefusalsCall);
+  }
+
+  tellWorkloads(tenants: WorkloadCall['tenants']): void {
+    this.#tell('node.workloads', { id: this.#facts.id, tenants } satisfies WorkloadCall);
   }
 
   tellCurves(curves: CurvesCall['curves']): void {

@@ -2,6 +2,7 @@
 import type { Push } from '../../cluster/index.ts';
 import type { Interruptions } from '../command/interruptions.ts';
 import type { Guardrails } from '../guardrails/index.ts';
+import type { WorkloadSample } from '../hot-keys/workload-sample.ts';
 import type { RequestTimes } from '../monitoring/request-times.ts';
 import { Curves } from './curves.ts';
 import type { LeaderReports } from './leader-reports.ts';
@@ -12,6 +13,7 @@ import { Refusals } from './refusals.ts';
 import { ServiceLevels } from '../tenants/service-levels.ts';
 import type { Tenants } from '../tenants/tenants.ts';
 import { WorkReports, type WorkingNode } from './work-reports.ts';
+import { Workloads } from './workloads.ts';
 
 export interface ReportSources {
   readonly tenants: Tenants;
@@ -22,6 +24,7 @@ export interface ReportSources {
 export interface ReportedNode extends WorkingNode {
   readonly requestTimes: RequestTimes;
   readonly steps: { readonly interruptions: Interruptions };
+  readonly hotKeys: { readonly workload: WorkloadSample };
   readonly engine: { readonly memoryBytes: number };
 }
 
@@ -49,6 +52,7 @@ export class RegularReports {
   ) {
     const all = () => tenants.all();
     const losses = new Losses(all, (tenant) => publications.lostOf(tenant));
+    const workloads = new Workloads(() => node.hotKeys.workload, nowUs);
     this.#serviceLevels = new ServiceLevels(tenants);
     this.#reports = [
       report(this.#serviceLevels, (to, levels) => to.tellServiceLevels(levels)),
@@ -58,6 +62,7 @@ export class RegularReports {
       report(node.steps.interruptions, (to, it) => to.tellInterruptions(it.news, it.taken)),
       report(new Curves(all, () => node.engine.memoryBytes), (to, curves) => to.tellCurves(curves)),
       report(new Refusals(all), (to, refusals) => to.tellRefusals(refusals)),
+      report(workloads, (to, sampled) => to.tellWorkloads(sampled)),
       report(guardrails, (to, { hits, taken }) => to.tellGuardrailHits(hits, taken)),
     ];
   }
