@@ -2,7 +2,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import { formatDuration, formatSize } from '../../src/cluster/quantities.ts';
 import { isRecord, type Raw } from '../../src/sim/scenario-source.ts';
+import { CALL_WEIGHTS, LIMITS } from '../../src/sim/service/limits.ts';
 import { MEASURES, STATISTICS } from '../../src/sim/service/measures.ts';
 import { serviceFileJsonSchema } from '../../src/sim/service/json-schema.ts';
 
@@ -69,9 +71,37 @@ function shippedRows(): string[] {
   });
 }
 
+function limitRows(): string {
+  const { memoryBytesMin, memoryBytesMax, lastsMsMin, lastsMsMax } = LIMITS;
+  const rows: ReadonlyArray<[string, number | string]> = [
+    ['Duration', `${formatDuration(lastsMsMin)} to ${formatDuration(lastsMsMax)}`],
+    ['Nodes at the start', LIMITS.nodes],
+    ['Proxies', LIMITS.proxies],
+    ['Shards', LIMITS.shards],
+    ['Zones', LIMITS.zones],
+    ['Replicas', LIMITS.replicas],
+    ['Memory of a node', `${formatSize(memoryBytesMin)} to ${formatSize(memoryBytesMax)}`],
+    ['Size of a value or a job', formatSize(memoryBytesMax)],
+    [
+      'Processes: meta peers, nodes, proxies, clients, one per tenant, and one more',
+      LIMITS.processes,
+    ],
+    ['Processes of a group, and producers or workers of a queue', LIMITS.groupProcesses],
+    ['Keys of a group', LIMITS.keys],
+    [
+      `Calls in total; a session call counts as ${CALL_WEIGHTS.sessions}, and a job as ${CALL_WEIGHTS.jobs}`,
+      LIMITS.calls,
+    ],
+    ['Calls of a burst', LIMITS.burstCalls],
+    ['Timeline steps', LIMITS.steps],
+  ];
+  return rows.map(([what, limit]) => `| ${what} | ${limit.toLocaleString('en-US')} |`).join('\n');
+}
+
 export function scenariosPage(): string {
   const fields = record(serviceFileJsonSchema()['properties']);
   const each = (name: string): unknown => record(fields[name])['additionalProperties'];
+  const { namespaces } = record(record(each('tenants'))['properties']);
   const measures = Object.entries(MEASURES).map(
     ([name, { about }]) => `| \`${name}\` | ${cell(about)} |`,
   );
@@ -100,21 +130,25 @@ without:
 
 Write durations as \`250ms\`, \`1.5s\` or \`10m\`, sizes as \`100b\` or \`64mb\`, rates as \`200/s\`, and ratios as \`90%\` or \`0.9\`.
 
-A scenario is limited to 12 nodes, 64 shards, 500 timeline steps, and 32 processes and 100,000 keys per traffic group. It cannot describe proxies, namespaces, collections or blocking commands.
+A scenario is a scale model: see its [limits](#limits).
 
 ${table({ properties: fields })}
 
 ## cluster
 
-Nodes are named \`n1\`, \`n2\` and so on, and meta peers \`m1\`, \`m2\` and \`m3\`.
+Nodes are named \`n1\`, \`n2\` and so on, proxies \`x1\`, \`x2\` and so on, and meta peers \`m1\`, \`m2\` and \`m3\`.
 
 ${table(fields['cluster'])}
 
 ## tenants
 
-A map from tenant name to settings. Traffic without a tenant belongs to \`default\`, which has no limits.
+A map from tenant name to settings. Traffic without a tenant belongs to \`default\`, which has no limits unless it is listed here.
 
 ${table(each('tenants'))}
+
+A tenant's \`namespaces\` is a map from name to settings, such as \`{ queues: { oneShard: true } }\`.
+
+${table(record(namespaces)['additionalProperties'])}
 
 ## origin
 
@@ -128,9 +162,19 @@ A map from name to a group of clients. \`rate\` can vary over time: \`{ 0s: 100/
 
 ${table(each('traffic'))}
 
+With \`via: proxies\`, each process is a non-cluster client with one pipelined connection, so a request that waits for a failover delays those behind it. When the connection breaks or is silent for a second, the process connects to the next proxy, as it would through a load balancer.
+
+With \`data: sessions\`, a read is \`HGETALL\`, and a write is \`HSET\` followed by \`PEXPIRE\`. A read that finds no session creates it again.
+
+## queues
+
+A map from name to a job queue in a list, with producers that call \`LPUSH\` and workers that block on it. Each push counts as a call, and a job counts in the phase in which it was pushed. A scenario needs \`traffic\`, \`queues\` or both.
+
+${table(each('queues'))}
+
 ## timeline
 
-Each step has a time (\`at\`) and an action (\`do\`). \`who\` is a name, \`leader\` (the meta leader), \`zone:a\`, \`nodes\`, \`peers\`, or a list of these.
+Each step has a time (\`at\`) and an action (\`do\`). \`who\` is a name, \`leader\` (the meta leader), \`nodes\`, \`peers\`, \`proxies\`, \`traffic:GROUP\`, \`producers:QUEUE\`, \`workers:QUEUE\`, \`zone:NAME\` (everything in that zone), or a list of these.
 
 | Action | Effect | Fields |
 |---|---|---|
@@ -138,7 +182,7 @@ ${stepRows(fields['timeline']).join('\n')}
 
 ## expect
 
-A map from a phase, or \`all\`, to expectations. An expectation has a measure, optionally \`of\` a tenant or group, a comparison and a number: \`latencyMs.p99 of shop <= 50\`. ${STATISTICS.map((name) => `\`.${name}\``).join(', ')} select a statistic; the default is the worst value. An expectation without any data fails.
+A map from a phase, or \`all\`, to expectations. An expectation has a measure, optionally \`of\` a tenant, group or queue, a comparison and a number: \`latencyMs.p99 of shop <= 50\`. ${STATISTICS.map((name) => `\`.${name}\``).join(', ')} select a statistic; the default is the worst value. An expectation without any data fails.
 
 | Measure | Description |
 |---|---|
@@ -147,6 +191,14 @@ ${measures.join('\n')}
 ## without
 
 A map from the name of a protection to the overrides that disable it. \`cachectl sim run FILE --without each\` runs the scenario as written and then without each protection, and fails if a protection makes no difference.
+
+## Limits
+
+A file past one of these limits is refused with a message that names it. To model a larger system, scale its nodes, memory, keys and rates down by the same factor.
+
+| Limit | Value |
+|---|---|
+${limitRows()}
 
 ## Shipped scenarios
 

@@ -61,6 +61,8 @@ export class Link {
   /** Bytes per millisecond; 0: unlimited. */
   bytesPerMs = 0;
   extraUs = 0;
+  /** Latency that no fault causes or heals, such as that between zones. */
+  distanceUs = 0;
   freeAtUs = 0;
   /** That were sent so far. */
   bytes = 0;
@@ -177,7 +179,10 @@ export class SimNetwork {
     }
     const sentUs = settings.loss[0] > 0 ? leaves + this.#lossUs(key, pieces) : leaves;
     const dueUs =
-      sentUs + link.extraUs + latencyUs(settings.latency, this.#stream.uint32(key, pieces));
+      sentUs +
+      link.distanceUs +
+      link.extraUs +
+      latencyUs(settings.latency, this.#stream.uint32(key, pieces));
     const isReset = settings.reset[0] > 0 && this.#stream.chance(settings.reset, key, pieces, 2);
     return { dueUs, sentUs, isReset };
   }
@@ -236,7 +241,7 @@ export class SimNetwork {
   /** How long a piece of a handshake takes; `step` tells those of one connection apart. */
   handshakeUs(link: Link, connection: number, step: number): number {
     const draw = this.#stream.uint32(link.key * 0x10000 + connection, step, 8);
-    return link.extraUs + latencyUs(this.settings.latency, draw);
+    return link.distanceUs + link.extraUs + latencyUs(this.settings.latency, draw);
   }
 
   /** Who listens at an address. */

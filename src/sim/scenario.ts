@@ -78,7 +78,7 @@ export function scenarioSchema<Options, Op extends ScenarioOperation>(
     world: z.literal(world),
     seed: count.max(Number.MAX_SAFE_INTEGER),
     timing,
-    peers: z.array(peer).min(1).max(31),
+    peers: z.array(peer).min(1).max(63),
     network,
     disk,
     options,

@@ -71,7 +71,6 @@ const TIMEOUT_MS = 2000;
 export function createTenants({ state, store }: MetaPeer, accounts: readonly Account[]): void {
   const { settings } = state;
   if (settings === undefined) return;
-  const createdAtMs = settings.createdAtMs;
   const missing = new Map(
     accounts
       .filter(({ name, settings: { maxMemoryBytes } }) => {
@@ -82,30 +81,36 @@ export function createTenants({ state, store }: MetaPeer, accounts: readonly Acc
       .map((account) => [account.name, account]),
   );
   if (missing.size === 0) return;
-  const changes = [...missing.values()].flatMap((account): KeyChange[] => {
-    const { name, number, slot, guardrails = {} } = account;
-    const tenant: Tenant = {
-      ...tenantSettingsSchema.parse({ replicas: settings.replicas, ...account.settings }),
-      name,
-      number,
-      createdAtMs,
-    };
-    const namespace: Namespace = {
-      ...{ tenant: name, name: DEFAULT_NAMESPACE, number, createdAtMs },
-      ...(slot === undefined ? {} : { slot }),
-    };
-    return [
-      { kind: 'put', key: METADATA_KEYS.tenant(name), value: JSON.stringify(tenant) },
-      {
-        kind: 'put',
-        key: METADATA_KEYS.namespace(name, DEFAULT_NAMESPACE),
-        value: JSON.stringify(namespace),
-      },
-      ...guardrailsOf(name, guardrails),
-    ];
-  });
+  const changes = [...missing.values()].flatMap((account) => tenantRecords(account, settings));
   const compares = [...missing.keys()].map((name) => state.unchanged(METADATA_KEYS.tenant(name)));
   store.commit({ compares, changes }, TIMEOUT_MS, () => {});
+}
+
+/** The records of a tenant, its default namespace and its guardrails. */
+export function tenantRecords(
+  account: Account,
+  { replicas, createdAtMs }: Pick<Tenant, 'replicas' | 'createdAtMs'>,
+): KeyChange[] {
+  const { name, number, slot, guardrails = {} } = account;
+  const tenant: Tenant = {
+    ...tenantSettingsSchema.parse({ replicas, ...account.settings }),
+    name,
+    number,
+    createdAtMs,
+  };
+  const namespace: Namespace = {
+    ...{ tenant: name, name: DEFAULT_NAMESPACE, number, createdAtMs },
+    ...(slot === undefined ? {} : { slot }),
+  };
+  return [
+    { kind: 'put', key: METADATA_KEYS.tenant(name), value: JSON.stringify(tenant) },
+    {
+      kind: 'put',
+      key: METADATA_KEYS.namespace(name, DEFAULT_NAMESPACE),
+      value: JSON.stringify(namespace),
+    },
+    ...guardrailsOf(name, guardrails),
+  ];
 }
 
 function guardrailsOf(tenant: string, values: Readonly<Record<string, string>>): KeyChange[] {

@@ -4,7 +4,7 @@
  */
 import { nodeIdOfName, type NodeId } from '../../cluster/index.ts';
 import { openMetaPeer, type MetaPeer } from '../../meta/index.ts';
-import { CacheNode, DUTY } from '../../node/index.ts';
+import { CacheNode, DUTY, type NodeOptions } from '../../node/index.ts';
 import { makeProxy } from '../../proxy/index.ts';
 import type { RaftCore } from '../../raft/core.ts';
 import type { Effects } from '../../raft/effects.ts';
@@ -188,7 +188,7 @@ export class ClusterSubject implements Subject {
       } else if (isProxy(name)) {
         const process = addPeer(name, (runtime) => {
           const options = cacheNodeOptions(process, scenario, {});
-          new CacheNode(runtime, options, () => PROCESS_FACTS, makeProxy).start(expectStarted);
+          startProxy(runtime, options);
         });
       } else if (isClient(name)) {
         const client = this.#client(name, scenario.operations.filter(isData));
@@ -519,6 +519,12 @@ export class ClusterSubject implements Subject {
       if (event.role !== 'follower') this.#simulation.signal(event.role, process);
     }
   }
+}
+
+export function startProxy(runtime: Runtime, options: NodeOptions): CacheNode {
+  const proxy = new CacheNode(runtime, options, () => PROCESS_FACTS, makeProxy);
+  proxy.start(expectStarted);
+  return proxy;
 }
 
 const isAdministration = (operation: ClusterOperation): operation is AdminOperation =>

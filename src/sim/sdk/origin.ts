@@ -29,6 +29,8 @@ export interface OriginWrite {
   readonly value: OriginValue | undefined;
 }
 
+type FirstBytes = (process: SimProcess, load: number) => number;
+
 type Draft<T> = { -readonly [Name in keyof T]: T[Name] };
 
 export class Origin {
@@ -36,13 +38,21 @@ export class Origin {
   settings: OriginSettings;
   readonly #simulation: Simulation;
   readonly #listener: ServiceListener;
+  readonly #firstBytes: FirstBytes;
   readonly #applied = new Map<string, AppliedWrite[]>();
   readonly #waiting: Array<() => void> = [];
   #busy = 0;
   #requests = 0;
   #loads = 0;
 
-  constructor(simulation: Simulation, settings: OriginSettings, listener: ServiceListener = {}) {
+  /** @param firstBytes the size of a value that nobody has written yet, by loader and load number */
+  constructor(
+    simulation: Simulation,
+    settings: OriginSettings,
+    listener: ServiceListener = {},
+    firstBytes: FirstBytes = () => 0,
+  ) {
+    this.#firstBytes = firstBytes;
     this.#simulation = simulation;
     this.settings = settings;
     this.#listener = listener;
@@ -72,7 +82,10 @@ export class Origin {
         const value = this.history(key).at(-1)?.value;
         load.lookedUs = queue.nowUs;
         load.write = value?.write;
-        return value === undefined ? undefined : { ...value, load: load.load };
+        if (value === undefined) return undefined;
+        const padding =
+          value === FIRST ? 'x'.repeat(this.#firstBytes(process, load.load)) : value.padding;
+        return { ...value, padding, load: load.load };
       },
       ended: (hasFailed) => {
         load.endedUs = queue.nowUs;

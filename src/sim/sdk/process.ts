@@ -35,7 +35,6 @@ const RECONNECT_MS = 60;
 const CONNECT_TIMEOUT_MS = 1000;
 const NEAR_BYTES = 1024 * 1024;
 const JOURNAL = 'journal';
-const PADDING = 'x'.repeat(1024);
 
 type ReadKind = Extract<CallKind, 'read' | 'get'>;
 type StoreKind = Exclude<CallKind, ReadKind | 'delete'>;
@@ -320,7 +319,7 @@ export class ServiceProcess {
         deadline.set(this.#writeMsMax);
       // One that is written behind waits for the cache alone.
       if (kind !== 'behind') this.#deadlines.set(write, deadline);
-      const value = { write, load: 0, padding: PADDING.slice(0, bytes) };
+      const value = { write, load: 0, padding: 'x'.repeat(bytes) };
       try {
         await stores[kind].set(key, value);
       } catch (error) {

@@ -1,5 +1,11 @@
 /** Who takes part in a scenario beside its own clients: the cluster, its tenants, their watchers. */
-import { TIMING } from '../../cluster/index.ts';
+import {
+  DEFAULT_NAMESPACE,
+  DEFAULT_TENANT,
+  slotOfKey,
+  TIMING,
+  type Namespace,
+} from '../../cluster/index.ts';
 import { CLUSTER_MUTANTS } from '../cluster/mutants.ts';
 import type { ClusterMistakes } from '../cluster/parts.ts';
 import {
@@ -10,8 +16,8 @@ import {
 } from '../cluster/scenario.ts';
 import type { Account } from '../cluster/tenants.ts';
 import { WATCHER, type ServiceScenario } from './compile.ts';
-import type { ServiceFile } from './schema.ts';
-import { watchedTenants } from './topology.ts';
+import type { ServiceFile, Workload } from './schema.ts';
+import { tenantOf, watchedTenants } from './topology.ts';
 
 /** Watchers write so often, and no more than so many times. */
 const WATCH_MS = 25;
@@ -20,6 +26,8 @@ const WATCHED_BYTES = 40;
 /** Each so many-th time a watcher deletes what it wrote so many writes before. */
 const DELETED = { every: 2, writesAgo: 41 };
 const WATCH_TIMEOUT_MS = 1000;
+/** Leaves space for a number within the 63 characters of a name. */
+const STEM_LENGTH_MAX = 58;
 
 /** What the rest of a scenario needs to know of its cluster. */
 export interface Cast {
@@ -27,35 +35,68 @@ export interface Cast {
   readonly watchers: readonly Account[];
   /** By watcher: the tenant whose promises it watches. */
   readonly watched: ReadonlyMap<Account, string>;
-  readonly tenants: ReadonlyMap<string, Account>;
+  readonly tenants: readonly Account[];
+  /** All but the default namespace of each tenant. */
+  readonly namespaces: ReadonlyArray<Omit<Namespace, 'createdAtMs'>>;
 }
 
-/** Tenants by name, and a watcher beside each with the same promises. */
+/** The tenants and their namespaces, and a watcher beside each tenant with the same promises. */
 export function castOf(service: ServiceFile): Cast {
-  const names = Object.keys(service.tenants);
-  const tenants = new Map(
-    names.map((name, i): [string, Account] => {
-      const { policy, maxMemory: maxMemoryBytes, maxQps, guardrails } = service.tenants[name];
-      const settings = { policy, maxMemoryBytes, maxQps, ...promiseOf(service, name) };
-      return [name, { name, number: i + 1, promised: 'default', settings, guardrails }];
+  let numbers = 0;
+  const nextNumber = (): number => (numbers += 1);
+  const entries = Object.entries(service.tenants);
+  const tenants = entries.map(([name, tenant]): Account => {
+    const { policy, maxQps, maxConnections, guardrails } = tenant;
+    const bytes = { maxMemoryBytes: tenant.maxMemory, maxBandwidthBytes: tenant.maxBandwidth };
+    const settings = { policy, maxQps, maxConnections, ...bytes, ...promiseOf(service, name) };
+    const number = name === DEFAULT_TENANT ? 0 : nextNumber();
+    return { name, number, promised: 'default', settings, guardrails };
+  });
+  const watched = new Map<Account, string>();
+  const taken = new Set(Object.keys(service.tenants));
+  for (const tenant of watchedTenants(service)) {
+    const settings = { policy: 'noeviction' as const, ...promiseOf(service, tenant) };
+    const promised = settings.ack === 'quorum' ? 'quorum' : 'default';
+    const name = takeName(`watch-${tenant}`, taken);
+    watched.set({ name, number: nextNumber(), promised, settings }, tenant);
+  }
+  const namespaces = entries.flatMap(([tenant, { namespaces: own }]) =>
+    Object.entries(own).map(([name, { maxMemory: maxMemoryBytes }]) => {
+      const slot = homeSlotOf(service, { tenant, namespace: name });
+      return { tenant, name, number: nextNumber(), maxMemoryBytes, slot };
     }),
   );
-  const watchers = watchedTenants(service).map((name, i): Account => {
-    const settings = {
-      policy: 'noeviction' as const,
-      ...promiseOf(service, name),
-    };
-    const promised = settings.ack === 'quorum' ? 'quorum' : 'default';
-    return { name: `watch-${name}`, number: names.length + i + 1, promised, settings };
-  });
-  const watched = new Map(watchers.map((account, i) => [account, watchedTenants(service)[i]]));
-  return { tenants, watchers, watched };
+  return { tenants, namespaces, watchers: [...watched.keys()], watched };
+}
+
+/** A valid tenant name like `wanted` that is not taken yet. */
+function takeName(wanted: string, taken: Set<string>): string {
+  const stem = wanted.slice(0, STEM_LENGTH_MAX);
+  let name = stem;
+  for (let i = 2; taken.has(name); i += 1) name = `${stem}-${i}`;
+  taken.add(name);
+  return name;
 }
 
 function promiseOf(service: ServiceFile, name: string) {
-  if (!Object.hasOwn(service.tenants, name)) return {};
-  const { ack, maxUnreplicated: ms } = service.tenants[name];
+  const tenant = tenantOf(service, name);
+  if (tenant === undefined) return {};
+  const { ack, maxUnreplicated: ms } = tenant;
   return { ack, maxUnreplicated: ms === undefined ? {} : { ms } };
+}
+
+type KeySpace = Pick<Workload, 'tenant' | 'namespace'>;
+
+/** The user name that logs in to a namespace. */
+export const userOf = ({ tenant, namespace }: KeySpace): string =>
+  namespace === DEFAULT_NAMESPACE ? tenant : `${tenant}/${namespace}`;
+
+/** The slot of all keys of a one-shard namespace, as `namespace create` chooses it. */
+export function homeSlotOf(service: ServiceFile, space: KeySpace): number | undefined {
+  if (tenantOf(service, space.tenant)?.namespaces[space.namespace]?.oneShard !== true)
+    return undefined;
+  const bytes = Buffer.from(userOf(space));
+  return slotOfKey(bytes, 0, bytes.length);
 }
 
 export function mistakesOf({ cluster }: ServiceFile): ClusterMistakes {

@@ -2,28 +2,23 @@
 import { CachectlError } from '../../cluster/errors.ts';
 import { checkedGuardrail } from '../../cluster/guardrail.ts';
 import { liveSettingFault } from '../../cluster/live-settings.ts';
-import { formatDuration, parseDurationMs } from '../../cluster/quantities.ts';
-import { suggest } from '../../cluster/suggest.ts';
+import { formatDuration, formatSize } from '../../cluster/quantities.ts';
+import { DEFAULT_NAMESPACE, DEFAULT_TENANT } from '../../cluster/tenant.ts';
+import { isNode, isProxy } from '../cluster/scenario.ts';
 import { parseExpectation, WHOLE } from './expectation.ts';
-import type { Group, ServiceFile, Step } from './schema.ts';
-import { endOf, isNodeName, members, namesOf, watchedTenants } from './topology.ts';
+import { LIMITS } from './limits.ts';
+import { unknown, type Problem } from './problem.ts';
+import type { ServiceFile, Step } from './schema.ts';
+import { endOf, members, namesOf } from './topology.ts';
+import { trafficProblems } from './traffic-checks.ts';
 
-const MIB = 1024 * 1024;
-
-interface Problem {
-  readonly path: readonly PropertyKey[];
-  readonly words: string;
-}
-
-/** So that a run stays one of seconds. */
-const CALLS_MAX = 300_000;
-/** How many processes any scenario may have. */
-const PROCESSES_MAX = 31;
-const LASTS_MS_MAX = 600_000;
+const KIB = 1024;
+const MIB = 1024 * KIB;
 
 /** @returns the first problems come first in the file */
 export function* problemsOf(service: ServiceFile): Generator<Problem> {
   yield* topologyProblems(service);
+  for (const [name, tenant] of Object.entries(service.tenants)) yield* tenantProblems(name, tenant);
   yield* trafficProblems(service);
   for (const [i, step] of service.timeline.entries()) {
     for (const { path, words } of stepProblems(service, step))
@@ -33,7 +28,7 @@ export function* problemsOf(service: ServiceFile): Generator<Problem> {
   yield* expectationProblems(service);
 }
 
-function* topologyProblems({ cluster, lasts, tenants }: ServiceFile): Generator<Problem> {
+function* topologyProblems({ cluster, lasts }: ServiceFile): Generator<Problem> {
   const { nodes, replicas, memory } = cluster;
   if (replicas >= nodes) {
     const needed = `${replicas + 1} nodes, and there ${nodes === 1 ? 'is 1' : `are ${nodes}`}`;
@@ -42,24 +37,41 @@ function* topologyProblems({ cluster, lasts, tenants }: ServiceFile): Generator<
       words: `${replicas} replicas and the primary need ${needed}`,
     };
   }
-  if (memory < MIB || memory > 64 * MIB) {
+  const { memoryBytesMin, memoryBytesMax, lastsMsMin, lastsMsMax } = LIMITS;
+  if (memory < memoryBytesMin || memory > memoryBytesMax) {
+    const range = `${formatSize(memoryBytesMin)} and ${formatSize(memoryBytesMax)}`;
     yield {
       path: ['cluster', 'memory'],
-      words: 'must be between 1mb and 64mb in a simulation',
+      words: `must be between ${range}, the limits of a scenario`,
     };
   }
-  if (lasts < 1000 || lasts > LASTS_MS_MAX) {
-    yield { path: ['lasts'], words: 'must be between 1s and 10m' };
+  if (lasts < lastsMsMin || lasts > lastsMsMax) {
+    const range = `${formatDuration(lastsMsMin)} and ${formatDuration(lastsMsMax)}`;
+    yield { path: ['lasts'], words: `must be between ${range}, the limits of a scenario` };
   }
-  for (const [name, { maxMemory, guardrails }] of Object.entries(tenants)) {
-    for (const [rule, value] of Object.entries(guardrails)) {
-      const words = guardrailFault(rule, value);
-      if (words !== undefined) yield { path: ['tenants', name, 'guardrails', rule], words };
+}
+
+function* tenantProblems(name: string, tenant: ServiceFile['tenants'][string]): Generator<Problem> {
+  const at = (words: string, ...path: string[]): Problem => ({
+    path: ['tenants', name, ...path],
+    words,
+  });
+  const { maxMemory = Infinity, maxBandwidth = Infinity, guardrails, namespaces } = tenant;
+  for (const [rule, value] of Object.entries(guardrails)) {
+    const words = guardrailFault(rule, value);
+    if (words !== undefined) yield at(words, 'guardrails', rule);
+  }
+  if (maxMemory < MIB) yield at('must be at least 1mb', 'maxMemory');
+  if (maxBandwidth < KIB) yield at('must be at least 1kb', 'maxBandwidth');
+  for (const [namespace, { maxMemory: own }] of Object.entries(namespaces)) {
+    const path = ['namespaces', namespace];
+    if (namespace === DEFAULT_NAMESPACE) {
+      yield at('always exists and has no settings: choose another name', ...path);
     }
-    if (name === 'default')
-      yield { path: ['tenants', name], words: 'the default tenant has no limits: name another' };
-    if (maxMemory !== undefined && maxMemory < MIB) {
-      yield { path: ['tenants', name, 'maxMemory'], words: 'must be at least 1mb' };
+    if (own === undefined) continue;
+    if (own < MIB) yield at('must be at least 1mb', ...path, 'maxMemory');
+    if (own > maxMemory) {
+      yield at(`exceeds the tenant's maxMemory of ${formatSize(maxMemory)}`, ...path, 'maxMemory');
     }
   }
 }
@@ -72,86 +84,6 @@ function guardrailFault(rule: string, value: string): string | undefined {
     if (!(error instanceof CachectlError)) throw error;
     return [error.message, error.hint].filter(Boolean).join('; ');
   }
-}
-
-const PLAIN_ONLY = ['keySize', 'scans', 'reconnects'] as const satisfies ReadonlyArray<keyof Group>;
-
-const SDK_ONLY = [
-  ...(['reading', 'jitter', 'grace', 'softTimeout', 'refreshAhead', 'near', 'hedge'] as const),
-] satisfies ReadonlyArray<keyof Group>;
-
-function* trafficProblems(service: ServiceFile): Generator<Problem> {
-  const { traffic, tenants, lasts, timeline } = service;
-  let calls = 0;
-  let clients = 0;
-  if (Object.keys(traffic).length === 0)
-    yield { path: ['traffic'], words: 'is empty: nothing would be measured' };
-  for (const [name, group] of Object.entries(traffic)) {
-    const path = ['traffic', name];
-    if (group.tenant !== 'default')
-      yield* unknown([...path, 'tenant'], 'tenant', group.tenant, Object.keys(tenants));
-    for (const field of group.client === 'plain' ? SDK_ONLY : []) {
-      if (group[field] !== undefined) {
-        yield { path: [...path, field], words: 'applies only to the SDK, not to a plain client' };
-      }
-    }
-    for (const field of group.client === 'sdk' ? PLAIN_ONLY : []) {
-      if (group[field] !== undefined) {
-        yield { path: [...path, field], words: 'applies only to a plain client, not to the SDK' };
-      }
-    }
-    if (group.client === 'sdk' && group.ttl === 0) {
-      yield { path: [...path, 'ttl'], words: 'must be above 0: the SDK requires a TTL' };
-    }
-    if (typeof group.rate === 'object') {
-      let before = -1;
-      for (const time of Object.keys(group.rate)) {
-        const atMs = time === '0' ? 0 : parseDurationMs(time);
-        const field = [...path, 'rate', time];
-        if (atMs === undefined)
-          yield { path: field, words: `'${time}' is not a duration such as '5s'` };
-        else if (atMs <= before) yield { path: field, words: 'comes before the one above it' };
-        else if (before === -1 && atMs !== 0)
-          yield { path: field, words: 'the first rate must start at 0s' };
-        else if (atMs >= lasts)
-          yield { path: field, words: `is past the end, at ${formatDuration(lasts)}` };
-        before = atMs ?? before;
-      }
-    }
-    calls += callsOf(group, lasts);
-    clients += group.processes;
-  }
-  for (const step of timeline) if (step.do === 'burst') calls += step.calls;
-  const processes = members(service).length + watchedTenants(service).length + 1 + clients;
-  if (processes > PROCESSES_MAX) {
-    const words = `makes ${processes} processes including the cluster's, and the limit is ${PROCESSES_MAX}`;
-    yield { path: ['traffic'], words };
-  }
-  if (calls > CALLS_MAX) {
-    yield {
-      path: ['traffic'],
-      words: `makes ${Math.round(calls)} calls, and the limit is ${CALLS_MAX}`,
-    };
-  }
-}
-
-/** Rates by the millisecond from which each counts. */
-export function ratesOf({
-  rate,
-}: Pick<Group, 'rate'>): Array<{ fromMs: number; perSecond: number }> {
-  if (typeof rate === 'number') return [{ fromMs: 0, perSecond: rate }];
-  return Object.entries(rate).map(([time, perSecond]) => ({
-    fromMs: time === '0' ? 0 : (parseDurationMs(time) ?? 0),
-    perSecond,
-  }));
-}
-
-function callsOf(group: Group, lastsMs: number): number {
-  const rates = ratesOf(group);
-  return rates.reduce((sum, { fromMs, perSecond }, i) => {
-    const untilMs = rates.at(i + 1)?.fromMs ?? lastsMs;
-    return sum + (perSecond * (untilMs - fromMs)) / 1000;
-  }, 0);
 }
 
 function* stepProblems(service: ServiceFile, step: Step): Generator<Problem> {
@@ -171,8 +103,8 @@ function* stepProblems(service: ServiceFile, step: Step): Generator<Problem> {
   }
   switch (step.do) {
     case 'stop':
-      if (namesOf(service, step.who).some((name) => !isNodeName(name))) {
-        yield { path: ['who'], words: 'only nodes can be restarted gracefully' };
+      if (namesOf(service, step.who).some((name) => !isNode(name) && !isProxy(name))) {
+        yield { path: ['who'], words: 'only nodes and proxies can be restarted gracefully' };
       }
       break;
     case 'isolate':
@@ -202,7 +134,9 @@ function* stepProblems(service: ServiceFile, step: Step): Generator<Problem> {
         yield { path: ['shard'], words: `must be between 0 and ${cluster.shards - 1}` };
       break;
     case 'tenant':
-      yield* unknown(['tenant'], 'tenant', step.tenant, Object.keys(tenants));
+      yield* unknown(['tenant'], 'tenant', step.tenant, [
+        ...new Set([...Object.keys(tenants), DEFAULT_TENANT]),
+      ]);
       break;
     case 'config':
       for (const [name, value] of Object.entries(step.set)) {
@@ -227,34 +161,27 @@ function* whoProblems(
   field: string,
   who: string | readonly string[],
 ): Generator<Problem> {
+  const { cluster, traffic, queues } = service;
   const known = members(service).map(({ name }) => name);
+  const choices = new Map([
+    ['zone', cluster.zones],
+    ['traffic', Object.keys(traffic)],
+    ['producers', Object.keys(queues)],
+    ['workers', Object.keys(queues)],
+  ]);
   for (const selector of [who].flat()) {
-    const names = namesOf(service, selector);
-    if (names.length === 0) {
-      const zones = service.cluster.zones.map((zone) => `zone:${zone}`).join(', ');
-      yield { path: [field], words: `nothing matches '${selector}'; expected one of ${zones}` };
+    if (namesOf(service, selector).length === 0) {
+      const [kind] = selector.split(':');
+      const all = (choices.get(kind) ?? []).map((name) => `${kind}:${name}`).join(', ');
+      const hint = all === '' ? 'the scenario has none' : `expected one of ${all}`;
+      yield { path: [field], words: `nothing matches '${selector}'; ${hint}` };
+    } else if (/^[mnx]\d+$/.test(selector) && !known.includes(selector)) {
+      yield {
+        path: [field],
+        words: `there is no ${selector}; expected one of ${known.join(', ')}`,
+      };
     }
-    const missing = names.find((name) => !name.startsWith('@') && !known.includes(name));
-    if (missing !== undefined)
-      yield { path: [field], words: `there is no ${missing}; expected one of ${known.join(', ')}` };
   }
-}
-
-function* unknown(
-  path: readonly PropertyKey[],
-  what: string,
-  name: string,
-  known: readonly string[],
-): Generator<Problem> {
-  if (known.includes(name)) return;
-  const near = suggest(name, known);
-  const hint =
-    near !== undefined
-      ? `did you mean '${near}'?`
-      : known.length === 0
-        ? 'there are none'
-        : `expected one of ${known.join(', ')}`;
-  yield { path, words: `there is no ${what} '${name}'; ${hint}` };
 }
 
 /** Nobody can be killed, stopped or asleep while he is so already. */
@@ -290,6 +217,7 @@ function* expectationProblems({
   expect,
   lasts,
   traffic,
+  queues,
   tenants,
 }: ServiceFile): Generator<Problem> {
   for (const [name, from] of Object.entries(phases)) {
@@ -298,7 +226,9 @@ function* expectationProblems({
     if (from >= lasts)
       yield { path: ['phases', name], words: `begins past the end, at ${formatDuration(lasts)}` };
   }
-  const whos = [...Object.keys(traffic), ...Object.keys(tenants), 'default'];
+  const whos = [
+    ...new Set([...Object.keys({ ...traffic, ...queues, ...tenants }), DEFAULT_TENANT]),
+  ];
   for (const [phase, texts] of Object.entries(expect)) {
     if (phase !== WHOLE)
       yield* unknown(['expect', phase], 'phase', phase, [...Object.keys(phases), WHOLE]);

@@ -9,7 +9,7 @@ import type { ReadServiceFile } from './service-file.ts';
 import { serviceFileSchema, type ServiceFile } from './schema.ts';
 import { STEPS } from './steps/index.ts';
 import type { Names } from './steps/step.ts';
-import { members, namesOf, watchedTenants } from './topology.ts';
+import { clientsOf, members, namesOf, watchedTenants } from './topology.ts';
 
 export const SERVICE_WORLD = 'service';
 
@@ -82,8 +82,6 @@ export function compile({ service, raw }: ReadServiceFile, seed: number): Servic
   };
 }
 
-/** Clients of a group are named after it, and all else by what it is. */
-export const clientName = (group: string, number: number): string => `s-${group}-${number + 1}`;
 export const WATCHER = /^c\d+$/;
 export const OPERATOR = 'operator';
 
@@ -93,9 +91,7 @@ function peersOf(service: ServiceFile, seed: number): PeerSettings[] {
     ...members(service),
     ...watchedTenants(service).map((_, i) => ({ name: `c${i + 1}`, zone: NO_ZONE })),
     { name: OPERATOR, zone: NO_ZONE },
-    ...Object.entries(service.traffic).flatMap(([group, { processes }]) =>
-      Array.from({ length: processes }, (_, i) => ({ name: clientName(group, i), zone: NO_ZONE })),
-    ),
+    ...clientsOf(service).map(({ name, zone = NO_ZONE }) => ({ name, zone })),
   ];
   return names.map(({ name, zone }, i) => ({
     name,

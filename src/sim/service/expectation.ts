@@ -2,8 +2,8 @@
 import { parseDurationMs } from '../../cluster/quantities.ts';
 import { suggest } from '../../cluster/suggest.ts';
 import {
+  measure,
   MEASURES,
-  statisticOf,
   STATISTICS,
   type MeasureName,
   type Scope,
@@ -33,7 +33,7 @@ export interface Expectation {
 /** The phase that is the whole run. */
 export const WHOLE = 'all';
 
-const FORM = /^(\w+)(?:\.(\w+))?(?:\s+of\s+([a-z][a-z0-9-]*))?\s*(>=|<=|==|>|<)\s*(\S+)$/;
+const FORM = /^(\w+)(?:\.(\w+))?(?:\s+of\s+([a-z0-9][a-z0-9_-]*))?\s*(>=|<=|==|>|<)\s*(\S+)$/;
 
 /** @returns what is wrong with it, in words, where it is none */
 export function parseExpectation(text: string): Expectation | string {
@@ -57,22 +57,26 @@ export function parseExpectation(text: string): Expectation | string {
   return { text: text.trim(), measure: name, statistic, who, operator, limit };
 }
 
-function parseLimit(text: string, measure: MeasureName): number | undefined {
+function parseLimit(text: string, name: MeasureName): number | undefined {
   const [, amount, percent] = /^(\d+(?:\.\d+)?)(%?)$/.exec(text) ?? [];
-  if (amount === undefined) return measure.endsWith('Ms') ? parseDurationMs(text) : undefined;
+  if (amount === undefined) return name.endsWith('Ms') ? parseDurationMs(text) : undefined;
   return percent === '%' ? Number(amount) / 100 : Number(amount);
 }
 
 /** Judges by the worst of several numbers, unless the expectation says which. */
 export function judge(
-  { text, measure, statistic, who, operator, limit }: Expectation,
+  { text, measure: name, statistic, who, operator, limit }: Expectation,
   phase: string,
   recorder: Recorder,
   scope: Scope,
 ): Verdict {
-  const found = MEASURES[measure].of(recorder, who === undefined ? scope : { ...scope, who });
   const worst = operator === '>=' || operator === '>' ? 'min' : 'max';
-  const measured = typeof found === 'object' ? statisticOf(found, statistic ?? worst) : found;
+  const measured = measure(
+    recorder,
+    name,
+    who === undefined ? scope : { ...scope, who },
+    statistic ?? worst,
+  );
   const holds = measured !== undefined && HOLDS[operator](measured, limit);
   return { phase, text, measured, holds };
 }

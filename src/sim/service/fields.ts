@@ -9,16 +9,18 @@ export const name = z
   .string()
   .regex(/^[a-z][a-z0-9-]{0,15}$/, 'a name is a to z, 0 to 9 and -, at most 16');
 
-/** Someone of the cluster: `n1`, `m1`, `leader` (of the meta peers), `zone:a`. */
+/** Processes: `n1`, `m1`, `x1`, `leader` (of the meta peers), `zone:a`, `workers:mail`. */
+const WHO =
+  "a node such as 'n1', a meta peer such as 'm1', a proxy such as 'x1', 'leader', 'nodes', 'peers', " +
+  "'proxies', 'zone:NAME', 'traffic:GROUP', 'producers:QUEUE' or 'workers:QUEUE'";
 const who = z
   .string()
   .regex(
-    /^(?:[mn][1-9]\d?|leader|nodes|peers|zone:[a-z][a-z0-9-]{0,15})$/,
-    "must be a node such as 'n1', a meta peer such as 'm1', 'leader', 'zone:a', 'nodes' or 'peers'",
+    /^(?:[mnx][1-9]\d?|leader|nodes|peers|proxies|(?:zone|traffic|producers|workers):[a-z0-9][a-z0-9_-]{0,62})$/,
+    `must be ${WHO}`,
   );
 export const whom = z.union([who, z.array(who).min(1)], {
-  error:
-    "must be a node such as 'n1', a meta peer such as 'm1', 'leader', 'zone:a', or a list of them",
+  error: `must be ${WHO}, or a list of them`,
 });
 export const node = z.string().regex(/^n[1-9]\d?$/, "must be a node such as 'n1'");
 

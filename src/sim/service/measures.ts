@@ -8,6 +8,7 @@ import {
   type Recorder,
   type RecordedCall,
   type RecordedCommand,
+  type RecordedJob,
   type RecordedLoad,
 } from './recorder.ts';
 
@@ -50,6 +51,12 @@ const callsIn = ({ calls }: Recorder, scope: Scope): RecordedCall[] => calls.fil
 const loadsIn = ({ loads }: Recorder, scope: Scope): RecordedLoad[] =>
   loads.filter(({ atUs, group, tenant }) => isIn(scope)({ atUs, group, tenant }));
 
+/** They count where they were pushed. */
+const jobsIn = ({ jobs }: Recorder, scope: Scope): RecordedJob[] => jobs.filter(isIn(scope));
+
+const countOf = <T>(all: readonly T[], isMeant: (one: T) => boolean): number | undefined =>
+  all.length === 0 ? undefined : all.filter(isMeant).length;
+
 function part(
   recorder: Recorder,
   scope: Scope,
@@ -77,6 +84,14 @@ export const MEASURES = {
     about: 'fraction of calls that got no reply or were rejected',
     of: (recorder, scope) => part(recorder, scope, isAny, hasFailed),
   },
+  failedCalls: {
+    about: 'calls that got no reply or were rejected',
+    of: (recorder, scope) => countOf(callsIn(recorder, scope), hasFailed),
+  },
+  writeFailureRate: {
+    about: 'fraction of writes that got no reply or were rejected',
+    of: (recorder, scope) => part(recorder, scope, (call) => !call.isRead, hasFailed),
+  },
   refusedRate: {
     about: 'fraction of calls that the cluster rejected, for example over a quota',
     of: (recorder, scope) => part(recorder, scope, isAny, ({ outcome }) => outcome === 'refused'),
@@ -103,6 +118,7 @@ export const MEASURES = {
     of: (recorder, scope) =>
       callsIn(recorder, scope).some(isRead) ? loadsIn(recorder, scope).length : undefined,
   },
+  originLoadsPerSecond: { about: 'loads sent to the origin in each second', of: loadsPerSecond },
   loadsPerKey: {
     about: 'loads per loaded key',
     of: (recorder, scope) => {
@@ -118,6 +134,29 @@ export const MEASURES = {
   ackedWritesLost: {
     about: 'acknowledged writes that were later missing, among those of continuous probe clients',
     of: ({ losses }, scope) => losses.filter(isIn(scope)).length,
+  },
+  sessionsLost: {
+    about: 'sessions that a call found missing before their TTL had run out',
+    of: (recorder, scope) =>
+      callsIn(recorder, scope).some(({ group }) => recorder.sessionGroups.has(group))
+        ? recorder.lostSessions.filter(isIn(scope)).length
+        : undefined,
+  },
+  jobsLost: {
+    about: 'acknowledged jobs that no worker finished, and that are no longer queued at the end',
+    of: (recorder, scope) => countOf(jobsIn(recorder, scope), ({ isLost }) => isLost),
+  },
+  jobsRunTwice: {
+    about:
+      'jobs that workers started more than once, or would with what is still queued at the end',
+    of: (recorder, scope) => countOf(jobsIn(recorder, scope), ({ isRunTwice }) => isRunTwice),
+  },
+  jobWaitMs: {
+    about: 'time from the push of a job until a worker first started it',
+    of: (recorder, scope) =>
+      jobsIn(recorder, scope).flatMap(({ waitedUs }) =>
+        waitedUs === undefined ? [] : waitedUs / 1000,
+      ),
   },
   replicationLagMs: {
     about: "replication lag of each node's replicas",
@@ -140,6 +179,20 @@ export type MeasureName = keyof typeof MEASURES;
 
 export const STATISTICS = ['min', 'p50', 'p95', 'p99', 'max'] as const;
 export type Statistic = (typeof STATISTICS)[number];
+
+/**
+ * @param statistic taken where the measure has several numbers
+ * @returns undefined where there was nothing to measure
+ */
+export function measure(
+  recorder: Recorder,
+  name: MeasureName,
+  scope: Scope,
+  statistic: Statistic = 'max',
+): number | undefined {
+  const found = MEASURES[name].of(recorder, scope);
+  return typeof found === 'object' ? statisticOf(found, statistic) : found;
+}
 
 /** @returns undefined where there is nothing to take it of */
 export function statisticOf(spread: Spread, statistic: Statistic): number | undefined {
@@ -190,6 +243,19 @@ function unavailableMs({ commands }: Recorder, scope: Scope): Spread {
     if (withinUs >= 0) worst.set(shard, Math.max(worst.get(shard) ?? 0, withinUs / 1000));
   }
   return [...worst.values()];
+}
+
+/** Seconds count from the start of the scope, up to its last read or load. */
+function loadsPerSecond(recorder: Recorder, scope: Scope): Spread {
+  const secondOf = (atUs: number): number => Math.floor((atUs - Math.max(0, scope.fromUs)) / 1e6);
+  const lastRead = callsIn(recorder, scope).findLast(isRead);
+  if (lastRead === undefined) return [];
+  const counts = Array.from({ length: secondOf(endOf(lastRead)) + 1 }, () => 0);
+  for (const { atUs } of loadsIn(recorder, scope)) {
+    while (counts.length <= secondOf(atUs)) counts.push(0);
+    counts[secondOf(atUs)] += 1;
+  }
+  return counts;
 }
 
 function loadsAtOnce(recorder: Recorder, scope: Scope): number | undefined {

@@ -2,11 +2,9 @@
 import { z } from 'zod';
 import { RpcClient } from '../../rpc/index.ts';
 import type { Address, Runtime } from '../../runtime/index.ts';
-import { Router } from '../../sdk/nodes/router.ts';
-import type { Account } from '../cluster/tenants.ts';
 import type { Simulation } from '../simulation.ts';
 import type { ServiceOperation } from './operation.ts';
-import { routerSettings } from './plain-client.ts';
+import { transportOf } from './transport.ts';
 
 type Asked = Extract<ServiceOperation, { kind: 'ask' | 'rebalance' }>;
 
@@ -61,9 +59,9 @@ export class Operator {
   }
 
   /** Has keys end when so long is over, each where it is. */
-  expire(account: Account, keys: readonly string[], afterMs: number): void {
+  expire(user: string, keys: readonly string[], afterMs: number): void {
     if (this.#runtime === undefined) return;
-    const router = new Router(this.#runtime, routerSettings(this.#seeds, account));
+    const router = transportOf(this.#runtime, { via: 'nodes', addresses: this.#seeds, user });
     router.open((error) => {
       if (error !== undefined) this.#simulation.note(undefined, `expire: ${error.message}`);
       for (const key of error === undefined ? keys : []) {

@@ -1,78 +1,40 @@
 /**
- * A process that uses the cache as any Redis client: it reads and writes, and knows no origin. What
- * the cluster does not answer in time has failed, so one sees what the cluster does.
+ * A process that uses the cache as any Redis client does, with strings or with sessions. A call that
+ * the cluster does not answer in time has failed, even if the origin then supplies the value.
  */
 import type { CachectlError } from '../../cluster/index.ts';
-import type { Address, Runtime } from '../../runtime/index.ts';
-import { Router } from '../../sdk/nodes/router.ts';
+import type { Reply } from '../../resp/index.ts';
+import type { Runtime } from '../../runtime/index.ts';
 import type { ServiceCall } from '../sdk/index.ts';
-import type { Account } from '../cluster/tenants.ts';
-import { hasFailed, isRefusal, type CallOutcome } from './recorder.ts';
-import type { Group } from './schema.ts';
-import { keyOf, type GroupTraffic } from './traffic.ts';
+import { firstCalls, WARMING_AT_ONCE, type ClientOptions, type ServiceClient } from './client.ts';
+import { failureOf, hasFailed, isRefusal, type CallOutcome } from './recorder.ts';
+import type { Sessions } from './sessions.ts';
+import { keepOpening, RETRY_MS, transportOf, type Transport } from './transport.ts';
 
-/** What runs in one process of a group. */
-export interface GroupClient {
-  /** Connected, and the group's keys are there where it is to write them. */
-  readonly isReady: boolean;
-  /** Traffic begins. To be called from within the process, as all that follows. */
-  begin(): void;
-  /** Makes so many calls at once, beside its traffic. */
-  burst(calls: number): void;
+export interface PlainOptions extends ClientOptions {
+  /** Loads a key from the origin; undefined: the group has no origin. */
+  readonly load: ((key: string) => Promise<unknown>) | undefined;
+  /** Undefined: the group stores strings. */
+  readonly sessions: Sessions | undefined;
 }
 
-export interface ClientOptions {
-  readonly name: string;
-  readonly group: Group;
-  readonly account: Account;
-  readonly traffic: GroupTraffic;
-  readonly seeds: readonly Address[];
-  /** Whether it writes all keys of the group before traffic begins. */
-  readonly warms: boolean;
-  readonly nowUs: () => number;
-  readonly onCall: (call: ServiceCall, atUs: number, outcome: CallOutcome) => void;
-  /** Something was asked of the key's shard, since `atUs` until now. */
-  readonly onCommand: (key: string, atUs: number, isAnswered: boolean) => void;
-}
+type End = (outcome: CallOutcome) => void;
+/** Sends a command about the key of a call. A failure goes to `fail`. */
+export type Ask = (args: readonly string[], then: (reply: Reply) => void, fail: End) => void;
 
-const CONNECT_TIMEOUT_MS = 1000;
-export const RETRY_MS = 50;
-const CALLS_MAX = 10_000;
-/** How many calls are under way at a time before traffic begins. */
-export const WARMING_AT_ONCE = 50;
-/** With this many keys there are some on each node. */
-const KEYS_EVERYWHERE = 100;
-const PADDING = 'x'.repeat(1024);
+const ignore = (): void => {};
 
-/** The router's settings for a tenant. */
-export const routerSettings = (seeds: readonly Address[], { name, number }: Account) => ({
-  seeds,
-  connectTimeoutMs: CONNECT_TIMEOUT_MS,
-  callsPerNodeMax: CALLS_MAX,
-  credentials: number === 0 ? undefined : { tenant: name, secret: 'any' },
-});
-
-/** The group's keys are written by one of its processes, and looked at by the others. */
-export function firstCalls({ name, group, warms, traffic }: ClientOptions): ServiceCall[] {
-  const keys = warms ? group.keys : Math.min(group.keys, KEYS_EVERYWHERE);
-  return Array.from({ length: keys }, (_, i) => ({
-    ...traffic.draw(),
-    key: keyOf(name, i, group),
-    kind: warms && group.client === 'plain' ? 'through' : 'read',
-  }));
-}
-
-export class PlainClient implements GroupClient {
-  readonly #options: ClientOptions;
-  #router: Router | undefined;
-  #runtime: Runtime | undefined;
+export class PlainClient implements ServiceClient {
+  readonly #options: PlainOptions;
+  #life: { readonly runtime: Runtime; readonly transport: Transport } | undefined;
   #isOpen = false;
+  #hasBegun = false;
   /** To be answered before traffic begins: so each node knows this process, too. */
   readonly #first: ServiceCall[];
   #firstUnderWay = 0;
   #calls = 0;
 
-  constructor(options: ClientOptions) {
+  constructor(options: PlainOptions) {
     this.#options = options;
     this.#first = firstCalls(options);
   }
@@ -81,28 +43,28 @@ export class PlainClient implements GroupClient {
     return this.#isOpen && this.#first.length === 0 && this.#firstUnderWay === 0;
   }
 
-  /** The program of its process. */
   run(runtime: Runtime): void {
-    const { seeds, account } = this.#options;
-    const router = new Router(runtime, routerSettings(seeds, account));
-    this.#runtime = runtime;
-    this.#router = router;
-    const open = (): void =>
-      router.open((error) => {
-        if (error !== undefined) {
-          runtime.timers.after(RETRY_MS, open);
-          return;
-        }
-        this.#isOpen = true;
-        for (let i = 0; i < WARMING_AT_ONCE; i += 1) this.#warm(runtime);
-      });
-    open();
+    const transport = transportOf(runtime, this.#options.route);
+    this.#life = { runtime, transport };
+    // After a restart, traffic resumes with the first attempt to connect, whatever its outcome.
+    let isToResume = this.#hasBegun;
+    const resume = (): void => {
+      if (isToResume) this.begin();
+      isToResume = false;
+    };
+    const onOpen = (): void => {
+      this.#isOpen = true;
+      for (let i = 0; i < WARMING_AT_ONCE; i += 1) this.#warm(runtime, transport);
+      resume();
+    };
+    keepOpening(runtime, transport, onOpen, resume);
   }
 
   begin(): void {
+    this.#hasBegun = true;
     const next = this.#options.traffic.nextCall(this.#options.nowUs());
     if (next === undefined) return;
-    this.#runtime?.timers.after(next.afterUs / 1000, () => {
+    this.#life?.runtime.timers.after(next.afterUs / 1000, () => {
       this.#make(next.call);
       this.begin();
     });
@@ -112,64 +74,110 @@ export class PlainClient implements GroupClient {
     for (let i = 0; i < calls; i += 1) this.#make(this.#options.traffic.draw());
   }
 
-  #warm(runtime: Runtime): void {
+  #warm(runtime: Runtime, transport: Transport): void {
     const call = this.#first.shift();
     if (call === undefined) return;
     this.#firstUnderWay += 1;
-    this.#call(call, (outcome) => {
+    const end: End = (outcome) => {
       this.#firstUnderWay -= 1;
       if (!hasFailed({ outcome })) {
-        this.#warm(runtime);
+        this.#warm(runtime, transport);
         return;
       }
       this.#first.push(call);
-      runtime.timers.after(RETRY_MS, () => this.#warm(runtime));
-    });
+      runtime.timers.after(RETRY_MS, () => this.#warm(runtime, transport));
+    };
+    const ask = this.#asking(transport, call.key, ignore);
+    if (call.kind === 'read') ask(['EXISTS', call.key], () => end('hit'), end);
+    else this.#write(ask, call, end);
   }
 
   #make(call: ServiceCall): void {
-    const { nowUs, onCall, onCommand } = this.#options;
+    if (this.#life === undefined) return;
+    const { nowUs, onCall, onCommand, group, route } = this.#options;
     const atUs = nowUs();
-    this.#call(call, (outcome) => {
-      onCommand(call.key, atUs, outcome !== 'failed');
-      onCall(call, atUs, outcome);
-    });
-  }
-
-  #call(call: ServiceCall, end: (outcome: CallOutcome) => void): void {
-    const { seeds, account, group } = this.#options;
-    if (group.reconnects !== true || !this.isReady || this.#runtime === undefined) {
-      if (this.#router !== undefined) this.#ask(this.#router, call, end);
+    const end: End = (outcome) => onCall(call, atUs, outcome);
+    if (group.reconnects !== true) {
+      this.#perform(this.#asking(this.#life.transport, call.key, onCommand), call, end, ignore);
       return;
     }
-    const router = new Router(this.#runtime, routerSettings(seeds, account));
-    const done = (outcome: CallOutcome): void => {
-      end(outcome);
-      router.close(() => {});
-    };
-    router.open((error) => {
-      if (error === undefined) this.#ask(router, call, done);
-      else done(isRefusal(error) ? 'refused' : 'failed');
+    const own = transportOf(this.#life.runtime, route);
+    const close = (): void => own.close(ignore);
+    own.open((error) => {
+      if (error === undefined) {
+        this.#perform(this.#asking(own, call.key, onCommand), call, end, close);
+        return;
+      }
+      onCommand(call.key, atUs, isRefusal(error));
+      this.#perform((_args, _then, fail) => fail(failureOf(error)), call, end, close);
     });
   }
 
-  #ask(
-    router: Router,
-    { kind, key, bytes }: ServiceCall,
-    end: (outcome: CallOutcome) => void,
-  ): void {
-    const { timeout, ttl, scans = 0 } = this.#options.group;
-    const fail = (error: CachectlError): void => end(isRefusal(error) ? 'refused' : 'failed');
-    const found = (reply: unknown): void => end(reply === null ? 'missed' : 'hit');
+  #asking(transport: Transport, key: string, onCommand: PlainOptions['onCommand']): Ask {
+    const { nowUs, group } = this.#options;
+    return (args, then, fail) => {
+      const atUs = nowUs();
+      const onReply = (reply: Reply): void => {
+        onCommand(key, atUs, true);
+        then(reply);
+      };
+      const onError = (error: CachectlError): void => {
+        onCommand(key, atUs, isRefusal(error));
+        fail(failureOf(error));
+      };
+      transport.call(key, args, group.timeout, onReply, onError);
+    };
+  }
+
+  /** @param done called after `end`, once the value that a read missed has been stored */
+  #perform(ask: Ask, call: ServiceCall, end: End, done: () => void): void {
+    const { group, sessions, load } = this.#options;
+    const { scans = 0 } = group;
+    const finish: End = (outcome) => {
+      end(outcome);
+      done();
+    };
+    const afterRead: End = (outcome) => {
+      if (outcome === 'missed' && sessions !== undefined) {
+        // The user logs in again.
+        end(outcome);
+        this.#write(ask, call, done);
+      } else if (outcome === 'hit' || load === undefined) {
+        finish(outcome);
+      } else {
+        if (outcome !== 'missed') end(outcome);
+        const endLoad = outcome === 'missed' ? end : ignore;
+        const store = (): void => {
+          endLoad('loaded');
+          this.#write(ask, call, done);
+        };
+        const giveUp = (): void => {
+          endLoad('failed');
+          done();
+        };
+        load(call.key).then(store, giveUp);
+      }
+    };
     this.#calls += 1;
-    if (this.isReady && scans > 0 && this.#calls % Math.round(1 / scans) === 0) {
-      router.call(key, ['KEYS', '*'], timeout, found, fail);
-    } else if (kind === 'read') {
-      router.call(key, ['GET', key], timeout, found, fail);
+    if (scans > 0 && this.#calls % Math.round(1 / scans) === 0) {
+      ask(['KEYS', '*'], () => finish('hit'), finish);
+    } else if (call.kind !== 'read') {
+      this.#write(ask, call, finish);
+    } else if (sessions === undefined) {
+      ask(['GET', call.key], (reply) => afterRead(reply === null ? 'missed' : 'hit'), afterRead);
     } else {
-      const value = PADDING.repeat(Math.ceil(bytes / PADDING.length)).slice(0, bytes);
-      const args = ['SET', key, value, ...(ttl === 0 ? [] : ['PX', String(ttl)])];
-      router.call(key, args, timeout, () => end('written'), fail);
+      sessions.read(ask, call.key, afterRead);
     }
+  }
+
+  #write(ask: Ask, { key, bytes }: ServiceCall, end: End): void {
+    const { group, sessions } = this.#options;
+    const value = 'x'.repeat(bytes);
+    if (sessions !== undefined) {
+      sessions.write(ask, key, value, end);
+      return;
+    }
+    const expiry = group.ttl === 0 ? [] : ['PX', String(group.ttl)];
+    ask(['SET', key, value, ...expiry], () => end('written'), end);
   }
 }

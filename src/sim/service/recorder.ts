@@ -47,10 +47,22 @@ export interface RecordedLoss {
   readonly atUs: number;
 }
 
-/** One node or meta peer at one moment. */
+export interface RecordedJob {
+  /** The queue. */
+  readonly group: string;
+  readonly tenant: string;
+  /** When it was first pushed. */
+  readonly atUs: number;
+  /** Undefined: no worker started it. */
+  readonly waitedUs: number | undefined;
+  readonly isLost: boolean;
+  readonly isRunTwice: boolean;
+}
+
+/** One node, proxy or meta peer at one moment. */
 export interface MemberSample {
   readonly status: 'running' | 'paused' | 'asleep' | 'down';
-  /** A node with a lease; the meta peer that leads. */
+  /** A node with a lease; a proxy that takes requests; the meta peer that leads. */
   readonly isServing: boolean;
   /** Shards that it is the primary of, by its own map. */
   readonly primaries: number;
@@ -81,7 +93,12 @@ export class Recorder {
   readonly loads: RecordedLoad[] = [];
   readonly samples: ClusterSample[] = [];
   readonly happenings: Happening[] = [];
+  /** The groups that store sessions. */
+  readonly sessionGroups = new Set<string>();
+  /** Each at the time of the call that found it missing. */
+  readonly lostSessions: Array<RecordedLoss & { readonly group: string }> = [];
   losses: readonly RecordedLoss[] = [];
+  jobs: readonly RecordedJob[] = [];
 }
 
 export const isOfCache = ({ outcome }: Pick<RecordedCall, 'outcome'>): boolean =>
@@ -95,5 +112,7 @@ export const hasFailed = ({ outcome }: Pick<RecordedCall, 'outcome'>): boolean =
  */
 export const isRefusal = (error: unknown): boolean =>
   error instanceof CachectlError &&
-  error.code === 'ERR_CACHECTL_SERVER' &&
+  (error.code === 'ERR_CACHECTL_SERVER' || error.code === 'ERR_CACHECTL_AUTH') &&
   /(?:^|: )(?:QUOTA|OOM|GUARD|OVERLOADED) /.test(error.message);
+
+export const failureOf = (error: unknown): CallOutcome => (isRefusal(error) ? 'refused' : 'failed');

@@ -10,15 +10,10 @@ import {
 } from '../sdk/index.ts';
 import type { SimProcess } from '../process.ts';
 import type { Simulation } from '../simulation.ts';
-import {
-  firstCalls,
-  RETRY_MS,
-  WARMING_AT_ONCE,
-  type ClientOptions,
-  type GroupClient,
-} from './plain-client.ts';
-import { isRefusal, type CallOutcome } from './recorder.ts';
+import { firstCalls, WARMING_AT_ONCE, type ClientOptions, type ServiceClient } from './client.ts';
+import { failureOf, isRefusal, type CallOutcome } from './recorder.ts';
 import type { Group } from './schema.ts';
+import { RETRY_MS } from './transport.ts';
 
 const LOAD_TIMEOUT_MS = 10_000;
 /** A cache that is too small for all keys of its group never has them. */
@@ -27,25 +22,27 @@ const WARMING_TRIES_MAX = 5;
 const isOfCache = ({ outcome }: CallRecord): boolean =>
   outcome === 'hit' || outcome === 'near' || outcome === 'stale';
 
-export class SdkClient implements GroupClient {
+export class SdkClient implements ServiceClient {
+  readonly #process: SimProcess;
   readonly #options: ClientOptions;
   readonly #service: ServiceProcess;
   readonly #first: ServiceCall[];
   #firstLeft: number;
   #hasBegun = false;
 
-  constructor(simulation: Simulation, origin: Origin, options: ClientOptions) {
+  constructor(simulation: Simulation, process: SimProcess, origin: Origin, options: ClientOptions) {
+    this.#process = process;
     this.#options = options;
-    const { group, traffic, seeds, account } = options;
+    const { group, traffic, route } = options;
     this.#first = firstCalls(options);
     this.#firstLeft = this.#first.length;
-    const settings = settingsOf(group, account.name);
+    const settings = settingsOf(group, route.user);
     this.#service = new ServiceProcess({
       simulation,
       origin,
       settings,
       traffic,
-      seeds,
+      seeds: route.addresses,
       listener: {
         onCall: (call) => this.#called(call),
         onCommand: ({ key, beganUs, error }) => {
@@ -61,9 +58,8 @@ export class SdkClient implements GroupClient {
     return this.#service.cache !== undefined && this.#firstLeft === 0;
   }
 
-  /** The program of its process. */
-  async run(process: SimProcess, runtime: Runtime): Promise<void> {
-    await this.#service.run(process, runtime);
+  async run(runtime: Runtime): Promise<void> {
+    await this.#service.run(this.#process, runtime);
     const warm = async (): Promise<void> => {
       for (let call = this.#first.shift(); call !== undefined; call = this.#first.shift()) {
         await this.#make(call, runtime);
@@ -107,7 +103,7 @@ function outcomeOf({ outcome, error }: CallRecord): CallOutcome {
     case 'absent':
       return 'loaded';
     case 'failed':
-      return isRefusal(error) ? 'refused' : 'failed';
+      return failureOf(error);
     default:
       return outcome;
   }

@@ -56,6 +56,7 @@ test('numbers and booleans may stand in quotes, and mean the same', () => {
 });
 
 const step = (text: string): string => `${HEAD}timeline:\n  - ${text}\n`;
+const group = (text: string): string => `version: 2\ntitle: x\ntraffic: { a: { ${text} } }\n`;
 const expected = (text: string): string => `${HEAD}expect:\n  all: ['${text}']\n`;
 
 test.each([
@@ -129,9 +130,35 @@ test.each([
     'traffic: makes 1000000 calls, and the limit is 300000',
   ],
   [
-    `version: 2\ntitle: x\ntraffic: { a: { processes: 32 } }\n`,
-    "traffic: makes 40 processes including the cluster's, and the limit is 31",
+    `version: 2\ntitle: x\ntraffic: { a: { processes: 32 }, b: { processes: 32 } }\n`,
+    "traffic: makes 72 processes including the cluster's, and the limit is 63",
   ],
+  [`${HEAD}cluster: { nodes: 13 }\n`, 'nodes: exceeds the limit of a scenario: at most 12 nodes'],
+  [`${HEAD}cluster: { proxies: 9 }\n`, 'exceeds the limit of a scenario: at most 8 proxies'],
+  [`${HEAD}cluster: { shards: 256 }\n`, 'exceeds the limit of a scenario: at most 64 shards'],
+  [`${HEAD}cluster: { memory: 1gb }\n`, 'must be between 1mb and 64mb, the limits of a scenario'],
+  [HEAD.replace('10s', '1h'), 'lasts: must be between 1s and 10m, the limits of a scenario'],
+  [group('keys: 1000000'), 'exceeds the limit of a scenario: at most 100000 keys in one group'],
+  [group('size: 1gb'), 'traffic.a.size: exceeds the limit of a scenario: at most 64mb'],
+  [`${HEAD}queues: { q: { rate: 10000/s } }\n`, 'makes 401000 calls, and the limit is 300000'],
+  [
+    group('client: plain, via: proxies'),
+    'traffic.a.via: there are no proxies: set cluster.proxies',
+  ],
+  [`${group('via: proxies')}cluster: { proxies: 1 }\n`, "traffic.a.via: needs 'client: plain'"],
+  [group('data: sessions'), "traffic.a.data: needs 'client: plain'"],
+  [group('namespace: jobs'), "traffic.a.namespace: there is no namespace 'jobs'; there are none"],
+  [group('zones: [a, europe]'), "zones.1: there is no zone 'europe'; expected one of a, b, c"],
+  [group('pick: uniform, skew: 1.2'), "traffic.a.skew: applies only to 'pick: zipf'"],
+  [`${HEAD}queues: { shop: {} }\n`, 'queues.shop: is also the name of a traffic group'],
+  [`${HEAD}queues: { q: { take: pop, redeliver: 1s } }\n`, "applies only to 'take: move'"],
+  [
+    `${HEAD}tenants: { t: { maxMemory: 2mb, namespaces: { n: { maxMemory: 4mb } } } }\n`,
+    "tenants.t.namespaces.n.maxMemory: exceeds the tenant's maxMemory of 2mb",
+  ],
+  [step('{ at: 1s, do: crash, who: proxies }'), "nothing matches 'proxies'; the scenario has none"],
+  [step('{ at: 1s, do: crash, who: "traffic:shp" }'), 'expected one of traffic:shop'],
+  [step('{ at: 1s, do: stop, who: "traffic:shop" }'), 'only nodes and proxies can be restarted'],
   [
     `${HEAD}without: { copies: { cluster: { replicaz: 0 } } }\n`,
     "f.yaml:6:33: without.copies.cluster.replicaz: no such field; did you mean 'replicas'?",

@@ -1,16 +1,21 @@
 /** What one process of a group asks for, and when: a function of the seed and of its place in the row. */
+import { parseDurationMs } from '../../cluster/quantities.ts';
 import type { ServiceCall, Traffic } from '../sdk/index.ts';
 import type { Stream } from '../keyed-random.ts';
 import type { Simulation } from '../simulation.ts';
-import { ratesOf } from './checks.ts';
 import type { Group } from './schema.ts';
 
 const PPM = 1_000_000;
 
+export type TrafficShape = Pick<
+  Group,
+  'rate' | 'processes' | 'keys' | 'keySize' | 'pick' | 'skew' | 'reads' | 'writing' | 'size'
+>;
+
 export interface GroupTrafficOptions {
   readonly simulation: Simulation;
   readonly name: string;
-  readonly group: Group;
+  readonly group: TrafficShape;
   /** From 0. */
   readonly process: number;
   readonly lastsMs: number;
@@ -24,11 +29,22 @@ export const keyOf = (
   { keySize = 0 }: Pick<Group, 'keySize'> = {},
 ): string => `${group}:${number}`.padEnd(keySize, '.');
 
+/** Rates by the millisecond from which each counts. */
+export function ratesOf({
+  rate,
+}: Pick<Group, 'rate'>): Array<{ fromMs: number; perSecond: number }> {
+  if (typeof rate === 'number') return [{ fromMs: 0, perSecond: rate }];
+  return Object.entries(rate).map(([time, perSecond]) => ({
+    fromMs: time === '0' ? 0 : (parseDurationMs(time) ?? 0),
+    perSecond,
+  }));
+}
+
 export class GroupTraffic implements Traffic {
   readonly #options: GroupTrafficOptions;
   readonly #stream: Stream;
   readonly #rates: ReadonlyArray<{ readonly fromMs: number; readonly perSecond: number }>;
-  /** Zipf: how much all keys up to each weigh. */
+  /** Zipf: how much all keys up to each weigh. Empty: all weigh the same. */
   readonly #weights: readonly number[];
   #calls = 0;
 
@@ -37,8 +53,10 @@ export class GroupTraffic implements Traffic {
     this.#options = options;
     this.#stream = simulation.stream(`traffic: ${name}`);
     this.#rates = [...ratesOf(group), { fromMs: lastsMs, perSecond: 0 }];
+    const { skew = group.pick === 'zipf' ? 1 : 0 } = group;
+    const length = skew === 0 ? 0 : group.keys;
     let sum = 0;
-    this.#weights = Array.from({ length: group.keys }, (_, i) => (sum += 1 / (i + 1)));
+    this.#weights = Array.from({ length }, (_, i) => (sum += 1 / (i + 1) ** skew));
   }
 
   nextCall(atUs: number): { readonly afterUs: number; readonly call: ServiceCall } | undefined {
@@ -77,8 +95,8 @@ export class GroupTraffic implements Traffic {
   }
 
   #pick(drawn: number): number {
-    const { pick, keys } = this.#options.group;
-    if (pick === 'uniform') return Math.floor(drawn * keys);
+    const { keys } = this.#options.group;
+    if (this.#weights.length === 0) return Math.floor(drawn * keys);
     const wanted = drawn * (this.#weights.at(-1) ?? 0);
     let [low, high] = [0, keys - 1];
     while (low < high) {

@@ -7,24 +7,20 @@
  * still there. So what a run loses is counted exactly, whatever the service's own keys do.
  */
 import fc from 'fast-check';
-import { DEFAULT_NAMESPACE } from '../../cluster/index.ts';
-import type { Address } from '../../runtime/index.ts';
 import { DUTY } from '../../node/index.ts';
 import type { Decision } from '../cluster/chronicle.ts';
 import type { JudgedNode } from '../cluster/judged-node.ts';
-import { metaAddresses, nodeAddress, shardOfKey } from '../cluster/parts.ts';
-import { isMetaPeer, isNode } from '../cluster/scenario.ts';
-import { Origin, type LoadRecord } from '../sdk/index.ts';
-import { DEFAULT_ACCOUNT, type Account } from '../cluster/tenants.ts';
+import { metaAddresses, nodeAddress } from '../cluster/parts.ts';
+import { isMetaPeer, isNode, isProxy } from '../cluster/scenario.ts';
 import { ClusterSubject, clusterWorld } from '../cluster/world.ts';
 import type { Draws } from '../keyed-random.ts';
 import type { SimProcess } from '../process.ts';
 import { OracleViolation, type Simulation } from '../simulation.ts';
 import type { BuildHooks, Oracle, Subject, Verdict, World } from '../world.ts';
 import { serviceFileArbitrary } from './arbitrary.ts';
-import { castOf, clusterOf, mistakesOf, type Cast } from './cast.ts';
+import { castOf, clusterOf, mistakesOf, userOf, type Cast } from './cast.ts';
+import { Clients } from './clients.ts';
 import {
-  clientName,
   compile,
   OPERATOR,
   serviceFileOf,
@@ -35,12 +31,13 @@ import {
 import { serviceOperation, type ServiceOperation } from './operation.ts';
 import { inWords, judge, parseExpectation, WHOLE } from './expectation.ts';
 import { Operator } from './operator.ts';
-import { PlainClient, type ClientOptions, type GroupClient } from './plain-client.ts';
+import { Provision } from './provision.ts';
+import { Proxies } from './proxies.ts';
 import type { Raw } from '../scenario-source.ts';
 import { Recorder, type ClusterSample, type MemberSample } from './recorder.ts';
 import { serviceFileSchema, type ServiceFile } from './schema.ts';
-import { SdkClient } from './sdk-client.ts';
-import { GroupTraffic, keyOf } from './traffic.ts';
+import { clientsOf, members } from './topology.ts';
+import { keyOf } from './traffic.ts';
 
 const ORACLES = [
   ...clusterWorld.oracles,
@@ -55,13 +52,10 @@ class ServiceSubject implements Subject {
   readonly #cast: Cast;
   readonly #cluster: ClusterSubject;
   readonly #operator: Operator;
-  readonly #origin: Origin;
   readonly #recorder: Recorder;
-  readonly #seeds: readonly Address[];
-  readonly #clients = new Map<
-    SimProcess,
-    { readonly group: string; readonly client: GroupClient }
-  >();
+  readonly #proxies: Proxies;
+  readonly #provision: Provision;
+  readonly #clients: Clients;
   #beganUs: number | undefined;
   #isOver = false;
   #verdicts: readonly Verdict[] = [];
@@ -78,57 +72,35 @@ class ServiceSubject implements Subject {
     const service = serviceFileSchema.parse(serviceFileOf(scenario.options));
     this.#service = service;
     this.#cast = castOf(service);
-    const { watchers, tenants } = this.#cast;
-    const accounts = [...watchers, ...tenants.values()];
-    this.#cluster = new ClusterSubject(
-      simulation,
-      clusterOf(service, scenario),
-      mistakesOf(service),
-      hooks,
-      {
-        accounts,
-        mayBeFull: true,
-        onDecision: (decision) => this.#happens(decision),
-      },
-    );
-    const { latency: latencyMs, capacity, failures } = service.origin;
-    this.#origin = new Origin(
-      simulation,
-      { latencyMs, capacity, failures },
-      { onLoad: (load) => this.#loaded(load) },
-    );
-    this.#seeds = scenario.peers
-      .filter(({ name }) => isNode(name))
-      .map(({ name }) => nodeAddress(name));
-    this.#operator = new Operator(simulation, metaAddresses(scenario), this.#seeds);
+    const cluster = clusterOf(service, scenario);
+    this.#cluster = new ClusterSubject(simulation, cluster, mistakesOf(service), hooks, {
+      accounts: this.#cast.watchers,
+      mayBeFull: true,
+      onDecision: (decision) => this.#happens(decision),
+    });
+    const names = scenario.peers.map(({ name }) => name);
+    this.#proxies = new Proxies(simulation, names.filter(isProxy), cluster, hooks);
+    this.#provision = new Provision(simulation, this.#cast, this.#cluster, this.#proxies);
+    const seeds = names.filter(isNode).map(nodeAddress);
+    this.#operator = new Operator(simulation, metaAddresses(scenario), seeds);
     hooks.addPeer(OPERATOR, (runtime) => this.#operator.run(runtime));
-    for (const [name, { processes }] of Object.entries(service.traffic)) {
-      for (let i = 0; i < processes; i += 1) this.#addClient(hooks, name, i);
-    }
+    const isProvisioned = (): boolean => this.#provision.isDone;
+    this.#clients = new Clients({ simulation, service, recorder, names, isProvisioned }, hooks);
+    separateZones(simulation, service);
   }
 
   start(): void {
     this.#cluster.start();
+    this.#provision.start();
   }
 
   isReady(): boolean {
-    for (const { client } of this.#clients.values()) if (!client.isReady) return false;
-    return this.#cluster.isReady() && this.#areTenantsKnown();
-  }
-
-  #areTenantsKnown(): boolean {
-    const names = [...this.#cast.tenants.keys()];
-    const nodes = [...this.#cluster.nodes.values()];
-    return nodes.every((node) =>
-      names.every((name) => node.cluster?.tenants.find(name, DEFAULT_NAMESPACE) !== undefined),
-    );
+    return this.#clients.areReady && this.#cluster.isReady();
   }
 
   begun(): void {
     this.#beganUs = this.#simulation.queue.nowUs;
-    for (const [process, { client }] of this.#clients) {
-      process.enter(process.life, 'traffic', () => client.begin());
-    }
+    this.#clients.begin();
     for (const operation of this.#scenario.operations) {
       this.#simulation.schedule(operation.atMs * 1000, operation.kind, () =>
         this.#perform(operation),
@@ -148,11 +120,12 @@ class ServiceSubject implements Subject {
 
   healed(core: readonly SimProcess[]): void {
     this.#isOver = true;
+    this.#clients.end();
     this.#cluster.healed(core);
   }
 
   pending(): string | undefined {
-    return this.#cluster.pending();
+    return this.#cluster.pending() ?? this.#clients.pending();
   }
 
   afterStep(process: SimProcess): void {
@@ -160,6 +133,7 @@ class ServiceSubject implements Subject {
   }
 
   ended(process: SimProcess): void {
+    this.#proxies.running.delete(process);
     this.#cluster.ended(process);
   }
 
@@ -175,6 +149,7 @@ class ServiceSubject implements Subject {
         atUs: returnedAtUs - (this.#beganUs ?? 0),
       }),
     );
+    this.#clients.recordJobs();
     this.#verdicts = this.#judge();
     const failed = this.#verdicts.filter(({ holds }) => !holds);
     if (failed.length > 0) throw new OracleViolation('expectation', failed.map(inWords).join('; '));
@@ -203,80 +178,6 @@ class ServiceSubject implements Subject {
     });
   }
 
-  #addClient({ addPeer }: BuildHooks, name: string, number: number): void {
-    const simulation = this.#simulation;
-    const group = this.#service.traffic[name];
-    const { tenant } = group;
-    const beganUs = (): number => this.#beganUs ?? 0;
-    const traffic = new GroupTraffic({
-      simulation,
-      name,
-      group,
-      process: number,
-      lastsMs: this.#service.lasts,
-      beganUs,
-    });
-    const recorded = (atUs: number) => ({
-      group: name,
-      tenant,
-      atUs: atUs - beganUs(),
-      tookUs: simulation.queue.nowUs - atUs,
-    });
-    const options: ClientOptions = {
-      name,
-      group,
-      traffic,
-      seeds: this.#seeds,
-      warms: group.warm && number === 0,
-      account: this.#accountOf(tenant),
-      nowUs: () => simulation.queue.nowUs,
-      onCall: ({ kind }, atUs, outcome) => {
-        if (this.#isOver) return;
-        this.#recorder.calls.push({ ...recorded(atUs), isRead: kind === 'read', outcome });
-      },
-      onCommand: (key, atUs, isAnswered) => {
-        if (this.#isOver) return;
-        const shard = shardOfKey(key, this.#service.cluster.shards);
-        this.#recorder.commands.push({ ...recorded(atUs), shard, isAnswered });
-      },
-    };
-    const address = clientName(name, number);
-    if (group.client === 'plain') {
-      const client = new PlainClient(options);
-      const process = addPeer(address, (runtime) => client.run(runtime));
-      this.#clients.set(process, { group: name, client });
-    } else {
-      const client = new SdkClient(simulation, this.#origin, options);
-      const process = addPeer(address, (runtime) => client.run(process, runtime));
-      this.#clients.set(process, { group: name, client });
-    }
-  }
-
-  #accountOf(tenant: string): Account {
-    return this.#cast.tenants.get(tenant) ?? DEFAULT_ACCOUNT;
-  }
-
-  #loaded(load: LoadRecord): void {
-    const beganUs = this.#beganUs;
-    const process = this.#simulation.processNamed(load.service);
-    const group = process === undefined ? undefined : this.#clients.get(process)?.group;
-    if (beganUs === undefined || group === undefined || this.#isOver) return;
-    const { tenant } = this.#service.traffic[group];
-    this.#recorder.loads.push({
-      group,
-      tenant,
-      key: load.key,
-      atUs: load.beganUs - beganUs,
-      // The record changes until the load has ended.
-      get tookUs() {
-        return load.endedUs - load.beganUs;
-      },
-      get hasFailed() {
-        return load.hasFailed;
-      },
-    });
-  }
-
   #perform(operation: ServiceOperation): void {
     if (this.#isOver) return;
     switch (operation.kind) {
@@ -287,27 +188,26 @@ class ServiceSubject implements Subject {
       }
       case 'join':
       case 'stop':
-        this.#cluster.perform({ ...operation, thinkMs: 0 });
+        if (operation.kind === 'stop' && isProxy(operation.node)) {
+          this.#proxies.stop(operation.node, operation.restartMs);
+        } else {
+          this.#cluster.perform({ ...operation, thinkMs: 0 });
+        }
         return;
       case 'expire': {
         const group = this.#service.traffic[operation.traffic];
-        const { keys, tenant, grace = 0 } = group;
+        const { keys, grace = 0 } = group;
         const some = Array.from({ length: Math.round(keys * operation.share) }, (_, i) =>
           keyOf(operation.traffic, i, group),
         );
         // With less than its grace left to live, a value is stale.
         const afterMs = Math.max(1, grace - 1);
-        this.#operate(() => this.#operator.expire(this.#accountOf(tenant), some, afterMs));
+        this.#operate(() => this.#operator.expire(userOf(group), some, afterMs));
         return;
       }
-      case 'burst': {
-        const clients = this.#clientsOf(operation.traffic);
-        clients.forEach(([process, { client }], i) => {
-          const calls = Math.floor((operation.calls + i) / clients.length);
-          process.enter(process.life, 'burst', () => client.burst(calls));
-        });
+      case 'burst':
+        this.#clients.burst(operation.traffic, operation.calls);
         return;
-      }
       case 'origin':
         this.#disturbOrigin(operation);
     }
@@ -318,23 +218,20 @@ class ServiceSubject implements Subject {
     process?.enter(process.life, 'operator', run);
   }
 
-  #clientsOf(group: string) {
-    return [...this.#clients].filter(([, { group: own }]) => own === group);
-  }
-
   #disturbOrigin({
     forMs,
     latencyMs,
     capacity,
     failures,
   }: Extract<ServiceOperation, { kind: 'origin' }>): void {
-    const before = this.#origin.settings;
-    this.#origin.settings = {
+    const { origin } = this.#clients;
+    const before = origin.settings;
+    origin.settings = {
       latencyMs: latencyMs ?? before.latencyMs,
       capacity: capacity ?? before.capacity,
       failures: failures ?? before.failures,
     };
-    this.#simulation.schedule(forMs * 1000, 'origin', () => (this.#origin.settings = before));
+    this.#simulation.schedule(forMs * 1000, 'origin', () => (origin.settings = before));
   }
 
   #happens({ kind, node, words }: Decision): void {
@@ -350,28 +247,48 @@ class ServiceSubject implements Subject {
   }
 
   #look(beganUs: number): ClusterSample {
-    const members = new Map<string, MemberSample>();
+    const samples = new Map<string, MemberSample>();
     const leader = this.#cluster.leader();
     for (const process of this.#simulation.processes) {
       if (process.life === 0) continue;
-      if (isMetaPeer(process.name)) members.set(process.name, peerSample(process, leader));
+      if (isMetaPeer(process.name))
+        samples.set(process.name, sampleOf(process, process === leader));
+      if (isProxy(process.name)) {
+        samples.set(process.name, sampleOf(process, this.#proxies.isServing(process)));
+      }
       if (isNode(process.name)) {
-        members.set(process.name, nodeSample(process, this.#cluster.nodes.get(process)));
+        samples.set(process.name, nodeSample(process, this.#cluster.nodes.get(process)));
       }
     }
     const atUs = this.#simulation.queue.nowUs - beganUs;
     // Without a leader it is as it was.
     const before = this.#recorder.samples.at(-1)?.epoch ?? 0;
     const epoch = this.#cluster.leadingPeer()?.state.map.epoch ?? before;
-    return { atUs, epoch, members };
+    return { atUs, epoch, members: samples };
+  }
+}
+
+/** Adds the latency between zones to the links between them. */
+function separateZones(simulation: Simulation, service: ServiceFile): void {
+  const { zoneLatency } = service.cluster;
+  if (zoneLatency === 0) return;
+  const zones = new Map(
+    [...members(service), ...clientsOf(service)].map(({ name, zone }) => [name, zone]),
+  );
+  const placed = simulation.processes.filter(({ name }) => zones.get(name) !== undefined);
+  for (const from of placed) {
+    for (const to of placed) {
+      if (zones.get(from.name) === zones.get(to.name)) continue;
+      simulation.network.link(from, to).distanceUs = Math.round(zoneLatency * 1000);
+    }
   }
 }
 
 const statusOf = (process: SimProcess): MemberSample['status'] =>
   process.isAsleep ? 'asleep' : process.status;
 
-function peerSample(process: SimProcess, leader: SimProcess | undefined): MemberSample {
-  const isServing = process === leader;
+/** For a process without shards. */
+function sampleOf(process: SimProcess, isServing: boolean): MemberSample {
   return { status: statusOf(process), isServing, primaries: 0, usedBytes: 0, lagMs: undefined };
 }
 

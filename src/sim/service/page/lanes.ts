@@ -1,7 +1,8 @@
 /** A lane for each thing that was done, and for each member of the cluster. */
+import { isMetaPeer, isNode } from '../../cluster/scenario.ts';
 import type { ClusterSample, MemberSample, Recorder } from '../recorder.ts';
 import type { ServiceFile, Step } from '../schema.ts';
-import { endOf, isNodeName } from '../topology.ts';
+import { endOf } from '../topology.ts';
 import { markup, type Markup } from './markup.ts';
 import { LEFT, round, WIDTH, type Scale } from './scale.ts';
 
@@ -51,8 +52,7 @@ export function members({ samples, happenings }: Recorder, scale: Scale): Markup
   const height = names.length * LANE + 22;
   const lanes = names.map((name, i) => {
     const y = i * LANE + 3;
-    const isNode = isNodeName(name);
-    const of = isNode ? nodeState : peerState;
+    const of = isMetaPeer(name) ? peerState : nodeState;
     const own = happenings.filter(
       ({ who, kind }) => who === name && kind !== 'up' && kind !== 'down',
     );
@@ -63,7 +63,7 @@ export function members({ samples, happenings }: Recorder, scale: Scale): Markup
     ).map(
       ({ state, fromMs, toMs }) =>
         markup`<rect class="state ${state}" x="${scale.x(fromMs)}" y="${y}" width="${round(scale.x(toMs) - scale.x(fromMs))}" height="${LANE - 7}"><title>${name} ${state}</title></rect>`,
-    )}${(isNode ? stretches(samples, name, ledBy) : []).map(
+    )}${(isNode(name) ? stretches(samples, name, ledBy) : []).map(
       ({ state, fromMs }) =>
         markup`<text class="count" x="${scale.x(fromMs) + 3}" y="${y + 13}">${state}</text>`,
     )}${own.map(

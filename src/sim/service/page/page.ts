@@ -59,7 +59,7 @@ function contents(runs: readonly Shown[]): Markup {
 function section(run: Shown, i: number): Markup {
   const { title, service, recorder, result, command } = run;
   const scale = new Scale(service);
-  const groups = Object.keys(service.traffic);
+  const groups = Object.keys({ ...service.traffic, ...service.queues });
   return markup`<section id="run-${i + 1}">
 <h2>${mark(passes(run))} ${title}</h2>
 ${service.teaches === undefined ? undefined : markup`<p>${service.teaches}</p>`}

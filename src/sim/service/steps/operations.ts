@@ -1,8 +1,10 @@
 /** Steps that operators take, and what happens to traffic and origin. */
 import { z } from 'zod';
+import { nameSchema } from '../../../cluster/id-schemas.ts';
 import { ackSchema, evictionPolicySchema } from '../../../cluster/tenant.ts';
 import { about, name, node, originState, whom } from '../fields.ts';
 import { duration, share, size } from '../kinds.ts';
+import { LIMITS, upTo } from '../limits.ts';
 import { stepKind, type StepOperation } from './step.ts';
 
 const ask = (method: string, body: Record<string, unknown>): StepOperation[] => [
@@ -11,11 +13,11 @@ const ask = (method: string, body: Record<string, unknown>): StepOperation[] => 
 
 export const stop = stepKind({
   do: 'stop',
-  about: 'A rolling restart: nodes shut down gracefully and restart, one at a time.',
+  about: 'A rolling restart: nodes or proxies shut down gracefully and restart, one at a time.',
   fields: {
     who: whom,
     restart: about(duration, 'How long until each is started again.').prefault('500ms'),
-    every: about(duration, 'Time from one node to the next.').prefault('2s'),
+    every: about(duration, 'Time from one process to the next.').prefault('2s'),
   },
   operations: ({ who, restart: restartMs, every }, names) =>
     names(who).map((each, order) => ({
@@ -77,7 +79,7 @@ export const tenant = stepKind({
   do: 'tenant',
   about: "A tenant's limits change.",
   fields: {
-    tenant: name,
+    tenant: nameSchema,
     maxMemory: size.optional(),
     maxQps: z.int().min(1).optional(),
     ack: ackSchema.optional(),
@@ -104,7 +106,7 @@ export const expire = stepKind({
 export const burst = stepKind({
   do: 'burst',
   about: 'A group makes many calls at once.',
-  fields: { traffic: name, calls: z.int().min(1).max(20_000) },
+  fields: { traffic: name, calls: upTo(1, LIMITS.burstCalls, 'calls in one burst') },
   operations: ({ traffic, calls }) => [{ kind: 'burst', traffic, calls }],
 });
 
