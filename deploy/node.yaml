@@ -10,6 +10,10 @@ log-format: json
 # Metrics and health checks.
 # http: 0.0.0.0:7480
 
+# Keep the data over a planned restart: see docs/warm-restarts.md.
+# warm-restart: yes
+# data-dir: /var/lib/cachectl-node
+
 # TLS: see docs/security.md. The service's user must be able to read these files.
 # tls-cert: /etc/cachectl/cluster.crt
 # tls-key: /etc/cachectl/cluster.key

@@ -54,6 +54,12 @@ export const ERRORS = {
     meaning: 'The process cannot listen on an address: it is in use, not local, or not allowed.',
     remedy: 'Stop the process that uses the port, or choose another address.',
   },
+  ERR_CACHECTL_DATA_DIR: {
+    exitCode: EXIT.failed,
+    httpStatus: 500,
+    meaning: 'A node cannot use its data directory, or cannot save or load its data.',
+    remedy: 'Check the free space and the permissions, and that no other process uses it.',
+  },
   ERR_CACHECTL_SERVER: {
     exitCode: EXIT.failed,
     httpStatus: 502,

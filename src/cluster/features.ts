@@ -24,6 +24,8 @@ const INTRODUCED_IN = Object.freeze({
   joinTokens: 2,
   /** Running nodes rejoin a restored cluster: see `restore.ts`. */
   rejoin: 2,
+  /** Shards continue with the data that their primary has saved: see `warm-restart.ts`. */
+  warmRestart: 2,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

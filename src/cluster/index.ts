@@ -11,7 +11,7 @@
  * - What is decided: `placement/` (who should serve what), `quota-shares.ts` and `memory-shares.ts`
  *   (what each node may use of a tenant's quota), `hit-curve.ts` (what other memory would bring), `workload.ts` (the shape of its traffic), `rollout.ts` with `rollout-gates.ts`
  *   and `tenant-rollout.ts` (when nodes get new settings).
- * - How parts speak to each other: `wire.ts` (nodes and the meta leader) with `restore.ts`, `timing.ts`
+ * - How parts speak to each other: `wire.ts` (nodes and the meta leader) with `restore.ts`, `warm-restart.ts`, `timing.ts`
  *   (how long they wait), `errors.ts` (what can go wrong), `metric.ts` (what each measures), `trace.ts` (commands
  *   that clients trace).
  * - How people write things: `quantities.ts` (sizes, durations, addresses), `setting-kinds.ts`,
@@ -418,3 +418,11 @@ export {
   type Workload,
   type WorkloadCall,
 } from './workload.ts';
+export {
+  savedShardsSchema,
+  stopOrderSchema,
+  warmRestartCallSchema,
+  type SavedShards,
+  type StopOrder,
+  type WarmRestartCall,
+} from './warm-restart.ts';

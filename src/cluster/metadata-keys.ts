@@ -32,6 +32,9 @@ export const METADATA_KEYS = {
   node: (id: NodeId) => `nodes/${id}`,
   /** When it was said that the node does not come back once it has stopped. */
   departure: (id: NodeId) => `departures/${id}`,
+  /** `StopOrder`. */
+  stops: 'stops/',
+  stop: (id: NodeId) => `stops/${id}`,
   /** `Tenant`. */
   tenants: 'tenants/',
   tenant: (name: string) => `tenants/${name}`,

@@ -32,6 +32,8 @@ export const shardSchema = z.strictObject({
   emptyAt: epochSchema.optional(),
   /** The last epoch whose primary was followed by one that had all that was written in it. */
   handedOver: epochSchema.optional(),
+  /** Its last warm restart: the epoch `at` began with the data that was saved in the epoch `from`. */
+  resumed: z.strictObject({ from: epochSchema, at: epochSchema }).optional(),
 });
 
 export const shardMapSchema = z.strictObject({
@@ -122,7 +124,7 @@ export function epochRegression(before: ShardMap | undefined, next: ShardMap): s
 
 /** What a change to one shard may touch. */
 export type ShardChange = Pick<Shard, 'id'> &
-  Partial<Pick<Shard, 'primary' | 'replicas' | 'learners' | 'emptyAt' | 'handedOver'>>;
+  Partial<Pick<Shard, 'primary' | 'replicas' | 'learners' | 'emptyAt' | 'handedOver' | 'resumed'>>;
 
 /**
  * The map one epoch later, with these shards changed. A shard whose primary changes carries the new

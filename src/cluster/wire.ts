@@ -21,6 +21,7 @@ import { OBJECTIVE_TENANTS_MAX, serviceLevelSchema } from './objective.ts';
 import { shardMapSchema } from './shard-map.ts';
 import { evictionPolicySchema, namespaceSchema, tenantSchema } from './tenant.ts';
 import { formerSecretSchema, userSchema } from './user.ts';
+import { savedShardsSchema } from './warm-restart.ts';
 import { witnessSetSchema } from './witnesses.ts';
 
 const count = z.int().min(0);
@@ -114,7 +115,10 @@ export const quotaShareSchema = z.strictObject({
   namespaces: z.array(namespaceBytesSchema).min(1).optional(),
 });
 
-export const registerCallSchema = z.strictObject({ facts: nodeFactsSchema });
+export const registerCallSchema = z.strictObject({
+  facts: nodeFactsSchema,
+  saved: savedShardsSchema.optional(),
+});
 
 export const registerAnswerSchema = z.strictObject({
   clusterId: z.string(),
@@ -163,6 +167,8 @@ export const heartbeatCallSchema = z.strictObject({
   heldUpMs: count.optional(),
   /** The node answers `CLUSTERDOWN`. Absent, and refused, as `measures` is. */
   hasNoLease: z.boolean().optional(),
+  /** The node serves no client until it has loaded its saved shards. */
+  isLoading: z.boolean().optional(),
   /** Of the witnesses that came with the node's map. Absent: none came. */
   witnessVersion: count.optional(),
 });
@@ -260,6 +266,8 @@ export const nodeDetailsCallSchema = z.strictObject({
   takesGuardrails: z.boolean().optional(),
   /** It knows namespaces that keep all keys in one slot. */
   takesOneShard: z.boolean().optional(),
+  /** It runs with `--warm-restart`. Told from feature version 2. */
+  savesData: z.boolean().optional(),
   /** The newest that it supports. Absent: the first. */
   featureVersion: count.optional(),
 });
@@ -503,6 +511,8 @@ export const PUSHES = {
     /** One for each shard, in their order. */
     upTo: z.array(count).optional(),
   }),
+  /** The cluster stops. A node obeys once it has this map, so that it saves all shards that it leads. */
+  stop: z.strictObject({ mapEpoch: epochSchema, keepsRunning: z.boolean() }),
   /** To a witness, which answers with `node.fenced`. */
   fence: z.strictObject({ fences: z.array(fenceSchema) }),
   /**

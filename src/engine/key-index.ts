@@ -85,6 +85,11 @@ export class KeyIndex {
     if (this.keys > this.#count) this.#grow(this.#count < SMALL_BUCKETS ? 1 : GROWN_TOGETHER);
   }
 
+  /** Adds the buckets for keys that are about to be inserted, so that none is hashed again. */
+  expect(keys: number): void {
+    while (this.#count < keys) this.#addBucket();
+  }
+
   remove(hash: number, ref: number): void {
     this.#unlink(hash, ref, this.#arena.next(ref));
     this.keys--;

@@ -9,6 +9,7 @@ const OF_ADMINS: ReadonlySet<string> = new Set([
   ...['tenant.set-secret', 'user.set-secret', 'secret.list'],
   ...['token.create', 'token.list', 'token.delete'],
   ...['meta.add', 'meta.remove', 'meta.migrate', 'meta.snapshot', 'upgrade.finalize'],
+  'cluster.stop',
 ]);
 
 /** By operation: the field that names the tenant it is about. All others are about the whole cluster. */

@@ -1,6 +1,7 @@
 /** How a node is set up. */
 import type { Address, SystemError } from '../runtime/index.ts';
 import type { ClusterOptions } from './cluster/cluster-options.ts';
+import type { WarmRestartOptions } from './persistence/rules.ts';
 import type { NodeSettings } from './settings.ts';
 
 /** What is given once, when the node starts. */
@@ -27,7 +28,11 @@ export interface NodeOptions {
   /** Whether clients may send `DEBUG`: those of this machine, or all. Default: `no`. */
   debugCommand?: 'no' | 'local' | 'yes';
   /** Ends the process in order; absent: `SHUTDOWN` is refused. */
-  onShutdown?: () => void;
+  onShutdown?: (isSaveWanted: boolean) => void;
+  /** Whether that saves the data: by this node, or by the nodes behind this proxy. */
+  savesAtShutdown?: boolean;
+  /** The data file is in the root of the runtime's disk. Absent: nothing is saved. */
+  warmRestart?: WarmRestartOptions;
   /** Absent: the node stands alone, and owns all slots. */
   cluster?: ClusterOptions;
 }

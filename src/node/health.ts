@@ -8,20 +8,28 @@ type Service = Pick<ServingHealth, 'state' | 'shardsServed' | 'shardsUnserved' |
 
 const NO_LEASE = 'the node has no lease from the meta peers';
 
-export function healthOf({ cluster, front }: Pick<NodeParts, 'cluster' | 'front'>): ServingHealth {
+export function healthOf(
+  node: Pick<NodeParts, 'cluster' | 'front' | 'warmRestart'>,
+): ServingHealth {
+  const { cluster, front, warmRestart } = node;
   if (cluster === undefined) {
     return { ...serviceOf(0, 0, ''), clusterId: '', hasLeader: false, shardsTotal: 0 };
   }
   const hasLeader = cluster.hasLeader();
-  const service = front === undefined ? ofNode(cluster) : ofProxy(cluster, front);
+  const service =
+    front === undefined
+      ? ofNode(cluster, warmRestart?.isBlocking === true)
+      : ofProxy(cluster, front);
   const problem =
     service.problem === '' && !hasLeader ? 'the control plane is down' : service.problem;
   const { clusterId = '', routing } = cluster;
   return { ...service, problem, clusterId, hasLeader, shardsTotal: routing.map.shards.length };
 }
 
-function ofNode(cluster: Cluster): Service {
+function ofNode(cluster: Cluster, isLoading: boolean): Service {
   const own = cluster.routing.map.shards.filter(({ primary }) => primary === cluster.self).length;
+  if (isLoading) return notServing(own, 'the node is loading its saved data');
+  if (cluster.stopping.isOrdered) return notServing(own, 'the cluster is stopped');
   if (!cluster.isOpenNow()) return notServing(own, NO_LEASE);
   const why = 'a switch to another node cannot finish without a meta leader';
   return serviceOf(own, cluster.stuckShards(), why);

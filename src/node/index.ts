@@ -12,7 +12,7 @@
  * - `cluster/`: what a node adds in a cluster, with `witness/` (serving without a leader), `tenants/` (logins and quotas), `reports/` (for the meta
  *   leader) and `client-compat/` (workarounds for stock clients). `replication/` sends changes to other nodes.
  *
- * `front.ts` is what makes a node a proxy. `parameters.ts` and `fixed-parameters.ts` are what `CONFIG` reads and sets, `housekeeping.ts` is the work
+ * `persistence/` saves the data for a warm restart. `front.ts` is what makes a node a proxy. `parameters.ts` and `fixed-parameters.ts` are what `CONFIG` reads and sets, `housekeeping.ts` is the work
  * that nobody waits for, and `rehearsal/` what a node does for practice at its start. Beside them:
  * `health.ts` (whether it serves), `slots.ts` (where keys are kept), `process-facts.ts`, `version.ts` and `same-bytes.ts`.
  */
@@ -56,6 +56,12 @@ export { NODE_METRICS, NodeMetrics, SHARDS_SHOWN } from './metrics/node-metrics.
 export { TENANTS_NAMED } from './metrics/tenant-counts.ts';
 export { CacheNode } from './node.ts';
 export type { NodeParts } from './node-parts.ts';
+export {
+  DATA_FILE,
+  DOWNTIME_MS_DEFAULT,
+  type WarmRestartOptions,
+  type WarmRestartRules,
+} from './persistence/index.ts';
 export type { ProcessFacts } from './process-facts.ts';
 export { Rehearsal, type MakeNode } from './rehearsal/rehearsal.ts';
 export { NODE_SETTINGS, type NodeSettings } from './settings.ts';

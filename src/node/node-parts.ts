@@ -63,6 +63,13 @@ export interface NodeParts {
   readonly cluster: Cluster | undefined;
   /** Undefined unless the node is a proxy. */
   readonly front: Front | undefined;
+  /** Undefined without warm restarts. */
+  readonly warmRestart:
+    | {
+        readonly keys: Readonly<Record<'loaded' | 'dropped', number>>;
+        readonly isBlocking: boolean;
+      }
+    | undefined;
 
   readonly table: CommandTable;
   readonly steps: Steps;

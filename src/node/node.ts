@@ -59,6 +59,7 @@ import {
   type SlowRequest,
 } from './monitoring/index.ts';
 import type { NodeParts } from './node-parts.ts';
+import { WarmRestart } from './persistence/index.ts';
 import type { ProcessFacts } from './process-facts.ts';
 import type { Ranges } from './replication/index.ts';
 import { sameBytes } from './same-bytes.ts';
@@ -122,6 +123,7 @@ export class CacheNode implements NodeParts {
   /** Undefined: the node stands alone. */
   readonly cluster: Cluster | undefined;
   readonly front: Front | undefined;
+  readonly warmRestart: WarmRestart | undefined;
   readonly sessions = new Map<number, Session>();
   readonly nodeId: NodeId;
   readonly processFacts: () => ProcessFacts;
@@ -215,6 +217,7 @@ export class CacheNode implements NodeParts {
       this.clients.accept(connection, { isToReplica: false }),
     );
     this.front = makeFront?.(this);
+    this.warmRestart = options.warmRestart && new WarmRestart(this, options.warmRestart);
     this.settingsChanged();
   }
 

@@ -34,7 +34,7 @@ let shape: Awaited<ReturnType<typeof startProduction>>;
 let environment: Record<string, string>;
 
 beforeAll(async () => {
-  shape = await startProduction();
+  shape = await startProduction('--warm-restart');
   environment = {
     ...shape.cluster.credentials,
     // For the meta peer that a test adds.
@@ -79,6 +79,22 @@ const asOwner = (): Variables => ({
   CACHECTL_TENANT: shape.account.owner.username,
   CACHECTL_SECRET: shape.account.owner.password,
 });
+
+/** Runs `node leave` with a Kubernetes API whose StatefulSet was scaled down to `replicas`. */
+async function leave(pod: string, replicas: number): Promise<string> {
+  const tls = await testFiles();
+  const identity = { cert: readFileSync(tls.cert), key: readFileSync(tls.key) };
+  await using api = createServer(identity, (_, response) => {
+    response.end(JSON.stringify({ metadata: {}, spec: { replicas } }));
+  });
+  await once(api.listen(0, '127.0.0.1'), 'listening');
+  const account = { namespace: 'cache', token: 'token', 'ca.crt': readFileSync(tls.ca) };
+  for (const [name, text] of Object.entries(account)) writeFileSync(join(directory, name), text);
+  return await run(`node leave ${pod} --account @`, {
+    KUBERNETES_SERVICE_HOST: '127.0.0.1',
+    KUBERNETES_SERVICE_PORT: `${(api.address() as AddressInfo).port}`,
+  });
+}
 
 test('data commands', async () => {
   await run('kv set visits 41 --ttl 1h', asOwner());
@@ -212,19 +228,7 @@ test('a node joins, gets shards and leaves', async () => {
   await run(`failover ${id} --to ${replica.name} --wait`);
   await show({ 'receipt list': replica.name });
 
-  const tls = await testFiles();
-  // The Kubernetes API, for a StatefulSet that was scaled down to three pods.
-  const identity = { cert: readFileSync(tls.cert), key: readFileSync(tls.key) };
-  await using api = createServer(identity, (_, response) => {
-    response.end(JSON.stringify({ metadata: {}, spec: { replicas: 3 } }));
-  });
-  await once(api.listen(0, '127.0.0.1'), 'listening');
-  const account = { namespace: 'cache', token: 'token', 'ca.crt': readFileSync(tls.ca) };
-  for (const [name, text] of Object.entries(account)) writeFileSync(join(directory, name), text);
-  await run('node leave pod-3 --account @', {
-    KUBERNETES_SERVICE_HOST: '127.0.0.1',
-    KUBERNETES_SERVICE_PORT: `${(api.address() as AddressInfo).port}`,
-  });
+  await leave('pod-3', 3);
 
   const spare = await cluster.addNode();
   await until('the spare node is registered', async () =>
@@ -287,6 +291,19 @@ test('local commands are not affected by the environment of a cluster', async ()
   expect(String(await client.ask('CLUSTER', 'NODES'))).toContain(`127.0.0.1:${port}@`);
   dev.process.kill('SIGTERM');
   expect((await dev.ended()).exit).toBe(0);
+});
+
+test('the cluster stops, and a pod that is scaled down then keeps its shards', async () => {
+  const { cluster } = shape;
+  const flags = '--warm-restart --data-dir @/pod-0';
+  await using node = start(
+    `node start --name pod-0 --tls-listen 127.0.0.1:${await freePort()} ${flags}`,
+  );
+  await until('pod-0 has joined', async () => cluster.ask('node.show', { node: 'pod-0' }));
+  expect(await run('cluster stop --yes --keep-running --force')).toMatch(/n1: saved \d+ key/);
+  expect(await leave('pod-0', 0)).toContain('stopped with its cluster');
+  node.process.kill('SIGTERM');
+  expect((await node.ended()).exit).toBe(0);
 });
 
 test('every command was run, and no process has failed', () => {

@@ -386,6 +386,7 @@ export class ClusterProcesses implements AsyncDisposable {
       ...['node', 'start', '--name', name, ...this.#clientListener(port), '--meta', this.meta],
       ...['--zone', zoneOf(index), '--machine', name, '--log-level', 'error', ...nodeFlags],
       ...['--announce-host', host],
+      ...(nodeFlags.includes('--warm-restart') ? ['--data-dir', join(this.#directory, name)] : []),
       ...(await this.#metricsListener()),
     ];
     await this.network?.forward(port);

@@ -64,6 +64,7 @@ export function describePackage(): Interfaces.PJSON {
       },
       topics: {
         cert: { description: 'Manage TLS certificates.' },
+        cluster: { description: 'Stop the whole cluster for a warm restart.' },
         config: { description: 'Change the settings of running nodes.' },
         context: { description: 'Save and switch between clusters.' },
         event: { description: 'View the audit log.' },

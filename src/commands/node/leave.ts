@@ -51,6 +51,10 @@ export default class NodeLeave extends DrainCommand {
       return;
     }
     const { nodes } = await this.ask(flags, 'node.list', {});
+    if (meantBy(name, nodes).some(({ isStopped }) => isStopped === true)) {
+      this.say(`${name} was stopped with its cluster and keeps its shards.`);
+      return;
+    }
     const leaving = nodes.filter((node) => {
       const other = podOf(wholeName(node.name));
       return other?.set === set && other.ordinal >= from;

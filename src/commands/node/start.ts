@@ -16,6 +16,7 @@ export default class NodeStart extends BaseCommand {
   static override examples = [
     '<%= config.bin %> node start',
     '<%= config.bin %> node start --listen 0.0.0.0:7400 --memory 4gb --policy lfu',
+    '<%= config.bin %> node start --data-dir /var/lib/cachectl-node --warm-restart',
     '<%= config.bin %> node start --meta 10.0.0.1:7500,10.0.0.2:7500 --name n1 --listen 10.0.0.4:7400',
     '<%= config.bin %> node start --meta 10.0.0.1:7500 --name n1 --listen 10.0.0.4:7400 --processes auto',
     'CACHECTL_SECRET=… <%= config.bin %> node start --config /etc/cachectl/node.yaml',
@@ -43,7 +44,11 @@ export default class NodeStart extends BaseCommand {
     const options = sayingWhy(reason, () => nodeOptionsOf(values, this.config.version));
     const { cluster } = options;
     if (cluster !== undefined) await refuseStranded(cluster.announceHost, cluster.meta);
+    const { 'data-dir': directory } = values;
+    const { openDataDirectory } = await import('../frame/serve/data-directory.ts');
+    const discarded = directory && (await openDataDirectory(directory, 1, options.warmRestart));
     const remark = (log: Log): void => {
+      if (discarded) log.write('warn', discarded);
       if (reason !== undefined) log.write('info', reason);
       const fault = memoryFault(options.settings?.memoryBytes ?? 0, allowedBytes);
       if (fault !== undefined) log.write('warn', fault);

@@ -3,11 +3,11 @@
  *
  * - The table is `schemas.ts`, from which come the checks, the HTTP routes, their document
  *   (`openapi.ts`) and docs/admin-api.md. `operation.ts` is what a row has, `fields.ts` and `views.ts`
- *   what rows share, `user-operations.ts`, `guardrail-operations.ts`, `curve-operations.ts`, `config-operations.ts`, `token-operations.ts` and `work-operations.ts` parts of the table, and `reads.ts` one for the command line.
+ *   what rows share, `user-operations.ts`, `guardrail-operations.ts`, `curve-operations.ts`, `config-operations.ts`, `token-operations.ts`, `stop-operations.ts` and `work-operations.ts` parts of the table, and `reads.ts` one for the command line.
  * - `service.ts` makes one commit of a call, or a linearizable read. `handlers.ts` and `host.ts` are what
  *   it gives to those who carry calls out; `calls.ts` offers them to others.
  * - They are carried out in `cluster.ts`, `nodes.ts`, `moves.ts`, `rebalance.ts`, `tenants.ts` with
- *   `secrets.ts`, `dependents.ts`, `priorities.ts`, `guardrails.ts`, `curves.ts`, `users.ts`, `tokens.ts`, `configs.ts`, `rollout-plans.ts`, `tenant-rollouts.ts`, `objectives.ts`, `usage.ts` with `node-load.ts`, `bills.ts`, `hot-keys.ts`, `losses.ts`, `slow-log.ts`, `workloads.ts`, `upgrade.ts`, `lease-length.ts` and
+ *   `secrets.ts`, `dependents.ts`, `priorities.ts`, `guardrails.ts`, `curves.ts`, `users.ts`, `tokens.ts`, `configs.ts`, `rollout-plans.ts`, `tenant-rollouts.ts`, `objectives.ts`, `usage.ts` with `node-load.ts`, `bills.ts`, `hot-keys.ts`, `losses.ts`, `slow-log.ts`, `workloads.ts`, `upgrade.ts`, `lease-length.ts`, `stop.ts` and
  *   `peers.ts`.
  *   `shard-views.ts` says how shards and moves are; `words.ts`, `serving.ts` and `key-words.ts` say such things to
  *   people, and `redaction.ts` keeps secrets out of records.

@@ -193,6 +193,7 @@ function nodeView(
   const refused = account?.refused ?? [];
   const isUnfenced =
     fleet.isDown(value.id) && !fleet.isStopped(value.id) && !fleet.fences.canBeFenced(value);
+  const isStopped = fleet.state.isStopping(value.id);
   const work = isAlive ? account?.work : undefined;
   return {
     ...record,
@@ -205,7 +206,9 @@ function nodeView(
     ...(passedOver.length === 0 ? {} : { passedOver: [...passedOver] }),
     isAlive,
     ...(isAlive && heartbeat?.hasNoLease === true ? { hasNoLease: true } : {}),
-    ...(isUnfenced ? { isUnfenced } : {}),
+    ...(isAlive && heartbeat?.isLoading === true ? { isLoading: true } : {}),
+    ...(isStopped ? { isStopped } : {}),
+    ...(isUnfenced && !isStopped ? { isUnfenced } : {}),
     heardAgoMs: heardAgoMs ?? null,
     usedBytes: heartbeat?.usedBytes ?? 0,
     opsPerSecond: isAlive ? opsOf(heartbeat) : 0,

@@ -39,6 +39,7 @@ import {
   usageSchema,
   tenantLossesSchema,
 } from './views.ts';
+import { STOP_OPERATIONS } from './stop-operations.ts';
 import { TOKEN_OPERATIONS } from './token-operations.ts';
 import { overlapMs, secretHash, USER_OPERATIONS } from './user-operations.ts';
 import { WORK_OPERATIONS } from './work-operations.ts';
@@ -418,6 +419,7 @@ export const OPERATIONS = [
   ...USER_OPERATIONS,
   ...TOKEN_OPERATIONS,
   ...WORK_OPERATIONS,
+  ...STOP_OPERATIONS,
 
   operation(
     'meta.peers',

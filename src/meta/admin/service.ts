@@ -26,6 +26,7 @@ import type { Reading, Writing } from './handlers.ts';
 import type { AdminHost } from './host.ts';
 import { hotKeyReads } from './hot-keys.ts';
 import { leaseWrites } from './lease-length.ts';
+import { stopWrites } from './stop.ts';
 import { moveReads, moveWrites } from './moves.ts';
 import { nodeReads, nodeWrites } from './nodes.ts';
 import { changePeers, isPeerChange, PEER_CHANGES } from './peers.ts';
@@ -76,6 +77,7 @@ const writes = {
   ...nodeWrites,
   ...moveWrites,
   ...leaseWrites,
+  ...stopWrites,
   ...configWrites,
   ...rebalanceWrites,
   ...objectiveWrites,

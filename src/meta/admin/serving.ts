@@ -24,6 +24,20 @@ export function* servingProblems({
   const silentMs = grantedMs(withLease(LEASE_TIMES, leaseMs)) + TIMING.leaseDueMs;
   const named = (matches: (node: NodeView) => boolean) =>
     members.filter(matches).map(({ name }) => name);
+  const stopped = named(({ isStopped }) => isStopped === true);
+  if (stopped.length > 0) {
+    yield {
+      finding: `the cluster was stopped, and waits for ${few(stopped)}`,
+      remedy: `Start each with its data directory or, to give up its data: cachectl node remove ${stopped[0]} --force`,
+    };
+  }
+  const loading = named(({ isLoading }) => isLoading === true);
+  if (loading.length > 0) {
+    yield {
+      finding: `saved data is being loaded on ${few(loading)}`,
+      remedy: 'Wait for the load.',
+    };
+  }
   const unfenced = named(({ isUnfenced }) => isUnfenced === true);
   if (unfenced.length > 0) {
     yield {

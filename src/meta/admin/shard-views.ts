@@ -76,9 +76,9 @@ export function shardView(
   const isWhole =
     shard.replicas.length >= replicas &&
     copies.every(({ role, isAlive, isCaughtUp }) => role === 'learner' || (isAlive && isCaughtUp));
-  const isServed =
-    primary?.isAlive === true &&
-    context.fleet.members.get(primary.node)?.heartbeat?.hasNoLease !== true;
+  const { hasNoLease, isLoading } =
+    (primary && context.fleet.members.get(primary.node)?.heartbeat) ?? {};
+  const isServed = primary?.isAlive === true && hasNoLease !== true && isLoading !== true;
   return {
     ...shard,
     health: isServed ? (isWhole ? 'healthy' : 'degraded') : 'down',

@@ -114,6 +114,12 @@ export const nodeViewSchema = nodeRecordSchema.omit({ httpPort: true }).extend({
   hasNoLease: z.literal(true).optional().meta({
     description: 'It sends heartbeats, but reports that it has no lease and refuses requests.',
   }),
+  isLoading: z.literal(true).optional().meta({
+    description: 'It is loading the data of a warm restart, and its clients wait.',
+  }),
+  isStopped: z.literal(true).optional().meta({
+    description: 'It was stopped by `cluster stop`, and its shards wait for it.',
+  }),
   isUnfenced: z.literal(true).optional().meta({
     description: 'It is down but may still serve, so its shards cannot fail over.',
   }),

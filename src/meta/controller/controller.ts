@@ -17,7 +17,6 @@ import {
   hotKeysCallSchema,
   leaveCallSchema,
   nodeDetailsCallSchema,
-  readKnown,
   interruptionsCallSchema,
   lossesCallSchema,
   refusalsCallSchema,
@@ -38,14 +37,14 @@ import {
   type LeaseTimes,
   type LoadSample,
   type NodeDetailsCall,
-  type NodeFacts,
   type NodeId,
   type RefusalsCall,
   type WorkloadCall,
   type RegisterAnswer,
+  type RegisterCall,
   type WorkCall,
 } from '../../cluster/index.ts';
-import type { RpcOutcome, RpcSession } from '../../rpc/index.ts';
+import type { RpcSession } from '../../rpc/index.ts';
 import { invariant, localLagUs, type Runtime, type Timer } from '../../runtime/index.ts';
 import { HistoryLoop, UsageLoop } from '../history/index.ts';
 import { ObjectiveLoop, type AlertSink } from '../objectives/index.ts';
@@ -71,9 +70,13 @@ import { InterruptionLoop } from './interruptions.ts';
 import { LossLoop } from './losses.ts';
 import {
   type AdmissionView,
+  type Answer,
+  parsed,
+  unknownNode,
   firstToHear,
   EncodedMaps,
   NodeFeed,
+  recordOutcome,
   Registrations,
   SecurePorts,
 } from './nodes/index.ts';
@@ -99,7 +102,7 @@ export interface ControllerOptions extends LoopOptions {
 
 export const NODE_METHODS = [
   ...['node.register', 'node.heartbeat', 'node.report', 'node.fenced', 'node.leave'],
-  ...['node.busy', 'node.rejoin'],
+  ...['node.busy', 'node.rejoin', 'node.warm-restart'],
   ...['node.service-levels', 'node.hot-keys', 'node.request-times', 'node.details'],
   ...['node.losses', 'node.interruptions', 'node.work', 'node.workloads'],
   ...['node.guardrails', 'node.curves', 'node.refusals'],
@@ -118,8 +121,6 @@ export interface NodeAccount {
   /** What it is sent again and again, and does not take: topics of `PUSHES`. */
   readonly refused: readonly string[];
 }
-
-type Answer = (outcome: RpcOutcome) => void;
 
 interface Slot {
   readonly loop: ControllerLoop;
@@ -274,6 +275,7 @@ export class Controller {
     else if (method === 'node.fenced') this.#fenced(body, answer);
     else if (method === 'node.service-levels') this.#takeServiceLevels(body, answer);
     else if (method === 'node.leave') this.#leave(body, answer);
+    else if (method === 'node.warm-restart') recordOutcome(this.#host, this.#commits, body, answer);
     else this.#takeOwn(method, session, body, answer);
   }
 
@@ -289,7 +291,7 @@ export class Controller {
     const call = parsed(registerCallSchema, body, answer);
     if (call === undefined) return;
     this.#restore.restarted(call.facts.id, this.#nowUs());
-    if (!this.#refusesForRestore(answer)) this.#register(call.facts, answer);
+    if (!this.#refusesForRestore(answer)) this.#register(call, answer);
   }
 
   #rejoin(body: unknown, answer: Answer): void {
@@ -443,7 +445,7 @@ export class Controller {
     answer({ ok: true, body: busy.length === 0 ? body : { ...body, busy } });
   }
 
-  #register(facts: NodeFacts, answer: Answer): void {
+  #register(call: RegisterCall, answer: Answer): void {
     const { settings } = this.#host.state;
     if (settings === undefined) {
       const words = 'the cluster is being created';
@@ -457,8 +459,8 @@ export class Controller {
       heartbeatMs,
       leaseMs: rules.grantedMs(times),
     };
-    this.#leases.applied(facts.id, facts.bootId);
-    this.#registrations.add(facts, (error) => {
+    this.#leases.applied(call.facts.id, call.facts.bootId);
+    this.#registrations.add(call, (error) => {
       answer(error === undefined ? { ok: true, body } : { ok: false, error });
     });
   }
@@ -572,21 +574,4 @@ export class Controller {
   #log(level: 'warn', message: string, fields: Readonly<Record<string, string>>): void {
     this.#host.runtime.log.write(level, message, fields);
   }
-}
-
-function parsed<Schema extends z.ZodType>(
-  schema: Schema,
-  body: unknown,
-  answer: Answer,
-): z.output<Schema> | undefined {
-  const result = readKnown(schema, body);
-  if (result.success) return result.data;
-  const [issue] = result.error.issues;
-  const words = `${issue.path.join('.') || 'the body'}: ${issue.message}`;
-  answer({ ok: false, error: new CachectlError('ERR_CACHECTL_VALUE', words) });
-  return undefined;
-}
-
-function unknownNode(id: NodeId): CachectlError {
-  return new CachectlError('ERR_CACHECTL_NOT_FOUND', `node ${id} is not registered as alive`);
 }

@@ -10,7 +10,7 @@ import {
   QuotaLoop,
   RolloutLoop,
 } from './settings/index.ts';
-import { CapacityLoop, DeathLoop, FenceLoop, WitnessLoop } from './nodes/index.ts';
+import { CapacityLoop, DeathLoop, FenceLoop, StopLoop, WitnessLoop } from './nodes/index.ts';
 import { PromotionLoop, TrimLoop } from './failover/index.ts';
 
 export interface LoopOptions {
@@ -34,6 +34,7 @@ export function makeLoops(
     new BootstrapLoop(newCluster),
     new DeathLoop(),
     new FenceLoop(),
+    new StopLoop(),
     new PromotionLoop(times, rules),
     new AbsenceLoop(),
     new CapacityLoop(),

@@ -39,6 +39,7 @@ import {
   rolloutSchema,
   shardMapFault,
   shardSchema,
+  stopOrderSchema,
   tenantRolloutSchema,
   tenantSchema,
   usagePlaceSchema,
@@ -67,6 +68,7 @@ import {
   type Shard,
   type ShardId,
   type ShardMap,
+  type StopOrder,
   type Tenant,
   type TenantRollout,
   type UsagePlace,
@@ -131,6 +133,7 @@ export class ClusterState {
   #writesAtRisk = 0;
   readonly #shards = new Table<Shard, ShardId>(shardSchema, ({ id }) => id);
   readonly #nodes = new Table<NodeRecord, NodeId>(nodeRecordSchema, ({ id }) => id);
+  readonly #stops = new Table<StopOrder, NodeId>(stopOrderSchema, ({ id }) => id);
   readonly #tenants = new Table<Tenant, string>(tenantSchema, ({ name }) => name);
   readonly #namespaces = new Table<Namespace, string>(
     namespaceSchema,
@@ -241,6 +244,17 @@ export class ClusterState {
 
   get nodes(): ReadonlyMap<NodeId, NodeRecord> {
     return this.#nodes.byKey;
+  }
+
+  /** Some may be void: see `isStopping`. */
+  get stops(): ReadonlyMap<NodeId, StopOrder> {
+    return this.#stops.byKey;
+  }
+
+  /** Whether `cluster stop` has ordered the node's last process to stop, and it is still waited for. */
+  isStopping(node: NodeId): boolean {
+    const order = this.stops.get(node);
+    return order !== undefined && order.bootId === this.nodes.get(node)?.bootId;
   }
 
   get tenants(): ReadonlyMap<string, Tenant> {
@@ -496,6 +510,8 @@ export class ClusterState {
         return this.#tenantRollouts;
       case METADATA_KEYS.rolloutPlans:
         return this.#rolloutPlans;
+      case METADATA_KEYS.stops:
+        return this.#stops;
       case METADATA_KEYS.moves:
         return this.#moves;
       case METADATA_KEYS.objectives:

@@ -85,6 +85,8 @@ function restoredState(
     byKey.set(key, { key, value: JSON.stringify(record), createRevision, modRevision: revision });
   };
   byKey.delete(METADATA_KEYS.moved);
+  // Data that was saved in the old cluster is not loaded in this one, so nothing waits for it.
+  for (const key of byKey.keys()) if (key.startsWith(METADATA_KEYS.stops)) byKey.delete(key);
   const settings = storedSettingsSchema.nullable().parse(read(METADATA_KEYS.settings));
   if (settings !== null) put(METADATA_KEYS.settings, storedSettings({ ...settings, id }));
   const mapEpoch = epochSchema.parse(read(METADATA_KEYS.epoch) ?? 0);

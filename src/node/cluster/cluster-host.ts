@@ -1,4 +1,5 @@
 /** What the cluster's part in a node needs of the others. */
+import type { SavedShards } from '../../cluster/index.ts';
 import type { Domain, Engine } from '../../engine/index.ts';
 import type { Address, Connection, Runtime } from '../../runtime/index.ts';
 import type { Command } from '../command/command.ts';
@@ -6,7 +7,7 @@ import type { Interruptions } from '../command/interruptions.ts';
 import type { BlockedClients } from '../connection/blocked-clients.ts';
 import type { Session } from '../connection/session.ts';
 import type { Front } from '../front.ts';
-import type { KeyRate } from '../hot-keys/tracker.ts';
+import type { ReportedHotKeys } from '../reports/hot-key-reports.ts';
 import type { WorkloadSample } from '../hot-keys/workload-sample.ts';
 import type { RequestTimes } from '../monitoring/request-times.ts';
 import type { ProcessFacts } from '../process-facts.ts';
@@ -47,6 +48,16 @@ export interface ClusterHost extends EntranceNode, ReplicatingNode {
   };
   /** Undefined unless the node is a proxy. */
   readonly front: Front | undefined;
+  /** Undefined without warm restarts. */
+  readonly warmRestart:
+    | {
+        readonly offer: SavedShards | undefined;
+        readonly isLoading: boolean;
+        readonly isBlocking: boolean;
+        mapChanged(): void;
+        whenLoaded(callback: () => void): void;
+      }
+    | undefined;
   readonly runtime: Runtime;
   readonly blocked: BlockedClients<Session>;
   readonly options: { readonly listen: Address };
@@ -76,12 +87,7 @@ export interface ClusterHost extends EntranceNode, ReplicatingNode {
   readonly pubSub: EntranceNode['pubSub'] & {
     endShardChannels(isServed: (slot: number, session: Session) => boolean): void;
   };
-  readonly hotKeys: {
-    readonly workload: WorkloadSample;
-    leading(): readonly KeyRate[];
-    leadingOfMinute(): readonly KeyRate[];
-    isHot(rate: KeyRate): boolean;
-  };
+  readonly hotKeys: ReportedHotKeys & { readonly workload: WorkloadSample };
   /** To be called after a change to `settings`. */
   settingsChanged(): void;
   /** Says in the log where everybody may do everything. */

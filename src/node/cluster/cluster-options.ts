@@ -59,6 +59,8 @@ export interface ClusterOptions {
   readonly entry?: { readonly tenant: string; readonly name: string };
   /** The name or the address of the node is another's, and has been for a while. */
   readonly onRefused?: (error: CachectlError) => void;
+  /** `cluster stop` has ordered the node to stop. Called once; whoever runs the node is to stop it. */
+  readonly onStopOrdered?: (keepsRunning: boolean) => void;
   /** Replaced by tests, which put mistakes in their place. */
   readonly leaseRules?: LeaseRules;
   readonly witnessRules?: WitnessRules;

@@ -11,6 +11,7 @@ import {
   type NodeFacts,
   type NodeId,
   type Push,
+  type SavedShards,
   type SecurePort,
   type ShardId,
 } from '../../cluster/index.ts';
@@ -28,9 +29,13 @@ import { type Ranges, Replication } from '../replication/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { SessionOutput } from '../connection/session-output.ts';
 import { Guardrails } from '../guardrails/index.ts';
-import { toldKeys } from '../hot-keys/told-keys.ts';
 import { Carriers, DepartedNodes, LastClients } from '../client-compat/index.ts';
-import { HeartbeatReport, RegularReports, type NodeReport } from '../reports/index.ts';
+import {
+  HeartbeatReport,
+  HotKeyReports,
+  RegularReports,
+  type NodeReport,
+} from '../reports/index.ts';
 import { Entrance, Secrets, Shedding, TenantLimits, Tenants } from '../tenants/index.ts';
 import { BusyNodes } from './busy-nodes.ts';
 import { BusyNotice } from './busy-notice.ts';
@@ -61,6 +66,7 @@ import { ownShareOf, ReplicatedShards } from './replicated-shards.ts';
 import { Router } from './router.ts';
 import { Routing } from './routing.ts';
 import type { ShardSizes } from './shard-sizes.ts';
+import { Stopping } from './stopping.ts';
 import type { Topology } from './topology.ts';
 import { WholeCopies } from './whole-copies.ts';
 
@@ -81,6 +87,7 @@ export class Cluster implements MetaLinkHandler {
   readonly publications: Publications;
   readonly guardrails: Guardrails;
   readonly busyNodes: BusyNodes;
+  readonly stopping: Stopping;
   /** The cluster's clock at the batch under way. */
   nowUs = 0;
   /** Whether the node may act as a primary, at the batch under way. */
@@ -101,9 +108,7 @@ export class Cluster implements MetaLinkHandler {
   readonly #sizes: ShardSizes;
   readonly #report: HeartbeatReport;
   readonly #replicaEndpoint: ReplicaEndpoint;
-  #hasToldHotKeys = false;
-  /** What it does before it ends; undefined: it goes on. */
-  #parting: Parting | undefined;
+  readonly #hotKeyReports = new HotKeyReports(this);
   /** Others are to take over what it has copies of. */
   #isEmptying = false;
   #link: MetaLink | undefined;
@@ -124,6 +129,7 @@ export class Cluster implements MetaLinkHandler {
     this.#node = node;
     this.#runtime = withContinuousClock(node.runtime);
     this.self = nodeIdOfName(options.name);
+    this.stopping = new Stopping(node, () => this.#beginParting());
     this.busyNodes = new BusyNodes(node.runtime.clock);
     this.#witness = new Witness(node.runtime, options.witnessRules ?? WITNESS_RULES);
     this.routing = new Routing(this.self, options.routingRules, options.speaksTls);
@@ -261,16 +267,13 @@ export class Cluster implements MetaLinkHandler {
 
   /** Gives its shards away first, and serves until then. */
   stop(done: () => void): void {
-    const { front } = this.#node;
-    if (this.#link === undefined) {
-      this.#end(done);
-      return;
-    }
-    if (front !== undefined) {
-      front.drain(() => this.#end(done));
-      return;
-    }
-    this.#parting ??= new Parting({
+    if (this.#link === undefined) this.#end(done);
+    else this.stopping.stop(() => this.#end(done));
+  }
+
+  #beginParting(): Parting | undefined {
+    if (this.#link === undefined) return undefined;
+    return new Parting({
       timers: this.#runtime.timers,
       routing: this.routing,
       link: this.#link,
@@ -283,7 +286,6 @@ export class Cluster implements MetaLinkHandler {
         this.#link?.factsChanged();
       },
     });
-    this.#parting.whenOver(() => this.#end(done));
   }
 
   #end(done: () => void): void {
@@ -298,9 +300,9 @@ export class Cluster implements MetaLinkHandler {
     else this.#link.stop(end);
   }
 
-  /** The node serves metrics and health there from now on. */
-  servesHttpAt(port: number): void {
-    this.#link?.tellHttpPort(port);
+  /** What the leader is told of the node from now on. */
+  tellDetails(details: Parameters<MetaLink['tellDetails']>[0]): void {
+    this.#link?.tellDetails(details);
   }
 
   /** Undefined until the node has been registered. */
@@ -340,7 +342,8 @@ export class Cluster implements MetaLinkHandler {
   }
 
   #isOpenAt(nowUs: number): boolean {
-    return this.hasTenants && this.#link?.lease.isHeld(nowUs) === true;
+    const isReady = this.hasTenants && this.#node.warmRestart?.isBlocking !== true;
+    return isReady && this.#link?.lease.isHeld(nowUs) === true;
   }
 
   /** A part of a transaction or a script has read or changed a key of this slot. */
@@ -372,7 +375,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   /** How many keys of a database are shown to a client: of its port's role, as all that it sees. */
-  itemsShownTo({ isToReplica }: Session, domain: Domain): number {
+  itemsShownTo({ isToReplica }: Pick<Session, 'isToReplica'>, domain: Domain): number {
     if (!isToReplica) return this.#sizes.itemsLed(domain);
     const copies = this.routing.map.shards.filter((it) => roleOf(it, this.self) === 'replica');
     return copies.reduce((items, { id }) => items + this.#sizes.itemsOf(domain, id), 0);
@@ -411,17 +414,7 @@ export class Cluster implements MetaLinkHandler {
 
   /** Tells the leader which keys are used most: to be called about once a second. */
   tellHotKeys(): void {
-    const { hotKeys } = this.#node;
-    const { map, shardBySlot } = this.routing;
-    const keys = toldKeys(
-      // The name of a deleted tenant may have a new owner, who must not see its keys.
-      hotKeys.leading().filter(({ key }) => this.tenants.hasDomain(key.domain)),
-      hotKeys.leadingOfMinute().filter(({ key }) => this.tenants.hasDomain(key.domain)),
-      (slot) => map.shards.at(shardBySlot[slot])?.id,
-      (rate) => hotKeys.isHot(rate),
-    );
-    if (keys.length > 0 || this.#hasToldHotKeys) this.#link?.reports.tellHotKeys(keys);
-    this.#hasToldHotKeys = keys.length > 0;
+    this.#hotKeyReports.tell(this.#node.hotKeys, this.#link?.reports);
   }
 
   /** Has clients forget what they have read where nobody would tell them any more that it changes. */
@@ -436,6 +429,7 @@ export class Cluster implements MetaLinkHandler {
   report(): NodeReport {
     this.#busyNotice.heartbeatSent(this.#node.runtime.clock.monotonicUs());
     const report = this.#report.next();
+    if (this.#node.warmRestart?.isLoading === true) return { ...report, isLoading: true };
     const isRefusing = !this.isOpenNow() && this.leaseDueMs() === 0;
     return isRefusing ? { ...report, hasNoLease: true } : report;
   }
@@ -479,6 +473,7 @@ export class Cluster implements MetaLinkHandler {
     this.tenants.mapChanged(nodes.length, this.#sizes.lead(map, this.self), nowUs);
     this.#freezes.mapChanged(map);
     this.states.mapChanged(map, this.routing.nodes);
+    this.#node.warmRestart?.mapChanged();
     this.#warnMisled();
     for (const { id } of map.shards) {
       if (!this.#mayServe(id)) this.routing.setFrozen(id, true);
@@ -488,7 +483,7 @@ export class Cluster implements MetaLinkHandler {
     this.#memoryForCopies.mapChanged(map, this.self);
     this.#node.engine.ownShare = ownShareOf(map, this.routing.nodes, this.self);
     this.#releaseHeld();
-    this.#parting?.mapChanged();
+    this.stopping.mapChanged();
   }
 
   onTenants(push: Push<'tenants'>): void {
@@ -503,6 +498,21 @@ export class Cluster implements MetaLinkHandler {
     this.entrance.keepOut();
     if (isFirst) this.#node.front?.mapChanged();
     if (isFirst) this.#node.warnIfOpen('one: cachectl tenant rotate-secret default');
+  }
+
+  saved(): SavedShards | undefined {
+    return this.#node.warmRestart?.offer;
+  }
+
+  /** The load of a warm restart is over. The quota shares do not reflect it yet. */
+  shardsLoaded(): void {
+    this.tenants.mapChanged(this.routing.nodes.size, true, this.clockUs());
+    this.#releaseHeld();
+  }
+
+  onStop(push: Push<'stop'>): void {
+    if (!this.stopping.order(push, this.routing.map.epoch)) return;
+    this.options.onStopOrdered?.(push.keepsRunning);
   }
 
   onAccess(push: Push<'access'>): void {

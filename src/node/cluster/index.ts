@@ -10,7 +10,7 @@
  *   Clients see `topology.ts`, `told-slots.ts`, `endpoints.ts`,
  *   `replica-endpoint.ts` and `whole-copies.ts`.
  * - A shard that moves: `freezes.ts` and `held-back.ts` (its clients are blocked), `proxied.ts` (a proxy's
- *   requests are returned) and `parting.ts` (graceful shutdown).
+ *   requests are returned) and `stopping.ts` with `parting.ts` (graceful shutdown).
  * - Replicas: `replicated-shards.ts` with `replication-options.ts`, `shard-sizes.ts` and
  *   `memory-for-copies.ts`; `durability.ts` and `doubtful-replies.ts` decide when a reply may be sent.
  * - Notifications: `publications.ts` (Pub/Sub) and `earshot.ts` (invalidations).

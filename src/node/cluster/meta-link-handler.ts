@@ -1,5 +1,5 @@
 /** What `MetaLink` needs from its node, and tells it. */
-import type { Epoch, HeartbeatAnswer, Push } from '../../cluster/index.ts';
+import type { Epoch, HeartbeatAnswer, Push, SavedShards } from '../../cluster/index.ts';
 import type { NodeReport } from '../reports/node-report.ts';
 import type { ConfirmFences, ReportPositions } from './push-answers.ts';
 
@@ -29,6 +29,9 @@ export interface MetaLinkHandler {
   onRejoined?(firstEpoch: Epoch): void;
   /** Absent: no promises are given here, so a fence holds at once. */
   onFence?(push: Push<'fence'>, confirm: ConfirmFences): void;
+  /** What a warm restart offers with the registration. */
+  saved?(): SavedShards | undefined;
+  onStop?(push: Push<'stop'>): void;
   onSeal(push: Push<'seal'>, answer: ReportPositions): void;
   onFreeze(push: Push<'freeze'>, answer: ReportPositions): void;
   onThaw(push: Push<'thaw'>): void;

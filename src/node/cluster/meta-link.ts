@@ -276,7 +276,7 @@ export class MetaLink {
     this.#isRegistering = true;
     this.#registerTimer?.cancel();
     const connection = this.#connections;
-    const call: RegisterCall = { facts: this.#options.facts };
+    const call: RegisterCall = { facts: this.#options.facts, saved: this.#handler.saved?.() };
     this.#client.call(
       'node.register',
       call,
@@ -353,9 +353,9 @@ export class MetaLink {
     );
   }
 
-  /** Where the node serves HTTP from now on. */
-  tellHttpPort(httpPort: number): void {
-    this.#details.servesHttpAt(httpPort);
+  /** What the leader is told of the node from now on. */
+  tellDetails(details: Pick<NodeDetailsCall, 'httpPort' | 'savesData'>): void {
+    this.#details.add(details);
   }
 
   /** The leader is told what the last push of the topic had that this node does not know. */
@@ -510,6 +510,9 @@ export class MetaLink {
         break;
       case 'throttle':
         this.#parse(topic, PUSHES.throttle, body, (push) => handler.onThrottle(push));
+        break;
+      case 'stop':
+        this.#parse(topic, PUSHES.stop, body, (push) => handler.onStop?.(push));
         break;
       case 'objectives':
         this.#parse(topic, PUSHES.objectives, body, (push) => handler.onObjectives?.(push));

@@ -69,6 +69,12 @@ export class Parting {
     else this.#waiting.push(callback);
   }
 
+  /** The whole cluster stops, so nobody will take anything over. */
+  cutShort(): void {
+    this.#timer?.cancel();
+    this.#part();
+  }
+
   /** To be called with each map. */
   mapChanged(): void {
     const { map, self } = this.#host.routing;

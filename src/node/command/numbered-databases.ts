@@ -52,7 +52,7 @@ export class Databases {
   }
 
   /** The database of this number in the client's key space, or the error that there is none. */
-  find({ namespace }: Session, number: number): Domain | string {
+  find({ namespace }: Pick<Session, 'namespace'>, number: number): Domain | string {
     if (number < 0 || number >= this.count) return ERRORS.noDatabase;
     const { cluster } = this.#node;
     const domain =

@@ -54,7 +54,7 @@ function saving(name: string, arity: number, syntax: string, since: string): Nod
     name,
     arity,
     flags: ['admin', 'noscript', 'no_async_loading', ...(name === 'save' ? NO_MULTI : [])],
-    summary: 'Not supported: there is no persistence.',
+    summary: 'Not supported: data is saved only at shutdown, with --warm-restart.',
     since,
     syntax,
     ...(name === 'save' ? { notInTransaction: ERRORS.notInTransaction } : {}),
@@ -108,7 +108,8 @@ export const ABSENT_COMMANDS: readonly NodeCommand[] = [
     flags: ['loading', 'stale', 'fast'],
     categories: ['admin', 'dangerous'],
     tips: ['nondeterministic_output'],
-    summary: "Returns the node's start time in Unix seconds, because there is no persistence.",
+    summary:
+      "Returns the node's start time in Unix seconds, because nothing is saved while it runs.",
     since: '1.0.0',
     syntax: '',
     run: lastSave,

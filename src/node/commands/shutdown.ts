@@ -11,19 +11,21 @@ const SLEEP_SECONDS_MAX = 3600;
 /** There is no reply but the end of the connection. */
 function shutdown(call: Call, node: NodeParts): void {
   const words = Array.from({ length: call.count - 1 }, (_, index) => call.word(index + 1));
-  const { onShutdown } = node.options;
+  const { onShutdown, savesAtShutdown = false } = node.options;
   if (words.includes('abort') && words.length === 1) {
     call.fail('ERR No shutdown in progress.');
   } else if (words.some((word) => !['nosave', 'save', 'now', 'force'].includes(word))) {
     call.fail(ERRORS.syntax);
-  } else if (words.includes('save')) {
+  } else if (words.includes('save') && words.includes('nosave')) {
+    call.fail(ERRORS.syntax);
+  } else if (words.includes('save') && !savesAtShutdown) {
     call.fail('ERR persistence is not supported: use SHUTDOWN NOSAVE');
   } else if (onShutdown === undefined) {
     call.fail('ERR Errors trying to SHUTDOWN. Check logs.');
   } else {
     call.session.block({ reason: 'shutdown' });
     node.runtime.log.write('info', 'a client sent SHUTDOWN');
-    onShutdown();
+    onShutdown(!words.includes('nosave'));
   }
 }
 
@@ -69,7 +71,7 @@ export const SHUTDOWN_COMMANDS: readonly NodeCommand[] = [
     flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'allow_busy'],
     group,
     summary:
-      'Shuts the node down gracefully, like SIGTERM: in a cluster it hands over its shards first.',
+      'Shuts the node down gracefully, like SIGTERM: in a cluster it hands over its shards first. With --warm-restart it saves its data, unless NOSAVE is given.',
     since: '1.0.0',
     complexity: 'O(1)',
     syntax: '[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]',

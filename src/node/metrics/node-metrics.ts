@@ -111,6 +111,15 @@ export const NODE_METRICS: readonly Row[] = [
     'Plaintext connections to other cluster members, if the process has certificates.',
     ({ node }) => node.runtime.network.tls?.plainMembers,
   ),
+  gauge(
+    'warm_restart_keys',
+    'Saved keys that were loaded or dropped at the start. Only with --warm-restart.',
+    ({ node }) =>
+      Object.entries(node.warmRestart?.keys ?? {}).map(([outcome, keys]) =>
+        sample(keys, { outcome }),
+      ),
+    ['outcome'],
+  ),
   counter('hits_total', 'Reads that found their key (hits).', ofTenants('hits'), BY_TENANT),
   counter(
     'misses_total',

@@ -195,7 +195,7 @@ function engine(node: NodeParts, { domain }: Session): readonly Field[] {
 
 function persistence(node: NodeParts): readonly Field[] {
   return [
-    ['loading', 0],
+    ['loading', Number(node.warmRestart?.isBlocking === true)],
     ['async_loading', 0],
     ['rdb_changes_since_last_save', node.changes],
     ['rdb_bgsave_in_progress', 0],

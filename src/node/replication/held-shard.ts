@@ -67,6 +67,8 @@ export class HeldShard {
   #writesFrom = 0;
   /** Whether the stream has had changes of collections since this node holds the shard. */
   hasEdits = false;
+  /** The primary is storing saved records, which are not in the stream: nobody may follow yet. */
+  isLoading = false;
   /** Monotonic: since when this node has been the shard's primary. */
   leadsSinceUs = 0;
   /** Monotonic: when another took its place last, or nobody, without all that was written here. */
@@ -111,6 +113,10 @@ export class HeldShard {
   /** What is left of an earlier time is being removed: nothing can be served yet. */
   get isClearing(): boolean {
     return 'isClearing' in this.#copy && this.#copy.isClearing;
+  }
+
+  get mayBeFollowed(): boolean {
+    return !this.isClearing && !this.isLoading;
   }
 
   get position(): StreamPosition {
@@ -202,6 +208,7 @@ export class HeldShard {
   /** Its copy is to be made anew: of what is there all up to `kept` stays until it is replaced. */
   beginAnew(kept: StreamPosition): void {
     this.#copy = kept.epoch > 0 ? { kind: 'renewing', kept, isLacking: false } : EMPTY;
+    this.isLoading = false;
     this.copiedBytes = 0;
     this.writes = 0;
     this.#writesFrom = 0;

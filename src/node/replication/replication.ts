@@ -350,6 +350,7 @@ export class Replication {
 
   /** What waits for replicas waits in vain: unless the shard was handed over with all of it. */
   #stepDown(held: HeldShard, { primary, handedOver }: Shard): void {
+    held.isLoading = false;
     this.#dropSources(held);
     this.#data.assign(held);
     const isHandedOver = primary !== null && handedOver === held.epoch;
@@ -455,6 +456,12 @@ export class Replication {
   mayEvict(domain: Domain, octets: Uint8Array, start: number, end: number): boolean {
     const held = this.#bySlot[slotIn(domain, octets, start, end)];
     return held?.role === 'primary' && !held.isFrozen;
+  }
+
+  /** The saved records of a shard that this node leads are its own from now on, or are removed. */
+  endLoad(held: HeldShard, isKept: boolean): void {
+    held.isLoading = false;
+    this.#data.lead(held, !isKept);
   }
 
   /** Writes to the shard are held back no longer. */

@@ -240,7 +240,7 @@ export class SourceLink {
     }
     const held = this.#host.held(shard);
     const { node } = this;
-    const isPrimary = held?.role === 'primary' && held.epoch === epoch && !held.isClearing;
+    const isPrimary = held?.role === 'primary' && held.epoch === epoch && held.mayBeFollowed;
     if (!isPrimary || node === undefined || !held.watchers.has(node)) {
       return this.#refuse(shard, epoch, "this node's shard map does not allow following it");
     }

@@ -12,6 +12,7 @@ export type NodeReport = Pick<
   | 'measures'
   | 'unreached'
   | 'hasNoLease'
+  | 'isLoading'
 >;
 
 /** The report without what a leader of an earlier release does not know, and refuses. */
@@ -19,6 +20,7 @@ export function forOlderLeader({
   unreached: _unreached,
   measures: _measures,
   hasNoLease: _hasNoLease,
+  isLoading: _isLoading,
   tenants,
   ...report
 }: NodeReport): NodeReport {

@@ -1,4 +1,5 @@
 /** What the leader is told of a node once a session, and when it changes. */
+import { isDeepStrictEqual } from 'node:util';
 import {
   FEATURE_VERSION,
   type NodeDetailsCall,
@@ -25,9 +26,9 @@ export class OwnDetails {
     this.#details = { ...takes, ...(secure === undefined ? {} : { secure }) };
   }
 
-  /** Where the node serves HTTP from now on. */
-  servesHttpAt(httpPort: number): void {
-    this.#details = { ...this.#details, httpPort };
+  add(details: Pick<NodeDetailsCall, 'httpPort' | 'savesData'>): void {
+    const next = { ...this.#details, ...details };
+    if (!isDeepStrictEqual(next, this.#details)) this.#details = next;
   }
 
   passedOverOf(topic: PushTopic): readonly string[] {

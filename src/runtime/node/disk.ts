@@ -18,8 +18,8 @@ import { type AppendFile, type Disk, type Done, type FileLock, SystemError } fro
  * @param rootDirectory made by the first `makeDirectory` where it is missing; relative to the
  *   process' working directory at this call.
  */
-export function createDisk(rootDirectory: string): Disk {
-  return new NodeDisk(nodePath.resolve(rootDirectory));
+export function createDisk(rootDirectory: string, fileMode = 0o640): Disk {
+  return new NodeDisk(nodePath.resolve(rootDirectory), fileMode);
 }
 
 /** Directories that this process has made durable: a sync takes long, and one is enough. */
@@ -27,15 +27,17 @@ const durable = new Set<string>();
 
 class NodeDisk implements Disk {
   readonly #root: string;
+  readonly #fileMode: number;
 
-  constructor(root: string) {
+  constructor(root: string, fileMode: number) {
     this.#root = root;
+    this.#fileMode = fileMode;
   }
 
   openAppend(path: string, done: Done<AppendFile>): void {
     const full = this.#resolve(path, done);
     if (full === undefined) return;
-    fs.open(full, 'a', 0o640, (error, fd) => {
+    fs.open(full, 'a', this.#fileMode, (error, fd) => {
       if (error) fail(done, error, 'open', full);
       else done(undefined, new NodeAppendFile(fd, full));
     });

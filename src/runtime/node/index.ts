@@ -29,6 +29,8 @@ export type { LogOptions } from './log.ts';
 export interface NodeRuntimeOptions {
   /** All paths of `disk` are below this directory. Default: the working directory. */
   dataDirectory?: string;
+  /** Permissions of the files that it creates. Default: 0o640. */
+  fileMode?: number;
   log?: LogOptions;
   /** Default: the process's own. */
   network?: Network | ((log: Log) => Network);
@@ -51,7 +53,7 @@ export function createRuntime(options: NodeRuntimeOptions = {}): Runtime {
     timers,
     random,
     network: typeof given === 'function' ? given(log) : given,
-    disk: createDisk(options.dataDirectory ?? '.'),
+    disk: createDisk(options.dataDirectory ?? '.', options.fileMode),
     crypto,
     processor,
     log,

@@ -13,6 +13,18 @@ export const choice = <T extends string>(values: readonly T[]): Kind<T> => ({
   format: (value) => value,
 });
 
+const ANSWERS = new Map([
+  ...['yes', 'true', 'on', '1'].map((text) => [text, true] as const),
+  ...['no', 'false', 'off', '0'].map((text) => [text, false] as const),
+]);
+
+export const yesOrNo: Kind<boolean> = {
+  label: 'yes|no',
+  form: 'yes or no',
+  parse: (text) => ANSWERS.get(text.trim().toLowerCase()),
+  format: (value) => (value ? 'yes' : 'no'),
+};
+
 export const word = (form: string, pattern: RegExp): Kind<string> => ({
   label: '<word>',
   form,

@@ -16,6 +16,8 @@ export interface Setting<T, Default extends T | undefined = T | undefined> {
   readonly default: Default;
   /** Under which heading the help shows it. */
   readonly group?: string;
+  /** Its flag takes no value: `--name`, or `--no-name`. */
+  readonly isSwitch?: boolean;
   /** Not a flag: other users of the machine see the flags of a process. */
   readonly secret?: boolean;
   /** A part of it may be secret: it is never shown, though it may be a flag. */
@@ -41,20 +43,22 @@ export const environmentName = (name: string): string =>
 /** Their values stay text here, so that one place reads all sources. */
 export function flagsOf(
   settings: Settings,
-): Record<string, Interfaces.OptionFlag<string | undefined>> {
+): Record<string, Interfaces.OptionFlag<string | undefined> | Interfaces.BooleanFlag<boolean>> {
   const open = Object.entries(settings).filter(([, { secret }]) => !secret);
   return Object.fromEntries(
-    open.map(([name, { kind, summary, default: fallback, group }]) => [
-      name,
-      Flags.string({
+    open.map(([name, { kind, summary, default: fallback, group, isSwitch }]) => {
+      const help = {
         summary:
           fallback === undefined
             ? `${summary} [env: ${environmentName(name)}]`
             : `${summary} [default: ${kind.format(fallback) || 'none'}, env: ${environmentName(name)}]`,
-        helpValue: kind.label,
         ...(group === undefined ? {} : { helpGroup: group }),
-      }),
-    ]),
+      };
+      const flag = isSwitch
+        ? Flags.boolean({ ...help, allowNo: true })
+        : Flags.string({ ...help, helpValue: kind.label });
+      return [name, flag];
+    }),
   );
 }
 
@@ -116,6 +120,7 @@ export function readSettings<S extends Settings>(settings: S, sources: Sources):
     const inEnvironment = secret === true ? secretOf(variable, given, sources) : given;
     const inFile = sources.file?.get(name);
     if (typeof flag === 'string') values[name] = valueOf(kind, flag, `--${name}`, isHidden);
+    else if (typeof flag === 'boolean') values[name] = flag;
     else if (inEnvironment) values[name] = valueOf(kind, inEnvironment, variable, isHidden);
     else if (inFile) values[name] = valueOf(kind, inFile.text, inFile.place, isHidden);
   }

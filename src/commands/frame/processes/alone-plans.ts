@@ -4,14 +4,14 @@
  *
  * They take the ports behind that of `--listen` for themselves.
  */
-import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import type { Address } from '../../../runtime/index.ts';
 import { flagsFor } from './flags-for.ts';
 import { address } from '../input/kinds.ts';
 import { metaSettings } from '../serve/meta-settings.ts';
 import { nodeSettings, type NodeSettingValues } from '../serve/node-settings.ts';
-import type { PartPlan } from './local-part.ts';
+import { directoryOfProcess } from '../serve/data-directory.ts';
+import { SAVES_VARIABLE, type PartPlan } from './local-part.ts';
 import { proxySettings } from '../serve/proxy-settings.ts';
 import { tlsSettings } from '../tls/tls-settings.ts';
 
@@ -20,25 +20,32 @@ const PROXY_INPUT_FACTOR = 2;
 /** The processes talk to each other on loopback: a certificate is for clients and HTTP only. */
 const INTERNAL = [`--announce-host=${HOST}`, '--tls-cluster=no'];
 
+export function ownMetaAddress(listen: Address, processes: number): Address {
+  return { host: HOST, port: listen.port + 1 + processes };
+}
+
 /**
  * In the order in which they start; those of one list start together.
  *
- * @param directory for what the cluster knows of itself; it is needed no more once they have ended
+ * @param directory for what the cluster knows of itself; it is kept only for a warm restart
+ * @param token of that cluster
  */
 export function alonePlans(
   values: NodeSettingValues & { readonly listen: Address },
   processes: number,
   directory: string,
+  token: string,
 ): ReadonlyArray<readonly PartPlan[]> {
   const { listen, http, memory } = values;
   const at = (index: number): string =>
     address.format({ host: HOST, port: listen.port + 1 + index });
-  const meta = at(processes);
-  const token = randomBytes(24).toString('base64url');
+  const meta = address.format(ownMetaAddress(listen, processes));
+  const dataDirectory = values['warm-restart'] === true ? values['data-dir'] : undefined;
   const environment = {
     ...{ CACHECTL_ADMIN_TOKEN: token, CACHECTL_META_TOKEN: token },
     // Those of another cluster, if any.
     ...{ CACHECTL_ADMIN_TOKEN_FILE: '', CACHECTL_META_TOKEN_FILE: '' },
+    ...(dataDirectory === undefined ? {} : { [SAVES_VARIABLE]: 'yes' }),
   };
   // Each has about as much to do for a request as a node, and several nodes are seldom busy at once.
   const proxies = Math.ceil(processes / 2);
@@ -83,6 +90,9 @@ export function alonePlans(
           ...[`--listen=${at(index)}`, `--meta=${meta}`, '--processes=1', ...limits],
           ...(memory === undefined ? [] : share('memory', processes)),
           ...[...INTERNAL, ...httpFlags(proxies + index)],
+          ...(dataDirectory === undefined
+            ? []
+            : [`--data-dir=${directoryOfProcess(dataDirectory, index)}`]),
           ...flagsFor(nodeSettings, others, OF_CLIENTS),
         ]),
       ),
@@ -100,7 +110,7 @@ export function alonePlans(
 /** What is given to each process by itself. */
 const OWN: ReadonlySet<string> = new Set([
   ...['name', 'listen', 'meta', 'memory', 'processes', 'http', 'max-input', 'max-unread'],
-  ...['announce-host', 'announce-port', 'announce-tls-port', 'tls-cluster'],
+  ...['announce-host', 'announce-port', 'announce-tls-port', 'tls-cluster', 'data-dir'],
 ]);
 /** The same, with what is about clients from elsewhere. */
 const OF_CLIENTS: ReadonlySet<string> = new Set([

@@ -10,6 +10,8 @@ export function flagsFor(
   return Object.entries(values).flatMap(([name, value]) => {
     const setting = Object.hasOwn(settings, name) ? settings[name] : undefined;
     if (setting === undefined || setting.secret === true || value === undefined) return [];
-    return except.has(name) ? [] : [`--${name}=${setting.kind.format(value)}`];
+    if (except.has(name)) return [];
+    if (setting.isSwitch === true) return [value === true ? `--${name}` : `--no-${name}`];
+    return [`--${name}=${setting.kind.format(value)}`];
   });
 }

@@ -33,11 +33,13 @@ export interface PartListener {
   onWords(part: LocalPart, words: string): void;
   /** It had served, and was not asked to stop. */
   onEnded(part: LocalPart, how: string): void;
-  /** A client has sent it `SHUTDOWN`, and means all processes behind the address. */
-  onShutdown?(): void;
+  /** `SHUTDOWN` or `cluster stop` has reached it, which means all processes of its node. */
+  onShutdown?(isSaveWanted: boolean): void;
 }
 
-export const SHUTDOWN_MESSAGE = 'shutdown';
+export const SHUTDOWN_MESSAGES = { save: 'shutdown', noSave: 'shutdown nosave' } as const;
+/** Set for a proxy whose nodes save their data when it passes `SHUTDOWN` on. */
+export const SAVES_VARIABLE = 'CACHECTL_PARTS_SAVE';
 
 const STOP_MS = 10_000;
 const WORDS_MAX = 4000;
@@ -55,6 +57,7 @@ export class LocalPart {
   #state: PartState = 'ended';
   #recovery: Timer | undefined;
   #isStopping = false;
+  #hasEndedWell = false;
 
   constructor(plan: PartPlan, listener: PartListener) {
     this.plan = plan;
@@ -72,6 +75,11 @@ export class LocalPart {
   /** 0 where there is no process. */
   get pid(): number {
     return this.#child?.pid ?? 0;
+  }
+
+  /** Whether its last process ended with exit code 0. */
+  get hasEndedWell(): boolean {
+    return this.#hasEndedWell;
   }
 
   /** What a person types to have it again. */
@@ -100,7 +108,8 @@ export class LocalPart {
       else this.#listener.onWords(this, String(chunk));
     });
     child.on('message', (message) => {
-      if (message === SHUTDOWN_MESSAGE) this.#listener.onShutdown?.();
+      const { save, noSave } = SHUTDOWN_MESSAGES;
+      if (message === save || message === noSave) this.#listener.onShutdown?.(message === save);
     });
     child.on('error', (error) => (words += error.message));
     const ended = closeOf(child).then(() => this.#onClosed(child));
@@ -178,6 +187,7 @@ export class LocalPart {
   #onClosed(child: ChildProcess): string {
     this.#recovery?.cancel();
     const how = child.signalCode ?? `exit code ${child.exitCode}`;
+    this.#hasEndedWell = child.exitCode === 0;
     const hadServed = this.#state !== 'starting';
     this.#state = 'ended';
     this.#child = undefined;

@@ -15,11 +15,19 @@ interface Course {
   timer: Timer | undefined;
 }
 
+/** Steps for a group whose first stage is its own meta peer. */
+export interface GroupHooks {
+  afterFirstStage(): Promise<void>;
+  /** Only after `afterFirstStage` has succeeded. */
+  beforeStop(): Promise<void>;
+}
+
 export class ProcessGroup implements PartListener {
   readonly #stages: ReadonlyArray<readonly LocalPart[]>;
   readonly #log: Log;
   readonly #courses = new Map<LocalPart, Course>();
-  readonly #shutdown = Promise.withResolvers<void>();
+  readonly #shutdown = Promise.withResolvers<boolean>();
+  #hooks: GroupHooks | undefined;
   #isStopping = false;
 
   /** @param stages in the order in which they start; they end the other way round */
@@ -29,10 +37,12 @@ export class ProcessGroup implements PartListener {
   }
 
   /** @throws {CachectlError} where any of them cannot start: then none runs */
-  async start(): Promise<void> {
+  async start(hooks?: GroupHooks): Promise<void> {
     try {
-      for (const parts of this.#stages) {
+      for (const [index, parts] of this.#stages.entries()) {
         await Promise.all(parts.map(async (part) => this.#start(part)));
+        if (index === 0) await hooks?.afterFirstStage();
+        this.#hooks = hooks;
       }
     } catch (error) {
       await this.stop();
@@ -44,6 +54,7 @@ export class ProcessGroup implements PartListener {
   async stop(): Promise<void> {
     this.#isStopping = true;
     for (const { timer } of this.#courses.values()) timer?.cancel();
+    await this.#hooks?.beforeStop();
     for (const parts of this.#stages.toReversed()) {
       await Promise.all(parts.map(async (part) => part.stop()));
     }
@@ -54,13 +65,19 @@ export class ProcessGroup implements PartListener {
     for (const part of this.#stages.flat()) if (part.state === 'running') part.signal(signal);
   }
 
-  /** Resolves when a client has asked the node to stop. */
-  get dismissed(): Promise<void> {
+  /** After `stop`: the names of the cache nodes that did not end with exit code 0. */
+  get failedNodes(): string[] {
+    const nodes = this.#stages.flat().filter(({ plan }) => plan.role === 'node');
+    return nodes.filter(({ hasEndedWell }) => !hasEndedWell).map(({ name }) => name);
+  }
+
+  /** Resolves when the node was asked to stop: with whether it is to save its data. */
+  get dismissed(): Promise<boolean> {
     return this.#shutdown.promise;
   }
 
-  onShutdown(): void {
-    this.#shutdown.resolve();
+  onShutdown(isSaveWanted: boolean): void {
+    this.#shutdown.resolve(isSaveWanted);
   }
 
   onWords(_: LocalPart, words: string): void {

@@ -7,6 +7,7 @@
  */
 import { CachectlError } from '../../../cluster/errors.ts';
 import type { Address } from '../../../runtime/index.ts';
+import { directoryOfProcess } from '../serve/data-directory.ts';
 import type { NodeSettingValues } from '../serve/node-settings.ts';
 import { partName } from './whole-name.ts';
 
@@ -34,6 +35,9 @@ export function processPlans(
     // Said in so many words: each of them reads the same environment.
     const own: NodeSettingValues = { ...values, processes: 1 };
     if (values.name !== undefined) own.name = partName(values.name, index + 1);
+    const { 'data-dir': directory, 'warm-restart': isWarm = false } = values;
+    if (isWarm && directory !== undefined) own['data-dir'] = directoryOfProcess(directory, index);
+    else delete own['data-dir'];
     for (const name of ADDRESSES) {
       const whole = values[name];
       if (whole !== undefined) own[name] = following(whole, index);

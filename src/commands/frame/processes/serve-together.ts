@@ -2,13 +2,18 @@
  * Several processes that serve as one node: they start and end together, and one that dies is started again.
  * This process only looks after them.
  */
+import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
+import { CachectlError } from '../../../cluster/errors.ts';
 import type { Address } from '../../../runtime/index.ts';
 import { createLog } from '../../../runtime/node/log.ts';
+import { alonePlans } from './alone-plans.ts';
 import { flagsFor } from './flags-for.ts';
 import { address } from '../input/kinds.ts';
 import type { PartPlan } from './local-part.ts';
-import { nodeSettings, type NodeSettingValues } from '../serve/node-settings.ts';
+import { directoryOfProcesses, openDataDirectory } from '../serve/data-directory.ts';
+import { nodeSettings, warmRestartOf, type NodeSettingValues } from '../serve/node-settings.ts';
+import { OwnCluster } from './own-cluster.ts';
 import { makeOwnDirectory } from './own-directory.ts';
 import { ProcessGroup } from './process-group.ts';
 import { processPlans, refuseBadPorts } from './process-plans.ts';
@@ -23,8 +28,10 @@ const UNSET = Object.fromEntries(
 );
 /** As long as a node may take that gives its shards to others. */
 const STOP_MS = 60_000;
+/** A save takes as long as the disk needs. The limit is left to whoever runs the node. */
+const SAVE_MS = 3_600_000;
 
-/** @throws {CachectlError} where any of them cannot start: then none runs */
+/** @throws {CachectlError} where any of them cannot start (then none runs), or cannot save its data */
 export async function serveTogether(given: NodeSettingValues, processes: number): Promise<void> {
   const format = given['log-format'] ?? (process.stderr.isTTY ? 'text' : 'json');
   const level = given['log-level'] ?? nodeSettings['log-level'].default;
@@ -37,11 +44,20 @@ export async function serveTogether(given: NodeSettingValues, processes: number)
     'log-format': format,
   };
   refuseBadPorts({ ...values, listen }, processes);
-  const directory = makeOwnDirectory('node');
+  const { 'data-dir': dataDirectory } = values;
+  const warmRestart = warmRestartOf(values);
+  const warning = dataDirectory && (await openDataDirectory(dataDirectory, processes, warmRestart));
+  if (warning) log.write('warn', warning);
+  const kept = warmRestart && dataDirectory ? directoryOfProcesses(dataDirectory) : undefined;
+  const directory = kept ?? makeOwnDirectory('node');
+  const token = randomBytes(24).toString('base64url');
+  const { policy = nodeSettings.policy.default } = values;
+  const hasOwnCluster = kept && values.meta === undefined;
+  const own = hasOwnCluster ? new OwnCluster({ listen, processes, token, policy, log }) : undefined;
   try {
     const stages =
       values.meta === undefined
-        ? (await import('./alone-plans.ts')).alonePlans({ ...values, listen }, processes, directory)
+        ? alonePlans({ ...values, listen }, processes, directory, token)
         : [processPlans(values, processes).map(planOf)];
     const secrets = secretsOf(values);
     const group = new ProcessGroup(
@@ -49,7 +65,7 @@ export async function serveTogether(given: NodeSettingValues, processes: number)
         plans.map((plan) => ({
           ...plan,
           environment: { ...UNSET, ...secrets, ...plan.environment },
-          stopMs: STOP_MS,
+          stopMs: kept && plan.role === 'node' ? SAVE_MS : STOP_MS,
         })),
       ),
       log,
@@ -57,13 +73,19 @@ export async function serveTogether(given: NodeSettingValues, processes: number)
     const stopped = untilServerStopped();
     // New certificates are to be read.
     process.on('SIGHUP', () => group.signal('SIGHUP'));
-    await group.start();
+    await group.start(own);
+    await Promise.race([own?.untilServing(), stopped, group.dismissed]);
     process.stdout.write(`${wordsFor(values, listen, processes)}\n`);
-    await Promise.race([stopped, group.dismissed]);
+    const isSaveWanted = (await Promise.race([stopped, group.dismissed])) ?? true;
     log.write('info', 'stopping', { processes });
     await group.stop();
+    if (kept && !isSaveWanted) rmSync(kept, { recursive: true, force: true });
+    else if (kept && group.failedNodes.length > 0) {
+      const words = `the data of ${group.failedNodes.join(', ')} was not saved: see the log`;
+      throw new CachectlError('ERR_CACHECTL_DATA_DIR', words);
+    }
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    if (!kept) rmSync(directory, { recursive: true, force: true });
   }
 }
 

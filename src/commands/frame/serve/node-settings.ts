@@ -14,10 +14,12 @@ import { MEMORY_BYTES_MAX, MEMORY_BYTES_MIN, POLICY_NAMES } from '../../../engin
 import {
   DATABASES_DEFAULT,
   DATABASES_MAX,
+  DOWNTIME_MS_DEFAULT,
   NODE_SETTINGS,
   type ClusterOptions,
   type NodeOptions,
   type NodeSettings,
+  type WarmRestartOptions,
 } from '../../../node/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import {
@@ -26,9 +28,11 @@ import {
   choice,
   count,
   duration,
+  filePath,
   size,
   webAddress,
   word,
+  yesOrNo,
   badValue,
   type Kind,
 } from '../input/kinds.ts';
@@ -151,6 +155,31 @@ export const nodeSettings = {
       'Password that clients send with AUTH.',
     ),
     secret: true,
+  },
+  'warm-restart': {
+    ...setting(
+      yesOrNo,
+      false,
+      'Save the data in --data-dir at a clean stop, and load it at the next start.',
+    ),
+    isSwitch: true,
+    group: 'WARM RESTART',
+  },
+  'data-dir': {
+    ...setting(
+      { ...filePath, label: '<directory>' },
+      undefined,
+      'Directory for --warm-restart. Without that flag, saved data in it is discarded.',
+    ),
+    group: 'WARM RESTART',
+  },
+  'max-downtime': {
+    ...setting(
+      duration({ max: 3650 * DAY_MS }),
+      DOWNTIME_MS_DEFAULT,
+      'Discard saved data that is older than this. 0: no limit.',
+    ),
+    group: 'WARM RESTART',
   },
   meta: cluster(
     addresses,
@@ -396,6 +425,7 @@ export function nodeOptionsOf(
     const message = '--tls-cluster no is given without a plain-text port';
     throw new CachectlError('ERR_CACHECTL_USAGE', message, { hint });
   }
+  const warmRestart = warmRestartOf(values);
   return {
     listen,
     isTlsOnly,
@@ -406,11 +436,22 @@ export function nodeOptionsOf(
     announce: announcedAlone(values),
     ...(values.databases === undefined ? {} : { databases: values.databases }),
     ...(debugCommand === undefined ? {} : { debugCommand }),
+    ...(warmRestart === undefined ? {} : { warmRestart, savesAtShutdown: true }),
     settings: liveSettingsOf(values),
     ...(meta === undefined
       ? {}
       : { cluster: clusterOptionsOf(values, meta, listen.host, version) }),
   };
+}
+
+/** @throws {CachectlError} `ERR_CACHECTL_USAGE` where there is no directory for it */
+export function warmRestartOf(values: NodeSettingValues): WarmRestartOptions | undefined {
+  if (values['warm-restart'] !== true) return undefined;
+  if (values['data-dir'] === undefined) {
+    const hint = 'Pass a directory that only this node uses, such as /var/lib/cachectl-node.';
+    throw new CachectlError('ERR_CACHECTL_USAGE', '--warm-restart requires --data-dir', { hint });
+  }
+  return { downtimeMsMax: values['max-downtime'] ?? DOWNTIME_MS_DEFAULT };
 }
 
 const ANY_HOSTS: ReadonlySet<string> = new Set(['0.0.0.0', '::']);

@@ -28,12 +28,29 @@ export interface RunningNode {
   readonly node: CacheNode;
   /** Rejects when the cluster will not have the node. */
   readonly failed: Promise<never>;
-  /** Resolves when a client asks the node to stop. */
-  readonly dismissed: Promise<void>;
+  /** Resolves when a client asks the node to stop, or `cluster stop` does. */
+  readonly dismissed: Promise<Dismissal>;
   /** Where it serves HTTP, if it does. */
   readonly http?: Address;
-  /** Takes no more clients, sends what is under way, and closes. */
+  /**
+   * Takes no more clients, sends what is under way, closes, and saves for a warm restart. It may be called
+   * again, which repeats a save that has failed.
+   *
+   * @throws {CachectlError} `ERR_CACHECTL_DATA_DIR`
+   */
   stop(): Promise<void>;
+}
+
+interface Dismissal {
+  readonly by: 'client' | 'cluster';
+  readonly isSaveWanted: boolean;
+  /** The process is to stay until it gets a signal. */
+  readonly keepsRunning: boolean;
+}
+
+/** A step of a warm restart, as a promise. */
+function finished(step: (done: (error: Error | undefined) => void) => void): Promise<void> {
+  return new Promise((resolve, reject) => step((error) => (error ? reject(error) : resolve())));
 }
 
 /** Clients that a Redis takes by default: nobody who sets nothing counts on more. */
@@ -54,23 +71,41 @@ export async function runNode(
   const failure = Promise.withResolvers<never>();
   // Whoever starts a node may not be waiting yet.
   failure.promise.catch(() => undefined);
-  const dismissal = Promise.withResolvers<void>();
-  const cluster = options.cluster && { ...options.cluster, onRefused: failure.reject };
+  const dismissal = Promise.withResolvers<Dismissal>();
+  let isSaveDue = true;
+  const onShutdown = (isSaveWanted: boolean): void => {
+    isSaveDue &&= isSaveWanted;
+    dismissal.resolve({ by: 'client', isSaveWanted, keepsRunning: false });
+  };
+  const onStopOrdered = (keepsRunning: boolean): void =>
+    dismissal.resolve({ by: 'cluster', isSaveWanted: true, keepsRunning });
+  const cluster = options.cluster && {
+    ...options.cluster,
+    onRefused: failure.reject,
+    onStopOrdered,
+  };
   const node = new CacheNode(
     runtime,
     {
       ...options,
       ...(cluster === undefined ? {} : { cluster }),
       connectionsMax,
-      onShutdown: dismissal.resolve,
+      onShutdown,
     },
     processFacts,
     makeFront,
   );
+  const { warmRestart } = node;
+  if (warmRestart !== undefined) await finished((done) => warmRestart.open(done));
   await new Promise<void>((resolve, reject) => {
     node.start((error, address) => {
-      if (error === undefined) resolve();
-      else reject(listenError(address, error, purposeOf(address, options)));
+      if (error === undefined) {
+        resolve();
+        return;
+      }
+      const fail = (): void => reject(listenError(address, error, purposeOf(address, options)));
+      if (warmRestart === undefined) fail();
+      else node.stop(() => warmRestart.save(fail));
     });
   });
   const wanted = options.settings?.clientsMax ?? NODE_SETTINGS.clientsMax;
@@ -86,15 +121,17 @@ export async function runNode(
     const makeNode: MakeNode = (...given) => new CacheNode(...given);
     rehearsal = new Rehearsal(runtime, makeNode, () => (rehearsal = undefined));
   }
+  let closed: Promise<void> | undefined;
   return {
     node,
     failed: failure.promise,
     dismissed: dismissal.promise,
     stop: async () => {
       rehearsal?.stop();
-      await new Promise<void>((resolve) => {
-        node.stop(resolve);
-      });
+      await (closed ??= new Promise<void>((resolve) => node.stop(resolve)));
+      if (warmRestart === undefined || !isSaveDue) return;
+      await finished((done) => warmRestart.save(done));
+      isSaveDue = false;
     },
   };
 }
@@ -125,11 +162,14 @@ export async function runNodeHttp(
     await metrics.answer(undefined);
     const http = await startNodeHttp({ ...options, metrics, source });
     node.front?.probeNodes();
-    node.cluster?.servesHttpAt(http.address.port);
+    node.cluster?.tellDetails({ httpPort: http.address.port });
     const stopBoth = async () => {
       await http.close();
-      await running.stop();
-      await record.end();
+      try {
+        await running.stop();
+      } finally {
+        await record.end();
+      }
     };
     return { ...running, http: http.address, stop: stopBoth };
   } catch (error) {
@@ -164,8 +204,11 @@ export async function exportTraces(
   });
   running.node.traces.sink = exporter;
   const stopBoth = async () => {
-    await running.stop();
-    await exporter.close();
+    try {
+      await running.stop();
+    } finally {
+      await exporter.close();
+    }
   };
   return { ...running, stop: stopBoth };
 }

@@ -6,7 +6,8 @@ import type { NodeRuntimeOptions } from '../../../runtime/node/index.ts';
 import type { NodeOptions, NodeParts } from '../../../node/index.ts';
 import type { Log, Network } from '../../../runtime/index.ts';
 import { address } from '../input/kinds.ts';
-import { SHUTDOWN_MESSAGE } from '../processes/local-part.ts';
+import { SAVES_VARIABLE, SHUTDOWN_MESSAGES } from '../processes/local-part.ts';
+import { DATA_FILE_MODE } from './data-directory.ts';
 import { outliveStreamErrors } from './last-resort.ts';
 import { nodeSettings, type NodeSettingValues } from './node-settings.ts';
 import { tlsOf } from '../tls/tls-settings.ts';
@@ -36,8 +37,10 @@ export async function serveClients(served: Served): Promise<void> {
   const { listen: main, tlsListen = main } = options;
   const makeFront =
     kind === 'proxy' ? (await import('../../../proxy/index.ts')).makeProxy : undefined;
+  const { 'data-dir': dataDirectory } = values;
   const runtimeOptions: NodeRuntimeOptions = {
     log,
+    ...(dataDirectory === undefined ? {} : { dataDirectory, fileMode: DATA_FILE_MODE }),
     sharesPorts: options.sharesPorts ?? false,
     restUsMax: values['coalesce-us'] ?? nodeSettings['coalesce-us'].default,
     network: (ownLog) => {
@@ -47,7 +50,11 @@ export async function serveClients(served: Served): Promise<void> {
       return networkOfPart(network, [main, tlsListen]);
     },
   };
-  const alone = await runNode(options, runtimeOptions, makeFront);
+  // A signal must not end the process between the load and the next save.
+  const stoppedEarly = options.warmRestart && untilServerStopped();
+  const savesAtShutdown =
+    options.savesAtShutdown ?? (process.connected && SAVES_VARIABLE in process.env);
+  const alone = await runNode({ ...options, savesAtShutdown }, runtimeOptions, makeFront);
   const { http: listen, 'metrics-token': token } = values;
   const name = options.name ?? address.format(alone.node.address);
   const running = await exportTraces(alone, {
@@ -66,18 +73,35 @@ export async function serveClients(served: Served): Promise<void> {
   const byTls = node.tlsAddress === undefined ? '' : `, TLS at ${address.format(node.tlsAddress)}`;
   const byHttp = http === undefined ? '' : `, and HTTP at ${address.format(http)}`;
   // Who has read that it serves may ask it to stop.
-  const stopped = untilServerStopped();
+  const stopped = stoppedEarly ?? untilServerStopped();
   // The process that has started this one reports that all of them serve.
   if (process.connected && options.sharesPorts === true) {
     await Promise.race([untilReady(node), stopped, failed]);
   }
   process.stdout.write(`${kind} ${options.name ?? at} serves ${at}${byTls}${byHttp}\n`);
   remark(node.runtime.log);
-  if (options.sharesPorts === true) void dismissed.then(() => process.send?.(SHUTDOWN_MESSAGE));
-  await Promise.race([stopped, dismissed, failed]);
+  void dismissed.then(({ by, isSaveWanted, keepsRunning }) => {
+    const isForAll = by === 'cluster' ? !keepsRunning : options.sharesPorts === true;
+    if (isForAll && process.connected)
+      process.send?.(SHUTDOWN_MESSAGES[isSaveWanted ? 'save' : 'noSave']);
+  });
+  const dismissal = await Promise.race([stopped, dismissed, failed]);
   node.runtime.log.write('info', 'stopping', { clients: node.sessions.size });
+  if (dismissal?.keepsRunning === true) {
+    // The log has the error, and the save is tried again at the signal.
+    await alone.stop().catch(() => undefined);
+    node.runtime.log.write('info', 'the cluster is stopped: waiting for a signal');
+    await whileAlive(stopped);
+  }
   await stop();
   node.runtime.log.write('info', 'stopped');
+}
+
+/** Listeners for signals do not keep a process alive. */
+async function whileAlive(awaited: Promise<void>): Promise<void> {
+  const keeper = setInterval(() => {}, 60_000);
+  await awaited;
+  clearInterval(keeper);
 }
 
 /** TLS on the ports for clients, and plain text between cluster members. */

@@ -10,16 +10,18 @@ const SAME_SIGNAL_US = 250_000;
 
 /**
  * Resolves at the first SIGINT or SIGTERM, or when the process is gone that started this one as its
- * part. A second signal ends the process at once, with 130.
+ * part. A second signal ends the process at once, with 130; not a part, which may get one from a service
+ * manager and one from its parent.
  */
 export function untilStopped(): Promise<void> {
   return new Promise((resolve) => {
     let firstAtUs: number | undefined;
+    const isPart = process.connected;
     const onSignal = () => {
       if (firstAtUs === undefined) {
         firstAtUs = clock.monotonicUs();
         resolve();
-      } else if (clock.monotonicUs() - firstAtUs > SAME_SIGNAL_US) {
+      } else if (!isPart && clock.monotonicUs() - firstAtUs > SAME_SIGNAL_US) {
         process.exit(EXIT.interrupted);
       }
     };

@@ -83,8 +83,14 @@ function configOf(machine: Machine, role: ProcessRole, layout: ClusterLayout): s
     'tls-mode': 'require',
     'log-format': 'json',
   };
-  return `# All settings: cachectl ${role} start --help\n${stringify(settings)}`;
+  return `# All settings: cachectl ${role} start --help\n${stringify(settings)}${role === 'node' ? WARM_RESTART : ''}`;
 }
+
+/** The directory is the `StateDirectory` of the systemd unit. */
+const WARM_RESTART = `# To keep the data over a planned restart:
+# warm-restart: yes
+# data-dir: /var/lib/cachectl-node
+`;
 
 function foundingSettings({ machines }: ClusterLayout): object {
   const peers = machines.filter(({ meta }) => meta !== undefined);

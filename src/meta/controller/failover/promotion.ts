@@ -276,7 +276,7 @@ export class PromotionLoop implements ControllerLoop {
 }
 
 function isLost(fleet: Fleet, { primary }: Shard): boolean {
-  return primary === null || fleet.isStopped(primary);
+  return primary === null || (fleet.isStopped(primary) && !fleet.state.isStopping(primary));
 }
 
 const isSealed = (shard: Shard, seal: Seal): boolean =>

@@ -8,15 +8,22 @@
  * and may come back with theirs. A boot that was declared dead and comes back has its memory, and goes on;
  * its shards begin a new epoch, since replicas that were asked for their positions take nothing of the
  * old one any more.
+ *
+ * A new boot may offer the shards that the last one has saved. Those that no live replica can take over
+ * continue with that data, in a new epoch and without replicas.
  */
 import {
+  asEpoch,
   CachectlError,
   METADATA_KEYS,
   formatAddress,
+  hasFeature,
+  plural,
   nodeIdOfName,
   type NodeFacts,
   type NodeId,
   type NodeRecord,
+  type SavedShards,
   type Shard,
   type ShardChange,
 } from '../../../cluster/index.ts';
@@ -39,6 +46,7 @@ export function admit(
   { fleet, rules, wallMs }: AdmissionView,
   facts: NodeFacts,
   change: Change,
+  saved?: SavedShards,
 ): CachectlError | undefined {
   const { state } = fleet;
   const { id, name, bootId } = facts;
@@ -75,12 +83,26 @@ export function admit(
   // Until it is replaced, the shards of a node that is not fenced do not fail over.
   if (waiting === undefined || !isFenced) {
     const mayHaveIt = (node: NodeId): boolean => !fleet.isDown(node) || fleet.mayComeBack(node);
-    const awaiting = lost.filter((shard) => hasCopy(shard, mayHaveIt));
-    replace(change, state, record, facts, new Set(awaiting));
+    const unreplicated = lost.filter((shard) => !hasCopy(shard, (node) => !fleet.isDown(node)));
+    const resumed = new Set(resumable(state, unreplicated, saved));
+    const awaiting = lost.filter((shard) => !resumed.has(shard) && hasCopy(shard, mayHaveIt));
+    replace(change, state, record, facts, { awaiting: new Set(awaiting), resumed });
     return undefined;
   }
   const words = `shards of '${name}', such as ${waiting.id}, are failing over to their replicas`;
   return new CachectlError('ERR_CACHECTL_UNHEALTHY', words);
+}
+
+/** Any other primary, and any other process of the same one, would have begun a new epoch. */
+function resumable(
+  { settings, featureVersion }: ClusterState,
+  shards: readonly Shard[],
+  saved: SavedShards | undefined,
+): readonly Shard[] {
+  if (saved === undefined || saved.clusterId !== settings?.id) return [];
+  if (!hasFeature(featureVersion, 'warmRestart')) return [];
+  const epochs = new Map(saved.shards.map(({ shard, epoch }) => [shard, epoch]));
+  return shards.filter(({ id, epoch }) => epochs.get(id) === epoch);
 }
 
 /** Two nodes at one address would be taken for each other. */
@@ -121,20 +143,27 @@ function resume(change: Change, state: ClusterState, record: NodeRecord, facts: 
 /**
  * Another process: it holds nothing of what the map says it holds.
  *
- * @param awaiting shards of which it was the primary, and of which a copy may come back: nobody serves
- *   them until then, or until failover gives them up
+ * @param shards of which it was the primary. `resumed` continue with its saved data. Of `awaiting` a copy
+ *   may come back: nobody serves them until then, or until failover gives them up
  */
 function replace(
   change: Change,
   state: ClusterState,
   record: NodeRecord,
   facts: NodeFacts,
-  awaiting: ReadonlySet<Shard>,
+  shards: Readonly<Record<'awaiting' | 'resumed', ReadonlySet<Shard>>>,
 ): void {
   const { id } = record;
+  const { awaiting, resumed } = shards;
+  const at = asEpoch(state.map.epoch + 1);
   const isOther = (node: NodeId): boolean => node !== id;
   const changes = state.map.shards.flatMap((shard): ShardChange[] => {
     if (awaiting.has(shard)) return [{ id: shard.id, primary: null }];
+    if (resumed.has(shard)) {
+      // A replica that was away may lack deletions, so no earlier copy is to come back.
+      const alone = { replicas: [], learners: [], emptyAt: at };
+      return [{ id: shard.id, ...alone, resumed: { from: shard.epoch, at } }];
+    }
     const replicas = shard.replicas.filter(isOther);
     const learners = shard.learners.filter(isOther);
     const isSame =
@@ -143,7 +172,9 @@ function replace(
   });
   const renewed = state.map.shards.filter((shard) => shard.primary === id && !awaiting.has(shard));
   const waiting = awaiting.size === 0 ? '' : `; copies of ${awaiting.size} shards may be recovered`;
-  const words = `restarted with empty memory${waiting}`;
+  const memory =
+    resumed.size === 0 ? 'empty memory' : `the saved data of ${plural(resumed.size, 'shard')}`;
+  const words = `restarted with ${memory}${waiting}`;
   const departure = METADATA_KEYS.departure(id);
   const hasComeBack = state.revisionOf(departure) > 0;
   if (hasComeBack) {

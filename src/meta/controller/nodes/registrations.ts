@@ -3,7 +3,7 @@
  * together cost a few. But each is decided as if it were the only one, so none goes along with
  * another whose outcome it rests on: one that changes the map goes alone.
  */
-import { CachectlError, type NodeFacts } from '../../../cluster/index.ts';
+import { CachectlError, type RegisterCall } from '../../../cluster/index.ts';
 import type { Runtime } from '../../../runtime/index.ts';
 import { Change, type Commits, type Committed } from '../../change/index.ts';
 import { type AdmissionView, admit } from './admission.ts';
@@ -11,8 +11,7 @@ import { type AdmissionView, admit } from './admission.ts';
 /** Undefined: the node is registered. */
 type Settle = (error: CachectlError | undefined) => void;
 
-interface Waiting {
-  readonly facts: NodeFacts;
+interface Waiting extends RegisterCall {
   readonly settle: Settle;
 }
 
@@ -37,7 +36,7 @@ export class Registrations {
   }
 
   /** @param settle called once, later */
-  add(facts: NodeFacts, settle: Settle): void {
+  add(call: RegisterCall, settle: Settle): void {
     if (this.#waiting.length >= WAITING_MAX) {
       const words = `${WAITING_MAX} registrations are pending, the most allowed`;
       this.#host.runtime.timers.defer(() => {
@@ -45,7 +44,7 @@ export class Registrations {
       });
       return;
     }
-    this.#waiting.push({ facts, settle });
+    this.#waiting.push({ ...call, settle });
     this.#goOn();
   }
 
@@ -85,7 +84,7 @@ export class Registrations {
         continue;
       }
       const own = change.fork();
-      const refusal = admit(view, waiting.facts, own);
+      const refusal = admit(view, waiting.facts, own, waiting.saved);
       if (refusal !== undefined || own.isEmpty) {
         waiting.settle(refusal);
       } else if (change.isEntangledWith(own)) {

@@ -15,7 +15,7 @@ import {
   restoreSnapshot,
   type Snapshot,
 } from '../../../meta/snapshot/index.ts';
-import { CacheNode } from '../../../node/index.ts';
+import { CacheNode, type NodeOptions } from '../../../node/index.ts';
 import { makeProxy } from '../../../proxy/index.ts';
 import {
   encodeRequest,
@@ -28,7 +28,7 @@ import {
 import type { RpcOutcome } from '../../../rpc/index.ts';
 import { OutputBuffer, type Runtime } from '../../../runtime/index.ts';
 import { CALM_NETWORK } from '../../network.ts';
-import type { Program, SimProcess } from '../../process.ts';
+import type { ProcessSettings, Program, SimProcess } from '../../process.ts';
 import { SCRIPT_STEPS_A_MS, withScriptTime } from '../../script-time.ts';
 import { Simulation } from '../../simulation.ts';
 import { clusterWorld } from '../index.ts';
@@ -87,6 +87,9 @@ export interface ScriptedOptions {
   /** Members speak TLS with each other. */
   readonly isSecure?: boolean;
   readonly nodeRuntime?: (runtime: Runtime) => Runtime;
+  /** Makes and starts each cache node, in place of the default. */
+  readonly runNode?: (process: SimProcess, runtime: Runtime, options: NodeOptions) => CacheNode;
+  readonly decideDisk?: ProcessSettings['decideDisk'];
 }
 
 export interface Client {
@@ -274,7 +277,7 @@ export class ScriptedCluster {
       zone: name,
       clock: { offsetUs: 0, driftPpm: 0, wallUs: 1_767_225_600_000_000 },
       timerLatenessUsMax: 0,
-      decideDisk: () => ({ delayUs: 100 }),
+      decideDisk: this.#options.decideDisk ?? (() => ({ delayUs: 100 })),
       program,
     });
     if (this.#options.isSecure === true) process.tlsOf = () => 'prefer';
@@ -308,11 +311,16 @@ export class ScriptedCluster {
       });
       return;
     }
-    const options = cacheNodeOptions(process, this.#scenario, {});
+    const plain = cacheNodeOptions(process, this.#scenario, {});
+    const options = { ...plain, cluster: { ...(plain.cluster ?? assert.fail()), token: TOKEN } };
+    if (this.#options.runNode !== undefined && isNode(name)) {
+      this.nodes.set(name, this.#options.runNode(process, runtime, options));
+      return;
+    }
     const isInScript = (): boolean => this.nodes.get(name)?.scripts.isRunning === true;
     const node = new CacheNode(
       withScriptTime(this.#options.nodeRuntime?.(runtime) ?? runtime, process, isInScript),
-      { ...options, cluster: { ...(options.cluster ?? assert.fail()), token: TOKEN } },
+      options,
       () => PROCESS_FACTS,
       isNode(name) ? undefined : makeProxy,
     );

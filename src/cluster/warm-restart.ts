@@ -1,0 +1,31 @@
+/** What nodes and meta peers share about warm restarts: see docs/warm-restarts.md. */
+import { z } from 'zod';
+import { epochSchema, nodeIdSchema, shardIdSchema } from './id-schemas.ts';
+
+/** The shards that a node led when it stopped, and has saved. It offers them when it registers. */
+export const savedShardsSchema = z.object({
+  clusterId: z.string(),
+  shards: z.array(z.object({ shard: shardIdSchema, epoch: epochSchema })),
+});
+
+/** `cluster stop` has ordered this process of a node to stop. Void once the node has another process. */
+export const stopOrderSchema = z.strictObject({
+  id: nodeIdSchema,
+  bootId: z.string(),
+  /** How long its shards wait for it, from when the first node is back. */
+  waitMs: z.int().min(0),
+  /** The process stays until it gets a signal. */
+  keepsRunning: z.boolean(),
+});
+
+/** Becomes the event `warm-restart.OUTCOME`. */
+export const warmRestartCallSchema = z.strictObject({
+  id: nodeIdSchema,
+  bootId: z.string(),
+  outcome: z.enum(['save', 'save-failed', 'load', 'drop']),
+  words: z.string().max(1000),
+});
+
+export type SavedShards = z.infer<typeof savedShardsSchema>;
+export type StopOrder = Readonly<z.infer<typeof stopOrderSchema>>;
+export type WarmRestartCall = Readonly<z.infer<typeof warmRestartCallSchema>>;

@@ -1,0 +1,24 @@
+/** What the handlers of nodes' calls share. */
+import type { z } from 'zod';
+import { CachectlError, readKnown, type NodeId } from '../../../cluster/index.ts';
+import type { RpcOutcome } from '../../../rpc/index.ts';
+
+export type Answer = (outcome: RpcOutcome) => void;
+
+/** Undefined once the call is answered with an error. */
+export function parsed<Schema extends z.ZodType>(
+  schema: Schema,
+  body: unknown,
+  answer: Answer,
+): z.output<Schema> | undefined {
+  const result = readKnown(schema, body);
+  if (result.success) return result.data;
+  const [issue] = result.error.issues;
+  const words = `${issue.path.join('.') || 'the body'}: ${issue.message}`;
+  answer({ ok: false, error: new CachectlError('ERR_CACHECTL_VALUE', words) });
+  return undefined;
+}
+
+export function unknownNode(id: NodeId): CachectlError {
+  return new CachectlError('ERR_CACHECTL_NOT_FOUND', `node ${id} is not registered as alive`);
+}

@@ -1,0 +1,30 @@
+/** Has the meta leader record the outcome of a save or a load as an event. */
+import { hasFeature, type WarmRestartCall } from '../../cluster/index.ts';
+import { RpcClient } from '../../rpc/index.ts';
+import type { Runtime } from '../../runtime/index.ts';
+import type { Cluster } from '../cluster/index.ts';
+
+/** Long enough for an election. */
+const TIMEOUT_MS = 3000;
+const CONNECT_TIMEOUT_MS = 500;
+const WORDS_MAX = 1000;
+
+/** On a connection of its own, because a node that saves has left its cluster. `done` follows any result. */
+export function reportToLeader(
+  runtime: Runtime,
+  { self: id, bootId = '', featureVersion, options: { meta: addresses, token } }: Cluster,
+  { outcome, words }: Pick<WarmRestartCall, 'outcome' | 'words'>,
+  done: () => void = () => {},
+): void {
+  if (!hasFeature(featureVersion, 'warmRestart')) {
+    done();
+    return;
+  }
+  const client = new RpcClient(runtime, { addresses, token, connectTimeoutMs: CONNECT_TIMEOUT_MS });
+  const call: WarmRestartCall = { id, bootId, outcome, words: words.slice(0, WORDS_MAX) };
+  const answered = (): void => {
+    client.close();
+    done();
+  };
+  client.call('node.warm-restart', call, TIMEOUT_MS, answered, { isIdempotent: true });
+}

@@ -1,0 +1,70 @@
+/** Loads the saved data of a standalone node, before it serves. */
+import { formatSize } from '../../cluster/index.ts';
+import { MEMORY_BYTES_MAX } from '../../engine/index.ts';
+import { SystemError } from '../../runtime/index.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { DataFileReader } from './data-file.ts';
+import type { Head } from './file-format.ts';
+import { RecordLoader } from './record-loader.ts';
+
+/** The code of an error that other settings would cure. */
+const DOES_NOT_FIT = 'ENOMEM';
+
+export type StandaloneNode = Pick<NodeParts, 'engine' | 'databases' | 'defaultDomain' | 'settings'>;
+
+export interface LoadedKeys {
+  readonly loaded: number;
+  /** For lack of memory. */
+  readonly dropped: number;
+}
+
+/** After an error the node is empty. */
+export function loadStandalone(
+  node: StandaloneNode,
+  head: Head,
+  reader: DataFileReader,
+  done: (error: SystemError | undefined, keys: LoadedKeys) => void,
+): void {
+  const { engine, databases, defaultDomain, settings } = node;
+  const { memoryBytes } = engine;
+  const mayDrop = defaultDomain.evictsAnyKey;
+  // What did fit must fit again, although it may have used the headroom, or been packed more tightly.
+  if (!mayDrop && memoryBytes >= head.memoryBytes) {
+    engine.setMemoryBytes(Math.min(MEMORY_BYTES_MAX, 2 * memoryBytes));
+  }
+  let missingDatabase: number | undefined;
+  const loader = new RecordLoader({
+    engine,
+    asCopies: false,
+    domainOf: (number) => {
+      const domain = databases.find({ namespace: undefined }, number);
+      if (typeof domain !== 'string') return domain;
+      missingDatabase = number;
+      return undefined;
+    },
+  });
+  if (memoryBytes >= head.memoryBytes) loader.prepare(head);
+  const take = (payload: Uint8Array): SystemError | undefined => {
+    const fault = loader.load(payload);
+    if (fault !== undefined) return fault;
+    if (missingDatabase !== undefined) {
+      const words = `it has keys in database ${missingDatabase}, and --databases is ${databases.count}`;
+      return new SystemError(DOES_NOT_FIT, words);
+    }
+    if (loader.withoutRoom === 0 || mayDrop) return undefined;
+    const sizes = `it was saved with --memory ${formatSize(head.memoryBytes)} and does not fit in ${formatSize(memoryBytes)}`;
+    return new SystemError(
+      DOES_NOT_FIT,
+      `${sizes}, and the policy ${settings.policy} cannot evict it`,
+    );
+  };
+  reader.readRest(take, (error) => {
+    let loaded = 0;
+    for (const domain of databases.default.values()) {
+      if (error !== undefined) engine.flush(domain);
+      loaded += domain.items;
+    }
+    engine.setMemoryBytes(memoryBytes);
+    done(error, { loaded, dropped: loader.loaded + loader.withoutRoom - loaded });
+  });
+}
