@@ -1,0 +1,178 @@
+/**
+ * Predictions of the simulator, compared with the same scenarios on real processes.
+ *
+ *     npm run bench -- calibration [--runs 5]
+ *
+ * A stampede, a resharding and a failover are each described once. The simulator runs them with one
+ * seed per run, and `support/real-scenario.ts` plays them against a new cluster on loopback. Both
+ * sides are evaluated by the same measures, and the medians are compared.
+ */
+import { cpus, release } from 'node:os';
+import { parseArgs } from 'node:util';
+import { median } from '../src/load/index.ts';
+import { rounded } from '../src/sim/service/expectation.ts';
+import { compile, recordRun } from '../src/sim/service/index.ts';
+import { measure, type MeasureName } from '../src/sim/service/measures.ts';
+import type { Recorder } from '../src/sim/service/recorder.ts';
+import {
+  SERVICE_FILE_VERSION,
+  serviceFileSchema,
+  type ServiceFile,
+} from '../src/sim/service/schema.ts';
+import type { ScenarioInput } from '../src/sim/service/simulate.ts';
+import { ClusterProcesses } from '../test/support/cluster-processes.ts';
+import { playReally } from './support/real-scenario.ts';
+
+const { values } = parseArgs({ options: { runs: { type: 'string', default: '5' } } });
+const runs = Number(values.runs);
+if (!Number.isInteger(runs) || runs < 1) throw new Error('--runs must be a positive integer');
+
+const CLUSTER = { nodes: 3, proxies: 1, replicas: 1, shards: 12, memory: '32mb' };
+const ZONES = ['a', 'b', 'c', 'd'];
+const cluster = { ...CLUSTER, zones: ZONES };
+const steady = { rate: '300/s', keys: 600, size: '1kb' };
+const cacheAside = { ...steady, client: 'plain', loads: true, reads: '80%' } as const;
+
+/** `movesMs`: the time from the last step until the last shard move has ended. */
+type Compared = MeasureName | 'movesMs';
+
+function define(title: string, input: ScenarioInput, measures: Array<[Compared, string]>) {
+  const raw = { version: SERVICE_FILE_VERSION, title, ...input };
+  const samples = measures.map(([name, who]) => {
+    return { name, who, simulated: new Array<number>(), real: new Array<number>() };
+  });
+  return { raw, service: serviceFileSchema.parse(raw), samples };
+}
+
+/** In this order one real cluster serves for all three: the resharding adds the fourth node. */
+const CASES = [
+  define(
+    'Stampede',
+    {
+      lasts: '3s',
+      cluster,
+      origin: { latency: '200ms', capacity: 200 },
+      traffic: {
+        aside: { ...cacheAside, reads: '100%', keys: 20 },
+        leased: { ...steady, keys: 20 },
+      },
+      timeline: ['aside', 'leased'].flatMap((traffic) => [
+        { at: '1s', do: 'expire' as const, traffic },
+        { at: '1050ms', do: 'burst' as const, traffic, calls: 300 },
+      ]),
+    },
+    [
+      ['unavailableMs', 'aside'],
+      ['failedCalls', 'aside'],
+      ['originLoads', 'aside'],
+      ['loadsAtOnce', 'aside'],
+      ['originLoads', 'leased'],
+    ],
+  ),
+  define(
+    'Resharding',
+    {
+      lasts: '6s',
+      cluster,
+      traffic: { moved: { ...cacheAside, keys: 3000 } },
+      timeline: [
+        { at: '0s', do: 'add-node', node: 'n4' },
+        { at: '1s', do: 'rebalance' },
+      ],
+    },
+    [
+      ['unavailableMs', 'moved'],
+      ['failedCalls', 'moved'],
+      ['originLoads', 'moved'],
+      ['movesMs', 'moved'],
+    ],
+  ),
+  define(
+    'Failover',
+    {
+      lasts: '4s',
+      cluster: { ...cluster, nodes: 4 },
+      traffic: { direct: cacheAside, proxied: { ...cacheAside, via: 'proxies' }, sdk: steady },
+      timeline: [{ at: '1s', do: 'crash', who: 'n1' }],
+    },
+    [
+      ['unavailableMs', 'direct'],
+      ['failedCalls', 'direct'],
+      ['originLoads', 'direct'],
+      ['unavailableMs', 'proxied'],
+      ['failedCalls', 'proxied'],
+      ['originLoads', 'proxied'],
+      ['originLoads', 'sdk'],
+    ],
+  ),
+];
+
+function movesMs({ timeline, lasts }: ServiceFile, { happenings }: Recorder): number | undefined {
+  const last = happenings.findLast(({ kind }) => kind === 'move');
+  if (last === undefined) return undefined;
+  if (last.atUs > lasts * 1000) process.stderr.write('warning: moves outlasted the traffic\n');
+  return last.atUs / 1000 - Math.max(...timeline.map(({ at }) => at));
+}
+
+function note(
+  { service, samples }: (typeof CASES)[number],
+  side: 'simulated' | 'real',
+  recorder: Recorder,
+): void {
+  for (const sample of samples) {
+    const scope = { fromUs: 0, toUs: service.lasts * 1000, who: sample.who };
+    const value =
+      sample.name === 'movesMs'
+        ? movesMs(service, recorder)
+        : measure(recorder, sample.name, scope);
+    if (value === undefined)
+      throw new Error(`${service.title}: no ${sample.name} of ${sample.who}`);
+    sample[side].push(value);
+  }
+}
+
+// First, because a simulation blocks the event loop and bans the real timers.
+for (const each of CASES) {
+  for (let seed = 1; seed <= runs; seed += 1) {
+    const { result, recorder } = await recordRun(compile(each, seed));
+    if (result.failure !== undefined) throw new Error(result.failure.sentence);
+    note(each, 'simulated', recorder);
+  }
+  process.stderr.write(`${each.service.title}: simulated\n`);
+}
+
+for (let seed = 1; seed <= runs; seed += 1) {
+  await using real = await ClusterProcesses.start({
+    nodes: CLUSTER.nodes,
+    replicas: CLUSTER.replicas,
+    zoneOf: (node) => ZONES[node],
+    nodeFlags: ['--memory', CLUSTER.memory],
+    metaFlags: ['--shards', String(CLUSTER.shards)],
+  });
+  const proxy = await real.startProxy();
+  for (const each of CASES) note(each, 'real', await playReally(each.service, seed, real, proxy));
+  process.stderr.write(`real run ${seed} of ${runs}\n`);
+}
+
+const spread = (all: readonly number[]): string =>
+  `${rounded(median(all))} (${rounded(Math.min(...all))} to ${rounded(Math.max(...all))})`;
+
+function errorOf(simulated: number, real: number): string {
+  if (real === 0) return simulated === 0 ? '0%' : `+${rounded(simulated)}`;
+  return `${simulated > real ? '+' : ''}${Math.round((100 * (simulated - real)) / real)}%`;
+}
+
+console.log(
+  `${cpus()[0].model}, ${cpus().length} cores, Linux ${release()}, Node ${process.version}`,
+);
+console.log(`\nMedians of ${runs} runs, with their range.\n`);
+console.log('| Scenario | Measure | Group | Simulated | Real | Error |');
+console.log('| --- | --- | --- | --: | --: | --: |');
+for (const { service, samples } of CASES) {
+  for (const { name, who, simulated, real } of samples) {
+    const error = errorOf(median(simulated), median(real));
+    console.log(
+      `| ${[service.title, name, who, spread(simulated), spread(real), error].join(' | ')} |`,
+    );
+  }
+}
