@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { copyBytes, haveSameBytes, moveBytes, withView } from './bytes.ts';
+import { compareBytes, copyBytes, haveSameBytes, moveBytes, withView } from './bytes.ts';
 
 /** Few different bytes, so that ranges are often the same. */
 const someBytes = fc.uint8Array({ minLength: 320, maxLength: 400, max: 1 });
@@ -56,6 +56,35 @@ test('compares as a loop over bytes does', () => {
         b[differentAt] ^= 1;
         const isInside = differentAt >= to && differentAt < to + count;
         expect(haveSameBytes(a, at, b, to, count)).toBe(!isInside);
+      },
+    ),
+  );
+});
+
+test('orders ranges as Buffer.compare does', () => {
+  fc.assert(
+    fc.property(
+      someBytes,
+      range,
+      fc.nat(300),
+      fc.nat(319),
+      views,
+      (given, where, length, changed, is) => {
+        const { at, count } = where;
+        const other = given.with(changed, 255);
+        const expected = Buffer.compare(
+          given.subarray(at, at + count),
+          other.subarray(at, at + length),
+        );
+        const order = compareBytes(
+          placed(given, is[0]),
+          at,
+          count,
+          placed(other, is[1]),
+          at,
+          length,
+        );
+        expect(Math.sign(order)).toBe(expected);
       },
     ),
   );

@@ -128,3 +128,30 @@ export function haveSameBytes(
   }
   return true;
 }
+
+/** Orders two ranges like `Buffer.compare`, without views of them. */
+export function compareBytes(
+  a: Uint8Array,
+  aStart: number,
+  aLength: number,
+  b: Uint8Array,
+  bStart: number,
+  bLength: number,
+): number {
+  const common = Math.min(aLength, bLength);
+  const aView = carriedView(a);
+  const bView = carriedView(b);
+  let at = 0;
+  if (aView !== undefined && bView !== undefined) {
+    while (
+      at + 4 <= common &&
+      aView.getInt32(aStart + at, true) === bView.getInt32(bStart + at, true)
+    )
+      at += 4;
+  }
+  for (; at < common; at++) {
+    const difference = a[aStart + at] - b[bStart + at];
+    if (difference !== 0) return difference;
+  }
+  return aLength - bLength;
+}

@@ -10,7 +10,15 @@ export { boottimeUs } from './boottime.ts';
 export { ContinuousClock, withContinuousClock } from './continuous-clock.ts';
 export { invariant, InvariantError, isRecoverable, markFatal } from './invariant.ts';
 export { adaptiveTimeouts, Lag, LAG_WINDOW_MS, localLagUs } from './lag.ts';
-export { carriedView, copyBytes, haveSameBytes, moveBytes, viewOf, withView } from './bytes.ts';
+export {
+  carriedView,
+  compareBytes,
+  copyBytes,
+  haveSameBytes,
+  moveBytes,
+  viewOf,
+  withView,
+} from './bytes.ts';
 export { Queue } from './queue.ts';
 export { SharedOutput } from './shared-output.ts';
 export { giveBytes, takeAtLeast, takeBytes } from './spare-bytes.ts';

@@ -46,7 +46,11 @@ const deadline = withView(new Uint8Array(DEADLINE_BYTES));
 export class Journal {
   /** Whether anybody wants to know. */
   isOn = false;
-  readonly out = new OutputBuffer(1024);
+  readonly out: OutputBuffer;
+
+  constructor(out = new OutputBuffer(1024)) {
+    this.out = out;
+  }
 
   begin(type: number, flags: number): void {
     if (!this.isOn) return;

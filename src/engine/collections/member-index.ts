@@ -109,19 +109,37 @@ export class MemberIndex {
     return this.#parts.start + this.#at - MEMBER_ENTRY_BYTES + MEMBER_PART_AT;
   }
 
-  /** The entries of the leaf that was sought. */
-  present(): Array<{ readonly hash: number; readonly part: number }> {
+  /**
+   * Visits `count` entries of the leaf that was sought, from an unsigned hash on, and all others of the last hash.
+   *
+   * @param visit `before`: how many earlier entries have the same hash and part
+   * @returns the hash of the next entry; undefined at the leaf's end
+   */
+  visitFrom(
+    from: number,
+    count: number,
+    visit: (hash: number, part: number, before: number) => void,
+  ): number | undefined {
     const parts = this.#parts;
     parts.look(this.tree.leaf);
     const { view, start, end } = parts;
-    const entries: Array<{ hash: number; part: number }> = [];
-    for (let at = start; at < end; at += MEMBER_ENTRY_BYTES) {
-      entries.push({
-        hash: view.getInt32(at, true),
-        part: view.getInt32(at + MEMBER_PART_AT, true),
-      });
+    let left = count;
+    let last = -1;
+    for (let at = start, sameAt = start; at < end; at += MEMBER_ENTRY_BYTES) {
+      const hash = view.getUint32(at, true);
+      if (hash < from) continue;
+      if (hash !== last && left <= 0) return hash;
+      if (hash !== last) sameAt = at;
+      const part = view.getInt32(at + MEMBER_PART_AT, true);
+      let before = 0;
+      for (let other = sameAt; other < at; other += MEMBER_ENTRY_BYTES) {
+        if (view.getInt32(other + MEMBER_PART_AT, true) === part) before++;
+      }
+      visit(hash | 0, part, before);
+      last = hash;
+      left--;
     }
-    return entries;
+    return undefined;
   }
 
   /** Reads an entry that is there. */

@@ -8,7 +8,14 @@
  *
  * What a call has found is good until the next that changes anything.
  */
-import { copyBytes, haveSameBytes, OutputBuffer, viewOf, withView } from '../../runtime/index.ts';
+import {
+  compareBytes,
+  copyBytes,
+  haveSameBytes,
+  OutputBuffer,
+  viewOf,
+  withView,
+} from '../../runtime/index.ts';
 import { Collection, IS_LARGE, TYPE } from './collection.ts';
 import type { Journal } from './journal.ts';
 import { lengthAt, lengthBytes, putLength } from './lengths.ts';
@@ -33,6 +40,7 @@ const KEPT_SHARE_LAST = 0.9;
 /** To put a member into a new set takes as long as to remove so many. */
 const REMOVED_FOR_ONE_KEPT = 4;
 const REMOVED_SINGLY_MAX = 1024;
+const DESCRIBED_TOGETHER = 64;
 
 /** The score that is being noted in a journal. */
 const notedScore = withView(new Uint8Array(SCORE_BYTES));
@@ -233,7 +241,7 @@ export class SortedSet extends Collection {
   }
 
   describeSome(cursor: number, journal: Journal): number {
-    return this.scan(cursor, 1, () => this.#note(journal));
+    return this.scan(cursor, DESCRIBED_TOGETHER, () => this.#note(journal));
   }
 
   scan(cursor: number, count: number, visit: () => void): number {
@@ -245,19 +253,14 @@ export class SortedSet extends Collection {
     }
     const { tree } = this.#index;
     tree.seekKey(cursor);
-    for (let seen = 0; ;) {
-      const entries = this.#index.present();
-      const next = tree.keyEnd;
-      for (const [at, { hash, part }] of entries.entries()) {
-        if (hash >>> 0 < cursor) continue;
-        // Two of one hash in one part are told apart by their order there.
-        let before = 0;
-        for (let other = 0; other < at; other++) {
-          if (entries[other].hash === hash && entries[other].part === part) before++;
-        }
-        this.#visitHash(hash, part, before, visit);
-        seen++;
-      }
+    let seen = 0;
+    const visitEntry = (hash: number, part: number, before: number): void => {
+      this.#visitHash(hash, part, before, visit);
+      seen++;
+    };
+    for (;;) {
+      const end = tree.keyEnd;
+      const next = this.#index.visitFrom(cursor, count - seen, visitEntry) ?? end;
       if (next === Infinity) return 0;
       if (seen >= count) return next;
       tree.step(1);
@@ -388,14 +391,14 @@ export class SortedSet extends Collection {
   /** Compares the member that was read last with the one that is sought, by their bytes. */
   #compare(): number {
     const { octets, nameStart, nameLength } = this;
-    const sought = this.#sought;
-    const start = this.#soughtStart;
-    const common = Math.min(nameLength, this.#soughtLength);
-    for (let at = 0; at < common; at++) {
-      const difference = octets[nameStart + at] - sought[start + at];
-      if (difference !== 0) return difference;
-    }
-    return nameLength - this.#soughtLength;
+    return compareBytes(
+      octets,
+      nameStart,
+      nameLength,
+      this.#sought,
+      this.#soughtStart,
+      this.#soughtLength,
+    );
   }
 
   /** Removes a member that was just found from its part; what the index says of it is the caller's. */

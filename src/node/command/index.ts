@@ -8,7 +8,7 @@
  * `transaction.ts` and `steps.ts` (several as one) with `memory-check.ts`, `growth.ts`, `time-budget.ts` and
  * `interruptions.ts` (their limits), `long-commands.ts` (one in several turns of the
  * event loop) with `long-reply.ts`, and `work-in-steps.ts` with `sort-in-steps.ts` (what is done with large
- * collections), `store-in-steps.ts` and `key-holds.ts`.
+ * collections), `store-in-steps.ts`, `maker.ts` and `key-holds.ts`.
  */
 export { Call } from './call.ts';
 export { commandOf, type Command } from './command.ts';

@@ -2,7 +2,8 @@
  * A reply that is put together in several turns, and sent in parts once all of it is there.
  *
  * Its memory grows in place, and is given back as it is sent: V8 takes no notice. New arrays for each part would
- * have it collect garbage every twenty megabytes, for tens of milliseconds, though there is next to none.
+ * have it collect garbage every twenty megabytes, for tens of milliseconds, though there is next to none. For the
+ * same reason the part that is being written is borrowed.
  */
 import { OutputBuffer } from '../../runtime/index.ts';
 
@@ -11,39 +12,49 @@ const PART_BYTES = 64 * 1024;
 /** What is given back at a time. */
 const BLOCK_BYTES = 8 * PART_BYTES;
 
+/** Blocks that are kept for the next reply, which saves their page faults. */
+const SPARE_BLOCKS_MAX = 2;
+const spareBlocks: Block[] = [];
+
 /** Some of what was written. Others use its array in no way but these: it would slow theirs down. */
 class Block {
   readonly #buffer = new ArrayBuffer(0, { maxByteLength: BLOCK_BYTES });
   readonly #octets = new Uint8Array(this.#buffer);
+  #length = 0;
   #taken = 0;
 
   /** Adds what there is room for from `start` on; gives where the rest begins. */
   add(bytes: Uint8Array, start: number, end: number): number {
-    const { byteLength } = this.#buffer;
-    const until = Math.min(end, start + BLOCK_BYTES - byteLength);
-    this.#buffer.resize(byteLength + until - start);
-    this.#octets.set(bytes.subarray(start, until), byteLength);
+    const at = this.#length;
+    const until = Math.min(end, start + BLOCK_BYTES - at);
+    this.#length += until - start;
+    if (this.#length > this.#buffer.byteLength) this.#buffer.resize(this.#length);
+    this.#octets.set(bytes.subarray(start, until), at);
     return until;
   }
 
   /** Moves the next part to the end of `to`; false after the last. */
   moveTo(to: OutputBuffer): boolean {
-    const part = this.#octets.subarray(this.#taken, this.#taken + PART_BYTES);
+    const end = Math.min(this.#length, this.#taken + PART_BYTES);
+    const part = this.#octets.subarray(this.#taken, end);
     to.reserve(part.length);
     to.bytes.set(part, to.length);
     to.length += part.length;
-    this.#taken += part.length;
-    return this.#taken < this.#buffer.byteLength;
+    this.#taken = end;
+    return end < this.#length;
   }
 
+  /** Its reply must not use it afterwards. */
   end(): void {
-    this.#buffer.resize(0);
+    this.#length = this.#taken = 0;
+    if (spareBlocks.length < SPARE_BLOCKS_MAX) spareBlocks.push(this);
+    else this.#buffer.resize(0);
   }
 }
 
 export class LongReply {
   /** What comes next is written here. */
-  readonly out = new OutputBuffer(1024, 2 * PART_BYTES);
+  readonly out = OutputBuffer.borrowing(0);
   /** What comes first, such as the number of elements: to be written at any time. */
   readonly head = new OutputBuffer(32);
   /** The error that it is instead. */
@@ -51,6 +62,10 @@ export class LongReply {
   /** What was written before. */
   readonly #blocks: Block[] = [];
   #bytesBefore = 0;
+
+  constructor() {
+    this.out.reserve(2 * PART_BYTES);
+  }
 
   get bytes(): number {
     return this.#bytesBefore + this.out.length;
@@ -62,10 +77,11 @@ export class LongReply {
     if (out.length < PART_BYTES) return;
     for (let at = 0; at < out.length;) {
       at = this.#blocks.at(-1)?.add(out.bytes, at, out.length) ?? at;
-      if (at < out.length) this.#blocks.push(new Block());
+      if (at < out.length) this.#blocks.push(spareBlocks.pop() ?? new Block());
     }
     this.#bytesBefore += out.length;
     out.clear();
+    out.reserve(2 * PART_BYTES);
   }
 
   begin(to: OutputBuffer): void {
@@ -77,6 +93,7 @@ export class LongReply {
     const block = this.#blocks.at(0);
     if (block === undefined) {
       to.append(this.out.bytes, 0, this.out.length);
+      this.end();
       return true;
     }
     if (!block.moveTo(to)) {
@@ -88,6 +105,7 @@ export class LongReply {
 
   /** Nobody wants what is left of it. */
   end(): void {
-    for (const block of this.#blocks.splice(0)) block.end();
+    while (this.#blocks.length > 0) this.#blocks.pop()?.end();
+    this.out.clear();
   }
 }

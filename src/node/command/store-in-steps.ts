@@ -9,13 +9,12 @@
  */
 import {
   EDIT,
-  Journal,
   KEY_LENGTH_MAX,
   type Collection,
   type CollectionType,
   type Domain,
 } from '../../engine/index.ts';
-import { withView } from '../../runtime/index.ts';
+import { OutputBuffer } from '../../runtime/index.ts';
 import { DUTY } from '../cluster/routing.ts';
 import type { Session } from '../connection/session.ts';
 import type { NodeParts } from '../node-parts.ts';
@@ -24,11 +23,10 @@ import type { Watcher } from '../watching/watched.ts';
 import type { Call } from './call.ts';
 import { ERRORS } from './errors.ts';
 import { KeyHolds } from './key-holds.ts';
-import { LongReply } from './long-reply.ts';
+import type { LongReply } from './long-reply.ts';
+import { Maker } from './maker.ts';
 import { WorkInSteps, type Work } from './work-in-steps.ts';
 
-/** Elements are stored so many bytes at a time, which takes less than a millisecond. */
-const PIECE_BYTES = 8 * 1024;
 /** The most that is stored in the command's own turn. */
 const AT_ONCE_BYTES = 32 * 1024;
 /** For a collection's record, and for parts that are halved. */
@@ -36,49 +34,10 @@ const ROOM_BYTES = 4096;
 const SHARE_OF_PARTS = 3;
 /** What is due is seen by nobody. */
 const LONG_AGO = 1;
-const NO_BYTES = new Uint8Array(0);
-
-/** Takes the elements of a new collection, and the reply. */
-export class Maker {
-  readonly reply = new LongReply();
-  elements = 0;
-  bytes = 0;
-  /** Whether no more is to come. */
-  isWhole = false;
-  readonly pieces: Uint8Array[] = [];
-  readonly journal = new Journal();
-
-  constructor() {
-    this.journal.isOn = true;
-  }
-
-  put(
-    name: Uint8Array,
-    start: number,
-    length: number,
-    value: Uint8Array = NO_BYTES,
-    valueStart = 0,
-    valueLength = value.length,
-  ): void {
-    this.journal.put(name, start, length, value, valueStart, valueLength);
-    this.added(1);
-  }
-
-  /** So many elements were noted in the journal. */
-  added(elements: number): void {
-    this.elements += elements;
-    if (this.journal.out.length >= PIECE_BYTES) this.cut();
-  }
-
-  /** What comes next is stored in another go. */
-  cut(): void {
-    const { out } = this.journal;
-    if (out.length === 0) return;
-    this.pieces.push(out.bytes.slice(0, out.length));
-    this.bytes += out.length;
-    out.length = 0;
-  }
-}
+const OPEN = 0x7b;
+const CLOSE = 0x7d;
+/** What follows the tag in a hidden key: a zero byte and a count. */
+const SUFFIX_BYTES_MAX = 17;
 
 export interface Plan {
   /** The argument with the key. */
@@ -115,6 +74,7 @@ export class StoresInSteps {
   readonly #node: NodeParts;
   readonly holds: KeyHolds;
   readonly #makings = new Map<Session, Making>();
+  readonly #scratch = new OutputBuffer(16 * 1024);
   #count = 0;
 
   constructor(node: NodeParts) {
@@ -137,14 +97,18 @@ export class StoresInSteps {
       if (isStored || call.failed) return;
     }
     const maker = new Maker();
-    const key = this.#hiddenKey(call, plan.key);
+    const canHide = this.#beginHiddenKey(call, plan.key);
     const work = new WorkInSteps(this.#node, plan.reads, (reply, self) =>
       this.#make(session, plan, maker, self, reply),
     );
-    work.isAtOnce = key === undefined || plan.isAtOnce === true;
+    work.isAtOnce = !canHide || plan.isAtOnce === true;
     this.#node.longCommands.start(call, work);
-    if (work.isLong && key !== undefined) this.#begin(call, maker, key);
-    else if (work.failure === undefined && storeAtOnce(maker)) writeReply(call, maker);
+    if (work.isLong && canHide) {
+      this.#begin(call, maker, this.#hiddenKey(call, plan.key));
+      return;
+    }
+    if (work.failure === undefined && storeAtOnce(maker)) writeReply(call, maker);
+    maker.end();
   }
 
   /** Whether the client's command has begun to store in an earlier turn. */
@@ -160,15 +124,17 @@ export class StoresInSteps {
     this.#makings.delete(session);
     this.#node.watches.end(making.watcher);
     this.#remove(making);
+    making.maker.end();
   }
 
   /** Ends where all is made, or it is to be given up, or to begin anew. */
   *#make(session: Session, plan: Plan, maker: Maker, work: WorkInSteps, reply: LongReply): Work {
     yield* this.#makeAll(session, plan, maker, work, reply);
+    reply.end();
     const making = this.#makings.get(session);
     if (making === undefined) return;
     making.isOver = true;
-    making.isWhole = maker.isWhole && maker.pieces.length === 0;
+    making.isWhole = maker.isWhole && !maker.hasPieces;
   }
 
   *#makeAll(session: Session, plan: Plan, maker: Maker, work: WorkInSteps, reply: LongReply): Work {
@@ -202,16 +168,16 @@ export class StoresInSteps {
   ): Generator<undefined, boolean> {
     const making = this.#makings.get(session);
     if (making === undefined) return false;
-    const { pieces } = making.maker;
-    while (pieces.length > 0) {
+    while (making.maker.hasPieces) {
       const duty = this.#dutyOf(making.slot);
       if (duty !== DUTY.primary && duty !== DUTY.frozen) return false;
-      const piece = duty === DUTY.primary ? pieces.shift() : undefined;
-      if (piece === undefined) work.giveWay();
-      if (piece !== undefined) {
-        const outcome = work.aside(() => this.#storePiece(making, type, piece));
+      if (duty === DUTY.primary) {
+        const outcome = work.aside(() => this.#storePiece(making, type));
+        this.#scratch.clear();
         if (outcome === 'no room') reply.failure = ERRORS.noRoom;
         if (outcome !== 'stored') return false;
+      } else {
+        work.giveWay();
       }
       yield;
     }
@@ -231,34 +197,34 @@ export class StoresInSteps {
    * Adds elements to the collection that nobody sees, as a follower does. It may be gone: a node that has just
    * become the primary takes it for what another has left.
    */
-  #storePiece(
-    making: Making,
-    type: CollectionType,
-    piece: Uint8Array,
-  ): 'stored' | 'no room' | 'gone' {
+  #storePiece(making: Making, type: CollectionType): 'stored' | 'no room' | 'gone' {
     const { engine, cluster } = this.#node;
     const { collections } = engine;
     const { domain, key, slot } = making;
     const { length } = key;
-    const edits = making.isBegun ? piece : Buffer.concat([Buffer.of(EDIT.begin, type, 0), piece]);
+    const keyAndEdits = this.#scratch;
+    keyAndEdits.clear();
+    keyAndEdits.append(key);
+    if (!making.isBegun) keyAndEdits.append(Uint8Array.of(EDIT.begin, type, 0));
+    making.maker.takePiece(keyAndEdits);
+    const { bytes, length: end } = keyAndEdits;
     engine.room.mayUseHeadroom = false;
-    const partsBytes = edits.length * SHARE_OF_PARTS + ROOM_BYTES;
+    const partsBytes = (end - length) * SHARE_OF_PARTS + ROOM_BYTES;
     const hasRoom =
       engine.reserveParts(domain, partsBytes) && engine.reserve(domain, length, ROOM_BYTES);
     const found = engine.findCopy(domain, key, 0, length);
     if (!hasRoom) return 'no room';
     if (found === 0 && making.isBegun) return 'gone';
     making.isBegun = true;
-    const bytes = withView(new Uint8Array(Buffer.concat([key, edits])));
     engine.isApplying = true;
-    const ref = collections.apply(domain, bytes, 0, length, length, bytes.length, found);
+    const ref = collections.apply(domain, bytes, 0, length, length, end, found);
     if (ref !== 0) engine.setDeadline(domain, ref, LONG_AGO);
     engine.isApplying = false;
     if (ref === 0) return 'no room';
     if (cluster === undefined) return 'stored';
     const { out } = collections.store.journal;
     out.length = 0;
-    out.append(edits);
+    out.append(bytes, length, end);
     cluster.replication.changed(domain, key, 0, length, slot, ref);
     out.clear();
     return 'stored';
@@ -319,16 +285,34 @@ export class StoresInSteps {
     this.#makings.set(session, { domain, key, slot, watcher, maker, ...state });
   }
 
-  /** A key that no client uses, of the same slot; undefined: there is none. */
-  #hiddenKey(call: Call, index: number): Uint8Array | undefined {
-    const key = call.copy(index);
-    const begin = key.indexOf('{');
-    const end = key.indexOf('}', begin + 1);
-    const tag = begin !== -1 && end > begin + 1 ? key.subarray(begin + 1, end) : key;
-    const own = Buffer.from(`}\0${++this.#count}`);
-    const hidden = new Uint8Array(Buffer.concat([Buffer.from('{'), tag, own]));
-    const isOfSlot = slotIn(call.domain, hidden, 0, hidden.length) === call.slotOf(index);
-    return isOfSlot && hidden.length <= KEY_LENGTH_MAX ? hidden : undefined;
+  /** A key that no client uses, in the slot of the key in an argument. */
+  #hiddenKey(call: Call, index: number): Uint8Array {
+    const hidden = this.#scratch;
+    this.#beginHiddenKey(call, index);
+    hidden.append(Buffer.from(`\0${++this.#count}`));
+    return hidden.bytes.slice(0, hidden.length);
+  }
+
+  /** Writes the hash tag of such a key to `#scratch`; false if there can be no such key. */
+  #beginHiddenKey(call: Call, index: number): boolean {
+    const { bytes } = call;
+    const keyStart = call.starts[index];
+    const keyEnd = call.ends[index];
+    let open = keyStart;
+    while (open < keyEnd && bytes[open] !== OPEN) open++;
+    let close = open + 1;
+    while (close < keyEnd && bytes[close] !== CLOSE) close++;
+    const hasTag = close < keyEnd && close > open + 1;
+    const tag = this.#scratch;
+    tag.clear();
+    tag.reserve(keyEnd - keyStart + 2);
+    tag.bytes[tag.length++] = OPEN;
+    tag.append(bytes, hasTag ? open + 1 : keyStart, hasTag ? close : keyEnd);
+    tag.bytes[tag.length++] = CLOSE;
+    // An empty tag does not count: the suffix would change the slot.
+    if (tag.bytes[1] === CLOSE && call.domain.slot < 0) return false;
+    const isOfSlot = slotIn(call.domain, tag.bytes, 0, tag.length) === call.slotOf(index);
+    return isOfSlot && tag.length + SUFFIX_BYTES_MAX <= KEY_LENGTH_MAX;
   }
 }
 

@@ -39,7 +39,8 @@ export class WorkInSteps implements LongCommand {
 
   /**
    * @param collections what the work reads, opened; they are its own from now on
-   * @param work writes the reply; it must not use the call after it has yielded
+   * @param work writes the reply; it must not use the call after it has yielded. Where small inputs come here
+   *   too, call a top-level generator: V8 takes microseconds to set up each new generator function.
    */
   constructor(
     node: NodeParts,

@@ -1,5 +1,6 @@
 /** Ranges of sorted sets, whatever they are given by, as ranks: from `first` up to, without, `end`. */
 import type { SortedSet } from '../../../engine/index.ts';
+import { compareBytes } from '../../../runtime/index.ts';
 import type { MemberBound, MemberRange, ScoreRange } from './scores.ts';
 
 export interface Ranks {
@@ -37,19 +38,17 @@ function rankOfBound(set: SortedSet, bound: MemberBound, isAfter: boolean): numb
   while (low < high) {
     const middle = (low + high) >>> 1;
     set.seek(middle);
-    const order = compareWith(set, bound.member);
+    const { octets, nameStart, nameLength } = set;
+    const order = compareBytes(
+      octets,
+      nameStart,
+      nameLength,
+      bound.bytes,
+      bound.start,
+      bound.length,
+    );
     if (order < 0 || (isAfter && order === 0)) low = middle + 1;
     else high = middle;
   }
   return low;
-}
-
-/** Below 0 if the member that was found last comes before these bytes. */
-function compareWith({ octets, nameStart, nameLength }: SortedSet, other: Uint8Array): number {
-  const common = Math.min(nameLength, other.length);
-  for (let at = 0; at < common; at++) {
-    const difference = octets[nameStart + at] - other[at];
-    if (difference !== 0) return difference;
-  }
-  return nameLength - other.length;
 }

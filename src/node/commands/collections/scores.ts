@@ -111,7 +111,10 @@ export function scoreRange(call: Call, least: number, most: number): ScoreRange 
 /** Either end of a range of members by their bytes: `-` and `+` are before and after all. */
 export interface MemberBound {
   readonly kind: 'before all' | 'after all' | 'member';
-  readonly member: Buffer;
+  /** The member, within the request. */
+  readonly bytes: Uint8Array;
+  readonly start: number;
+  readonly length: number;
   readonly isOpen: boolean;
 }
 
@@ -121,12 +124,14 @@ export interface MemberRange {
 }
 
 function parseMemberBound(call: Call, index: number): MemberBound | undefined {
-  const bytes = call.copy(index);
-  const sign = String.fromCharCode(bytes[0] ?? 0);
-  const member = bytes.subarray(1);
-  if (sign === '[' || sign === '(') return { kind: 'member', member, isOpen: sign === '(' };
-  if (bytes.length !== 1 || (sign !== '-' && sign !== '+')) return undefined;
-  return { kind: sign === '-' ? 'before all' : 'after all', member, isOpen: true };
+  const { bytes } = call;
+  const start = call.starts[index] + 1;
+  const length = call.length(index) - 1;
+  const sign = length < 0 ? '' : String.fromCharCode(bytes[start - 1]);
+  if (sign === '[' || sign === '(')
+    return { kind: 'member', bytes, start, length, isOpen: sign === '(' };
+  if (length !== 0 || (sign !== '-' && sign !== '+')) return undefined;
+  return { kind: sign === '-' ? 'before all' : 'after all', bytes, start, length, isOpen: true };
 }
 
 /** The range in two arguments; undefined after an error reply. */

@@ -1,8 +1,10 @@
 /** What several sets have in common, together, or one of them alone. */
 import { TYPE, type FieldTable, type SortedSet } from '../../../engine/index.ts';
-import { writeInteger, writeSetHeader } from '../../../resp/index.ts';
+import { writeInteger, writeSetHeader, type RespVersion } from '../../../resp/index.ts';
 import { latin1, type Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
+import type { LongReply } from '../../command/long-reply.ts';
+import type { Maker } from '../../command/maker.ts';
 import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { open } from './access.ts';
@@ -13,6 +15,7 @@ import { storeWhole } from './whole.ts';
 import { SETS_SEARCHED, Sources } from './sources.ts';
 
 type Operation = 'inter' | 'union' | 'diff';
+type Sets = ReadonlyArray<FieldTable | undefined>;
 
 /** The sets at keys `[first, end)`, each open beside the others; undefined where there is none. */
 function openAll(call: Call, first: number, end: number): Array<FieldTable | undefined> {
@@ -28,11 +31,7 @@ function openAll(call: Call, first: number, end: number): Array<FieldTable | und
 }
 
 /** Visits each member of the result once, until `visit` says that it is enough. */
-function* combine(
-  operation: Operation,
-  sets: ReadonlyArray<FieldTable | undefined>,
-  visit: (set: FieldTable) => boolean,
-): Work {
+function* combine(operation: Operation, sets: Sets, visit: (set: FieldTable) => boolean): Work {
   const there = thereIn(sets);
   if (operation === 'inter' && sets.includes(undefined)) return;
   if (operation === 'diff' && sets[0] === undefined) return;
@@ -108,21 +107,29 @@ export function* isInNone(
 function reply(call: Call, node: NodeParts, operation: Operation): void {
   const { version } = call;
   const sets = openAll(call, 1, call.count);
-  const work = new WorkInSteps(node, thereIn(sets), function* ({ head, out }) {
-    let count = 0;
-    yield* combine(operation, sets, (set) => {
-      writeName(out, set);
-      count++;
-      return true;
-    });
-    writeSetHeader(head, count, version);
-  });
+  const work = new WorkInSteps(node, thereIn(sets), (to) => writeAll(to, operation, sets, version));
   node.longCommands.start(call, work);
+}
+
+function* writeAll(
+  { head, out }: LongReply,
+  operation: Operation,
+  sets: Sets,
+  version: RespVersion,
+): Work {
+  let count = 0;
+  yield* combine(operation, sets, (set) => {
+    writeName(out, set);
+    count++;
+    return true;
+  });
+  writeSetHeader(head, count, version);
 }
 
 /** The distinct cursors among them. */
 export function thereIn<Of>(sets: ReadonlyArray<Of | undefined>): Of[] {
-  return [...new Set(sets)].filter((set) => set !== undefined);
+  if (sets.length > SETS_SEARCHED) return [...new Set(sets)].filter((set) => set !== undefined);
+  return sets.filter((set, at): set is Of => set !== undefined && sets.indexOf(set) === at);
 }
 
 /** Stores the result at key 1, whatever is there; nothing is left there where it is empty. */
@@ -133,14 +140,16 @@ function store(call: Call, node: NodeParts, operation: Operation): void {
     type: TYPE.set,
     reads: thereIn(sets),
     event: `s${operation}store`,
-    *make(maker) {
-      yield* combine(operation, sets, ({ octets, nameStart, nameLength }) => {
-        maker.put(octets, nameStart, nameLength);
-        return true;
-      });
-      writeInteger(maker.reply.out, maker.elements);
-    },
+    make: (maker) => putAll(maker, operation, sets),
   });
+}
+
+function* putAll(maker: Maker, operation: Operation, sets: Sets): Work {
+  yield* combine(operation, sets, ({ octets, nameStart, nameLength }) => {
+    maker.put(octets, nameStart, nameLength);
+    return true;
+  });
+  writeInteger(maker.reply.out, maker.elements);
 }
 
 function sintercard(call: Call, node: NodeParts): void {
@@ -162,12 +171,14 @@ function sintercard(call: Call, node: NodeParts): void {
     }
   }
   const sets = openAll(call, 2, after);
-  const work = new WorkInSteps(node, thereIn(sets), function* ({ out }) {
-    let count = 0;
-    yield* combine('inter', sets, () => ++count !== limit);
-    writeInteger(out, count);
-  });
+  const work = new WorkInSteps(node, thereIn(sets), (to) => writeCount(to, sets, limit));
   node.longCommands.start(call, work);
+}
+
+function* writeCount({ out }: LongReply, sets: Sets, limit: number): Work {
+  let count = 0;
+  yield* combine('inter', sets, () => ++count !== limit);
+  writeInteger(out, count);
 }
 
 const COST = 'O(N) with N members in total';

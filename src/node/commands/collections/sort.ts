@@ -1,10 +1,19 @@
 /** `SORT`: the elements of a list or a set in another order, or what other keys say of them. */
 import { TYPE, type Collection, type Domain, type Engine } from '../../../engine/index.ts';
-import { writeArrayHeader, writeBulk, writeInteger, writeNull } from '../../../resp/index.ts';
+import {
+  writeArrayHeader,
+  writeBulk,
+  writeInteger,
+  writeNull,
+  type RespVersion,
+} from '../../../resp/index.ts';
+import { compareBytes, copyBytes } from '../../../runtime/index.ts';
 import type { Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
+import type { LongReply } from '../../command/long-reply.ts';
+import type { Maker } from '../../command/maker.ts';
 import { placesInOrder } from '../../command/sort-in-steps.ts';
-import { WorkInSteps } from '../../command/work-in-steps.ts';
+import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
 import { WrongTypeError } from '../../command/wrong-type.ts';
 import { destinationOfSort } from '../options/key-options.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
@@ -37,8 +46,13 @@ const SHORT_VALUE_BYTES = 256;
 /** Undefined after an error reply. */
 function parseOptions(call: Call, node: NodeParts, mayStore: boolean): Options | undefined {
   const options: Options = {
-    ...{ isDescending: false, isByText: false, offset: 0, limit: -1 },
-    ...{ by: undefined, gets: [], storeAt: undefined },
+    isDescending: false,
+    isByText: false,
+    offset: 0,
+    limit: -1,
+    by: undefined,
+    gets: [],
+    storeAt: undefined,
   };
   // Keys that a pattern names may be anywhere, but where all have one slot.
   const areApart = node.cluster !== undefined && call.domain.slot < 0;
@@ -79,7 +93,7 @@ interface Keys {
 
 /** The string at the key, or in the field, that a pattern names for an element; undefined: there is none. */
 function lookUp({ engine, domain }: Keys, pattern: Buffer, element: Buffer): Buffer | undefined {
-  if (pattern.equals(SELF)) return element;
+  if (pattern === SELF || pattern.equals(SELF)) return element;
   const star = pattern.indexOf(STAR);
   if (star === -1) return undefined;
   const arrow = pattern.indexOf(FIELD_ARROW, star + 1);
@@ -93,14 +107,26 @@ function lookUp({ engine, domain }: Keys, pattern: Buffer, element: Buffer): Buf
   if (!hasField) {
     if (arena.isCollection(ref)) return undefined;
     const start = arena.valueStart(ref);
-    return Buffer.from(arena.octets(ref).slice(start, start + arena.valueLength(ref)));
+    return copyOf(arena.octets(ref), start, arena.valueLength(ref));
   }
   const field = pattern.subarray(arrow + FIELD_ARROW.length);
   const { hash } = collections;
   if (!isHash) return undefined;
   hash.open(ref);
   if (!hash.find(field, 0, field.length)) return undefined;
-  return Buffer.from(hash.octets.slice(hash.valueStart, hash.valueStart + hash.valueLength));
+  return copyOf(hash.octets, hash.valueStart, hash.valueLength);
+}
+
+function copyOf(bytes: Uint8Array, start: number, length: number): Buffer {
+  const copy = Buffer.allocUnsafe(length);
+  copyBytes(bytes, start, copy, 0, length);
+  return copy;
+}
+
+/** The native comparison takes longer to call than short values take to compare. */
+function compare(one: Buffer, other: Buffer): number {
+  if (one.length > SHORT_VALUE_BYTES) return Buffer.compare(one, other);
+  return compareBytes(one, 0, one.length, other, 0, other.length);
 }
 
 /** What is at key 1, if it can be sorted. */
@@ -120,7 +146,7 @@ function* elementsOf(collection: Collection): Generator<undefined, Buffer[]> {
   const elements: Buffer[] = [];
   yield* eachOf(collection, () => {
     const { octets, nameStart, nameLength } = collection;
-    elements.push(Buffer.from(octets.slice(nameStart, nameStart + nameLength)));
+    elements.push(copyOf(octets, nameStart, nameLength));
   });
   return elements;
 }
@@ -189,12 +215,13 @@ function* sortedElements(
   onWeighed();
   const sign = isDescending ? -1 : 1;
   const places = yield* placesInOrder(weighed.length, (at, otherAt) => {
-    const [one, other] = [weighed[at], weighed[otherAt]];
+    const one = weighed[at];
+    const other = weighed[otherAt];
     return (
       sign *
       (one.number - other.number ||
-        Buffer.compare(one.text, other.text) ||
-        Buffer.compare(one.element, other.element))
+        compare(one.text, other.text) ||
+        compare(one.element, other.element))
     );
   });
   for (let at = 0; at < places.length; at++) {
@@ -204,26 +231,73 @@ function* sortedElements(
   return elements;
 }
 
+interface Sorting {
+  readonly keys: Keys;
+  readonly options: Options;
+  readonly collection: Collection | undefined;
+  readonly isScript: boolean;
+}
+
+/** Visits each value of the result, undefined if it is missing. False if the elements cannot be ordered. */
+function* eachResult(
+  { keys, options, collection, isScript }: Sorting,
+  onWeighed: () => void,
+  visit: (result: Buffer | undefined) => void,
+): Generator<undefined, boolean> {
+  const all = yield* sortedElements(keys, collection, options, isScript, onWeighed);
+  if (all === undefined) return false;
+  const { gets, limit, offset } = options;
+  const patterns = gets.length === 0 ? [SELF] : gets;
+  const pace = new Pace();
+  const from = Math.max(0, offset);
+  for (const element of all.slice(from, limit < 0 ? undefined : from + limit)) {
+    for (const pattern of patterns) {
+      const result = lookUp(keys, pattern, element);
+      visit(result);
+      if (pace.isDue(result?.length)) yield;
+    }
+  }
+  return true;
+}
+
+function* putResults(maker: Maker, sorting: Sorting): Work {
+  // What is missing is stored as an empty element.
+  const put = (result: Buffer = EMPTY): void => maker.put(result, 0, result.length);
+  if (yield* eachResult(sorting, () => {}, put)) writeInteger(maker.reply.out, maker.elements);
+  else maker.reply.failure = NO_NUMBER;
+}
+
+function* writeResults(
+  reply: LongReply,
+  sorting: Sorting,
+  version: RespVersion,
+  onWeighed: () => void,
+): Work {
+  let count = 0;
+  const isSorted = yield* eachResult(sorting, onWeighed, (result) => {
+    count++;
+    if (result === undefined) writeNull(reply.out, version);
+    else writeBulk(reply.out, result);
+  });
+  if (isSorted) writeArrayHeader(reply.head, count);
+  else reply.failure = NO_NUMBER;
+}
+
 function sort(call: Call, node: NodeParts, mayStore: boolean): void {
   const options = parseOptions(call, node, mayStore);
   if (options === undefined) return;
-  const { by, gets, limit, offset, storeAt } = options;
+  const { by, gets, storeAt } = options;
   const { engine, domain, version } = call;
-  const keys = { engine, domain };
   const collection = openElements(call);
+  const sorting = {
+    keys: { engine, domain },
+    options,
+    collection,
+    isScript: node.scripts.isRunning,
+  };
   // What other keys say is to be of one moment.
   const getsOthers = gets.some((pattern) => pattern.includes(STAR));
   const isAtOnce = by?.includes(STAR) === true || getsOthers;
-  const sorted = (self?: WorkInSteps): ReturnType<typeof sortedElements> =>
-    sortedElements(keys, collection, options, node.scripts.isRunning, () => {
-      if (self !== undefined) self.isAtOnce = getsOthers;
-    });
-  const patterns = gets.length === 0 ? [SELF] : gets;
-  const pace = new Pace();
-  const wantedOf = (all: readonly Buffer[]): readonly Buffer[] => {
-    const from = Math.max(0, offset);
-    return all.slice(from, limit < 0 ? undefined : from + limit);
-  };
   const reads = collection === undefined ? [] : [collection];
   if (storeAt !== undefined) {
     storeWhole(call, node, {
@@ -232,46 +306,14 @@ function sort(call: Call, node: NodeParts, mayStore: boolean): void {
       reads,
       event: 'sortstore',
       isAtOnce,
-      *make(maker) {
-        const all = yield* sorted();
-        if (all === undefined) {
-          maker.reply.failure = NO_NUMBER;
-          return;
-        }
-        for (const element of wantedOf(all)) {
-          for (const pattern of patterns) {
-            // What is missing is stored as an empty element.
-            const result = lookUp(keys, pattern, element) ?? EMPTY;
-            maker.put(result, 0, result.length);
-            if (pace.isDue(result.length)) yield;
-          }
-        }
-        writeInteger(maker.reply.out, maker.elements);
-      },
+      make: (maker) => putResults(maker, sorting),
     });
     return;
   }
-  const work = new WorkInSteps(
-    node,
-    collection === undefined ? [] : [collection],
-    function* (reply, self) {
-      const { out } = reply;
-      const all = yield* sorted(self);
-      if (all === undefined) {
-        reply.failure = NO_NUMBER;
-        return;
-      }
-      const wanted = wantedOf(all);
-      writeArrayHeader(out, wanted.length * Math.max(1, gets.length));
-      for (const element of wanted) {
-        for (const pattern of patterns) {
-          const result = lookUp(keys, pattern, element);
-          if (result === undefined) writeNull(out, version);
-          else writeBulk(out, result);
-          if (pace.isDue(result?.length)) yield;
-        }
-      }
-    },
+  const work = new WorkInSteps(node, reads, (reply, self) =>
+    writeResults(reply, sorting, version, () => {
+      self.isAtOnce = getsOthers;
+    }),
   );
   work.isAtOnce = isAtOnce;
   node.longCommands.start(call, work);

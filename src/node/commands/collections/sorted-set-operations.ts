@@ -1,8 +1,15 @@
 /** What several sets, sorted or not, have in common, together, or one of them alone, with scores. */
 import { TYPE, type FieldTable, type SortedSet } from '../../../engine/index.ts';
-import { writeArrayHeader, writeBulk, writeDouble, writeInteger } from '../../../resp/index.ts';
+import {
+  writeArrayHeader,
+  writeDouble,
+  writeInteger,
+  type RespVersion,
+} from '../../../resp/index.ts';
 import { latin1, type Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
+import type { LongReply } from '../../command/long-reply.ts';
+import type { Maker } from '../../command/maker.ts';
 import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
 import { WrongTypeError } from '../../command/wrong-type.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
@@ -50,7 +57,8 @@ function parseOptions(
   operation: Operation,
   isStored: boolean,
 ): Options | undefined {
-  const weights = Array.from({ length: keys }, () => 1);
+  const weights: number[] = [];
+  while (weights.length < keys) weights.push(1);
   const options: Options = { weights, aggregate: 'sum', hasScores: false };
   const isAggregating = operation !== 'diff';
   for (let at = from; at < call.count; at++) {
@@ -91,10 +99,10 @@ function* combine(
   sources: ReadonlyArray<Source | undefined>,
   options: Options,
 ): Generator<undefined, ScoredMembers> {
-  const members = new ScoredMembers();
+  const members = new ScoredMembers(sources.reduce((sum, source) => sum + (source?.count ?? 0), 0));
   const weighted = sources.map((source, at) => ({ source, weight: options.weights[at] }));
   if (operation === 'union') {
-    const there = weighted.flatMap(({ source, weight }) => (source ? { source, weight } : []));
+    const there = weighted.filter((each): each is Weighted => each.source !== undefined);
     yield* unite(members, there, options);
     return members;
   }
@@ -196,29 +204,32 @@ function keysFrom(call: Call, at: number): number {
 
 function openSources(call: Call, at: number, keys: number): Array<Source | undefined> {
   const sources = new Sources<Source>();
-  return Array.from({ length: keys }, (_, key) => openSource(call, at + 1 + key, sources));
+  const opened: Array<Source | undefined> = [];
+  for (let key = 1; key <= keys; key++) opened.push(openSource(call, at + key, sources));
+  return opened;
 }
 
 function reply(call: Call, node: NodeParts, operation: Operation): void {
   const found = combined(call, operation, 1);
   if (found === undefined) return;
-  const { sources, options } = found;
   const { version } = call;
-  const isNested = options.hasScores && version === 3;
-  const parts = options.hasScores && !isNested ? 2 : 1;
-  const work = new WorkInSteps(node, thereIn(sources), function* ({ out }) {
-    const members = yield* found.members;
-    const places = yield* members.inOrder();
-    writeArrayHeader(out, members.count * parts);
-    for (let at = 0; at < places.length; at++) {
-      if (at % WRITTEN_TOGETHER === WRITTEN_TOGETHER - 1) yield;
-      const place = places[at];
-      if (isNested) writeArrayHeader(out, 2);
-      writeBulk(out, members.nameAt(place));
-      if (options.hasScores) writeDouble(out, members.scoreAt(place), version);
-    }
-  });
+  const work = new WorkInSteps(node, thereIn(found.sources), (to) => writeAll(to, found, version));
   node.longCommands.start(call, work);
+}
+
+function* writeAll({ out }: LongReply, found: Combined, version: RespVersion): Work {
+  const { hasScores } = found.options;
+  const isNested = hasScores && version === 3;
+  const members = yield* found.members;
+  const places = yield* members.inOrder();
+  writeArrayHeader(out, members.count * (hasScores && !isNested ? 2 : 1));
+  for (let at = 0; at < places.length; at++) {
+    if (at % WRITTEN_TOGETHER === WRITTEN_TOGETHER - 1) yield;
+    const place = places[at];
+    if (isNested) writeArrayHeader(out, 2);
+    members.writeName(out, place);
+    if (hasScores) writeDouble(out, members.scoreAt(place), version);
+  }
 }
 
 function store(call: Call, node: NodeParts, operation: Operation): void {
@@ -229,12 +240,14 @@ function store(call: Call, node: NodeParts, operation: Operation): void {
     type: TYPE.sortedSet,
     reads: thereIn(found.sources),
     event: `z${operation}store`,
-    *make(maker) {
-      const members = yield* found.members;
-      writeInteger(maker.reply.out, members.count);
-      yield* members.giveTo(maker);
-    },
+    make: (maker) => putAll(maker, found),
   });
+}
+
+function* putAll(maker: Maker, found: Combined): Work {
+  const members = yield* found.members;
+  writeInteger(maker.reply.out, members.count);
+  yield* members.giveTo(maker);
 }
 
 function zintercard(call: Call, node: NodeParts): void {
@@ -256,13 +269,26 @@ function zintercard(call: Call, node: NodeParts): void {
     }
     limit = given || Infinity;
   }
-  const weights = sources.map(() => 1);
-  const options: Options = { weights, aggregate: 'sum', hasScores: false };
-  const work = new WorkInSteps(node, thereIn(sources), function* ({ out }) {
-    const { count } = yield* combine('inter', sources, options);
-    writeInteger(out, Math.min(limit, count));
-  });
+  const work = new WorkInSteps(node, thereIn(sources), (to) => writeCount(to, sources, limit));
   node.longCommands.start(call, work);
+}
+
+function* writeCount(
+  { out }: LongReply,
+  sources: ReadonlyArray<Source | undefined>,
+  limit: number,
+): Work {
+  let count = 0;
+  if (!sources.includes(undefined)) {
+    const [first, ...others] = thereIn(sources).toSorted((one, other) => one.count - other.count);
+    const countCommon = (): boolean => {
+      const { octets, nameStart, nameLength } = first;
+      if (others.every((other) => other.find(octets, nameStart, nameLength))) count++;
+      return count < limit;
+    };
+    yield* eachOf(first, countCommon, others.length + 1);
+  }
+  writeInteger(out, count);
 }
 
 const COST = 'O(N*log(N)) with N members in total';

@@ -10,7 +10,8 @@ import type { OutputBuffer } from '../../../runtime/index.ts';
 import type { Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
 import { openToMeasure } from '../../command/scan-size.ts';
-import type { Maker } from '../../command/store-in-steps.ts';
+import type { Maker } from '../../command/maker.ts';
+import type { Work } from '../../command/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { editExisting, finish, leave, open, removeWhole } from './access.ts';
 import { NO_RANKS, ranksBetween, ranksOfMembers, ranksOfScores, type Ranks } from './ranks.ts';
@@ -169,11 +170,13 @@ function zrangestore(call: Call, node: NodeParts): void {
     type: TYPE.sortedSet,
     reads: [set],
     event: 'zrangestore',
-    *make(maker) {
-      writeInteger(maker.reply.out, count);
-      if (count > 0) yield* eachFrom(set, first, count, 1, () => keep(maker, set));
-    },
+    make: (maker) => putRange(maker, set, first, count),
   });
+}
+
+function* putRange(maker: Maker, set: SortedSet, first: number, count: number): Work {
+  writeInteger(maker.reply.out, count);
+  if (count > 0) yield* eachFrom(set, first, count, 1, () => keep(maker, set));
 }
 
 function keep(maker: Maker, { octets, nameStart, nameLength, score }: SortedSet): void {

@@ -8,13 +8,16 @@ import {
   type Collection,
   type CollectionType,
   ExpiringFields,
+  type Stream,
 } from '../../../engine/index.ts';
 import { writeBulkHeader, writeInteger, writeSimpleString } from '../../../resp/index.ts';
 import type { Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
 import { parseInteger } from '../../command/numbers.ts';
-import { WorkInSteps } from '../../command/work-in-steps.ts';
-import { removeOld, type Maker, type Plan } from '../../command/store-in-steps.ts';
+import type { LongReply } from '../../command/long-reply.ts';
+import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
+import type { Maker } from '../../command/maker.ts';
+import { removeOld, type Plan } from '../../command/store-in-steps.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import {
   DumpWriter,
@@ -64,7 +67,8 @@ function storeAtOnce(call: Call, node: NodeParts, plan: Plan, maker: Maker): boo
   const isMade =
     hasRoom(call, key, maker.bytes, maker.elements) && create(call, node, key, collection);
   if (!isMade) return false;
-  for (const piece of maker.pieces) collections.fill(collection, piece, piece.length);
+  const { out } = maker.journal;
+  collections.fill(collection, out.bytes, out.length);
   const ref = collection.close();
   if (deadlineMs !== 0) call.engine.setDeadline(call.domain, ref, deadlineMs);
   if (event === undefined) call.changed(key, ref);
@@ -89,6 +93,14 @@ export function copyInSteps(call: Call, node: NodeParts, ref: number): boolean {
     deadlineMs: arena.deadline(ref),
     *make(maker) {
       writeInteger(maker.reply.out, 1);
+      if (collection instanceof SortedSet) {
+        // In order of score, each member is appended.
+        yield* eachOf(collection, () => {
+          const { octets, nameStart, nameLength, score } = collection;
+          putScored(maker, octets, nameStart, nameLength, score);
+        });
+        return;
+      }
       let cursor = 0;
       do {
         cursor = collection.describeSome(cursor, maker.journal);
@@ -213,16 +225,16 @@ export function restoreCollection(
     type: TYPES[type],
     reads: [],
     deadlineMs,
-    *make(maker) {
-      const { valueBytesMax } = node.settings;
-      const restored = readDump(call.copy(3), valueBytesMax);
-      maker.reply.failure = whyNotRestored(restored);
-      if (restored.kind !== 'collection') return;
-      const isSound = yield* giveElements(restored, maker);
-      if (isSound) writeSimpleString(maker.reply.out, 'OK');
-      else maker.reply.failure = BAD_FORMAT;
-    },
+    make: (maker) => putDump(maker, readDump(call.copy(3), node.settings.valueBytesMax)),
   });
+}
+
+function* putDump(maker: Maker, restored: Restored): Work {
+  maker.reply.failure = whyNotRestored(restored);
+  if (restored.kind !== 'collection') return;
+  const isSound = yield* giveElements(restored, maker);
+  if (isSound) writeSimpleString(maker.reply.out, 'OK');
+  else maker.reply.failure = BAD_FORMAT;
 }
 
 /** False where some of them are none. */
@@ -261,23 +273,32 @@ export function replyDump(call: Call, node: NodeParts, ref: number): void {
   const stream = type === TYPE.stream ? collections.stream : undefined;
   collection.open(ref);
   const earliestMs = type === TYPE.hash ? nextFieldMs(arena, ref) : Infinity;
-  const work = new WorkInSteps(node, [collection], function* ({ head, out }) {
-    const writer = new DumpWriter(stream ? 'stream' : dumpedType(collection, earliestMs), out);
-    if (earliestMs !== Infinity) writer.time(earliestMs);
-    if (stream === undefined) writer.length(collection.count);
-    const walk = stream
-      ? writeStreamDump(writer, stream)
-      : eachOf(collection, () => writeElement(writer, collection, earliestMs));
-    while (walk.next().done !== true) {
-      writer.pause();
-      yield;
-      writer.goOn();
-    }
-    writer.finish();
-    writeBulkHeader(head, writer.bytes);
-    out.append(LINE_END);
-  });
+  const work = new WorkInSteps(node, [collection], (to) =>
+    writeDump(to, collection, stream, earliestMs),
+  );
   node.longCommands.start(call, work);
+}
+
+function* writeDump(
+  { head, out }: LongReply,
+  collection: Collection,
+  stream: Stream | undefined,
+  earliestMs: number,
+): Work {
+  const writer = new DumpWriter(stream ? 'stream' : dumpedType(collection, earliestMs), out);
+  if (earliestMs !== Infinity) writer.time(earliestMs);
+  if (stream === undefined) writer.length(collection.count);
+  const walk = stream
+    ? writeStreamDump(writer, stream)
+    : eachOf(collection, () => writeElement(writer, collection, earliestMs));
+  while (walk.next().done !== true) {
+    writer.pause();
+    yield;
+    writer.goOn();
+  }
+  writer.finish();
+  writeBulkHeader(head, writer.bytes);
+  out.append(LINE_END);
 }
 
 function dumpedType(collection: Collection, earliestMs: number): CollectionName {
