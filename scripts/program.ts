@@ -17,8 +17,9 @@ const sources = join(import.meta.dirname, '..', 'src');
 const ENTRIES = [
   ...globSync('commands/**/*.ts', { cwd: sources, exclude: ['commands/frame/**', '**/*.test.ts'] }),
   ...['main', 'manifest', 'help', 'not-found'].map((name) => `commands/frame/${name}.ts`),
-  ...['load/worker.ts', 'sim/host/worker.ts'],
-  ...['load/fleet.ts', 'sim/host/campaign-runner.ts', 'meta/http/console.ts'],
+  ...['load/worker.ts', 'sim/host/worker.ts', 'sim/host/drill-worker.ts'],
+  ...['load/fleet.ts', 'sim/host/campaign-runner.ts', 'sim/host/drill-pool.ts'],
+  'meta/http/console.ts',
 ];
 
 const nameOf = (path: string): string => path.slice(0, -'.ts'.length);

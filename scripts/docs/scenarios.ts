@@ -192,6 +192,18 @@ ${measures.join('\n')}
 
 A map from the name of a protection to the overrides that disable it. \`cachectl sim run FILE --without each\` runs the scenario as written and then without each protection, and fails if a protection makes no difference.
 
+## drill
+
+The limits by which [\`sim drill\`](drills.md) judges each tenant. \`sim run\` ignores them.
+
+${table(fields['drill'])}
+
+## captured
+
+Written by [\`sim capture\`](drills.md#scale). A drill uses the scale to report real numbers, and to scale the quotas of a manifest.
+
+${table(fields['captured'])}
+
 ## Limits
 
 A file past one of these limits is refused with a message that names it. To model a larger system, scale its nodes, memory, keys and rates down by the same factor.

@@ -18,9 +18,9 @@
  */
 export { changesOf, type Ask, type Change, type Plan } from './change.ts';
 export { executePlan } from './execute.ts';
-export { readLiveState, readSecretHashes } from './live-state.ts';
-export { parseManifest, type ManifestFile } from './parse.ts';
+export { readLiveState, readSecretHashes, type LiveState } from './live-state.ts';
+export { parseManifest, type Manifest, type ManifestFile } from './parse.ts';
 export { planChanges } from './plan.ts';
 export { manifestDocument, manifestText } from './print.ts';
-export { manifestJsonSchema, type SecretSource } from './schema.ts';
+export { manifestJsonSchema, type SecretSource, type TenantSpec } from './schema.ts';
 export { resolveSecrets } from './secrets.ts';

@@ -19,6 +19,7 @@
  *   `linearizability-register.ts`, `linearizability-search.ts`, `linearizability-open.ts` and
  *   `linearizability-explain.ts`.
  * - Campaigns: `target.ts`, `campaign.ts`, `comparison.ts`, `junit.ts`, and `host/` (threads).
+ * - Real clusters: `capture/` makes scenarios of them, and `drill/` runs standard failures.
  * - Failures: `shrink.ts`, `explain.ts`, `report.ts`.
  * - Input: `scenario-file.ts` with `scenario-source.ts` and `quoted-values.ts`, and `arbitrary.ts`
  *   for fast-check.
@@ -60,6 +61,7 @@ export {
   simulate,
   type CheckedScenario,
   type ScenarioInput,
+  type ScenarioOptions,
   type SimulateOptions,
   type Simulated,
 } from './service/simulate.ts';

@@ -13,9 +13,18 @@ export interface JunitSuite {
   readonly differences?: readonly string[] | undefined;
 }
 
-interface Case {
+export interface JunitCase {
   readonly name: string;
+  /** Why it was not run. */
+  readonly skipped?: string;
+  readonly output?: string;
   readonly failure?: { readonly type: string; readonly message: string };
+}
+
+interface Suite {
+  readonly target: string;
+  readonly seconds: number;
+  readonly cases: readonly JunitCase[];
 }
 
 /** XML has no way to write them. */
@@ -23,16 +32,22 @@ interface Case {
 const UNPRINTABLE = /[\u0000-\u001F\uFFFE\uFFFF]/g;
 
 export function junit(suites: readonly JunitSuite[], requiresPoints: boolean): string {
+  return junitDocument(
+    suites.map((suite) => ({ ...suite, cases: casesOf(suite, requiresPoints) })),
+  );
+}
+
+export function junitDocument(suites: readonly Suite[]): string {
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
     '<testsuites>',
-    ...suites.flatMap((suite) => suiteLines(suite, casesOf(suite, requiresPoints))),
+    ...suites.flatMap(suiteLines),
     '</testsuites>',
     '',
   ].join('\n');
 }
 
-function casesOf({ campaign, differences }: JunitSuite, requiresPoints: boolean): Case[] {
+function casesOf({ campaign, differences }: JunitSuite, requiresPoints: boolean): JunitCase[] {
   const { failures, seeds } = campaign;
   if (differences !== undefined) {
     const name = 'the protection makes a difference';
@@ -53,16 +68,19 @@ function casesOf({ campaign, differences }: JunitSuite, requiresPoints: boolean)
   ];
 }
 
-function suiteLines({ target, seconds }: JunitSuite, cases: readonly Case[]): string[] {
+function suiteLines({ target, seconds, cases }: Suite): string[] {
   const failed = cases.filter(({ failure }) => failure !== undefined).length;
   const numbers = `tests="${cases.length}" failures="${failed}" time="${seconds}"`;
   return [
     `  <testsuite name="sim ${escape(target)}" ${numbers}>`,
-    ...cases.map(({ name, failure }) => {
+    ...cases.map(({ name, failure, skipped, output }) => {
       const open = `    <testcase classname="sim.${escape(target)}" name="${escape(name)}"`;
-      if (failure === undefined) return `${open}/>`;
-      const { type, message } = failure;
-      return `${open}><failure type="${escape(type)}" message="${escape(message)}"/></testcase>`;
+      const inner = [
+        failure && `<failure type="${escape(failure.type)}" message="${escape(failure.message)}"/>`,
+        skipped && `<skipped message="${escape(skipped)}"/>`,
+        output && `<system-out>${escape(output)}</system-out>`,
+      ].join('');
+      return inner === '' ? `${open}/>` : `${open}>${inner}</testcase>`;
     }),
     '  </testsuite>',
   ];

@@ -30,7 +30,7 @@ export default class SimReplay extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SimReplay);
-    const { orUsageError } = await import('../frame/sim/simulation.ts');
+    const { orUsageError } = await import('../frame/sim/usage-error.ts');
     const { reportFailure, runScenarioAsync } = await import('../../sim/index.ts');
     const { readFailure } = await import('../../sim/host/index.ts');
     const { failure, world } = orUsageError(() => readFailure(args.file));

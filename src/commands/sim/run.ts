@@ -63,6 +63,7 @@ export default class SimRun extends BaseCommand {
       isSeedGiven: this.argv.some((word) => word === '--seed' || word.startsWith('--seed=')),
       signal: controller.signal,
       say: (words) => this.say(words),
+      warn: (message) => this.warn(message),
     });
     if (flags.junit !== undefined) writeFileSync(flags.junit, outcome.junit);
     if (flags.report !== undefined) writeFileSync(flags.report, await outcome.page());

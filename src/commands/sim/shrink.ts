@@ -21,7 +21,7 @@ export default class SimShrink extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SimShrink);
-    const { orUsageError } = await import('../frame/sim/simulation.ts');
+    const { orUsageError } = await import('../frame/sim/usage-error.ts');
     const { reportFailure, shrinkScenarioAsync } = await import('../../sim/index.ts');
     const { readFailure, writeFailure } = await import('../../sim/host/index.ts');
     const { failure, world } = orUsageError(() => readFailure(args.file));

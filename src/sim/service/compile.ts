@@ -36,7 +36,7 @@ const NO_ZONE = 'none';
 const DRIFT_PPM = 200;
 
 /** What is compiled is left out of the options; what is left says all that runs by itself. */
-const COMPILED = ['title', 'teaches', 'seed', 'timeline', 'without'];
+const COMPILED = ['title', 'teaches', 'seed', 'timeline', 'without', 'drill', 'captured'];
 
 export function compile({ service, raw }: ReadServiceFile, seed: number): ServiceScenario {
   const calm = { shape: 'uniform', minUs: 100, spreadUs: 200 } as const;

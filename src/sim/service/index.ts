@@ -3,7 +3,7 @@
  * expected all the same, in one file that its team writes.
  *
  * Reading order:
- * - The file: `schema.ts` with `fields.ts`, `kinds.ts`, `steps/` (the timeline), `limits.ts`, and `checks.ts` with
+ * - The file: `schema.ts` with `fields.ts`, `drill-fields.ts`, `kinds.ts`, `steps/` (the timeline), `limits.ts`, and `checks.ts` with
  *   `traffic-checks.ts` and `problem.ts`;
  *   `service-file.ts` (how it is read), `json-schema.ts` (for editors).
  * - What the simulator runs: `compile.ts` with `operation.ts` and `topology.ts`.

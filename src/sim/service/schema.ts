@@ -7,6 +7,7 @@ import { FEATURE_VERSION, FIRST_FEATURE_VERSION } from '../../cluster/features.t
 import { nameSchema } from '../../cluster/id-schemas.ts';
 import { ackSchema, evictionPolicySchema } from '../../cluster/tenant.ts';
 import { CLUSTER_MUTANTS } from '../cluster/mutants.ts';
+import { captured, drill, manifest } from './drill-fields.ts';
 import { about, name, originState } from './fields.ts';
 import { duration, rate, share, size, sizes } from './kinds.ts';
 import { LIMITS, pastLimit, upTo } from './limits.ts';
@@ -197,6 +198,7 @@ export const serviceFileSchema = z.strictObject({
   teaches: about(z.string().max(2000), 'What the scenario demonstrates.').optional(),
   seed: about(z.int().min(0), 'The only seed to run, unless you give another.').optional(),
   lasts: about(duration, 'Duration of the traffic.').prefault('10s'),
+  manifest: manifest.optional(),
   cluster: cluster.prefault({}),
   tenants: z.record(nameSchema, tenant).default({}),
   origin: origin.prefault({}),
@@ -215,6 +217,8 @@ export const serviceFileSchema = z.strictObject({
     z.record(name, z.record(z.string(), z.unknown())),
     'For each protection, by name: the overrides that disable it.',
   ).default({}),
+  drill: drill.prefault({}),
+  captured: captured.prefault({}),
 });
 
 /** A scenario as it was written, with all defaults, in milliseconds and bytes. */

@@ -18,10 +18,14 @@ const FORMER_NAMES: ReadonlyMap<string, readonly string[]> = new Map([
 
 /**
  * @param without the protection that is to be left out, by its name in the file
+ * @param root what to read instead of the file's content
  * @throws {ScenarioFileError}
  */
-export function readServiceFile(source: Source, without?: string): ReadServiceFile {
-  const root = source.root();
+export function readServiceFile(
+  source: Source,
+  without?: string,
+  root = source.root(),
+): ReadServiceFile {
   const whole = readAs(source, root, []);
   // Each is looked at, though it may not be run now.
   for (const name of Object.keys(whole.service.without)) lay(source, whole, name);
@@ -52,17 +56,20 @@ function readAs(source: Source, raw: Raw, layer: readonly PropertyKey[]): ReadSe
     const prefix = placeOf(path).slice(0, placeOf(path).length - path.length);
     return source.failBy(parsed.error, prefix, raw, fieldsAt);
   }
+  if (parsed.data.manifest !== undefined) {
+    source.fail(placeOf(['manifest']), 'cannot be read here: pass its text to scenario()');
+  }
   for (const { path, words } of problemsOf(parsed.data)) source.fail(placeOf(path), words);
   return { service: parsed.data, raw: parsed.raw };
 }
 
 /** Mappings are laid over mappings, null takes a field away, and all else replaces what was there. */
-function overlay(under: Raw, over: Raw): Raw {
+export function overlay(under: Raw, over: Raw): Raw {
   const merged: Record<string, unknown> = { ...under };
   for (const [name, value] of Object.entries(over)) {
     const before = merged[name];
     if (value === null) delete merged[name];
-    else merged[name] = isRecord(value) && isRecord(before) ? overlay(before, value) : value;
+    else merged[name] = isRecord(value) ? overlay(isRecord(before) ? before : {}, value) : value;
   }
   return merged;
 }

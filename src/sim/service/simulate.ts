@@ -7,6 +7,8 @@
 import type FastCheck from 'fast-check';
 import { stringify } from 'yaml';
 import type { z } from 'zod';
+import { parseManifest } from '../../manifest/index.ts';
+import { applyManifest } from '../capture/index.ts';
 import { openTarget } from '../target.ts';
 import { isRecord, Source } from '../scenario-source.ts';
 import type { Failure } from '../run.ts';
@@ -28,6 +30,11 @@ export interface CheckedScenario {
   readonly title: string;
   /** The scenario as the text of a file. */
   readonly text: string;
+}
+
+export interface ScenarioOptions {
+  /** The text of a manifest to apply to the tenants, in place of the file that `manifest` names. */
+  readonly manifest?: string;
 }
 
 export interface SimulateOptions {
@@ -58,14 +65,21 @@ const NAME = 'scenario';
  *
  * @param input its fields, or the text of a file
  * @throws {ScenarioFileError} naming the invalid field
+ * @throws {CachectlError} for an invalid manifest
  */
-export function scenario(input: ScenarioInput | string): CheckedScenario {
+export function scenario(
+  input: ScenarioInput | string,
+  { manifest }: ScenarioOptions = {},
+): CheckedScenario {
   const text =
     typeof input === 'string'
       ? input
       : stringify({ version: SERVICE_FILE_VERSION, title: 'A scenario', ...input });
-  const { service } = readServiceFile(new Source(text, NAME));
-  return { title: service.title, text };
+  const source = new Source(text, NAME);
+  if (manifest === undefined) return { title: readServiceFile(source).service.title, text };
+  const parsed = parseManifest([{ name: 'manifest', text: manifest }]);
+  const { service, raw } = applyManifest(source, parsed);
+  return { title: service.title, text: stringify(raw) };
 }
 
 /** Runs a scenario in virtual time. */

@@ -10,6 +10,9 @@ const BAR_CELLS = 20;
 /** There is one line for progress, and the outermost work has it. */
 let isLineTaken = false;
 
+export const isProgressShown = (): boolean =>
+  process.stderr.isTTY && process.env['CI'] === undefined;
+
 /** @param share from 0 to 1 */
 export function progressBar(share: number): string {
   const cells = Math.floor(share * BAR_CELLS);
@@ -22,7 +25,7 @@ export async function withProgress<T>(
   work: () => Promise<T>,
 ): Promise<T> {
   const { stderr } = process;
-  if (!stderr.isTTY || process.env['CI'] !== undefined || isLineTaken) return work();
+  if (!isProgressShown() || isLineTaken) return work();
   isLineTaken = true;
   let frame = 0;
   let isShown = false;

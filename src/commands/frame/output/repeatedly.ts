@@ -13,6 +13,9 @@ const PASSING: ReadonlySet<ErrorCode> = new Set([
   'ERR_CACHECTL_OVERLOADED',
 ]);
 
+export const isTransient = (error: unknown): error is CachectlError =>
+  error instanceof CachectlError && PASSING.has(error.code);
+
 /**
  * Resolves at Ctrl-C, or when nobody reads the output any more.
  *
@@ -34,8 +37,7 @@ export async function repeatedly(
       await Promise.race([look(), stopped]);
       isInTrouble = false;
     } catch (error) {
-      const passes = error instanceof CachectlError && PASSING.has(error.code);
-      if (looks === 0 || !passes) throw error;
+      if (looks === 0 || !isTransient(error)) throw error;
       if (!isInTrouble) onTrouble(error);
       isInTrouble = true;
     }

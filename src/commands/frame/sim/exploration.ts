@@ -4,9 +4,11 @@ import { CachectlError } from '../../../cluster/index.ts';
 import { suggest } from '../../../cluster/suggest.ts';
 import { explainScenario, openTarget, WORLDS, type Explained } from '../../../sim/index.ts';
 import { CLUSTER_MUTANTS } from '../../../sim/cluster/index.ts';
-import { readFailure, readText } from '../../../sim/host/index.ts';
+import { readFailure } from '../../../sim/host/index.ts';
 import type { Report } from '../output/output.ts';
-import { EACH, orUsageError } from './simulation.ts';
+import { readScenarioText } from './scenario-text.ts';
+import { EACH } from './simulation.ts';
+import { orUsageError } from './usage-error.ts';
 
 /** @returns the mistakes to look for, one after another; undefined: none is made */
 export function exploreOptions(mistake: string | undefined): ReadonlyArray<string | undefined> {
@@ -23,8 +25,9 @@ export function exploreOptions(mistake: string | undefined): ReadonlyArray<strin
 
 /** @param seed for a scenario file; a failure has its own */
 export async function explainFile(file: string, seed: number): Promise<Report> {
+  // The warnings about a manifest are those that `sim run` has shown.
+  const text = await readScenarioText(file, () => {});
   const { world, scenario } = orUsageError(() => {
-    const text = readText(file);
     if (text.includes('"cachectl-sim-failure"')) {
       const { failure, world: own } = readFailure(file);
       return { world: own, scenario: failure.scenario };

@@ -3,17 +3,12 @@ import { existsSync } from 'node:fs';
 import { plural } from '../../../cluster/few.ts';
 import { CachectlError } from '../../../cluster/index.ts';
 import { clock } from '../../../runtime/node/clock.ts';
-import {
-  differences,
-  junit,
-  openTarget,
-  reportFailure,
-  ScenarioFileError,
-  WORLDS,
-} from '../../../sim/index.ts';
+import { differences, junit, openTarget, reportFailure, WORLDS } from '../../../sim/index.ts';
 import type { Campaign, Runnable, SeedResult, Target } from '../../../sim/index.ts';
-import { readText, runCampaign, writeFailure } from '../../../sim/host/index.ts';
+import { runCampaign, writeFailure } from '../../../sim/host/index.ts';
 import { expectationLines, expectationPage, type Judged } from './expectations.ts';
+import { readScenarioText } from './scenario-text.ts';
+import { orUsageError } from './usage-error.ts';
 import type { Report } from '../output/output.ts';
 
 export interface SimulateOptions {
@@ -32,6 +27,7 @@ export interface SimulateOptions {
   readonly wantsPage: boolean;
   readonly signal: AbortSignal;
   readonly say: (message: string) => void;
+  readonly warn: (message: string) => void;
 }
 
 interface Outcome {
@@ -67,7 +63,8 @@ const HASHES_MAX = 10_000;
 
 export async function simulateTargets(options: SimulateOptions): Promise<Simulated> {
   const outcomes: Outcome[] = [];
-  const targets = options.targets.flatMap((name) => usable(name, options.without));
+  const targets: Wanted[] = [];
+  for (const name of options.targets) targets.push(...(await usable(name, options)));
   if (options.wantsPage && !targets.some(({ hasPage }) => hasPage)) {
     const message = 'HTML reports are available only for service scenarios (files with version 2)';
     throw new CachectlError('ERR_CACHECTL_VALUE', message, { hint: 'See docs/scenarios.md.' });
@@ -96,18 +93,6 @@ export async function simulateTargets(options: SimulateOptions): Promise<Simulat
   };
 }
 
-/** Runs `body` with the simulator's complaints about files as usage errors. */
-export function orUsageError<T>(body: () => T): T {
-  try {
-    return body();
-  } catch (error) {
-    if (!(error instanceof ScenarioFileError)) throw error;
-    throw new CachectlError('ERR_CACHECTL_VALUE', error.message, {
-      hint: 'See: cachectl sim list, and docs/simulator.md for the fields of a scenario.',
-    });
-  }
-}
-
 interface Wanted {
   /** Whether it has a page to show. */
   readonly hasPage: boolean;
@@ -115,12 +100,12 @@ interface Wanted {
   readonly isComparison: boolean;
 }
 
-function usable(name: string, without: readonly string[]): Wanted[] {
+async function usable(name: string, { without, warn }: SimulateOptions): Promise<Wanted[]> {
   const isFile = /[./]/.test(name) || existsSync(name);
+  const target: Target = isFile
+    ? { kind: 'file', name, text: await readScenarioText(name, warn) }
+    : { kind: 'world', name };
   return orUsageError(() => {
-    const target: Target = isFile
-      ? { kind: 'file', name, text: readText(name) }
-      : { kind: 'world', name };
     const { service } = openTarget(target, WORLDS);
     if (target.kind === 'world' || without.length === 0) {
       return [{ target, isComparison: false, hasPage: service !== undefined }];

@@ -82,11 +82,14 @@ export const tenant = stepKind({
     tenant: nameSchema,
     maxMemory: size.optional(),
     maxQps: z.int().min(1).optional(),
+    maxBandwidth: size.optional(),
     ack: ackSchema.optional(),
     policy: evictionPolicySchema.optional(),
   },
-  operations: ({ tenant: whose, maxMemory: maxMemoryBytes, maxQps, ack, policy }) =>
-    ask('tenant.update', { name: whose, maxMemoryBytes, maxQps, ack, policy }),
+  operations: ({ tenant: whose, maxMemory, maxQps, maxBandwidth, ack, policy }) => {
+    const limits = { maxMemoryBytes: maxMemory, maxQps, maxBandwidthBytes: maxBandwidth };
+    return ask('tenant.update', { name: whose, ...limits, ack, policy });
+  },
 });
 
 export const config = stepKind({
