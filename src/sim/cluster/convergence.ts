@@ -123,6 +123,9 @@ export class Convergence {
       const wanted = digestOf(digests, this.#byId.get(primary), id) ?? nothing;
       for (const replica of replicas) {
         const process = this.#byId.get(replica);
+        // A replica that ran out of memory reports that it is incomplete, until it has synced again.
+        const node = process === undefined ? undefined : this.#nodes.get(process);
+        if (node?.cluster?.replication.held(id)?.isLacking === true) continue;
         const found = digestOf(digests, process, id) ?? nothing;
         if (found.digest === wanted.digest && found.items === wanted.items) continue;
         return (
