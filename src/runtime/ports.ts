@@ -6,7 +6,7 @@
  * callback is never called before the call that takes it has returned, and never two at a time.
  */
 import { copyBytes, withView } from './bytes.ts';
-import { giveBytes, takeAtLeast } from './spare-bytes.ts';
+import { giveBytes, POOLED_BYTES_MAX, takeAtLeast } from './spare-bytes.ts';
 
 /** Time, in whole microseconds. Reads are free of side effects. */
 export interface Clock {
@@ -338,8 +338,8 @@ export class OutputBuffer {
   }
 
   /**
-   * A buffer that is long at times. It borrows its longer arrays, with arbitrary contents, and `clear`
-   * gives back one above `capacityKept`: no view may be used after that.
+   * A buffer that is long at times. It borrows its longer arrays, with arbitrary contents, and gives one
+   * back when it grows, or in `clear` if it is above `capacityKept`: no view may be used after that.
    */
   static borrowing(capacity: number, capacityKept = capacity): OutputBuffer {
     const buffer = new OutputBuffer(capacity, capacityKept);
@@ -358,8 +358,11 @@ export class OutputBuffer {
     // With room for what ends a large value: else all of it would be copied again for two bytes.
     const wanted = Math.max(needed + this.#capacityInitial, this.bytes.length * 2);
     const grown = this.#own === undefined ? new Uint8Array(wanted) : takeAtLeast(wanted);
-    grown.set(this.bytes.subarray(0, this.length));
+    const { bytes } = this;
+    const isBorrowed = this.#isBorrowed;
+    grown.set(bytes.subarray(0, this.length));
     this.#replace(grown);
+    if (isBorrowed) giveBytes(bytes);
   }
 
   /** Appends a copy of `source[start, end)`. */
@@ -375,16 +378,21 @@ export class OutputBuffer {
     return (this.#views[this.length] ??= this.bytes.subarray(0, this.length));
   }
 
-  /** Whether `clear` keeps the array. If so, a transport should not take it away. */
+  get #isBorrowed(): boolean {
+    return this.#own !== undefined && this.#own !== this.bytes;
+  }
+
+  /** Whether the array is used again after `clear`. If so, a transport should not take it away. */
   get keepsArray(): boolean {
-    return this.bytes.length <= this.#capacityKept;
+    const { length } = this.bytes;
+    return length <= this.#capacityKept || (this.#isBorrowed && length <= POOLED_BYTES_MAX);
   }
 
   /** Empties the buffer, and gives back memory that one large reply made it take. */
   clear(): void {
     this.length = 0;
-    if (this.keepsArray) return;
     const { bytes } = this;
+    if (bytes.length <= this.#capacityKept) return;
     this.release();
     if (this.#own !== undefined) giveBytes(bytes);
   }

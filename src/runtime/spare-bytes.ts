@@ -8,6 +8,7 @@ import { withView } from './bytes.ts';
 /** Arrays from here on are kept, as powers of two. */
 const SHIFT_MIN = 12;
 const SHIFT_MAX = 22;
+export const POOLED_BYTES_MAX = 2 ** SHIFT_MAX;
 /** How many of each size are kept, or more of small ones. */
 const KEPT_MIN = 2;
 const KEPT_BYTES = 256 * 1024;
@@ -29,7 +30,7 @@ export function takeBytes(lengthMin: number, lengthMax: number): Uint8Array<Arra
 
 /** An array of `length` bytes or more: a pooled one, if there is such a size. */
 export function takeAtLeast(length: number): Uint8Array<ArrayBuffer> {
-  return takeBytes(length, length > 2 ** SHIFT_MAX ? length : Math.max(0, 2 * length - 1));
+  return takeBytes(length, length > POOLED_BYTES_MAX ? length : Math.max(0, 2 * length - 1));
 }
 
 /** Filling a long array with zeros would cost as much as the copy into it. */

@@ -7,7 +7,7 @@
  * full copy, so a slow replica costs no memory beyond the budget. One that is not slow was told
  * before: else a burst of writes would have all replicas drop what they have at one time.
  */
-import { copyBytes, invariant, takeBytes } from '../../runtime/index.ts';
+import { copyBytes, giveBytes, invariant, takeBytes } from '../../runtime/index.ts';
 
 const CHUNK_BYTES_MIN = 4 * 1024;
 const CHUNK_BYTES_MAX = 64 * 1024;
@@ -71,6 +71,7 @@ export class BacklogPool {
     else newer.older = older;
     this.bytesUsed -= bytes.length;
     if (bytes.length === CHUNK_BYTES_MAX && this.#spare.length < SPARE_MAX) this.#spare.push(bytes);
+    else giveBytes(bytes);
   }
 }
 

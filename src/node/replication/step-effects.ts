@@ -5,27 +5,33 @@
  *
  * Only what each key is in the end is written, however often it was changed. The exception is a large
  * collection that is renamed or copied: followers repeat that, so its earlier changes are written first.
+ *
+ * One object serves all steps, and reuses its buffers: creating them would take longer than a short script.
  */
 import { REPLICATED_VALUE_BYTES_MAX } from '../../cluster/index.ts';
 import { beginsAnew, isOfOther, JournalReader, type Domain } from '../../engine/index.ts';
-import { OutputBuffer } from '../../runtime/index.ts';
+import { haveSameBytes, OutputBuffer } from '../../runtime/index.ts';
 import { appendEdit, appendRecord, appendRemoval } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { KeySpaces } from './shard-records.ts';
 import type { Ranges } from './string-patches.ts';
 
 export interface ChangedKey {
-  readonly domain: Domain;
-  readonly key: Uint8Array;
-  /** All that has become of the collection there, in order, where it is one. */
-  edits: OutputBuffer | undefined;
+  domain: Domain;
+  readonly key: OutputBuffer;
+  isCollection: boolean;
+  /** All that has become of the collection there, in order. */
+  readonly edits: OutputBuffer;
   /** All that was written of the long string there, if nothing else has happened to the key. */
   ranges: number[] | undefined;
+  /** Another key of the shard with the same hash. */
+  alike: ChangedKey | undefined;
 }
 
 interface ChangedShard {
-  /** By domain and key. */
-  readonly keys: Map<string, ChangedKey>;
+  /** In the order of their first changes. */
+  readonly keys: ChangedKey[];
+  readonly byHash: Map<number, ChangedKey>;
   /** Effects that come before those of `keys`. */
   readonly effects: OutputBuffer;
 }
@@ -35,11 +41,18 @@ const STEP_BYTES_MAX = REPLICATED_VALUE_BYTES_MAX;
 /** A string of which more ranges were written is sent whole. */
 const RANGES_MAX = 65_536;
 const EDITS_BYTES = 256;
+const EDITS_BYTES_KEPT = 4096;
+const KEY_BYTES = 64;
 const EFFECTS_BYTES = 1024;
+const EFFECTS_BYTES_KEPT = 256 * 1024;
+const SPARE_KEYS_MAX = 64;
+const SPARE_SHARDS_MAX = 2;
 
 export class StepEffects {
   readonly #changed = new Map<HeldShard, ChangedShard>();
   readonly #spaces: KeySpaces;
+  readonly #spareKeys: ChangedKey[] = [];
+  readonly #spareShards: ChangedShard[] = [];
 
   constructor(spaces: KeySpaces) {
     this.#spaces = spaces;
@@ -63,18 +76,11 @@ export class StepEffects {
     edits: OutputBuffer | undefined,
     ranges?: Ranges,
   ): void {
-    let shard = this.#changed.get(held);
-    if (shard === undefined) {
-      shard = { keys: new Map(), effects: new OutputBuffer(EFFECTS_BYTES) };
-      this.#changed.set(held, shard);
-    }
-    const name = nameOf(domain, bytes, start, end);
-    let changed = shard.keys.get(name);
+    const shard = this.#changed.get(held) ?? this.#addShard(held);
+    let changed = this.#find(shard, domain, bytes, start, end - start);
     if (changed === undefined) {
-      // Not by `slice`: that of a Buffer copies nothing.
-      const key = new Uint8Array(bytes.subarray(start, end));
-      changed = { domain, key, edits: undefined, ranges: ranges && [] };
-      shard.keys.set(name, changed);
+      changed = this.#addKey(shard, domain, bytes, start, end - start);
+      changed.ranges = ranges && [];
     }
     const all = changed.ranges;
     if (ranges === undefined || all === undefined || all.length > 2 * RANGES_MAX) {
@@ -82,11 +88,11 @@ export class StepEffects {
     } else {
       for (const bound of ranges) all.push(bound);
     }
+    changed.isCollection = edits !== undefined;
     if (edits === undefined) {
-      changed.edits = undefined;
+      changed.edits.length = 0;
       return;
     }
-    changed.edits ??= new OutputBuffer(EDITS_BYTES);
     const isOther = edits.length > 0 && isOfOther(edits.bytes[0]);
     // One that is new has nothing to do with what was there before.
     if (isOther || beginsAnew(edits)) changed.edits.length = 0;
@@ -96,7 +102,7 @@ export class StepEffects {
     reader.begin(edits.bytes, 0, edits.length);
     reader.next();
     const { nameStart, nameLength } = reader;
-    const source = shard.keys.get(nameOf(domain, edits.bytes, nameStart, nameStart + nameLength));
+    const source = this.#find(shard, domain, edits.bytes, nameStart, nameLength);
     if (source !== undefined) this.#write(shard.effects, source);
     this.#write(shard.effects, changed);
   }
@@ -111,29 +117,93 @@ export class StepEffects {
     tell: (held: HeldShard, changed: ChangedKey) => void,
     write: (held: HeldShard, effects: OutputBuffer | undefined) => void,
   ): void {
-    for (const [held, { keys, effects }] of this.#changed) {
-      for (const changed of keys.values()) {
-        tell(held, changed);
-        this.#write(effects, changed);
+    try {
+      for (const [held, { keys, effects }] of this.#changed) {
+        for (const changed of keys) {
+          tell(held, changed);
+          this.#write(effects, changed);
+        }
+        write(held, effects.length > STEP_BYTES_MAX ? undefined : effects);
       }
-      write(held, effects.length > STEP_BYTES_MAX ? undefined : effects);
+    } finally {
+      for (const shard of this.#changed.values()) this.#recycle(shard);
+      this.#changed.clear();
     }
   }
 
+  #addShard(held: HeldShard): ChangedShard {
+    const shard = this.#spareShards.pop() ?? {
+      keys: [],
+      byHash: new Map(),
+      effects: new OutputBuffer(EFFECTS_BYTES, EFFECTS_BYTES_KEPT),
+    };
+    this.#changed.set(held, shard);
+    return shard;
+  }
+
+  #find(
+    { byHash }: ChangedShard,
+    domain: Domain,
+    bytes: Uint8Array,
+    start: number,
+    length: number,
+  ): ChangedKey | undefined {
+    let changed = byHash.get(this.#spaces.engine.hash.of(bytes, start, length));
+    for (; changed !== undefined; changed = changed.alike) {
+      const { key } = changed;
+      const mayBe = changed.domain === domain && key.length === length;
+      if (mayBe && haveSameBytes(bytes, start, key.bytes, 0, length)) break;
+    }
+    return changed;
+  }
+
+  #addKey(
+    { keys, byHash }: ChangedShard,
+    domain: Domain,
+    bytes: Uint8Array,
+    start: number,
+    length: number,
+  ): ChangedKey {
+    const changed = this.#spareKeys.pop() ?? {
+      domain,
+      key: new OutputBuffer(KEY_BYTES),
+      isCollection: false,
+      edits: new OutputBuffer(EDITS_BYTES, EDITS_BYTES_KEPT),
+      ranges: undefined,
+      alike: undefined,
+    };
+    const hash = this.#spaces.engine.hash.of(bytes, start, length);
+    changed.domain = domain;
+    changed.key.append(bytes, start, start + length);
+    changed.alike = byHash.get(hash);
+    byHash.set(hash, changed);
+    keys.push(changed);
+    return changed;
+  }
+
+  #recycle(shard: ChangedShard): void {
+    for (const changed of shard.keys) {
+      if (this.#spareKeys.length === SPARE_KEYS_MAX) break;
+      changed.key.clear();
+      changed.edits.clear();
+      changed.ranges = changed.alike = undefined;
+      this.#spareKeys.push(changed);
+    }
+    shard.keys.length = 0;
+    shard.byHash.clear();
+    shard.effects.clear();
+    if (this.#spareShards.length < SPARE_SHARDS_MAX) this.#spareShards.push(shard);
+  }
+
   /** Appends the key's current state; its edits so far are then done with. */
-  #write(effects: OutputBuffer, { domain, key, edits, ranges }: ChangedKey): void {
+  #write(effects: OutputBuffer, { domain, key, isCollection, edits, ranges }: ChangedKey): void {
     if (effects.length > STEP_BYTES_MAX) return;
     const { engine } = this.#spaces;
-    const ref = engine.findCopy(domain, key, 0, key.length);
+    const ref = engine.findCopy(domain, key.bytes, 0, key.length);
     const namespace = this.#spaces.numberOf(domain);
-    if (ref === 0) appendRemoval(effects, namespace, key);
-    else if (edits !== undefined) appendEdit(effects, namespace, engine.arena, ref, edits);
+    if (ref === 0) appendRemoval(effects, namespace, key.bytes.subarray(0, key.length));
+    else if (isCollection) appendEdit(effects, namespace, engine.arena, ref, edits);
     else appendRecord(effects, namespace, engine.arena, ref, ranges);
-    if (edits !== undefined) edits.length = 0;
+    edits.length = 0;
   }
-}
-
-function nameOf(domain: Domain, bytes: Uint8Array, start: number, end: number): string {
-  const key = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start);
-  return `${domain.id}:${key.toString('latin1')}`;
 }

@@ -36,6 +36,7 @@ export class StreamWriter {
   #willHurry = false;
   /** Effects of a transaction or a script under way. */
   #step: StepEffects | undefined;
+  readonly #stepEffects: StepEffects;
 
   constructor(
     options: ReplicationOptions,
@@ -45,12 +46,13 @@ export class StreamWriter {
     this.#options = options;
     this.#rules = rules;
     this.#sources = sources;
+    this.#stepEffects = new StepEffects(options.spaces);
   }
 
   /** What commands change from now on is written at the end, all at once. */
   beginStep(): void {
     invariant(this.#step === undefined, 'one step at a time');
-    this.#step = new StepEffects(this.#options.spaces);
+    this.#step = this.#stepEffects;
   }
 
   /** @returns the shards whose streams now end after what the step has changed */
@@ -58,10 +60,10 @@ export class StreamWriter {
     const step = this.#step;
     this.#step = undefined;
     const written: HeldShard[] = [];
-    const tell = (held: HeldShard, { domain, key, edits }: ChangedKey): void => {
-      if (edits === undefined) return;
+    const tell = (held: HeldShard, { domain, key, isCollection, edits }: ChangedKey): void => {
+      if (!isCollection) return;
       held.hasEdits = true;
-      this.#tellSources(held, domain, key, 0, key.length, edits);
+      this.#tellSources(held, domain, key.bytes, 0, key.length, edits);
     };
     step?.end(tell, (held, effects) => {
       const { backlog } = held;
