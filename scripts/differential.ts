@@ -1,7 +1,7 @@
 /**
  * `npm run differential -- --runs N [--seed S] [--only NAME]`: random sequences of requests, and scripts
  * of odd calls, put to a cache node and to a real `redis-server`. NAME is `data`, `collections`, `streams`,
- * `server`, `transactions`, `cluster`, `scripts` or `heavy-scripts`, or begins with `proxy-`, for a proxy before three
+ * `geo-and-counts`, `server`, `transactions`, `cluster`, `scripts` or `heavy-scripts`, or begins with `proxy-`, for a proxy before three
  * nodes. Ends with 1 at the first difference, and
  * prints the shortest sequence that shows it, with the seed that finds it again.
  */
@@ -14,6 +14,7 @@ import {
   collectionSequences,
   clusterSequences,
   dataSequences,
+  geoAndCountSequences,
   serverSequences,
   streamSequences,
   transactionSequences,
@@ -61,6 +62,7 @@ for (const [name, arbitrary] of [
   ['data', dataSequences],
   ['collections', collectionSequences],
   ['streams', streamSequences],
+  ['geo-and-counts', geoAndCountSequences],
   ['server', serverSequences],
   ['transactions', transactionSequences],
   ['cluster', clusterSequences],

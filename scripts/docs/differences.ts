@@ -21,8 +21,9 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 ## Not supported
 
 - [Persistence](durability.md#persistence), RDB import, and replication to or from Redis. \`REPLICAOF\` accepts only \`NO ONE\`; use \`cachectl failover\` to change a primary.
-- Geospatial commands (\`GEOADD\`), HyperLogLog (\`PFADD\`), functions (\`FCALL\`) and modules.
-- Transactions across hash slots in a cluster, except in a [one-shard namespace](proxy.md#one-shard-namespaces).
+- Modules, and the test commands \`PFDEBUG\` and \`PFSELFTEST\`.
+- \`SWAPDB\` in a cluster or with several processes.
+- Transactions across hash slots in a cluster, except in a [one-shard namespace](proxy.md#one-shard-namespaces). A proxy can [split those that only set and delete keys](proxy.md#split-batches).
 - \`MIGRATE\`. Other servers can migrate keys to a node.
 - \`ACL SETUSER\`, \`DELUSER\`, \`LOAD\` and \`SAVE\`. Manage [users](security.md#acl-users) with \`cachectl user\`.
 - \`DEBUG\`, except \`DEBUG SLEEP\`.
@@ -34,7 +35,10 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 
 - Keys are limited to 64 KiB, and values to 64 MiB by default. \`proto-max-bulk-len\` raises the latter to at most 512 MiB, or 256 MiB in a cluster.
 - \`XREADGROUP\` returns at most 1,000 entries per stream, and about 10,000 in total.
-- In a cluster, outside transactions and scripts, \`SORT\` with \`BY\` or \`GET\` patterns and \`BITOP\` are refused after 250 ms of CPU time. \`XAUTOCLAIM\` returns after 100 ms regardless of \`COUNT\`, \`XCLAIM\` accepts 10,000 IDs, and \`XACK\` 50,000.
+- In a cluster, outside transactions and scripts, \`SORT\` with \`BY\` or \`GET\` patterns, \`BITOP\`, \`PFCOUNT\` and \`PFMERGE\` are refused after 250 ms of CPU time. \`XAUTOCLAIM\` returns after 100 ms regardless of \`COUNT\`, \`XCLAIM\` accepts 10,000 IDs, and \`XACK\` 50,000.
+- In a cluster, \`MOVE\` accepts collections of up to 8 MiB. \`SWAPDB\` fails the transactions of all clients that watch a key in either database.
+- HyperLogLogs have the same bytes as in Redis, with \`hll-sparse-max-bytes\` fixed at 3000. \`PFCOUNT\` does not count as a change for \`WATCH\` and tracking.
+- Distances stored by \`STOREDIST\` can differ from those of Redis in their last digits.
 - \`HSCAN\`, \`SSCAN\` and \`ZSCAN\` restart after a failover, so they can repeat elements but skip none. Their cursors exceed 32 bits.
 - \`COMMAND INFO\` and \`COMMAND DOCS\` accept 2,000 names.
 - A client can track at most 1,024 prefixes.
@@ -45,7 +49,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 
 ## Scripts and transactions
 
-Lua scripts return the same results and errors as in Redis, with the differences below.
+Lua scripts return the same results and errors as in Redis, with the differences below. These also apply to [functions](functions.md).
 
 **Time.** Redis lets a slow script run and answers \`BUSY\` to other clients. cachectl has two limits, and \`lua-time-limit\` and \`busy-reply-threshold\` are read-only:
 

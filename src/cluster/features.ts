@@ -26,6 +26,12 @@ const INTRODUCED_IN = Object.freeze({
   rejoin: 2,
   /** Shards continue with the data that their primary has saved: see `warm-restart.ts`. */
   warmRestart: 2,
+  /** The metadata hold the tenants' function libraries. */
+  functions: 2,
+  /** Nodes take transactions from proxies whose keys are in several slots of one shard. */
+  shardTransactions: 2,
+  /** Nodes report their `CROSSSLOT` errors by namespace and command. */
+  crossSlotCounts: 2,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

@@ -5,7 +5,7 @@
  * - Where a key belongs: `ids.ts` with `id-schemas.ts`, and `slots.ts`.
  * - Who serves it: `shard-map.ts` and `witnesses.ts`, with `map-changes.ts` (what is sent of it).
  * - The other records of a cluster: `node-record.ts` with `boot-id.ts`, `tenant.ts`, `user.ts` with `access-rules.ts`, `rule-names.ts` and `connect-rules.ts`, `secret-hash.ts`, `admin-token.ts`, `objective.ts`, `move.ts` with
- *   `move-phase.ts`, `receipt.ts`, `loss.ts`, `interruptions.ts`, `guardrail.ts` with `priority.ts`, `hot-key-record.ts`, `config-document.ts` with
+ *   `move-phase.ts`, `receipt.ts`, `loss.ts`, `interruptions.ts`, `guardrail.ts` with `priority.ts`, `function-library.ts`, `cross-slot.ts`, `hot-key-record.ts`, `config-document.ts` with
  *   `live-settings.ts`, `cluster-settings.ts` with `features.ts`, `health.ts`, `load-history.ts`, `usage-record.ts`, `audit-event.ts`.
  *   `metadata-keys.ts` says where they are kept, and `newer.ts` how those of a newer release are read.
  * - What is decided: `placement/` (who should serve what), `quota-shares.ts` and `memory-shares.ts`
@@ -231,6 +231,23 @@ export {
   type GuardrailSettings,
   type GuardrailsRecord,
 } from './guardrail.ts';
+export {
+  bytesOfLibraries,
+  CLUSTER_LIBRARY_BYTES_MAX,
+  digestOfFunctionRecords,
+  digestOfLibraries,
+  functionLibrariesSchema,
+  functionsAnswerSchema,
+  functionsCallSchema,
+  functionsRecordSchema,
+  TENANT_LIBRARY_BYTES_MAX,
+  type FunctionLibrary,
+  type FunctionsAnswer,
+  type FunctionsCall,
+  type FunctionsRecord,
+  type LibraryFunction,
+} from './function-library.ts';
+export { CROSS_SLOT_KINDS_MAX, crossSlotCountSchema, type CrossSlotCount } from './cross-slot.ts';
 export { divideMemory, type Holding } from './memory-shares.ts';
 export { isOutgrown, QuotaDivision, type Demand } from './quota-shares.ts';
 export {

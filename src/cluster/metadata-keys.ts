@@ -56,6 +56,9 @@ export const METADATA_KEYS = {
   guardrails: 'guardrails/',
   guardrailsOf: (tenant: string) => `guardrails/${tenant}/`,
   guardrail: (tenant: string, namespace = '') => `guardrails/${tenant}/${namespace}`,
+  /** `FunctionsRecord`: of each tenant that has libraries. */
+  functions: 'functions/',
+  functionsOf: (tenant: string) => `functions/${tenant}`,
   /** `GuardrailHits`. */
   guardrailHits: 'guardrail-hits/',
   guardrailHitsOf: (tenant: string) => `guardrail-hits/${tenant}/`,

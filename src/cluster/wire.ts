@@ -8,6 +8,8 @@
  */
 import { z } from 'zod';
 import { configValuesSchema } from './config-document.ts';
+import { CROSS_SLOT_KINDS_MAX, crossSlotCountSchema } from './cross-slot.ts';
+import { functionsPushSchema } from './function-library.ts';
 import {
   epochSchema,
   nameSchema,
@@ -171,6 +173,8 @@ export const heartbeatCallSchema = z.strictObject({
   isLoading: z.boolean().optional(),
   /** Of the witnesses that came with the node's map. Absent: none came. */
   witnessVersion: count.optional(),
+  /** From the last push of `functions`. Absent: no tenant has a library. */
+  functionsDigest: z.string().max(64).optional(),
 });
 
 /** The node is inside a long script or transaction, and may be silent for this long. It grants no lease. */
@@ -442,6 +446,8 @@ export const workCallSchema = z.strictObject({
   slowCommands: z.array(slowCommandSchema).max(SLOW_COMMANDS_TOLD_MAX),
   errors: z.array(errorCountSchema).max(ERROR_KINDS_MAX),
   clients: clientCountsSchema,
+  /** Absent if there are none, and below feature version 2. */
+  crossSlots: z.array(crossSlotCountSchema).max(CROSS_SLOT_KINDS_MAX).optional(),
 });
 
 /** As the map names it to nodes and clients. */
@@ -495,6 +501,8 @@ export const PUSHES = {
   }),
   /** The rules of all tenants and namespaces that have any. */
   guardrails: z.strictObject({ records: z.array(guardrailsSchema) }),
+  /** Not below feature version 2. */
+  functions: functionsPushSchema,
   /** Nodes with a port for TLS, all that are known; to those that have one themselves. */
   'secure-ports': z.strictObject({ nodes: z.array(securePortSchema) }),
   /** In force until another comes; for a tenant that is idle, for `ttlMs`. */

@@ -67,7 +67,7 @@ export default class Doctor extends HealthCommand {
     const running = [...peers, ...status.nodes.filter(({ isAlive }) => isAlive)];
     const versions = versionsOf(running, this.config.version);
     const { replicas } = settings;
-    return { status, shards, replicas, tenants, usage, plan, versions, probes };
+    return { nowMs: Date.now(), status, shards, replicas, tenants, usage, plan, versions, probes };
   }
 
   /** Undefined: the meta peers are older than this command, and do not tell. */

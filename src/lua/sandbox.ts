@@ -42,6 +42,7 @@ export class Sandbox {
   readonly lua: LuaMachine;
   readonly #handler: number;
   readonly #globals: number;
+  readonly #shared: SharedTables;
   #isCollectorChanged = false;
   /** Undo what a script may have set. */
   readonly #forget: ReadonlyArray<() => void>;
@@ -54,6 +55,7 @@ export class Sandbox {
     const lua = new LuaMachine(limits);
     this.lua = lua;
     const shared = new SharedTables(lua);
+    this.#shared = shared;
     const json = jsonLibrary(lua, shared);
     const random = randomLibrary(lua);
     this.#forget = [json.forget, random.forget];
@@ -161,6 +163,46 @@ export class Sandbox {
     lua.pushCopy(-3);
     lua.setPair(-3);
     lua.top = -3;
+  }
+
+  /** Makes read-only globals that have one library and nothing else, for `callWithGlobals`. */
+  makeGlobals(name: string, library: LuaLibrary): number {
+    const { lua } = this;
+    const refuseOthers = (): void => {
+      lua.pushKept(this.#globals);
+      lua.getMetatable(-1);
+      lua.setMetatable(-3);
+      lua.top = -2;
+    };
+    lua.newTable();
+    refuseOthers();
+    lua.newTable();
+    refuseOthers();
+    setMembers(lua, library);
+    this.#shared.share();
+    lua.setField(-2, name);
+    return lua.keep();
+  }
+
+  /**
+   * As `LuaMachine.call`, without arguments or results. The program sees other globals meanwhile; the
+   * functions that it defines see the usual ones when they are called later.
+   */
+  callWithGlobals(globals: number): boolean {
+    this.#showGlobals(globals);
+    const hasRun = this.lua.call(0, 0);
+    this.#showGlobals(this.#globals);
+    return hasRun;
+  }
+
+  #showGlobals(globals: number): void {
+    const { lua } = this;
+    lua.pushKept(this.#globals);
+    lua.getField(-1, '_G');
+    lua.getMetatable(-1);
+    lua.pushKept(globals);
+    lua.setField(-2, '__index');
+    lua.top = -4;
   }
 
   /** Pushes what `call` takes as the handler of errors. */

@@ -97,7 +97,7 @@ export const FIXED_PARAMETERS: readonly FixedParameter[] = [
     pidfile: '',
     logfile: '',
   }),
-  ...group('this value type is not supported', {
+  ...group('the encodings of values are fixed', {
     'hll-sparse-max-bytes': '3000',
     'list-compress-depth': '0',
   }),

@@ -12,6 +12,8 @@ export interface FrontCounts {
   readonly held: number;
   /** Since the start, like the others: reads that were not asked of a node by themselves. */
   readonly nearReads: number;
+  /** Transactions that were sent to several shards. */
+  readonly splitBatches: number;
   /** Requests that failed for want of a node. */
   readonly nodeErrors: number;
   /** Clients whose blocking command waits at a node. */

@@ -27,6 +27,7 @@ import type { SlowLog } from './monitoring/slow-log.ts';
 import type { NodeStats } from './monitoring/stats.ts';
 import type { Traces } from './monitoring/traces.ts';
 import type { ProcessFacts } from './process-facts.ts';
+import type { FunctionLibraries } from './scripts/function-libraries.ts';
 import type { Scripts } from './scripts/scripts.ts';
 import type { NodeSettings } from './settings.ts';
 import type { LeaseDesk } from './watching/lease-desk.ts';
@@ -75,6 +76,7 @@ export interface NodeParts {
   readonly steps: Steps;
   readonly longCommands: LongCommands;
   readonly scripts: Scripts;
+  readonly functions: FunctionLibraries;
 
   readonly sessions: ReadonlyMap<number, Session>;
   readonly clients: Clients;

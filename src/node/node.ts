@@ -63,7 +63,7 @@ import { WarmRestart } from './persistence/index.ts';
 import type { ProcessFacts } from './process-facts.ts';
 import type { Ranges } from './replication/index.ts';
 import { sameBytes } from './same-bytes.ts';
-import { Scripts } from './scripts/index.ts';
+import { FunctionLibraries, Scripts } from './scripts/index.ts';
 import { slotIn } from './slots.ts';
 import { NODE_SETTINGS, requestLimits, type NodeSettings } from './settings.ts';
 import {
@@ -116,6 +116,7 @@ export class CacheNode implements NodeParts {
   readonly pubSub = new PubSub(this);
   readonly observers = new KeyObservers(this);
   readonly scripts = new Scripts(this);
+  readonly functions: FunctionLibraries = new FunctionLibraries(this);
   readonly hotKeys: HotKeys;
   readonly traces = new Traces(this);
   readonly monitors = new Monitors(this);

@@ -139,7 +139,8 @@ export class ClusterProxy implements Front {
   get counts(): FrontCounts {
     const { requests: held, failed: nodeErrors } = this.#spaces.budget;
     const { blockedClients } = this.#ownLinks;
-    return { held, nearReads: this.#nears.hits, nodeErrors, blockedClients };
+    const splitBatches = this.#transactions.batches.count;
+    return { held, nearReads: this.#nears.hits, splitBatches, nodeErrors, blockedClients };
   }
 
   #routing() {
@@ -235,6 +236,7 @@ export class ClusterProxy implements Front {
     if (this.#node.monitors.isUsed) this.#node.monitors.carriedOut(call, command);
     if (handling === 'key') {
       const slot = call.slotOf(command.keysOf(call).first);
+      if (command.fullName === 'move') this.#nears.wroteInAnyDatabase(slot, call.nowMs, session);
       const near = this.#nears.of(session);
       const isPlain =
         command.fullName === 'get' && !session.isTracking && session.replyMode === 'on';
@@ -247,7 +249,7 @@ export class ClusterProxy implements Front {
   }
 
   #isHere(handling: Handling): boolean {
-    if (handling === 'here' || handling === 'unwatch') return true;
+    if (handling === 'here' || handling === 'unwatch' || handling === 'functions') return true;
     return (
       (handling === 'clients' || handling === 'publish') && this.#proxies.siblings.length === 0
     );
@@ -284,7 +286,7 @@ export class ClusterProxy implements Front {
       case 'slot': {
         const slot = commonSlot(call, command);
         if (slot === APART) {
-          call.fail(ERRORS.apart);
+          call.failCrossSlot(ERRORS.apart, command.fullName);
           return;
         }
         if (slot !== NO_KEYS && command.fullName === 'copy')
@@ -445,7 +447,7 @@ export class ClusterProxy implements Front {
   #askScript(call: Call, command: Command): void {
     const common = commonSlot(call, command);
     if (common === APART) {
-      call.fail(ERRORS.apart);
+      call.failCrossSlot(ERRORS.apart, command.fullName);
       return;
     }
     const scripts = this.#scripts.neededFor(call.session, call, command);

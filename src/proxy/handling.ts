@@ -25,6 +25,8 @@ export type Handling =
   | 'config'
   /** Manages the scripts that nodes and proxies know. */
   | 'scripts'
+  /** The proxy answers itself, once it has the libraries: they come with the map. */
+  | 'functions'
   | 'slowlog'
   | 'scan'
   | 'randomkey'
@@ -90,6 +92,7 @@ export function handlingOf(command: Command): Handling {
   const special = SPECIAL[fullName];
   if (special !== undefined) return special;
   if (spec.flags.includes('blocking')) return 'own';
+  if (fullName.startsWith('function|')) return 'functions';
   if (spec.group === 'cluster') return 'no-cluster';
   if (command.isHeard && !command.isWrite) return 'publish';
   if (isOfChannels) return 'here';

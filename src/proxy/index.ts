@@ -23,7 +23,7 @@
  * - Keys that are read most: `near-caches.ts` and `near-cache.ts`.
  * - What clients are told unasked: `client-reply.ts`, `feeds.ts` with `feed.ts`.
  * - What needs more than a request and a reply: `transactions.ts` with `transaction-plan.ts`, `own-links.ts` and
- *   `latest-ids.ts`; `scripts.ts` with `script-texts.ts`.
+ *   `latest-ids.ts`; `batches.ts` (transactions that are split); `scripts.ts` with `script-texts.ts`.
  */
 import type { MakeFront } from '../node/index.ts';
 import { ClusterProxy } from './cluster-proxy.ts';

@@ -21,6 +21,7 @@ export class Scripts {
 
   /** Learns the script of an `EVAL`. Returns the script that a node needs for an `EVALSHA`, if it is known. */
   neededFor(session: Session, request: Arguments, command: Command): Script[] {
+    if (command.fullName.startsWith('fcall')) return [];
     if (command.fullName.startsWith('evalsha')) {
       const script = this.#texts.find(tenantOf(session), request.text(1));
       return script === undefined ? [] : [script];

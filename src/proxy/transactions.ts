@@ -12,6 +12,7 @@ import {
   writeNullArray,
 } from '../resp/index.ts';
 import { OutputBuffer } from '../runtime/index.ts';
+import { Batches, isPlainBatch, isPlainWrite } from './batches.ts';
 import {
   invalidateOnReply,
   takerWith,
@@ -50,16 +51,19 @@ export interface TransactionsHost {
 }
 
 export class Transactions {
+  readonly batches: Batches;
   readonly #host: TransactionsHost;
 
   constructor(host: TransactionsHost) {
     this.#host = host;
+    this.batches = new Batches(host);
   }
 
   /** Whether a request may be a part of one; else it is answered with an error. */
   mayQueue(call: Call, command: Command, handling: Handling): boolean {
     switch (handling) {
       case 'here':
+      case 'functions':
       case 'clients':
       case 'publish':
       case 'unwatch':
@@ -72,9 +76,9 @@ export class Transactions {
         // What may wait does not within a transaction.
         const slot = commonSlot(call, command);
         if (slot === NO_KEYS) return true;
-        if (slot === APART) call.fail(ERRORS.apart);
-        else call.slot = slot;
-        return slot !== APART;
+        if (slot === APART) return this.#mayQueueApart(call, command);
+        call.slot = slot;
+        return true;
       }
       default:
         // They are for one node where that has all keys.
@@ -84,6 +88,20 @@ export class Transactions {
         );
         return false;
     }
+  }
+
+  /** A command whose own keys are in several slots can only be in a batch. */
+  #mayQueueApart(call: Call, command: Command): boolean {
+    const { session } = call;
+    const { transaction } = session;
+    const isBatch = isPlainWrite(call, command) && this.#host.ownLinks.of(session) === undefined;
+    if (transaction === undefined || !isBatch || !this.batches.areSplitFor(session)) {
+      call.failCrossSlot(isBatch ? ERRORS.batchApart : ERRORS.apart, command.fullName, isBatch);
+      return false;
+    }
+    call.slot = call.slotOf(1);
+    transaction.isAcrossSlots = true;
+    return true;
   }
 
   /** Whether the proxy carries `EXEC` out itself, since no key is concerned; else it is answered. */
@@ -103,7 +121,9 @@ export class Transactions {
     if (isKeyless && (local !== undefined || !hasScript(transaction))) return true;
     const slot = named === NO_SLOT ? (own?.slot ?? slotWithoutKeys(call)) : named;
     if (transaction.isAcrossSlots || (own !== undefined && own.slot !== slot)) {
-      call.fail(ERRORS.apart);
+      const isBatch = own === undefined && isPlainBatch(transaction);
+      if (isBatch && this.batches.areSplitFor(session)) this.batches.send(call, transaction, nowUs);
+      else call.failCrossSlot(isBatch ? ERRORS.batchApart : ERRORS.apart, 'exec', isBatch);
     } else if (local !== undefined) {
       call.fail(
         `EXECABORT Transaction discarded: at a proxy '${local}' cannot be in a transaction with keys`,
@@ -224,7 +244,8 @@ export class Transactions {
     const { session } = call;
     const slot = commonSlot(call, command);
     const before = this.#host.ownLinks.of(session);
-    if (slot === APART || (before !== undefined && before.slot !== slot)) call.fail(ERRORS.apart);
+    if (slot === APART || (before !== undefined && before.slot !== slot))
+      call.failCrossSlot(ERRORS.apart, command.fullName);
     else if (before?.isLost === true) writeEncoded(call.out, REPLIES.ok);
     else
       this.#host.ownLinks.watch(session, slot, call, takerFor(session), session.expectReply(true));
@@ -237,7 +258,7 @@ export class Transactions {
     // Any node can say what is wrong with a request that has no keys.
     const slot = common === NO_KEYS ? 0 : common;
     if (slot === APART) {
-      call.fail(ERRORS.apart);
+      call.failCrossSlot(ERRORS.apart, command.fullName);
       return;
     }
     const { node, ownLinks } = this.#host;

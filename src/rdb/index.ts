@@ -6,7 +6,7 @@
  * Reading order:
  * - Values: `rdb-reader.ts` (lengths and strings), `collection-forms.ts` with `packed-lists.ts`,
  *   `stream-format.ts` with `stream-groups.ts`, and `foreign-values.ts` (what is only skipped).
- * - `dump-format.ts`: a value with its checksum (`crc64.ts`).
+ * - `dump-format.ts`: a value with its checksum (`crc64.ts`). `function-dump.ts`: the same for function libraries.
  * - Files: `rdb-entry.ts` (one key), `file-reader.ts` and `file-writer.ts`.
  */
 export { type CollectionName, PARTS_OF_ELEMENTS, piecesOf } from './collection-forms.ts';
@@ -22,6 +22,7 @@ export {
 } from './dump-format.ts';
 export { isRdbFile, RdbError, RdbFileReader } from './file-reader.ts';
 export { RdbFileWriter, type RdbFormat } from './file-writer.ts';
+export { dumpLibraries, readLibraries } from './function-dump.ts';
 export { ListpackWriter } from './packed-lists.ts';
 export { RdbEntry } from './rdb-entry.ts';
 export { type ByteSource, RdbReader, Span } from './rdb-reader.ts';

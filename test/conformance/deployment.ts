@@ -1,7 +1,7 @@
 /** A running shape as the matrix uses it: the routes to one shard, and what an operator can change. */
 import { inspect } from 'node:util';
 import type { WireClient } from '../support/wire-client.ts';
-import { DESCRIBE, KEYS, LOAD, NO_PADDING, SCRIPT } from './examples.ts';
+import { DESCRIBE, KEYS, LIBRARY, LOAD, NO_PADDING, SCRIPT } from './examples.ts';
 import { ClusterShape, TAG, type Account, type Login, type Shape } from './shapes.ts';
 import { until } from './until.ts';
 
@@ -35,6 +35,7 @@ export async function load(client: WireClient, padding = NO_PADDING): Promise<vo
     ['SELECT', '1'],
     ['DEL', ...KEYS],
     ['SELECT', '0'],
+    ['FUNCTION', 'LOAD', 'REPLACE', LIBRARY],
   ];
   const replies = await until('there is room for the data', async () => {
     const all = await send(client, ...requests);

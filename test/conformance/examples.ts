@@ -20,9 +20,12 @@ export interface Example {
 
 export const TYPES = ['string', 'hash', 'set', 'sorted-set', 'list', 'stream'];
 export const keyOf = (type: string, index: number): string => `${TAG}:${type}:${index}`;
+const KINDS = [...TYPES, 'hyperloglog'];
 /** The first two keys of each type have data. */
-export const KEYS = TYPES.flatMap((type) => [0, 1, 2].map((index) => keyOf(type, index)));
+export const KEYS = KINDS.flatMap((type) => [0, 1, 2].map((index) => keyOf(type, index)));
 export const SCRIPT = 'return 1';
+export const LIBRARY = `#!lua name=examples
+redis.register_function{ function_name = 'one', callback = function() return 1 end, flags = { 'no-writes' } }`;
 
 /** Of blocking commands, in seconds. */
 export const TIMEOUT = '0.01';
@@ -30,6 +33,7 @@ export const TIMEOUT = '0.01';
 const KEY = /^(key[12]?|newkey|source|destination|destkey|src|dst)$/;
 const VALUE = /^(value|member|element)$/;
 const OPTIONAL = /\[[^[\]]*\]/;
+const CHOICE = /<([^|<>]*)[^<>]*>/;
 const FAR_SECONDS = '4102444800';
 
 const PLACEHOLDERS: Readonly<Record<string, string>> = {
@@ -41,6 +45,9 @@ const PLACEHOLDERS: Readonly<Record<string, string>> = {
   ...{ numkeys: '1', numfields: '1', cursor: '0', db: '1', threshold: '1', token: '1' },
   ...{ group: 'group', consumer: 'consumer', id: '1-1', 'last-id': '9-9', pattern: '*' },
   ...{ channel: `${TAG}:channel`, shardchannel: `${TAG}:channel`, script: SCRIPT },
+  ...{ function: 'one', 'function-code': LIBRARY, 'library-name': 'examples' },
+  // Where the scores 1 to 3 are.
+  ...{ longitude: '-180', latitude: '-85.05', radius: '1000', member1: 'a', member2: 'b' },
   sha1: createHash('sha1').update(SCRIPT).digest('hex'),
   // `DUMP` of the string "v".
   'serialized-value': Buffer.from('0001760a009108ceb219388ace', 'hex').toString('latin1'),
@@ -58,12 +65,12 @@ const EXCEPTIONS: ReadonlyArray<readonly [RegExp, Readonly<Record<string, string
   [/^wait/, { timeout: '1' }],
   [/^client/, { timeout: '0' }],
   [/^setbit/, { value: '1' }],
-  [/^(sadd|hsetnx)/, { member: 'new', field: 'new' }],
+  [/^(sadd|hsetnx|pfadd)/, { member: 'new', field: 'new', element: 'new' }],
 ];
 
 function typeOf({ spec, fullName }: Command): string {
-  if (fullName.startsWith('sort')) return 'sorted-set';
-  return TYPES.includes(spec.group) ? spec.group : 'string';
+  if (fullName.startsWith('sort') || spec.group === 'geo') return 'sorted-set';
+  return KINDS.includes(spec.group) ? spec.group : 'string';
 }
 
 /** The syntax without its optional parts, and with the first of each set of alternatives. */
@@ -71,11 +78,14 @@ function requiredWords({ spec, fullName }: Command): string[] {
   let syntax = spec.syntax;
   while (OPTIONAL.test(syntax)) syntax = syntax.replace(OPTIONAL, '');
   if (fullName.startsWith('sort')) syntax += ' ALPHA';
-  if (fullName === 'sort') syntax += ' STORE destination';
+  if (spec.destinationOf !== undefined) syntax += ' STORE destination';
+  if (/^(pfadd|geopos|geohash)$/.test(fullName)) syntax += ' element';
+  if (fullName === 'pfmerge') syntax += ' source';
   if (fullName.endsWith('scan') && spec.keys) syntax += ' COUNT 10';
   if (spec.counted !== undefined) syntax += ' key';
   if (fullName === 'sunsubscribe') syntax += ' shardchannel';
-  const words = syntax.replaceAll(/<([^|>]*)[^>]*>/g, '$1').split(' ');
+  while (CHOICE.test(syntax)) syntax = syntax.replace(CHOICE, '$1');
+  const words = syntax.split(' ');
   return words.filter((word) => word !== '');
 }
 
@@ -133,6 +143,8 @@ for index = 1, 2 do
   for id = 1, 3 do redis.call('XADD', stream, id .. '-1', 'a', a) end
   redis.call('XGROUP', 'CREATE', stream, 'group', '0')
   redis.call('XREADGROUP', 'GROUP', 'group', 'consumer', 'COUNT', 1, 'STREAMS', stream, '>')
+  redis.call('PFADD', KEYS[18 + index], 'a', 'c' .. index)
+  redis.call('PFCOUNT', KEYS[18 + index])
 end`;
 
 export type Padding = readonly [type: string, bytes: number];

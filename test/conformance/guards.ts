@@ -175,7 +175,9 @@ export const GUARDS: readonly Guard[] = [
     // A write to an existing string is allowed if it needs no memory, so these get a new key.
     violations: ({ command, words, keys }) => {
       const isOnString = command.hasOneKey && /string|bitmap/.test(command.spec.group);
-      return when(command.deniesOom, isOnString ? words.with(keys[0], LONG_KEY) : words);
+      // Function libraries are not in the tenant's memory.
+      const isStored = command.deniesOom && command.hasKeys;
+      return when(isStored, isOnString ? words.with(keys[0], LONG_KEY) : words);
     },
   },
 ];

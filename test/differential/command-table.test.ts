@@ -68,8 +68,8 @@ function comparable(described: Described): object {
     range,
     categories,
     tips,
-    // It says of SORT that there may be others, and not where.
-    keys: name.startsWith('sort') ? keys.slice(0, 1) : keys,
+    // Ours leave the key of a STORE option to COMMAND GETKEYS.
+    keys: /^(sort|georadius)/.test(name) ? keys.slice(0, 1) : keys,
   };
 }
 
@@ -107,7 +107,8 @@ describe.skipIf(redisServerIsMissing())('COMMAND, compared with redis-server', (
 
   it('knows all commands of Redis that are about values of a type that there is', async () => {
     await using redis = await WireClient.to(pair.redis.port);
-    for (const category of ['string', 'bitmap', 'hash', 'set', 'sortedset', 'list', 'stream']) {
+    const types = ['string', 'bitmap', 'hash', 'set', 'sortedset', 'list', 'stream', 'geo'];
+    for (const category of types) {
       const reply = valueOf(await redis.ask('COMMAND', 'LIST', 'FILTERBY', 'ACLCAT', category));
       const missing = (Array.isArray(reply) ? reply : []).filter(
         (name) => !commandNames().includes(String(name)),

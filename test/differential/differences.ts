@@ -146,12 +146,20 @@ export const DIFFERENCES: readonly MeantDifference[] = [
     covers: (_redis, ours) => ours.includes('persistence is not supported'),
   },
   {
-    commands: ['move', 'swapdb'],
-    redis: 'They move a key to another database, and swap two databases.',
-    ours: 'They are refused.',
-    reason: 'Databases span the cluster, and nodes cannot change them atomically.',
-    example: [['SWAPDB', '0', '1']],
-    covers: (_redis, ours) => / (MOVE|SWAPDB) is not supported: /.test(ours),
+    commands: ['function|dump'],
+    redis: 'The code is compressed.',
+    ours: 'It is not. Each server restores what the other dumps.',
+    reason: 'As for `DUMP`.',
+    example: [
+      [
+        'FUNCTION',
+        'LOAD',
+        'REPLACE',
+        `#!lua name=a\nredis.register_function('a', function() end)${' '.repeat(99)}`,
+      ],
+      ['FUNCTION', 'DUMP'],
+    ],
+    covers: (redis, ours) => /^\$\d+\r\n\xf5\xc3/.test(redis) && /^\$\d+\r\n\xf5[^\xc3]/.test(ours),
   },
   {
     commands: ['object|encoding'],

@@ -12,6 +12,7 @@ import {
   clusterSequences,
   collectionSequences,
   dataSequences,
+  geoAndCountSequences,
   serverSequences,
   streamSequences,
   transactionSequences,
@@ -63,6 +64,10 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
 
   test('any sequence about streams gets the same replies', async () => {
     await checkSequences(pair, streamSequences, { numRuns: 300 });
+  });
+
+  test('any sequence about positions and HyperLogLogs gets the same replies', async () => {
+    await checkSequences(pair, geoAndCountSequences, { numRuns: 200 });
   });
 
   test('any sequence about connection and server gets the same replies', async () => {

@@ -23,7 +23,6 @@ const EXCLUDED: ReadonlySet<string> = new Set([
     'wait',
     'quit',
     'swapdb',
-    'move',
     'object|help',
     'object|freq',
     'client|reply',
@@ -80,6 +79,20 @@ export const collectionSequences: fc.Arbitrary<Sequence> = sequences(
   fc.oneof(
     { arbitrary: requests(SHARED, (group) => COLLECTION_GROUPS.has(group)), weight: 5 },
     { arbitrary: requests(SHARED, (_, name) => ANY_TYPE_COMMANDS.has(name)), weight: 1 },
+  ),
+  STEPS_MAX,
+);
+
+/** Geospatial commands and HyperLogLogs. */
+export const geoAndCountSequences: fc.Arbitrary<Sequence> = sequences(
+  fc.oneof(
+    { arbitrary: requests(SHARED, (_, name) => name === 'geoadd'), weight: 3 },
+    { arbitrary: requests(SHARED, (group) => group === 'geo'), weight: 6 },
+    { arbitrary: requests(SHARED, (group) => group === 'hyperloglog'), weight: 3 },
+    {
+      arbitrary: requests(SHARED, (_, name) => /^(get|append|del|ttl|expire|zcard)$/.test(name)),
+      weight: 1,
+    },
   ),
   STEPS_MAX,
 );

@@ -268,7 +268,29 @@ const VALUES_OF_TYPE: Readonly<Partial<Record<ArgumentType, fc.Arbitrary<Token>>
 /** Subcommands of `XGROUP` among them. */
 const STREAM_COMMAND = /^(x.*|create|setid|destroy|createconsumer|delconsumer|consumers)$/;
 
+const degrees = (near: number, ...others: string[]): fc.Arbitrary<Token> =>
+  fc.oneof(
+    { arbitrary: fc.integer({ min: -99, max: 99 }).map((n) => `${near + n / 100}`), weight: 12 },
+    { arbitrary: fc.constantFrom('0', '-0', '181', '-1e30', 'inf', 'x', '', ...others), weight: 1 },
+  );
+const extent = fc.constantFrom('0', '1', '60', '100', '100', '150.5', '30000', '-1', 'x');
+/** Redis orders members at the same distance predictably only among fewer than seven. */
+const place = fc.constantFrom('a', 'b', 'c', '17', '');
+const OF_GEO: Readonly<Record<string, fc.Arbitrary<Token>>> = {
+  ...{ key: fc.constantFrom('a', 'a', 'a', 'b'), source: fc.constantFrom('a', 'a', 'a', 'b') },
+  ...{ longitude: degrees(13, '180', '-180'), latitude: degrees(38, '85.05112878', '-86') },
+  ...{
+    radius: extent,
+    width: extent,
+    height: extent,
+    member: place,
+    member1: place,
+    member2: place,
+  },
+};
+
 function valueOf(argument: SyntaxArgument, command: string): fc.Arbitrary<Token> {
+  if (command.startsWith('geo') && argument.name in OF_GEO) return OF_GEO[argument.name];
   const isOfStream = STREAM_COMMAND.test(command) && argument.name in OF_STREAMS;
   if (isOfStream)
     return command === 'xadd' && argument.name === 'id' ? addedId : OF_STREAMS[argument.name];
@@ -374,8 +396,8 @@ function streamsToRead(command: string): fc.Arbitrary<Token[]> {
 function argumentsOf(spec: CommandSpec): fc.Arbitrary<Token[]> {
   const parts = parseSyntax(spec.syntax);
   if (spec.name === 'xread' || spec.name === 'xreadgroup') return streamsToRead(spec.name);
-  // Fields and values end the request there.
-  if (spec.name === 'xadd') return inOrder(parts, spec.name);
+  // Their options come before the elements.
+  if (spec.name === 'xadd' || spec.name === 'geoadd') return inOrder(parts, spec.name);
   const required = parts.filter((part) => !part.isOptional);
   const options = parts.filter((part) => part.isOptional);
   return fc

@@ -10,8 +10,8 @@ export function deleteRecordsOfTenant(draft: Draft, tenant: string): void {
     METADATA_KEYS;
   const prefixes = [namespacesOf, usersOf, guardrailsOf, guardrailHitsOf, hotKeysOf, lossesOf];
   for (const prefixOf of prefixes) draft.deleteAll(prefixOf(tenant));
-  const { formerSecret, objectivesOf, budget, tenantRollout } = METADATA_KEYS;
-  for (const keyOf of [formerSecret, objectivesOf, budget, tenantRollout]) {
+  const { formerSecret, objectivesOf, budget, tenantRollout, functionsOf } = METADATA_KEYS;
+  for (const keyOf of [formerSecret, objectivesOf, budget, tenantRollout, functionsOf]) {
     deleteIfPresent(draft, keyOf(tenant));
   }
   for (const { value: token } of draft.readAll(METADATA_KEYS.adminTokens, adminTokenSchema)) {

@@ -214,6 +214,7 @@ function nodeView(
     opsPerSecond: isAlive ? opsOf(heartbeat) : 0,
     latency: latencyOf(isAlive ? account : undefined),
     ...(work === undefined ? {} : { clients: work.clients, errors: work.errors }),
+    ...(work?.crossSlots === undefined ? {} : { crossSlots: work.crossSlots }),
     primaries: roles.primary,
     replicas: roles.replica,
     learners: roles.learner,

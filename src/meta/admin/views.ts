@@ -20,6 +20,7 @@ import {
   requestTimeSchema,
   hotKeySchema,
   slowCommandSchema,
+  crossSlotCountSchema,
   errorCountSchema,
   clientCountsSchema,
   nodeIdSchema,
@@ -131,6 +132,7 @@ export const nodeViewSchema = nodeRecordSchema.omit({ httpPort: true }).extend({
   /** Absent, like the errors: the node is down, or its release does not tell. */
   clients: clientCountsSchema.optional(),
   errors: z.array(errorCountSchema).optional(),
+  crossSlots: z.array(crossSlotCountSchema).optional(),
   primaries: count,
   replicas: count,
   learners: count,

@@ -11,6 +11,7 @@ import {
   CachectlError,
   curvesCallSchema,
   fencedCallSchema,
+  functionsCallSchema,
   guardrailsCallSchema,
   hasFeature,
   heartbeatCallSchema,
@@ -73,6 +74,7 @@ import {
   type Answer,
   parsed,
   unknownNode,
+  FunctionChanges,
   firstToHear,
   EncodedMaps,
   NodeFeed,
@@ -99,14 +101,6 @@ export interface ControllerOptions extends LoopOptions {
   readonly electedAtUs: number;
   readonly alerts?: AlertSink | undefined;
 }
-
-export const NODE_METHODS = [
-  ...['node.register', 'node.heartbeat', 'node.report', 'node.fenced', 'node.leave'],
-  ...['node.busy', 'node.rejoin', 'node.warm-restart'],
-  ...['node.service-levels', 'node.hot-keys', 'node.request-times', 'node.details'],
-  ...['node.losses', 'node.interruptions', 'node.work', 'node.workloads'],
-  ...['node.guardrails', 'node.curves', 'node.refusals'],
-];
 
 /** What a node has told of itself beside its heartbeats. */
 export interface NodeAccount {
@@ -146,6 +140,7 @@ export class Controller {
   readonly #commits: Commits;
   readonly #confirmations: Confirmations;
   readonly #registrations: Registrations;
+  readonly #functions: FunctionChanges;
   readonly #restore: RestoreLoop;
   readonly #answers = new Answers();
   readonly #toldTenants = new ToldTenants();
@@ -192,6 +187,9 @@ export class Controller {
         notLeading: () => host.notLeading(),
       },
       this.#commits,
+    );
+    this.#functions = new FunctionChanges(host, this.#commits, () =>
+      [...this.#feeds].flatMap(([id, feed]) => (leases.isAlive(id) ? [feed.functionsDigest] : [])),
     );
     this.objectives = new ObjectiveLoop(options.alerts);
     this.#restore = new RestoreLoop(host.state, leases, options.electedAtUs);
@@ -242,6 +240,7 @@ export class Controller {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#commits.stop();
+    this.#functions.stop();
   }
 
   /** The state has moved on. To be called with each change. */
@@ -276,6 +275,7 @@ export class Controller {
     else if (method === 'node.service-levels') this.#takeServiceLevels(body, answer);
     else if (method === 'node.leave') this.#leave(body, answer);
     else if (method === 'node.warm-restart') recordOutcome(this.#host, this.#commits, body, answer);
+    else if (method === 'node.functions') this.#storeFunctions(body, answer);
     else this.#takeOwn(method, session, body, answer);
   }
 
@@ -292,6 +292,11 @@ export class Controller {
     if (call === undefined) return;
     this.#restore.restarted(call.facts.id, this.#nowUs());
     if (!this.#refusesForRestore(answer)) this.#register(call, answer);
+  }
+
+  #storeFunctions(body: unknown, answer: Answer): void {
+    const call = parsed(functionsCallSchema, body, answer);
+    if (call !== undefined && !this.#refusesForRestore(answer)) this.#functions.add(call, answer);
   }
 
   #rejoin(body: unknown, answer: Answer): void {

@@ -6,4 +6,5 @@
  * still leads), `loops.ts` (who decides, and in which order). Then a folder for each job: `nodes/`, `failover/`, `moves/`, `settings/`, `restore/`. `hot-keys.ts`,
  * `losses.ts`, `interruptions.ts` and `guardrails.ts` write down what nodes tell.
  */
-export { Controller, NODE_METHODS, type NodeAccount } from './controller.ts';
+export { Controller, type NodeAccount } from './controller.ts';
+export { NODE_METHODS } from './nodes/index.ts';

@@ -21,6 +21,7 @@ import {
   FEATURE_VERSION,
   FIRST_COUNTERS,
   FIRST_FEATURE_VERSION,
+  functionsRecordSchema,
   guardrailHitsSchema,
   guardrailsSchema,
   hotKeyRecordSchema,
@@ -51,6 +52,7 @@ import {
   type ConfigDocument,
   type Counters,
   type FormerSecret,
+  type FunctionsRecord,
   type GuardrailHits,
   type GuardrailsRecord,
   type HotKeyRecord,
@@ -118,7 +120,15 @@ class Table<Record, Key> {
 
 export class ClusterState {
   /** Which parts of the store have changed since the state was made: counts up. */
-  readonly changes = { map: 0, nodes: 0, tenants: 0, configs: 0, access: 0, guardrails: 0 };
+  readonly changes = {
+    map: 0,
+    nodes: 0,
+    tenants: 0,
+    configs: 0,
+    access: 0,
+    guardrails: 0,
+    functions: 0,
+  };
   readonly tenantChanges = new TenantChanges();
   #revision = asRevision(0);
   #settings: ClusterSettings | undefined;
@@ -153,6 +163,10 @@ export class ClusterState {
   readonly #guardrailHits = new Table<GuardrailHits, string>(
     guardrailHitsSchema,
     ({ tenant, namespace, rule }) => METADATA_KEYS.guardrailHit(tenant, namespace, rule),
+  );
+  readonly #functions = new Table<FunctionsRecord, number>(
+    functionsRecordSchema,
+    ({ number }) => number,
   );
   readonly #adminTokens = new Table<AdminToken, string>(adminTokenSchema, ({ digest }) => digest);
   readonly #configs = new Table<ConfigDocument, string>(configDocumentSchema, ({ name }) => name);
@@ -284,6 +298,11 @@ export class ClusterState {
   /** The same. */
   get guardrailHits(): ReadonlyMap<string, GuardrailHits> {
     return this.#guardrailHits.byKey;
+  }
+
+  /** By the tenant's number. */
+  get functions(): ReadonlyMap<number, FunctionsRecord> {
+    return this.#functions.byKey;
   }
 
   /** By what `digestOf` makes of the token. */
@@ -494,6 +513,9 @@ export class ClusterState {
       case METADATA_KEYS.guardrails:
         changes.guardrails++;
         return this.#guardrails;
+      case METADATA_KEYS.functions:
+        changes.functions++;
+        return this.#functions;
       case METADATA_KEYS.guardrailHits:
         return this.#guardrailHits;
       case METADATA_KEYS.configs:

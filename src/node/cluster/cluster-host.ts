@@ -11,6 +11,7 @@ import type { ReportedHotKeys } from '../reports/hot-key-reports.ts';
 import type { WorkloadSample } from '../hot-keys/workload-sample.ts';
 import type { RequestTimes } from '../monitoring/request-times.ts';
 import type { ProcessFacts } from '../process-facts.ts';
+import type { FunctionLibraries } from '../scripts/function-libraries.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { MeasuredNode } from '../reports/own-measures.ts';
 import type { WaitingTenant } from '../tenants/shedding.ts';
@@ -77,6 +78,7 @@ export interface ClusterHost extends EntranceNode, ReplicatingNode {
       end: number,
     ): { readonly body: Uint8Array } | undefined;
   };
+  readonly functions: Pick<FunctionLibraries, 'report' | 'take'>;
   readonly table: { withContainers(): Command[] };
   readonly clients: EntranceNode['clients'] & {
     accept(connection: Connection, endpoint: Pick<Session, 'isToReplica'>): void;

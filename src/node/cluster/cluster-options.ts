@@ -57,6 +57,8 @@ export interface ClusterOptions {
   readonly walkBuckets?: number;
   /** Where clients begin that log in to no namespace; absent: in that of the tenant `default`. */
   readonly entry?: { readonly tenant: string; readonly name: string };
+  /** At a proxy, whose batches are split by shard: `TENANT`, `TENANT/NAMESPACE`, or `*` for all. */
+  readonly splitBatches?: readonly string[];
   /** The name or the address of the node is another's, and has been for a while. */
   readonly onRefused?: (error: CachectlError) => void;
   /** `cluster stop` has ordered the node to stop. Called once; whoever runs the node is to stop it. */

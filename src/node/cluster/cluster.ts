@@ -48,7 +48,7 @@ import {
   securePortOf,
   type ClusterOptions,
 } from './cluster-options.ts';
-import { Earshot } from './earshot.ts';
+import { Earshot, isAmong } from './earshot.ts';
 import { Freezes } from './freezes.ts';
 import { HeldBack } from './held-back.ts';
 import { MemoryForCopies } from './memory-for-copies.ts';
@@ -111,7 +111,8 @@ export class Cluster implements MetaLinkHandler {
   readonly #hotKeyReports = new HotKeyReports(this);
   /** Others are to take over what it has copies of. */
   #isEmptying = false;
-  #link: MetaLink | undefined;
+  /** Undefined until the node has started. */
+  link: MetaLink | undefined;
   readonly #witness: Witness;
   /** Undefined for a proxy, which holds no shards and so needs no promises. */
   #promises: Promises | undefined;
@@ -137,7 +138,7 @@ export class Cluster implements MetaLinkHandler {
     this.guardrails = new Guardrails(this.tenants, node.engine, node.runtime.random);
     this.replication = new Replication(replicationOptionsOf(this, node, this.#runtime, sizes));
     this.replication.onCleared = (held) => this.#shardReady(held.id);
-    this.replication.onProgress = () => this.#link?.hasNews();
+    this.replication.onProgress = () => this.link?.hasNews();
     this.states = new ReplicatedShards(this.replication, () => this.clockUs());
     this.durability = new Durability(this.replication, this.#runtime.timers, () => this.nowUs);
     this.users = new Users(node);
@@ -147,7 +148,7 @@ export class Cluster implements MetaLinkHandler {
       users: this.users,
       timers: this.#runtime.timers,
       hasTenants: () => this.hasTenants,
-      knowsGuard: () => this.#link?.hasTold === true,
+      knowsGuard: () => this.link?.hasTold === true,
       nowUs: () => this.nowUs,
       bootId: () => this.bootId,
     });
@@ -169,7 +170,7 @@ export class Cluster implements MetaLinkHandler {
     this.#earshot = new Earshot({
       self: this.self,
       isOpenAt: (atUs) => this.#isOpenAt(atUs),
-      leaseUntilUs: () => this.#link?.lease.untilUs ?? 0,
+      leaseUntilUs: () => this.link?.lease.untilUs ?? 0,
       lagMsOf: (shard) => states.lagMsOf(shard),
       staleMsMax: options.replicaLagMsMax,
     });
@@ -216,7 +217,7 @@ export class Cluster implements MetaLinkHandler {
     const facts = factsAsTheyAre(known, this.#node, () => this.#isEmptying);
     const rules = leaseRules === undefined ? {} : { leaseRules };
     const options = { addresses: meta, token, facts, secure, onRefused, ...rules };
-    this.#link = new MetaLink(this.#runtime, options, this);
+    this.link = new MetaLink(this.#runtime, options, this);
     if (this.#node.front === undefined) {
       this.#promises = new Promises({
         runtime: this.#runtime,
@@ -225,12 +226,12 @@ export class Cluster implements MetaLinkHandler {
         onPromised: (untilUs) => this.#extendLease(untilUs),
       });
     }
-    this.#link.start();
+    this.link.start();
   }
 
   #extendLease(untilUs: number): void {
     const wasOpen = this.isOpenNow();
-    this.#link?.lease.extend(untilUs, this.clockUs());
+    this.link?.lease.extend(untilUs, this.clockUs());
     if (!wasOpen && this.isOpenNow()) this.#releaseHeld();
   }
 
@@ -255,7 +256,7 @@ export class Cluster implements MetaLinkHandler {
 
   /** Whether a meta leader has answered within the length of a lease. */
   hasLeader(): boolean {
-    return (this.#link?.lease.grantedMs(this.clockUs()) ?? 0) > 0;
+    return (this.link?.lease.grantedMs(this.clockUs()) ?? 0) > 0;
   }
 
   /** Shards that are frozen for a switch, which only a leader can end, while there is none. */
@@ -267,23 +268,23 @@ export class Cluster implements MetaLinkHandler {
 
   /** Gives its shards away first, and serves until then. */
   stop(done: () => void): void {
-    if (this.#link === undefined) this.#end(done);
+    if (this.link === undefined) this.#end(done);
     else this.stopping.stop(() => this.#end(done));
   }
 
   #beginParting(): Parting | undefined {
-    if (this.#link === undefined) return undefined;
+    if (this.link === undefined) return undefined;
     return new Parting({
       timers: this.#runtime.timers,
       routing: this.routing,
-      link: this.#link,
+      link: this.link,
       clients: new LastClients(this.#node, this.#carriers, this.clockUs()),
       // Only a leader can hand shards over.
       isOpen: this.isOpenNow() && this.hasLeader(),
-      isMissed: () => isMissed(this, this.#sizes, this.#link?.lease.untilUs),
+      isMissed: () => isMissed(this, this.#sizes, this.link?.lease.untilUs),
       giveCopiesAway: () => {
         this.#isEmptying = true;
-        this.#link?.factsChanged();
+        this.link?.factsChanged();
       },
     });
   }
@@ -296,18 +297,18 @@ export class Cluster implements MetaLinkHandler {
     this.#carriers.close();
     this.publications.close();
     const end = (): void => this.#replicaEndpoint.stop(() => this.replication.stop(done));
-    if (this.#link === undefined) end();
-    else this.#link.stop(end);
+    if (this.link === undefined) end();
+    else this.link.stop(end);
   }
 
   /** What the leader is told of the node from now on. */
   tellDetails(details: Parameters<MetaLink['tellDetails']>[0]): void {
-    this.#link?.tellDetails(details);
+    this.link?.tellDetails(details);
   }
 
   /** Undefined until the node has been registered. */
   get clusterId(): string | undefined {
-    return this.#link?.clusterId;
+    return this.link?.clusterId;
   }
 
   /** The cluster as a client sees it that has come to one of the node's two endpoints. */
@@ -338,12 +339,12 @@ export class Cluster implements MetaLinkHandler {
 
   /** For how long the lease is held yet. */
   leaseLeftMs(): number {
-    return Math.max(0, ((this.#link?.lease.untilUs ?? 0) - this.clockUs()) / 1000);
+    return Math.max(0, ((this.link?.lease.untilUs ?? 0) - this.clockUs()) / 1000);
   }
 
   #isOpenAt(nowUs: number): boolean {
     const isReady = this.hasTenants && this.#node.warmRestart?.isBlocking !== true;
-    return isReady && this.#link?.lease.isHeld(nowUs) === true;
+    return isReady && this.link?.lease.isHeld(nowUs) === true;
   }
 
   /** A part of a transaction or a script has read or changed a key of this slot. */
@@ -355,7 +356,7 @@ export class Cluster implements MetaLinkHandler {
 
   /** A transaction or script is still running at `nowUs` of the monotonic clock, and may take `limitMs`. */
   stepContinues(nowUs: number, limitMs: number): void {
-    if (this.#busyNotice.takeIfDue(nowUs)) this.#link?.reports.tellBusy(limitMs);
+    if (this.#busyNotice.takeIfDue(nowUs)) this.link?.reports.tellBusy(limitMs);
   }
 
   /** Whether replies may leave now that speak of what the session has written; else they wait. */
@@ -371,7 +372,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   leaseDueMs(nowUs = this.clockUs()): number {
-    return this.#link?.lease.dueMs(nowUs, localLagUs(this.#runtime.timers)) ?? 0;
+    return this.link?.lease.dueMs(nowUs, localLagUs(this.#runtime.timers)) ?? 0;
   }
 
   /** How many keys of a database are shown to a client: of its port's role, as all that it sees. */
@@ -409,26 +410,24 @@ export class Cluster implements MetaLinkHandler {
     this.tenants.tick(this.nowUs);
     this.#shedding.look(this.#node.turn.waitingTenants(), this.#node.runtime.clock.monotonicUs());
     this.#warnMisled();
-    this.#regularReports.tell(this.#link?.reports, this.clockUs(), this.#runtime.clock.wallUs());
+    this.#regularReports.tell(this.link?.reports, this.clockUs(), this.#runtime.clock.wallUs());
   }
 
   /** Tells the leader which keys are used most: to be called about once a second. */
   tellHotKeys(): void {
-    this.#hotKeyReports.tell(this.#node.hotKeys, this.#link?.reports);
+    this.#hotKeyReports.tell(this.#node.hotKeys, this.link?.reports);
   }
 
   /** Has clients forget what they have read where nobody would tell them any more that it changes. */
   #warnMisled(): void {
     const misled = this.#earshot.look(this.routing.map.shards, this.#runtime.clock.monotonicUs());
     if (misled === 'nobody' || this.options.routingRules?.warnsReaders() === false) return;
-    this.#node.tracking.forgetAll(
-      ({ isToReplica, readonlyMode }) => misled === 'all' || isToReplica || readonlyMode,
-    );
+    this.#node.tracking.forgetAll((session) => isAmong(misled, session));
   }
 
   report(): NodeReport {
     this.#busyNotice.heartbeatSent(this.#node.runtime.clock.monotonicUs());
-    const report = this.#report.next();
+    const report = { ...this.#report.next(), ...this.#node.functions.report };
     if (this.#node.warmRestart?.isLoading === true) return { ...report, isLoading: true };
     const isRefusing = !this.isOpenNow() && this.leaseDueMs() === 0;
     return isRefusing ? { ...report, hasNoLease: true } : report;
@@ -524,11 +523,15 @@ export class Cluster implements MetaLinkHandler {
     this.guardrails.take(push, this.clockUs());
   }
 
+  onFunctions(push: Push<'functions'>): void {
+    this.#node.functions.take(push);
+  }
+
   onConfig({ version, values }: Push<'config'>): void {
     const { settings, problems } = this.options.settingsOf(values);
     const { log } = this.#runtime;
     for (const problem of problems) log.write('warn', `config ${version}: ${problem}`);
-    this.#link?.passOver('config', problems);
+    this.link?.passOver('config', problems);
     this.#pushedSettings.replace(this.#node.settings, settings);
     this.#node.settingsChanged();
   }

@@ -21,6 +21,11 @@ const EARSHOT = Object.freeze({
 /** Clients that may know old values. Readers of copies are those that have asked for them. */
 type Misled = 'all' | 'replica readers' | 'nobody';
 
+export const isAmong = (
+  misled: Misled,
+  client: { isToReplica: boolean; readonlyMode: boolean },
+): boolean => misled === 'all' || client.isToReplica || client.readonlyMode;
+
 /** What bears on the answer. */
 export interface Hearing {
   readonly self: NodeId;

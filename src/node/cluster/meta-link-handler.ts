@@ -22,6 +22,7 @@ export interface MetaLinkHandler {
   onQuotas(push: Push<'quotas'>): void;
   onAccess?(push: Push<'access'>): void;
   onGuardrails?(push: Push<'guardrails'>): void;
+  onFunctions?(push: Push<'functions'>): void;
   onSecurePorts?(push: Push<'secure-ports'>): void;
   /** The leader is late or gone: it is time to ask the witnesses for a lease of this length. */
   onLeaderLate?(leaseMs: number): void;

@@ -489,6 +489,10 @@ export class MetaLink {
       case 'guardrails':
         this.#parse(topic, PUSHES[topic], body, (push) => handler.onGuardrails?.(push));
         break;
+      case 'functions':
+        this.#parse(topic, PUSHES[topic], body, (push) => handler.onFunctions?.(push));
+        this.hasNews();
+        break;
       case 'secure-ports':
         this.#parse(topic, PUSHES[topic], body, (push) => handler.onSecurePorts?.(push));
         break;

@@ -78,7 +78,7 @@ export class Router {
     if (!command.hasOneKey && !sharesSlot(call, command, slot)) {
       const maySpanShard = session.origin.routesItself && !command.isScript;
       if (!maySpanShard || !sharesShard(call, command, shardBySlot)) {
-        call.fail(CLUSTER_ERRORS.crossSlot);
+        call.failCrossSlot(CLUSTER_ERRORS.crossSlot, command.fullName);
         return false;
       }
     }

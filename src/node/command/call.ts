@@ -18,6 +18,7 @@ import { parseInt64, parseInteger } from './numbers.ts';
 import { Arguments } from './request.ts';
 import { WrongTypeError } from './wrong-type.ts';
 import type { Session } from '../connection/session.ts';
+import type { CrossSlots } from '../monitoring/cross-slots.ts';
 import type { Ranges } from '../replication/index.ts';
 import type { NodeSettings } from '../settings.ts';
 import { slotIn } from '../slots.ts';
@@ -50,6 +51,7 @@ export interface CallHost {
   /** Undefined: the node stands alone. */
   readonly cluster: { changed: CallHost['keyChanged'] } | undefined;
   countError(text: string): void;
+  readonly stats: { readonly crossSlots: Pick<CrossSlots, 'add'> };
 }
 
 export class Call extends Arguments {
@@ -280,6 +282,12 @@ export class Call extends Arguments {
     this.session.namespace?.tenant.service?.failed(text);
     const line = text.replace(/[\r\n]+$/, '').replaceAll(/[\r\n]/g, ' ');
     writeEncoded(this.out, Buffer.from(`-${line}\r\n`, 'latin1'));
+  }
+
+  /** The same for keys that are in different slots; see `CrossSlots`. */
+  failCrossSlot(text: string, command: string, isBatch = false): void {
+    this.#node.stats.crossSlots.add(this, command, isBatch);
+    this.fail(text);
   }
 
   failArity(): void {

@@ -60,6 +60,8 @@ const CATEGORY_OF_GROUP: Readonly<Partial<Record<CommandSpec['group'], string>>>
   'sorted-set': 'sortedset',
   list: 'list',
   stream: 'stream',
+  hyperloglog: 'hyperloglog',
+  geo: 'geo',
 };
 
 export function flagsOf(spec: CommandSpec): readonly CommandFlag[] {

@@ -15,5 +15,7 @@ export const COMMAND_GROUPS = [
   'sorted-set',
   'list',
   'stream',
+  'hyperloglog',
+  'geo',
 ] as const;
 export type CommandGroup = (typeof COMMAND_GROUPS)[number];

@@ -10,6 +10,9 @@ const ROUNDING = 9 / 8;
 /** A dump is compressed and has no index. */
 const DUMP_EXPANSION = 3;
 
+/** A dense one. */
+const HYPERLOGLOG_BYTES = 12 * 1024;
+
 /** Bytes of the value at the key in an argument. */
 function sizeAt(call: Call, index: number): number {
   const ref = index < call.count ? call.find(index) : 0;
@@ -51,6 +54,8 @@ function rangeBytes(call: Call): number {
 /** For commands that store more than their arguments. */
 const BEYOND_ARGUMENTS = new Map<string, (call: Call) => number>([
   ['copy', (call) => sizeAt(call, 1)],
+  ['move', (call) => sizeAt(call, 1)],
+  ['pfmerge', () => HYPERLOGLOG_BYTES],
   ['restore', (call) => call.length(3) * (DUMP_EXPANSION - 1)],
   ['setrange', (call) => numberAt(call, 2) - sizeAt(call, 1)],
   ['setbit', (call) => numberAt(call, 2) / 8 - sizeAt(call, 1)],

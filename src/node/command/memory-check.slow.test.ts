@@ -35,12 +35,14 @@ const WRITES = `
   BLPOP l 1|BRPOP l 1|BLMOVE l new LEFT LEFT 1|BRPOPLPUSH l new 1|BLMPOP 1 1 l LEFT|SORT l ALPHA STORE new
   XADD new 1 f v|XDEL x 1|XTRIM x MAXLEN 1|XSETID x 9|XGROUP CREATE x other 0|XGROUP SETID x g 2
   XGROUP DESTROY x g|XGROUP CREATECONSUMER x g d|XGROUP DELCONSUMER x g c|XREADGROUP GROUP g d STREAMS x >
-  XACK x g 1|XCLAIM x g d 0 1|XAUTOCLAIM x g d 0 0`
+  XACK x g 1|XCLAIM x g d 0 1|XAUTOCLAIM x g d 0 0|PFADD new a|PFMERGE new new2
+  GEOADD new 1 1 a|GEOSEARCHSTORE new z FROMMEMBER a BYRADIUS 1 km|GEORADIUS z -180 -85.05 9 km STORE new
+  GEORADIUSBYMEMBER z a 1 km STORE new`
   .trim()
   .split(/\||\n +/)
   .map(words);
-/** They would remove what fills the memory, are not supported, or need a token. */
-const NOT_TRIED = /^(flush|swapdb|move|lease\.)/;
+/** They would remove what fills the memory, use other databases, need a token, or are not for scripts. */
+const NOT_TRIED = /^(flush|swapdb|move|lease\.|function)/;
 
 const SPECS = new Map(
   COMMANDS.flatMap(({ subcommands, ...spec }) =>

@@ -60,7 +60,9 @@ export class MemoryCheck {
     return true;
   }
 
-  #isExempt(call: Call, { hasOneKey, spec }: Command): boolean {
+  #isExempt(call: Call, { hasKeys, hasOneKey, spec }: Command): boolean {
+    // A cluster keeps function libraries in its metadata.
+    if (!hasKeys) return this.#node.cluster !== undefined;
     // It is queued here for a transaction that another node executes.
     if (this.#node.cluster?.routing.isPrimaryOf(call.slot) === false) return true;
     const isOnString = hasOneKey && (spec.group === 'string' || spec.group === 'bitmap');

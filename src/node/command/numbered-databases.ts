@@ -15,7 +15,8 @@ export interface DatabasesHost {
   readonly engine: Engine;
   readonly settings: Pick<NodeSettings, 'policy'>;
   readonly options: { readonly databases?: number };
-  readonly defaultDomain: Domain;
+  /** The database 0. */
+  defaultDomain: Domain;
   /** Undefined: the node stands alone. */
   readonly cluster: { readonly tenants: Tenants } | undefined;
 }
@@ -48,7 +49,17 @@ export class Databases {
   }
 
   numberOf(domain: Domain): number {
-    return this.#node.cluster?.tenants.databaseNumberOf(domain) ?? domain.id;
+    const { cluster } = this.#node;
+    if (cluster !== undefined) return cluster.tenants.databaseNumberOf(domain);
+    if (this.#own.get(domain.id) === domain) return domain.id;
+    return [...this.#own].find(([, own]) => own === domain)?.[0] ?? domain.id;
+  }
+
+  /** Exchanges the numbers of two databases of a standalone node. */
+  swap(one: Domain, other: Domain): void {
+    const [first, second] = [this.numberOf(one), this.numberOf(other)];
+    this.#own.set(first, other).set(second, one);
+    this.#node.defaultDomain = this.#own.get(0) ?? this.#node.defaultDomain;
   }
 
   /** The database of this number in the client's key space, or the error that there is none. */

@@ -1,5 +1,5 @@
 /**
- * What Redis has and a node does not: files, modules, functions, masters that are chosen by hand.
+ * What Redis has and a node does not: files, modules, masters that are chosen by hand.
  * Consoles and operators' tools ask for these first, and go on with an answer that is true.
  */
 import { writeArrayHeader, writeInteger, writeVerbatim } from '../../resp/index.ts';
@@ -79,26 +79,7 @@ function following(name: string, since: string): NodeCommand {
 
 const replyNone = ({ out }: Call): void => writeArrayHeader(out, 0);
 
-function listFunctions(call: Call): void {
-  const seen = new Set<string>();
-  for (let index = 2; index < call.count; index++) {
-    const word = call.word(index);
-    const isKnown = (word === 'withcode' || word === 'libraryname') && !seen.has(word);
-    seen.add(word);
-    if (!isKnown) {
-      call.fail(`ERR Unknown argument ${call.quoted(index)}`);
-      return;
-    }
-    if (word === 'libraryname' && ++index === call.count) {
-      call.fail('ERR library name argument was not given');
-      return;
-    }
-  }
-  replyNone(call);
-}
-
 const MODULE = subcommandsWith({ ...common, flags: ['admin', 'noscript'] });
-const FUNCTION = subcommandsWith({ ...common, group: 'scripting', flags: ['noscript'] });
 
 export const ABSENT_COMMANDS: readonly NodeCommand[] = [
   {
@@ -154,23 +135,4 @@ export const ABSENT_COMMANDS: readonly NodeCommand[] = [
       run: replyNone,
     }),
   ]),
-  container(
-    {
-      name: 'function',
-      group: 'scripting',
-      summary: 'Function commands.',
-      since: '7.0.0',
-    },
-    [
-      FUNCTION({
-        name: 'list',
-        arity: -2,
-        tips: ['nondeterministic_output_order'],
-        summary: 'Returns an empty list: functions are not supported.',
-        since: '7.0.0',
-        syntax: '[LIBRARYNAME library-name-pattern] [WITHCODE]',
-        run: listFunctions,
-      }),
-    ],
-  ),
 ];

@@ -1,7 +1,14 @@
 /** Numbered databases; see `command/numbered-databases.ts`. */
+import { formatSize } from '../../cluster/index.ts';
 import type { Call } from '../command/call.ts';
-import { INT32_MAX, INT32_MIN } from '../command/numbers.ts';
+import { ERRORS } from '../command/errors.ts';
+import { INT32_MAX, INT32_MIN, parseInteger } from '../command/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
+import { together } from './collections/access.ts';
+import { duplicate } from './keys.ts';
+
+/** `MOVE` copies in one turn, which in a cluster has to end well within a lease. */
+const MOVED_BYTES_MAX = 8 * 1024 * 1024;
 
 function select(call: Call, node: NodeParts): void {
   const number = call.integerWithin(1, INT32_MIN, INT32_MAX);
@@ -15,6 +22,76 @@ function select(call: Call, node: NodeParts): void {
   session.domain = domain;
   session.database = number;
   call.ok();
+}
+
+function move(call: Call, node: NodeParts): void {
+  const number = call.integerWithin(2, INT32_MIN, INT32_MAX);
+  if (Number.isNaN(number)) return;
+  const source = call.domain;
+  const target = node.databases.find(call.session, number);
+  if (typeof target === 'string' || target === source) {
+    call.fail(
+      typeof target === 'string' ? target : 'ERR source and destination objects are the same',
+    );
+    return;
+  }
+  const { arena } = call.engine;
+  const ref = call.find(1);
+  call.domain = target;
+  if (ref === 0 || call.find(1) !== 0) {
+    call.replyInteger(0);
+  } else if (node.cluster && arena.isCollection(ref) && arena.partBytes(ref) > MOVED_BYTES_MAX) {
+    const limit = formatSize(MOVED_BYTES_MAX);
+    call.fail(
+      `ERR MOVE accepts collections of up to ${limit} in a cluster: use COPY with DB, then DEL`,
+    );
+  } else {
+    together(call, node, () => {
+      if (!duplicate(call, node, ref, 1)) return false;
+      call.domain = source;
+      // Making room may have moved it, or evicted it.
+      const old = call.find(1);
+      if (old !== 0) call.remove(1, old);
+      call.replyInteger(1);
+      return true;
+    });
+  }
+  call.domain = source;
+}
+
+function swapdb(call: Call, node: NodeParts): void {
+  if (node.cluster !== undefined) {
+    call.fail('ERR SWAPDB is not allowed in cluster mode');
+    return;
+  }
+  const numbers: number[] = [];
+  for (const [index, name] of ['first', 'second'].entries()) {
+    const number = parseInteger(call.bytes, call.starts[index + 1], call.ends[index + 1]);
+    if (number >= INT32_MIN && number <= INT32_MAX) numbers.push(number);
+    else if (!call.failed) call.fail(`ERR invalid ${name} DB index`);
+  }
+  if (call.failed) return;
+  const domains = numbers
+    .map((number) => node.databases.find(call.session, number))
+    .filter((found) => typeof found !== 'string');
+  if (domains.length < 2) {
+    call.fail(ERRORS.noDatabase);
+    return;
+  }
+  const [one, other] = domains;
+  call.ok();
+  if (one === other) return;
+  node.databases.swap(one, other);
+  for (const session of node.sessions.values()) {
+    if (domains.includes(session.domain)) session.domain = session.domain === one ? other : one;
+  }
+  node.changes++;
+  for (const domain of domains) {
+    node.desk.flushed(domain);
+    node.watches.replaced(domain);
+  }
+  node.waiting.followSessions();
+  if (node.tracking.isUsed) node.tracking.invalidateAll(call.session, domains);
 }
 
 export const DATABASE_COMMANDS: readonly NodeCommand[] = [
@@ -36,11 +113,12 @@ export const DATABASE_COMMANDS: readonly NodeCommand[] = [
     keys: [{ first: 1, last: 1, step: 1, access: 'RW access update' }],
     leavesNothing: true,
     group: 'generic',
-    summary: 'Not supported: returns an error.',
+    summary: 'Moves a key, with its TTL, to another database that does not have it.',
     since: '1.0.0',
-    complexity: 'O(1)',
+    complexity: 'O(N) with N the size of the value',
+    maySlow: true,
     syntax: 'key db',
-    run: (call) => call.fail('ERR MOVE is not supported: use COPY with DB, and then DEL'),
+    run: move,
   },
   {
     name: 'swapdb',
@@ -48,10 +126,10 @@ export const DATABASE_COMMANDS: readonly NodeCommand[] = [
     flags: ['write', 'fast'],
     categories: ['keyspace', 'dangerous'],
     group: 'server',
-    summary: 'Not supported: returns an error.',
+    summary: 'Swaps two databases, on a standalone node with one process.',
     since: '4.0.0',
-    complexity: 'O(1)',
+    complexity: 'O(N) with N clients',
     syntax: 'index1 index2',
-    run: (call) => call.fail('ERR SWAPDB is not supported: database numbers are fixed'),
+    run: swapdb,
   },
 ];

@@ -21,6 +21,10 @@
  *   groups: `streams/group-access.ts`, `streams/groups.ts`, `streams/group-reading.ts` with
  *   `streams/read-counters.ts`, `streams/pending.ts`, `streams/claims.ts`, `streams/info.ts` and
  *   `streams/dumps.ts` with `streams/dump-writing.ts`.
+ * - HyperLogLog: `hyperloglog/registers.ts` with `hyperloglog/murmur.ts`, `hyperloglog/encodings.ts`,
+ *   `hyperloglog/draft.ts` and `hyperloglog/commands.ts`.
+ * - Geospatial indexes: `geo/geohash.ts`, `geo/areas.ts`, `geo/notation.ts`, `geo/queries.ts`,
+ *   `geo/searches.ts` and `geo/commands.ts`.
  * - What only proxies send: `for-proxies.ts`.
  * - What `SET` and its kin are asked for beside a key and a value: `options/deadline.ts`,
  *   `options/value-conditions.ts` and `options/value-options.ts`; `options/key-options.ts` has those that
@@ -62,8 +66,11 @@ import { COUNTER_COMMANDS } from './counters.ts';
 import { DATABASE_COMMANDS } from './databases.ts';
 import { DUMP_COMMANDS } from './dump.ts';
 import { EXPIRY_COMMANDS } from './expiry.ts';
+import { FUNCTION_COMMANDS } from './functions.ts';
+import { GEO_COMMANDS } from './geo/commands.ts';
 import { HANDSHAKE_COMMANDS } from './handshake.ts';
 import { HOT_KEY_COMMANDS } from './hot-keys.ts';
+import { HYPERLOGLOG_COMMANDS } from './hyperloglog/commands.ts';
 import { INCREX_COMMANDS } from './increx.ts';
 import { INTROSPECTION_COMMANDS } from './introspection.ts';
 import { KEY_COMMANDS } from './keys.ts';
@@ -136,10 +143,13 @@ export const COMMANDS: readonly NodeCommand[] = [
   ...BIT_COMMANDS,
   ...BIT_FIELD_COMMANDS,
   ...BIT_OPERATION_COMMANDS,
+  ...HYPERLOGLOG_COMMANDS,
+  ...GEO_COMMANDS,
   ...LEASE_COMMANDS,
   ...TRANSACTION_COMMANDS,
   ...PUB_SUB_COMMANDS,
   ...SCRIPT_COMMANDS,
+  ...FUNCTION_COMMANDS,
   ...CONNECTION_COMMANDS,
   ...HANDSHAKE_COMMANDS,
   ...TRACE_COMMANDS,

@@ -81,16 +81,16 @@ function move(call: Call, node: NodeParts, ref: number): boolean {
   return true;
 }
 
-/** Stores the value and deadline of a record at key 2. */
-function duplicate(call: Call, node: NodeParts, ref: number): boolean {
+/** Stores the value and deadline of a record at the key in an argument; false after an error reply. */
+export function duplicate(call: Call, node: NodeParts, ref: number, to = 2): boolean {
   const { arena } = call.engine;
-  if (arena.isCollection(ref)) return copyCollection(call, node, ref);
+  if (arena.isCollection(ref)) return copyCollection(call, node, ref, to);
   const length = arena.valueLength(ref);
-  if (!call.fitsLimits(2, length)) return false;
+  if (!call.fitsLimits(to, length)) return false;
   // Making room may move or evict the record.
   const value = takeAtLeast(length);
   copyBytes(arena.octets(ref), arena.valueStart(ref), value, 0, length);
-  const isStored = call.store(2, value, 0, length, arena.deadline(ref));
+  const isStored = call.store(to, value, 0, length, arena.deadline(ref));
   giveBytes(value);
   if (!isStored) call.fail(ERRORS.noRoom);
   return isStored;

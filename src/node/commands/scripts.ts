@@ -3,7 +3,7 @@ import { writeArrayHeader, writeBulkText, writeInteger } from '../../resp/index.
 import type { Call } from '../command/call.ts';
 import { ERRORS } from '../command/errors.ts';
 import { parseInteger } from '../command/numbers.ts';
-import { SHA_LENGTH, type Script } from '../scripts/index.ts';
+import { SHA_LENGTH, type FoundFunction, type Script } from '../scripts/index.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';
 
@@ -14,7 +14,7 @@ const KEYS_START = 3;
 function evalScript(call: Call, node: NodeParts, mayWrite: boolean): void {
   const keysEnd = readKeysEnd(call);
   if (keysEnd === undefined) return;
-  run(call, node, node.scripts.of(call, 1), keysEnd, mayWrite);
+  runScript(call, node, node.scripts.of(call, 1), keysEnd, mayWrite);
 }
 
 function evalSha(call: Call, node: NodeParts, mayWrite: boolean): void {
@@ -23,7 +23,7 @@ function evalSha(call: Call, node: NodeParts, mayWrite: boolean): void {
   if (keysEnd === undefined) return;
   const script = isSha ? find(call, node, 1) : undefined;
   if (script === undefined) call.fail('NOSCRIPT No matching script. Please use EVAL.');
-  else run(call, node, script, keysEnd, mayWrite);
+  else runScript(call, node, script, keysEnd, mayWrite);
 }
 
 function find(call: Call, node: NodeParts, index: number): Script | undefined {
@@ -31,9 +31,12 @@ function find(call: Call, node: NodeParts, index: number): Script | undefined {
 }
 
 /** Where the keys end; undefined after an error reply. */
-function readKeysEnd(call: Call): number | undefined {
+export function readKeysEnd(
+  call: Call,
+  notInteger: string = ERRORS.notInteger,
+): number | undefined {
   const keys = parseInteger(call.bytes, call.starts[2], call.ends[2]);
-  if (Number.isNaN(keys)) call.fail(ERRORS.notInteger);
+  if (Number.isNaN(keys)) call.fail(notInteger);
   else if (keys > call.count - KEYS_START) {
     call.fail("ERR Number of keys can't be greater than number of args");
   } else if (keys < 0) call.fail("ERR Number of keys can't be negative");
@@ -41,10 +44,10 @@ function readKeysEnd(call: Call): number | undefined {
   return undefined;
 }
 
-function run(
+export function runScript(
   call: Call,
   node: NodeParts,
-  script: Script,
+  script: Script | FoundFunction,
   keysEnd: number,
   mayWrite: boolean,
 ): void {
@@ -79,16 +82,25 @@ function flush(call: Call, node: NodeParts): void {
 }
 
 const flags = ['noscript', 'stale', 'skip_monitor', 'no_mandatory_keys', 'movablekeys'] as const;
-const common = {
-  maySlow: true,
-  arity: -3,
-  group,
-  complexity: 'Depends on the script.',
-} as const;
-const ANY_ACCESS = { at: 2, access: 'RW access update' } as const;
-const READ_ACCESS = { at: 2, access: 'RO access' } as const;
-const EVAL_SYNTAX = 'script numkeys [key [key ...]] [arg [arg ...]]';
-const EVALSHA_SYNTAX = 'sha1 numkeys [key [key ...]] [arg [arg ...]]';
+
+/** A command that runs Lua. With a name that ends in `_ro` it is read-only. */
+export function scriptCommand(
+  name: string,
+  subject: string,
+  since: string,
+  summary: string,
+  run: (call: Call, node: NodeParts, mayWrite: boolean) => void,
+): NodeCommand {
+  const mayWrite = !name.endsWith('_ro');
+  return {
+    ...{ name, arity: -3, group, summary, since, maySlow: true, leavesNothing: true },
+    flags: mayWrite ? flags : ['readonly', ...flags],
+    counted: { at: 2, access: mayWrite ? 'RW access update' : 'RO access' },
+    complexity: 'Depends on the script.',
+    syntax: `${subject} numkeys [key [key ...]] [arg [arg ...]]`,
+    run: (call, node) => run(call, node, mayWrite),
+  };
+}
 
 const spec = subcommandsWith({ flags: ['noscript'], group, complexity: 'O(1)' });
 
@@ -135,50 +147,22 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
 ];
 
 export const SCRIPT_COMMANDS: readonly NodeCommand[] = [
-  {
-    ...common,
-    name: 'eval',
-    flags,
-    counted: ANY_ACCESS,
-    leavesNothing: true,
-    summary: 'Executes a Lua script atomically.',
-    since: '2.6.0',
-    syntax: EVAL_SYNTAX,
-    run: (call, node) => evalScript(call, node, true),
-  },
-  {
-    ...common,
-    name: 'evalsha',
-    flags,
-    counted: ANY_ACCESS,
-    leavesNothing: true,
-    summary: 'Executes a cached script by its SHA1.',
-    since: '2.6.0',
-    syntax: EVALSHA_SYNTAX,
-    run: (call, node) => evalSha(call, node, true),
-  },
-  {
-    ...common,
-    name: 'eval_ro',
-    flags: ['readonly', ...flags],
-    counted: READ_ACCESS,
-    leavesNothing: true,
-    summary: 'Read-only EVAL, also allowed on replicas.',
-    since: '7.0.0',
-    syntax: EVAL_SYNTAX,
-    run: (call, node) => evalScript(call, node, false),
-  },
-  {
-    ...common,
-    name: 'evalsha_ro',
-    flags: ['readonly', ...flags],
-    counted: READ_ACCESS,
-    leavesNothing: true,
-    summary: 'Read-only EVALSHA, also allowed on replicas.',
-    since: '7.0.0',
-    syntax: EVALSHA_SYNTAX,
-    run: (call, node) => evalSha(call, node, false),
-  },
+  scriptCommand('eval', 'script', '2.6.0', 'Executes a Lua script atomically.', evalScript),
+  scriptCommand('evalsha', 'sha1', '2.6.0', 'Executes a cached script by its SHA1.', evalSha),
+  scriptCommand(
+    'eval_ro',
+    'script',
+    '7.0.0',
+    'Read-only EVAL, also allowed on replicas.',
+    evalScript,
+  ),
+  scriptCommand(
+    'evalsha_ro',
+    'sha1',
+    '7.0.0',
+    'Read-only EVALSHA, also allowed on replicas.',
+    evalSha,
+  ),
   container(
     { name: 'script', group, summary: 'Script cache commands.', since: '2.6.0' },
     SUBCOMMANDS,

@@ -1,5 +1,6 @@
 /** `MULTI` and what belongs to it: requests that are carried out as one. */
 import { writeNullArray } from '../../resp/index.ts';
+import { CLUSTER_ERRORS } from '../cluster/routing.ts';
 import type { Call } from '../command/call.ts';
 import { NO_SLOT, type Transaction } from '../command/transaction.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
@@ -57,14 +58,25 @@ function mayBegin(call: Call, node: NodeParts, transaction: Transaction): boolea
   const { typical, commonSlot, isAcrossSlots } = transaction;
   const isAnywhere = typical === undefined || commonSlot === NO_SLOT;
   if (node.cluster === undefined || isAnywhere) return true;
-  if (isAcrossSlots) {
-    call.fail("CROSSSLOT Keys in request don't hash to the same slot");
+  const { router, limits, routing } = node.cluster;
+  // Only a proxy knows that slots share a shard.
+  const { routesItself } = call.session.origin;
+  if (isAcrossSlots && !(routesItself && isInOneShard(transaction, routing.shardBySlot))) {
+    call.failCrossSlot(CLUSTER_ERRORS.crossSlot, 'exec');
     return false;
   }
-  const { router, limits } = node.cluster;
   if (!router.isTransactionHere(call, typical, commonSlot)) return false;
   const tenant = call.session.namespace?.tenant;
   return tenant?.isCareful !== true || limits.hasReplicasAt(call, typical, tenant, commonSlot);
+}
+
+function isInOneShard(transaction: Transaction, shardBySlot: Int16Array): boolean {
+  const shard = shardBySlot[transaction.commonSlot];
+  for (let index = 0; index < transaction.count; index++) {
+    transaction.seek(index);
+    if (shardBySlot[transaction.slot] !== shard) return false;
+  }
+  return true;
 }
 
 function watch(call: Call, node: NodeParts): void {

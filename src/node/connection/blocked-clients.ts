@@ -36,6 +36,8 @@ export type BlockReason =
   | 'quota'
   /** Its secret is being verified. */
   | 'login'
+  /** The meta leader has yet to store a change to function libraries. */
+  | 'functions'
   /** At a proxy: there is no shard map yet. */
   | 'map'
   /** At a proxy: the nodes have yet to confirm a subscription. */

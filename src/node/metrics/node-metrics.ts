@@ -287,6 +287,11 @@ export const NODE_METRICS: readonly Row[] = [
     ({ node: { front } }) => front?.counts.nearReads,
   ),
   counter(
+    'proxy_split_batches_total',
+    'Transactions that a proxy split by shard, as --split-batches allows.',
+    ({ node: { front } }) => front?.counts.splitBatches,
+  ),
+  counter(
     'proxy_node_errors_total',
     'Requests that a proxy failed because their node was lost or their shard was unavailable.',
     ({ node: { front } }) => front?.counts.nodeErrors,

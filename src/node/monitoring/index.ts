@@ -1,7 +1,7 @@
 /**
  * What a node tells of its own work.
  *
- * Reading order: `stats.ts` (what is counted) and `info.ts` (`INFO`), `latency-histogram.ts` and
+ * Reading order: `stats.ts` (what is counted) with `cross-slots.ts`, and `info.ts` (`INFO`), `latency-histogram.ts` and
  * `request-times.ts` (how long requests take), `latency-monitor.ts` (`LATENCY`), `slow-log.ts`
  * with `slow-request.ts`, `monitors.ts` (`MONITOR`), `traces.ts` (spans), and `client-list.ts`
  * (`CLIENT LIST`).

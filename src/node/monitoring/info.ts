@@ -9,6 +9,7 @@ import { clientsOf } from './client-list.ts';
 import { LATENCY_PERCENTILES } from './latency-histogram.ts';
 import { nearestRedisPolicy } from '../parameters.ts';
 import type { Session } from '../connection/session.ts';
+import { tenantOf } from '../scripts/index.ts';
 import { REDIS_VERSION } from '../version.ts';
 
 type Field = readonly [name: string, value: string | number];
@@ -170,6 +171,8 @@ function memory(node: NodeParts, session: Session): readonly Field[] {
     ['mem_allocator', 'segments'],
     ['lazyfree_pending_objects', report.recordsToFree],
     ['number_of_cached_scripts', node.scripts.countOf(session)],
+    ['number_of_functions', node.functions.functionCountOf(tenantOf(session))],
+    ['number_of_libraries', node.functions.librariesOf(tenantOf(session)).length],
   ];
 }
 

@@ -1,4 +1,6 @@
 /** What a node counts, since it started or since `CONFIG RESETSTAT`. */
+import { CrossSlots } from './cross-slots.ts';
+
 const ERROR_CODES_MAX = 128;
 
 export class NodeStats {
@@ -22,6 +24,7 @@ export class NodeStats {
   outputKibPerSecond = 0;
   /** Replies with an error, by its code: the first codes only, since scripts can make up any. */
   readonly errorsByCode = new Map<string, number>();
+  readonly crossSlots = new CrossSlots();
   #commandsBefore = 0;
   #inputBytesBefore = 0;
   #outputBytesBefore = 0;
@@ -43,6 +46,7 @@ export class NodeStats {
     this.#inputBytesBefore = 0;
     this.#outputBytesBefore = 0;
     this.errorsByCode.clear();
+    this.crossSlots.clear();
   }
 
   /** Called about ten times a second. */

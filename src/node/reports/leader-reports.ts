@@ -1,22 +1,26 @@
 /** What a node tells the leader by itself. A call that gets lost is made up for by the next of its kind. */
-import type {
-  BusyCall,
-  CurvesCall,
-  GuardrailsCall,
-  HotKeysCall,
-  InterruptionsCall,
-  LossesCall,
-  NodeFacts,
-  RefusalsCall,
-  RequestTimesCall,
-  ServiceLevelsCall,
-  ToldKey,
-  WorkCall,
-  WorkloadCall,
+import {
+  CachectlError,
+  type BusyCall,
+  type FunctionsCall,
+  type CurvesCall,
+  type GuardrailsCall,
+  type HotKeysCall,
+  type InterruptionsCall,
+  type LossesCall,
+  type NodeFacts,
+  type RefusalsCall,
+  type RequestTimesCall,
+  type ServiceLevelsCall,
+  type ToldKey,
+  type WorkCall,
+  type WorkloadCall,
 } from '../../cluster/index.ts';
 import type { RpcClient, RpcOutcome } from '../../rpc/index.ts';
 
 const TIMEOUT_MS = 2000;
+/** A commit, and the wait for all nodes. */
+const FUNCTIONS_TIMEOUT_MS = 10_000;
 const HOT_KEYS_TIMEOUT_MS = 1000;
 
 export class LeaderReports {
@@ -80,6 +84,12 @@ export class LeaderReports {
   tellHotKeys(keys: readonly ToldKey[]): void {
     const call: HotKeysCall = { id: this.#facts.id, keys: [...keys] };
     this.#leader()?.call('node.hot-keys', call, HOT_KEYS_TIMEOUT_MS, () => {});
+  }
+
+  storeFunctions(call: FunctionsCall, done: (outcome: RpcOutcome) => void): void {
+    const leader = this.#leader();
+    if (leader !== undefined) leader.call('node.functions', call, FUNCTIONS_TIMEOUT_MS, done);
+    else done({ ok: false, error: new CachectlError('ERR_CACHECTL_CONNECT', 'no meta leader') });
   }
 
   #tell(method: string, call: unknown, taken?: () => void): void {

@@ -13,6 +13,7 @@ export type NodeReport = Pick<
   | 'unreached'
   | 'hasNoLease'
   | 'isLoading'
+  | 'functionsDigest'
 >;
 
 /** The report without what a leader of an earlier release does not know, and refuses. */

@@ -19,6 +19,7 @@ export interface ReportSources {
   readonly tenants: Tenants;
   readonly publications: Publications;
   readonly guardrails: Guardrails;
+  readonly featureVersion: number;
 }
 
 export interface ReportedNode extends WorkingNode {
@@ -45,11 +46,8 @@ export class RegularReports {
   readonly #serviceLevels: ServiceLevels;
   readonly #reports: readonly Report[];
 
-  constructor(
-    { tenants, publications, guardrails }: ReportSources,
-    node: ReportedNode,
-    nowUs: number,
-  ) {
+  constructor(sources: ReportSources, node: ReportedNode, nowUs: number) {
+    const { tenants, publications, guardrails } = sources;
     const all = () => tenants.all();
     const losses = new Losses(all, (tenant) => publications.lostOf(tenant));
     const workloads = new Workloads(() => node.hotKeys.workload, nowUs);
@@ -57,7 +55,7 @@ export class RegularReports {
     this.#reports = [
       report(this.#serviceLevels, (to, levels) => to.tellServiceLevels(levels)),
       report(new RecentTimes(node.requestTimes, nowUs), (to, times) => to.tellRequestTimes(times)),
-      report(new WorkReports(node), (to, work) => to.tellWork(work)),
+      report(new WorkReports(node, sources), (to, work) => to.tellWork(work)),
       report(losses, (to, lost) => to.tellLosses(lost.losses, lost.taken)),
       report(node.steps.interruptions, (to, it) => to.tellInterruptions(it.news, it.taken)),
       report(new Curves(all, () => node.engine.memoryBytes), (to, curves) => to.tellCurves(curves)),

@@ -2,7 +2,12 @@
  * Tells the leader every few seconds of the last slow commands, of errors by their kind, and how many
  * clients there are. No value of a tenant is a part of it. Pure.
  */
-import { SLOW_COMMANDS_TOLD_MAX, type SlowCommand, type WorkCall } from '../../cluster/index.ts';
+import {
+  hasFeature,
+  SLOW_COMMANDS_TOLD_MAX,
+  type SlowCommand,
+  type WorkCall,
+} from '../../cluster/index.ts';
 import { keyText } from '../hot-keys/key-text.ts';
 import type { SlowLogEntry } from '../monitoring/slow-log.ts';
 import type { NodeStats } from '../monitoring/stats.ts';
@@ -30,18 +35,23 @@ const OTHER = 'other';
 
 export interface WorkingNode {
   readonly slowLog: { readonly entries: readonly SlowLogEntry[] };
-  readonly stats: Pick<NodeStats, 'errorsByCode' | 'rejectedConnections' | 'disconnectedSlow'>;
+  readonly stats: Pick<
+    NodeStats,
+    'errorsByCode' | 'crossSlots' | 'rejectedConnections' | 'disconnectedSlow'
+  >;
   readonly sessions: { readonly size: number };
   readonly settings: { readonly clientsMax: number };
 }
 
 export class WorkReports {
   readonly #node: WorkingNode;
+  readonly #cluster: { readonly featureVersion: number };
   /** By their codes, as they were last told. */
   #errors = new Map<string, WorkCall['errors'][number]>();
   #dueAtUs = 0;
 
-  constructor(node: WorkingNode) {
+  constructor(node: WorkingNode, cluster: { readonly featureVersion: number }) {
+    this.#cluster = cluster;
     this.#node = node;
   }
 
@@ -50,10 +60,13 @@ export class WorkReports {
     if (nowUs < this.#dueAtUs) return undefined;
     this.#dueAtUs = nowUs + PERIOD_US;
     const { slowLog, stats, sessions, settings } = this.#node;
+    const isKnown = hasFeature(this.#cluster.featureVersion, 'crossSlotCounts');
+    const crossSlots = isKnown ? stats.crossSlots.all : [];
     this.#countErrors(Math.floor(wallUs / 1000));
     return {
       slowCommands: slowLog.entries.slice(0, SLOW_COMMANDS_TOLD_MAX).map(slowCommand),
       errors: [...this.#errors.values()],
+      ...(crossSlots.length === 0 ? {} : { crossSlots }),
       clients: {
         connected: sessions.size,
         max: settings.clientsMax,

@@ -2,39 +2,32 @@
  * Lua scripts: kept by what they are, carried out as one step.
  *
  * A tenant has its own script cache and its own machine, so nothing that its scripts do is seen by another.
+ * Its functions have a second machine, into which a library is loaded when it is first called.
  * A machine that has run out of memory, or whose script was ended, is let go with all it had; scripts
  * stay, and are compiled again.
  */
-import { Sandbox, type LuaMachine } from '../../lua/index.ts';
-import { OutputBuffer, type Runtime } from '../../runtime/index.ts';
+import type { FunctionLibrary } from '../../cluster/index.ts';
+import { Sandbox, type LuaLibrary, type LuaMachine } from '../../lua/index.ts';
 import type { Call } from '../command/call.ts';
-import { DUTY, type Routing } from '../cluster/routing.ts';
-import type { CommandTable } from '../command/command-table.ts';
-import type { Command } from '../command/command.ts';
 import { ERRORS } from '../command/errors.ts';
-import { shownText, subcommandOf } from '../command/refusal.ts';
-import type { Steps } from '../command/steps.ts';
 import type { Session } from '../connection/session.ts';
-import type { NodeSettings } from '../settings.ts';
+import type { FoundFunction } from './function-libraries.ts';
+import { LibraryLoader, type LoadedLibrary } from './library-loader.ts';
 import { LuaToReply, writeFailure } from './lua-to-reply.ts';
-import { redisLibrary, systemLibrary, type ScriptHost } from './redis-library.ts';
+import {
+  NodeHost,
+  ScriptEnded,
+  TOO_MUCH_MEMORY,
+  type ScriptCall,
+  type ScriptsHost,
+} from './node-host.ts';
+import { redisLibrary, systemLibrary } from './redis-library.ts';
 import { LOADED_BYTES_MAX, ScriptCache, type Script } from './script-cache.ts';
-import { ScriptRequest } from './script-request.ts';
 import { SpareMemory } from './spare-memory.ts';
 
-/** How a script is called. */
-export interface ScriptCall {
-  readonly script: Script;
-  readonly mayWrite: boolean;
-  /** Arguments from here on are keys, and from there on others. */
-  readonly keysStart: number;
-  readonly keysEnd: number;
-  /** The slot of its keys, in a cluster; undefined: it names none. */
-  readonly slot: number | undefined;
-}
-
 interface Machine {
-  readonly tenant: number;
+  /** The tenant's number for scripts, and `functionsKey` of it for functions. */
+  readonly key: number;
   readonly sandbox: Sandbox;
   readonly host: NodeHost;
   readonly reply: LuaToReply;
@@ -42,40 +35,16 @@ interface Machine {
   readonly names: { readonly keys: number; readonly argv: number };
   /** By script: the function that it is. */
   readonly functions: Map<Script, number>;
+  readonly loader: LibraryLoader;
+  readonly libraries: Map<FunctionLibrary, LoadedLibrary>;
 }
 
 /** For the scripts of all tenants. Above it the largest cache is dropped: its clients send them again. */
 const CACHES_BYTES_MAX = 128 * 1024 * 1024;
 const MACHINES_MAX = 16;
-/** Looks at a clock that stands still, as in the simulator, after which a script ends. */
-const LOOKS_MAX = 100_000;
-/** A script that has written may use this many times `script-memory`, up to what Lua can address. */
-const MEMORY_AFTER_WRITE = 4;
-const MACHINE_BYTES_MAX = 2048 * 1024 * 1024;
 /** A machine that has grown further is let go, since it never shrinks. */
 const MACHINE_BYTES_KEPT = 32 * 1024 * 1024;
-const US_PER_MS = 1000;
-const TOO_MUCH_MEMORY = 'ERR the script has used too much memory';
 const SOURCE = '@user_script';
-const LOG_LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
-
-/** Ends a script past everything that it might do about it. */
-class ScriptEnded extends Error {}
-
-export interface ScriptsHost {
-  readonly runtime: Pick<Runtime, 'clock' | 'log' | 'processor' | 'timers'>;
-  readonly settings: Pick<NodeSettings, 'scriptBytesMax' | 'scriptMsMax'>;
-  readonly table: Pick<CommandTable, 'byName' | 'find'>;
-  readonly scripts: { isRunning: boolean };
-  readonly steps: Steps;
-  /** Undefined: the node stands alone. */
-  readonly cluster:
-    | {
-        readonly isOpen: boolean;
-        readonly routing: Pick<Routing, 'duties' | 'shardBySlot'>;
-      }
-    | undefined;
-}
 
 export class Scripts {
   /** Whether commands come from a script now. */
@@ -83,7 +52,7 @@ export class Scripts {
   readonly #node: ScriptsHost;
   /** By the tenant's number, which a later tenant of the same name does not get. */
   readonly #caches = new Map<number, ScriptCache>();
-  /** The same, in the order in which they were used. */
+  /** By their keys, in the order in which they were used. */
   readonly #machines = new Map<number, Machine>();
   #machineInUse: Machine | undefined;
   readonly #spare = new SpareMemory();
@@ -150,7 +119,8 @@ export class Scripts {
       );
       return undefined;
     }
-    if (this.#use(call, (machine) => this.#functionOf(call, machine, script)) === undefined) {
+    const compile = (machine: Machine) => this.#functionOf(call, machine, script);
+    if (this.#use(call, tenantOf(call.session), compile) === undefined) {
       cache.forget(script);
       return undefined;
     }
@@ -172,21 +142,53 @@ export class Scripts {
   /** Releases everything: the node stops. */
   flush(): void {
     for (const tenant of [...this.#caches.keys()]) this.#flush(tenant);
+    this.#machines.clear();
+    this.#machineInUse = undefined;
     this.#spare.forget();
   }
 
-  /** Carries the script out, and replies with what it returns. */
+  /** Checks the code of libraries, and finds their functions; undefined after an error reply. */
+  compile(call: Call, codes: readonly string[]): FunctionLibrary[] | undefined {
+    return this.#use(call, functionsKey(tenantOf(call.session)), (machine) => {
+      const libraries: FunctionLibrary[] = [];
+      for (const code of codes) {
+        const loaded = loadLibrary(call, machine, code);
+        if (loaded === undefined) return undefined;
+        machine.loader.unload(loaded);
+        libraries.push(loaded.library);
+      }
+      return libraries;
+    });
+  }
+
+  /** A library was replaced or removed. */
+  forgetLibrary(tenant: number, library: FunctionLibrary): void {
+    const machine = this.#machines.get(functionsKey(tenant));
+    const loaded = machine?.libraries.get(library);
+    if (machine === undefined || loaded === undefined) return;
+    machine.loader.unload(loaded);
+    machine.libraries.delete(library);
+  }
+
+  /** Carries the script or function out, and replies with what it returns. */
   run(call: Call, of: ScriptCall): void {
-    this.#use(call, (machine) => {
+    const { script } = of;
+    const isScript = 'sha' in script;
+    const tenant = tenantOf(call.session);
+    this.#use(call, isScript ? tenant : functionsKey(tenant), (machine) => {
       const { sandbox, host, names } = machine;
       const { lua } = sandbox;
       lua.top = 0;
-      const kept = this.#functionOf(call, machine, of.script);
+      const kept = isScript
+        ? this.#functionOf(call, machine, script)
+        : callbackOf(call, machine, script);
       if (kept === undefined) return;
-      setArguments(call, sandbox, names.keys, of.keysStart, of.keysEnd);
-      setArguments(call, sandbox, names.argv, of.keysEnd, call.count);
       sandbox.pushHandler();
       lua.pushKept(kept);
+      pushArguments(call, lua, of.keysStart, of.keysEnd);
+      if (isScript) sandbox.setGlobal(names.keys);
+      pushArguments(call, lua, of.keysEnd, call.count);
+      if (isScript) sandbox.setGlobal(names.argv);
       const outcome = host.run(call, of, lua);
       if (outcome === 'refused') {
         call.fail(ERRORS.noRoom);
@@ -194,7 +196,7 @@ export class Scripts {
         machine.reply.write(call, host.respVersion, this.#node.settings.scriptBytesMax);
       } else {
         if (lua.isSpent) host.outOfMemory(call);
-        writeFailure(call, problemOf(sandbox, of.script));
+        writeFailure(call, problemOf(sandbox, isScript ? script.sha : script.name));
       }
     });
   }
@@ -203,12 +205,12 @@ export class Scripts {
    * Has the caller's machine do something. Whatever is thrown meanwhile is the reply, and the machine is
    * let go: what it was doing is of no use any more.
    */
-  #use<Result>(call: Call, work: (machine: Machine) => Result): Result | undefined {
+  #use<Result>(call: Call, key: number, work: (machine: Machine) => Result): Result | undefined {
     const { out } = call;
     const replyStart = out.length;
     let machine: Machine | undefined;
     try {
-      machine = this.#machineOf(call);
+      machine = this.#machineOf(key);
       machine.host.begin();
       machine.sandbox.begin();
       const result = work(machine);
@@ -235,35 +237,34 @@ export class Scripts {
     return `ERR the script crashed the Lua interpreter: ${message}`;
   }
 
-  #drop({ tenant, sandbox }: Machine): void {
-    this.#machines.delete(tenant);
+  #drop({ key, sandbox }: Machine): void {
+    this.#machines.delete(key);
     this.#machineInUse = undefined;
     // One that is only too large must not leave the next one so.
     if (sandbox.lua.isSpent) this.#spare.keep(sandbox.lua.release(), this.#node.runtime.timers);
   }
 
-  #machineOf({ session }: Call): Machine {
-    const tenant = tenantOf(session);
-    if (this.#machineInUse?.tenant !== tenant) this.#machineInUse = this.#findMachine(tenant);
+  #machineOf(key: number): Machine {
+    if (this.#machineInUse?.key !== key) this.#machineInUse = this.#findMachine(key);
     return this.#machineInUse;
   }
 
-  #findMachine(tenant: number): Machine {
-    let machine = this.#machines.get(tenant);
+  #findMachine(key: number): Machine {
+    let machine = this.#machines.get(key);
     if (machine === undefined) {
-      machine = this.#newMachine(tenant);
+      machine = this.#newMachine(key);
       for (const oldest of this.#machines.keys()) {
         if (this.#machines.size < MACHINES_MAX) break;
         this.#machines.delete(oldest);
       }
     } else {
-      this.#machines.delete(tenant);
+      this.#machines.delete(key);
     }
-    this.#machines.set(tenant, machine);
+    this.#machines.set(key, machine);
     return machine;
   }
 
-  #newMachine(tenant: number): Machine {
+  #newMachine(key: number): Machine {
     const host = new NodeHost(this.#node);
     const limits = {
       get memoryBytesMax(): number {
@@ -272,13 +273,15 @@ export class Scripts {
       spareMemory: this.#spare.take(host.memoryBytesMax),
       onSteps: () => host.look(),
     };
+    let redis: LuaLibrary = {};
     const sandbox = new Sandbox(limits, (lua) => ({
-      redis: redisLibrary(lua, host),
+      redis: (redis = redisLibrary(lua, host)),
       os: systemLibrary(lua, host),
     }));
     const { lua } = sandbox;
     const names = { keys: lua.nameOf('KEYS'), argv: lua.nameOf('ARGV') };
-    return { tenant, sandbox, host, reply: new LuaToReply(lua), names, functions: new Map() };
+    const [reply, loader] = [new LuaToReply(lua), new LibraryLoader(sandbox, redis)];
+    return { key, sandbox, host, reply, names, functions: new Map(), loader, libraries: new Map() };
   }
 
   /** The number by which the machine knows the script; undefined after an error reply. */
@@ -304,28 +307,52 @@ export class Scripts {
 }
 
 /** A standalone node has one tenant. */
-function tenantOf({ namespace }: Session): number {
+export function tenantOf({ namespace }: Session): number {
   return namespace?.tenant.record.number ?? 0;
 }
 
-function setArguments(
+const functionsKey = (tenant: number): number => -1 - tenant;
+
+/** Undefined after an error reply. */
+function loadLibrary(call: Call, machine: Machine, code: string): LoadedLibrary | undefined {
+  const loaded = machine.loader.load(code);
+  const { lua } = machine.sandbox;
+  lua.top = 0;
+  if (typeof loaded !== 'string') return loaded;
+  call.fail(lua.isSpent ? TOO_MUCH_MEMORY : loaded);
+  return undefined;
+}
+
+/** The number by which the machine knows the function; undefined after an error reply. */
+function callbackOf(
+  call: Call,
+  machine: Machine,
+  { library, name }: FoundFunction,
+): number | undefined {
+  const loaded = machine.libraries.get(library) ?? loadLibrary(call, machine, library.code);
+  if (loaded === undefined) return undefined;
+  machine.libraries.set(library, loaded);
+  const callback = loaded.callbacks.get(name);
+  if (callback === undefined)
+    call.fail(`ERR the library ${library.name} no longer registers ${name}`);
+  return callback;
+}
+
+function pushArguments(
   { bytes, starts, ends }: Call,
-  sandbox: Sandbox,
-  name: number,
+  lua: LuaMachine,
   from: number,
   to: number,
 ): void {
-  const { lua } = sandbox;
   lua.newTable(to - from);
   for (let index = from; index < to; index++) {
     lua.pushBytes(bytes, starts[index], ends[index]);
     lua.setItem(-2, index - from + 1);
   }
-  sandbox.setGlobal(name);
 }
 
 /** What was wrong, in Redis' words, with the place where it went wrong. */
-function problemOf({ lua }: Sandbox, { sha }: Script): string {
+function problemOf({ lua }: Sandbox, script: string): string {
   const fieldOf = (name: string): string => {
     lua.getField(-1, name);
     const text = lua.text(-1);
@@ -334,194 +361,6 @@ function problemOf({ lua }: Sandbox, { sha }: Script): string {
   };
   if (lua.isSpent) return TOO_MUCH_MEMORY;
   const [words, source, line] = ['err', 'source', 'line'].map(fieldOf);
-  const place = source === '' || line === '' ? '' : ` script: ${sha}, on ${source}:${line}.`;
+  const place = source === '' || line === '' ? '' : ` script: ${script}, on ${source}:${line}.`;
   return `${words === '' ? 'ERR unknown error' : words}${place}`;
 }
-
-/** What the scripts of one machine ask of the node. */
-class NodeHost implements ScriptHost {
-  respVersion: 2 | 3 = 2;
-  readonly request = new ScriptRequest();
-  readonly #node: ScriptsHost;
-  readonly #out = new OutputBuffer();
-  #call: Call | undefined;
-  #mayWrite = false;
-  /** Whether a guardrail refused the script's last command. */
-  #wasRefused = false;
-  /** The slot of the script's keys. */
-  #slot: number | undefined;
-  /** What a machine does before its first script counts for none. */
-  #isTimed = false;
-  /** Looks since the clock last moved. */
-  #looks = 0;
-
-  constructor(node: ScriptsHost) {
-    this.#node = node;
-  }
-
-  get memoryBytesMax(): number {
-    const { settings, steps } = this.#node;
-    const factor = this.#isTimed && steps.budget.hasWritten ? MEMORY_AFTER_WRITE : 1;
-    return Math.min(MACHINE_BYTES_MAX, settings.scriptBytesMax * factor);
-  }
-
-  /** A script begins. In a transaction it shares that one's time. */
-  begin(): void {
-    const { steps } = this.#node;
-    if (!steps.isUnderWay) steps.beginBudget();
-    this.#isTimed = true;
-    this.#looks = 0;
-  }
-
-  outOfMemory(call: Call): void {
-    const { steps } = this.#node;
-    steps.exceeded = TOO_MUCH_MEMORY;
-    steps.stopped(call, 'script-memory');
-  }
-
-  /** Carries out the function on top of the stack, as one step. */
-  run(
-    call: Call,
-    { script, mayWrite, slot }: ScriptCall,
-    lua: LuaMachine,
-  ): 'returned' | 'failed' | 'refused' {
-    const { steps } = this.#node;
-    const { memory } = steps;
-    const { onFull } = script.heading;
-    const { command, bytes, starts, ends, count, slot: slotBefore, session } = call;
-    const { out, version } = call;
-    const { domain, database } = session;
-    this.#call = call;
-    this.#mayWrite = mayWrite && script.heading.mayWrite;
-    this.#slot = slot;
-    this.#wasRefused = false;
-    this.respVersion = 2;
-    const isPart = steps.isUnderWay;
-    if (!isPart) {
-      steps.begin();
-      memory.beginScript(call);
-    }
-    memory.allowsOom = onFull === 'allow';
-    this.#node.scripts.isRunning = true;
-    try {
-      if (mayWrite && onFull === 'refuse' && !memory.admitsDeclaredScript(call)) return 'refused';
-      if (lua.call(0, 1, 1)) return 'returned';
-      if (this.#wasRefused) steps.cutShort();
-      return 'failed';
-    } finally {
-      memory.allowsOom = false;
-      if (steps.isOutOfMemory) steps.stopped(call, 'memory');
-      this.#node.scripts.isRunning = false;
-      if (!isPart) steps.end(call);
-      this.#call = undefined;
-      this.#out.clear();
-      this.request.clear();
-      // What a script selects is for the script alone.
-      session.domain = call.domain = domain;
-      session.database = database;
-      call.out = out;
-      call.version = version;
-      call.command = command;
-      call.bytes = bytes;
-      call.starts = starts;
-      call.ends = ends;
-      call.count = count;
-      call.slot = slotBefore;
-      call.failed = false;
-    }
-  }
-
-  /** Ends a script that has taken too long, or that goes on where the clock stands still. */
-  look(): void {
-    if (!this.#isTimed) return;
-    const { budget } = this.#node.steps;
-    const { checkedAtUs } = budget;
-    const limit = budget.exceeded();
-    this.#looks = budget.checkedAtUs === checkedAtUs ? this.#looks + 1 : 0;
-    if (limit === undefined && this.#looks <= LOOKS_MAX) return;
-    const shown = limit ?? `${this.#node.settings.scriptMsMax} ms (script-timeout)`;
-    throw new ScriptEnded(`ERR the script took longer than ${shown} and was stopped`);
-  }
-
-  clockSeconds(): number {
-    return this.#node.runtime.clock.monotonicUs() / US_PER_MS / 1000;
-  }
-
-  mayRun(): boolean | undefined {
-    const { request } = this;
-    const call = this.#call;
-    if (call === undefined) return undefined;
-    call.bytes = request.argumentBytes;
-    call.starts = request.starts;
-    call.ends = request.ends;
-    call.count = request.argumentCount;
-    const container = this.#node.table.find(call.bytes, call.starts[0], call.ends[0]);
-    const command = container && subcommandOf(call, container);
-    if (command === undefined) return undefined;
-    return call.session.user?.access?.denialOf(call, command) === undefined;
-  }
-
-  log(level: number, words: string): void {
-    this.#node.runtime.log.write(LOG_LEVELS[level], words);
-  }
-
-  command(): Uint8Array {
-    const call = this.#call;
-    if (call === undefined) throw new Error('a script asks while it runs');
-    const { out, version } = call;
-    const scratch = this.#out;
-    scratch.length = 0;
-    call.out = scratch;
-    call.version = this.respVersion;
-    const refusal = this.#admit(call, this.request);
-    if (refusal === undefined) this.#wasRefused = this.#node.steps.perform(call, this.request);
-    else call.fail(refusal);
-    call.out = out;
-    call.version = version;
-    // A few steps of a script may be many of a command that looks through all keys.
-    this.look();
-    return scratch.bytes;
-  }
-
-  /** Finds the request's command and slot; or gives why it is refused. */
-  #admit(call: Call, request: ScriptRequest): string | undefined {
-    call.bytes = request.argumentBytes;
-    call.starts = request.starts;
-    call.ends = request.ends;
-    call.count = request.argumentCount;
-    const container = this.#node.table.find(call.bytes, call.starts[0], call.ends[0]);
-    const command = container && subcommandOf(call, container);
-    if (command?.run === undefined) {
-      return `ERR Unknown Redis command '${shownText(call.text(0))}' called from script`;
-    }
-    if (!command.takes(call.count)) {
-      return 'ERR Wrong number of args calling Redis command from script';
-    }
-    if (command.isNotForScripts) return 'ERR This Redis command is not allowed from script';
-    if (command.isHeard && !this.#mayWrite) {
-      return 'ERR Write commands are not allowed from read-only scripts.';
-    }
-    request.command = command;
-    return this.#node.cluster === undefined ? undefined : this.#route(call, request, command);
-  }
-
-  #route(call: Call, request: ScriptRequest, command: Command): string | undefined {
-    const { cluster } = this.#node;
-    if (cluster === undefined) return undefined;
-    if (command.isOnAllKeys && command.isWrite) return ERRORS.notInTransaction;
-    const keys = command.keysOf(call);
-    if (keys.count === 0) return undefined;
-    const slot = call.slotOf(keys.first);
-    request.slot = slot;
-    for (let key = 1; key < keys.count; key++) {
-      if (call.slotOf(keys.at(key)) !== slot) return OTHER_SLOT;
-    }
-    if (this.#slot !== undefined && slot !== this.#slot) return OTHER_SLOT;
-    const { duties, shardBySlot } = cluster.routing;
-    const isHere = cluster.isOpen && duties[shardBySlot[slot]] === DUTY.primary;
-    if (isHere || (!command.isWrite && this.#slot !== undefined)) return undefined;
-    return 'ERR Script attempted to access a non local key in a cluster node';
-  }
-}
-
-const OTHER_SLOT = 'ERR Script attempted to access keys that do not hash to the same slot';

@@ -10,9 +10,10 @@ export interface Heading {
   readonly bytes: number;
 }
 
-const FLAGS: ReadonlySet<string> = new Set([
+/** In the order in which Redis lists them. */
+export const FLAGS: readonly string[] = [
   ...['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'allow-cross-slot-keys'],
-]);
+];
 const NONE: Heading = { mayWrite: true, onFull: 'first write', bytes: 0 };
 
 /** @param script each character a byte */
@@ -28,9 +29,14 @@ export function readHeading(script: string): Heading {
     if (!option.startsWith('flags=')) return refuse(`Unknown lua shebang option: ${option}`);
     flags.push(...option.slice('flags='.length).split(',').filter(Boolean));
   }
-  const unknown = flags.find((flag) => !FLAGS.has(flag));
+  const unknown = flags.find((flag) => !FLAGS.includes(flag));
   if (unknown !== undefined) return refuse(`Unexpected flag in script shebang: ${unknown}`);
+  return { ...headingOfFlags(flags), bytes: end };
+}
+
+/** What the flags of a script or a function allow. */
+export function headingOfFlags(flags: readonly string[]): Heading {
   const mayWrite = !flags.includes('no-writes');
   const onFull = mayWrite && !flags.includes('allow-oom') ? 'refuse' : 'allow';
-  return { mayWrite, onFull, bytes: end };
+  return { mayWrite, onFull, bytes: 0 };
 }

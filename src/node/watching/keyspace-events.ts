@@ -21,6 +21,9 @@ const EVENTS: Readonly<Record<string, string>> = {
   setrange: 'setrange',
   setbit: 'setbit',
   bitfield: 'setbit',
+  pfadd: 'pfadd',
+  pfmerge: 'pfadd',
+  move: 'move_to',
   restore: 'restore',
   copy: 'copy_to',
   'restore-asking': 'restore',
@@ -33,7 +36,7 @@ const EVENTS: Readonly<Record<string, string>> = {
   renamenx: 'rename_to',
 };
 const GENERIC: ReadonlySet<string> = new Set(
-  'del expire persist restore copy_to rename_from rename_to'.split(' '),
+  'del expire persist restore copy_to rename_from rename_to move_from move_to'.split(' '),
 );
 
 /** By class: what is done to the elements of collections. */
@@ -43,7 +46,7 @@ const OF_ELEMENTS: Readonly<Record<string, string>> = {
   s: 'sadd srem spop sinterstore sunionstore sdiffstore',
   z:
     'zadd zincr zrem zpopmin zpopmax zremrangebyrank zremrangebyscore zremrangebylex zrangestore ' +
-    'zinterstore zunionstore zdiffstore',
+    'zinterstore zunionstore zdiffstore georadiusstore geosearchstore',
   t:
     'xadd xdel xtrim xsetid xgroup-create xgroup-setid xgroup-destroy xgroup-createconsumer ' +
     'xgroup-delconsumer',
@@ -79,10 +82,11 @@ export class KeyspaceEvents {
     const name = call.command?.fullName ?? '';
     const isRenamed = name === 'rename' || name === 'renamenx';
     if (ref === 0) {
-      if (!isRenamed) this.#tell(domain, key, 'g', 'del');
+      if (!isRenamed && name !== 'move') this.#tell(domain, key, 'g', 'del');
       return;
     }
     if (isRenamed) this.#tell(domain, call.copy(1), 'g', 'rename_from');
+    if (name === 'move') this.#tell(call.session.domain, key, 'g', 'move_from');
     const hasDeadline = this.#node.engine.arena.hasDeadline(ref);
     this.tell(domain, key, eventOf(call, name, hasDeadline));
     if (givesDeadline(call, name)) this.tell(domain, key, 'expire');

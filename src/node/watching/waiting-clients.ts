@@ -42,11 +42,11 @@ export interface Wanted {
 
 interface Waiting extends Wanted {
   readonly session: Session;
-  readonly domain: Domain;
+  domain: Domain;
   readonly command: Command;
   readonly request: RequestArguments;
   readonly slot: number;
-  readonly names: readonly string[];
+  names: readonly string[];
 }
 
 export interface WaitingClientsHost {
@@ -101,13 +101,7 @@ export class WaitingClients {
       request: wanted.request ?? call.keep(),
       slot: call.slot,
     };
-    this.#bySession.set(session, waiting);
-    if (wanted.hearsOfRemoval === true) this.#hearing++;
-    for (const name of names) {
-      const others = this.#byKey.get(name);
-      if (others === undefined) this.#byKey.set(name, new Set([waiting]));
-      else others.add(waiting);
-    }
+    this.#add(waiting);
     const { request, timeoutMs, giveUp } = waiting;
     session.block({
       reason: 'key',
@@ -118,6 +112,30 @@ export class WaitingClients {
         session.answer('key', isError ? (out) => writeError(out, UNBLOCKED) : giveUp),
       onEnd: () => this.#forget(waiting),
     });
+  }
+
+  #add(waiting: Waiting): void {
+    this.#bySession.set(waiting.session, waiting);
+    if (waiting.hearsOfRemoval === true) this.#hearing++;
+    for (const name of waiting.names) {
+      const others = this.#byKey.get(name);
+      if (others === undefined) this.#byKey.set(name, new Set([waiting]));
+      else others.add(waiting);
+    }
+  }
+
+  /** After `SWAPDB`: each client waits in the domain that its session has now. */
+  followSessions(): void {
+    for (const waiting of [...this.#bySession.values()]) {
+      const { domain } = waiting.session;
+      if (domain === waiting.domain) continue;
+      this.#forget(waiting);
+      waiting.domain = domain;
+      waiting.names = waiting.names.map((name) => name.replace(/^\d+/, `${domain.id}`));
+      this.#add(waiting);
+      for (const name of waiting.names) this.#ready.add(name);
+      this.hasReady = true;
+    }
   }
 
   /** There is another value at the key in `bytes[start, end)`, or none. */

@@ -72,6 +72,13 @@ export class Watches {
     }
   }
 
+  /** Another database has the domain's number now: a change of all that is watched there. */
+  replaced(domain: Domain): void {
+    for (const watches of this.#byHash.values()) {
+      for (const watch of watches) if (watch.domain === domain) note(watch.session);
+    }
+  }
+
   /**
    * Whether anything that the client watches has changed: by a command, by itself, or, where the shard
    * had another primary meanwhile, for all that this node knows.

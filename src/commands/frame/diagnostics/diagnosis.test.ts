@@ -70,6 +70,7 @@ const shard: ShardView = {
 const locked = { isOpen: false, aheadMs: 0, tookMs: 1 };
 
 const HEALTHY: Facts = {
+  nowMs: 10_000_000,
   status: {
     clusterId: 'c',
     health: 'healthy',
@@ -118,6 +119,25 @@ describe('a diagnosis', () => {
   test('finds nothing where all is well, and each remedy comes with a finding', () => {
     expect(found({})).toEqual([]);
     expect(diagnose(HEALTHY).every(({ remedy }) => remedy === null)).toBe(true);
+  });
+
+  test('adds up recent CROSSSLOT errors, and suggests the remedy that fits each kind', () => {
+    const refused = { tenant: 'shop', namespace: 'default', command: 'exec', count: 2 };
+    const batch = { ...refused, isBatch: true, lastMs: 9_000_000 };
+    const script = { ...batch, tenant: 'mail', command: 'evalsha', isBatch: false, count: 7 };
+    const checkOf = (...crossSlots: NonNullable<NodeView['crossSlots']>) => {
+      const proxies = ['x1', 'x2'].map((name) => node(name, { crossSlots }));
+      const checks = diagnose({ ...HEALTHY, status: { ...HEALTHY.status, proxies } });
+      return checks.find(({ check }) => check === 'cross-slot');
+    };
+    expect(checkOf(batch, script)).toMatchObject({
+      result: 'warning',
+      finding:
+        '14 CROSSSLOT errors in mail/default (EVALSHA 14), 4 CROSSSLOT errors in shop/default (EXEC 4)',
+    });
+    expect(checkOf(batch)?.remedy).toMatch(/--split-batches shop\/default\.$/);
+    expect(checkOf(script)?.remedy).toMatch(/^Give .* create mail NAME --one-shard$/);
+    expect(checkOf({ ...batch, lastMs: 6_000_000 })?.result).toBe('ok');
   });
 
   test('warns of a replica that lags, and fails where it lags far', () => {

@@ -16,6 +16,7 @@ import type {
 import { ackProblem, servingProblems } from '../../../meta/admin/serving.ts';
 import { refusalOf } from '../../../meta/admin/words.ts';
 import { lagOf, roughSize, roughTime } from '../admin/admin-views.ts';
+import { crossSlotAdvice } from './cross-slot-advice.ts';
 import type { Probe } from './node-probe.ts';
 import { versionsInWords, type VersionsFound } from '../admin/versions.ts';
 import { describeRefusals } from '../tenants/quota-refusals.ts';
@@ -29,6 +30,7 @@ export interface Check {
 }
 
 export interface Facts {
+  readonly nowMs: number;
   readonly status: ClusterStatus;
   readonly shards: readonly ShardView[];
   /** Copies that each shard is to have beside its primary. */
@@ -64,6 +66,7 @@ export function diagnose(facts: Facts): Check[] {
     lag(facts),
     balance(facts),
     quotas(facts),
+    crossSlots(facts),
     versions(facts),
     clocks(facts),
     access(facts),
@@ -256,6 +259,14 @@ function quotasOf(tenant: TenantView, usage: TenantLoadView | undefined): Quota[
     ...quota(usage.connections, maxConnections, 'connections'),
     ...quota(usage.bandwidthPerSecond, maxBandwidthBytes, 'bandwidth per second', roughSize),
   ];
+}
+
+function crossSlots({ status: { nodes: all, proxies = [] }, nowMs }: Facts): Check {
+  const check = 'cross-slot';
+  const counts = [...all, ...proxies].flatMap((member) => member.crossSlots ?? []);
+  const advice = crossSlotAdvice(counts, nowMs);
+  if (advice === undefined) return ok(check, 'no CROSSSLOT errors were reported in the last hour');
+  return warning(check, advice.finding, advice.remedy);
 }
 
 function versions({ status, versions: found }: Facts): Check {

@@ -32,6 +32,18 @@ export const word = (form: string, pattern: RegExp): Kind<string> => ({
   format: (value) => value,
 });
 
+const SCOPE = /^(\*|[a-z0-9][a-z0-9_-]{0,62}(\/[a-z0-9][a-z0-9_-]{0,62})?)$/;
+
+export const namespaceList: Kind<readonly string[]> = {
+  label: '<namespaces>',
+  form: "a comma-separated list of TENANT or TENANT/NAMESPACE, or '*' for all",
+  parse: (text) => {
+    const scopes = text.split(',').map((scope) => scope.trim());
+    return scopes.every((scope) => SCOPE.test(scope)) ? scopes : undefined;
+  },
+  format: (scopes) => scopes.join(','),
+};
+
 export const filePath: Kind<string> = {
   ...word('a path of at most 4096 characters', /^[^\0]{1,4096}$/),
   label: '<file>',

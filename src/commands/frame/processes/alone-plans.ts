@@ -117,5 +117,5 @@ const OF_CLIENTS: ReadonlySet<string> = new Set([
   ...OWN,
   ...['tls-listen', 'machine', 'zone'],
   ...['replication-port', 'replica-port', 'tls-replica-port', 'announce-replication-port'],
-  ...['log-level', 'policy'],
+  ...['log-level', 'policy', 'split-batches'],
 ]);

@@ -35,6 +35,7 @@ import {
   yesOrNo,
   badValue,
   type Kind,
+  namespaceList,
 } from '../input/kinds.ts';
 import { setting, type Values } from '../input/settings.ts';
 import { tlsSettings } from '../tls/tls-settings.ts';
@@ -142,6 +143,11 @@ export const nodeSettings = {
     processCount,
     1,
     'Number of processes that serve as one node, each with a core and a share of the memory. auto: one per core.',
+  ),
+  'split-batches': setting(
+    namespaceList,
+    undefined,
+    'Tenants and namespaces, or * for all, in which a transaction that only sets and deletes keys may span shards, and is then not atomic. For proxies, and standalone nodes with several processes.',
   ),
   policy: setting(
     choice(POLICY_NAMES),
@@ -417,6 +423,11 @@ export function nodeOptionsOf(
     const hint = 'Create a certificate with `cachectl cert create`, and pass it as --tls-cert.';
     const words = '--tls-listen requires --tls-cert';
     throw new CachectlError('ERR_CACHECTL_USAGE', words, { hint });
+  }
+  if (meta !== undefined && values['split-batches'] !== undefined) {
+    const hint = 'Pass it to `cachectl proxy start`.';
+    const message = '--split-batches has no effect on a node of a cluster';
+    throw new CachectlError('ERR_CACHECTL_USAGE', message, { hint });
   }
   const listen = values.listen ?? tlsListen ?? nodeSettings.listen.default;
   const isTlsOnly = values.listen === undefined && tlsListen !== undefined;

@@ -76,9 +76,10 @@ export function proxyOptionsOf(values: ProxySettingValues, version: string): Nod
     values.listen ?? (tlsListen === undefined ? proxySettings.listen.default : undefined);
   const { host, port } = listen ?? tlsListen ?? proxySettings.listen.default;
   const announceHost = values['announce-host'] ?? (ANY_HOSTS.has(host) ? ownAddress() : host);
+  const { 'split-batches': splitBatches = [], ...ofNode } = values;
   const options = nodeOptionsOf(
     {
-      ...values,
+      ...ofNode,
       ...(listen === undefined ? {} : { listen }),
       name: values.name ?? nameFor(port),
       memory: MEMORY_BYTES,
@@ -89,8 +90,9 @@ export function proxyOptionsOf(values: ProxySettingValues, version: string): Nod
   );
   const { cluster } = options;
   const [tenant, name] = values.namespace?.split('/', 2) ?? [];
-  if (cluster === undefined || tenant === undefined || name === undefined) return options;
-  return { ...options, cluster: { ...cluster, entry: { tenant, name } } };
+  if (cluster === undefined) return options;
+  const entry = tenant === undefined || name === undefined ? {} : { entry: { tenant, name } };
+  return { ...options, cluster: { ...cluster, ...entry, splitBatches } };
 }
 
 /** Unique in its cluster, and the same after a restart. */

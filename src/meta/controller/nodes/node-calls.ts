@@ -1,9 +1,17 @@
-/** What the handlers of nodes' calls share. */
+/** The calls of nodes, and what their handlers share. */
 import type { z } from 'zod';
 import { CachectlError, readKnown, type NodeId } from '../../../cluster/index.ts';
 import type { RpcOutcome } from '../../../rpc/index.ts';
 
 export type Answer = (outcome: RpcOutcome) => void;
+
+export const NODE_METHODS = [
+  ...['node.register', 'node.heartbeat', 'node.report', 'node.fenced', 'node.leave'],
+  ...['node.busy', 'node.rejoin', 'node.warm-restart', 'node.functions'],
+  ...['node.service-levels', 'node.hot-keys', 'node.request-times', 'node.details'],
+  ...['node.losses', 'node.interruptions', 'node.work', 'node.workloads'],
+  ...['node.guardrails', 'node.curves', 'node.refusals'],
+];
 
 /** Undefined once the call is answered with an error. */
 export function parsed<Schema extends z.ZodType>(

@@ -26,6 +26,7 @@ import {
 } from '../../../cluster/index.ts';
 import { encodePush, type RpcSession } from '../../../rpc/index.ts';
 import { type ClusterState, configOf } from '../../fleet/index.ts';
+import { FunctionFeed } from './function-feed.ts';
 import { WholeMaps } from './whole-maps.ts';
 
 /** A node has so long to show that it has applied what it was sent. */
@@ -171,6 +172,7 @@ export class NodeFeed {
   /** What it was sent last in this session. */
   #mapSent: MapVersion | undefined;
   #tenants = { revision: asRevision(0), atUs: -Infinity };
+  readonly #functions = new FunctionFeed();
   #accessChanges = -1;
   #guardrailChanges = -1;
   #config = { version: '', changes: -1, atUs: -Infinity };
@@ -200,6 +202,11 @@ export class NodeFeed {
     this.#known = heartbeat;
   }
 
+  /** Of the function libraries that the node has confirmed. */
+  get functionsDigest(): string {
+    return this.#known?.functionsDigest ?? '';
+  }
+
   /** Topics that were sent several times, and that the node does not take. */
   get refused(): readonly string[] {
     return [...this.#repeats].flatMap(([topic, count]) => (count >= REPEATS_MIN ? [topic] : []));
@@ -210,6 +217,8 @@ export class NodeFeed {
     const known = this.#known;
     if (known === undefined) return;
     this.#feedMap(state, known, nowUs);
+    // Before the tenants, without which a node serves nothing.
+    this.#functions.feed(this.session, state, known.functionsDigest);
     this.#feedTenants(state, known, nowUs);
     this.#feedConfig(state, known, nowUs);
     this.#feedAccess(state);

@@ -112,8 +112,8 @@ export function copyInSteps(call: Call, node: NodeParts, ref: number): boolean {
   return true;
 }
 
-/** Stores a copy of a record's collection at key 2, with its deadline; false after an error reply. */
-export function copyCollection(call: Call, node: NodeParts, ref: number): boolean {
+/** Stores a copy of a record's collection at the key in an argument, with its deadline; false after an error reply. */
+export function copyCollection(call: Call, node: NodeParts, ref: number, to: number): boolean {
   const { engine } = call;
   if (engine.arena.domain(ref) === call.domain.number) return copyParts(call, node, ref);
   const { collections } = engine;
@@ -124,10 +124,10 @@ export function copyCollection(call: Call, node: NodeParts, ref: number): boolea
   const { count } = collection;
   const deadlineMs = engine.arena.deadline(ref);
   // From here on the record may move, or go.
-  if (!hasRoom(call, 2, journal.out.length, count) || !create(call, node, 2, collection))
+  if (!hasRoom(call, to, journal.out.length, count) || !create(call, node, to, collection))
     return false;
   collections.fill(collection, journal.out.bytes, journal.out.length);
-  stored(call, 2, collection, deadlineMs);
+  stored(call, to, collection, deadlineMs);
   return true;
 }
 

@@ -1,0 +1,160 @@
+/**
+ * Stores the function libraries that nodes submit for their clients.
+ *
+ * - A change is answered once all live nodes have it, so the client can call its functions anywhere.
+ *   A node that does not confirm within `CONFIRM_MS` is not waited for.
+ * - Tenants take turns, with one change at a time and a pause that grows with its size. So no tenant can
+ *   keep the leader from its heartbeats.
+ */
+import {
+  bytesOfLibraries,
+  CachectlError,
+  CLUSTER_LIBRARY_BYTES_MAX,
+  digestOfFunctionRecords,
+  digestOfLibraries,
+  formatSize,
+  hasFeature,
+  METADATA_KEYS,
+  TENANT_LIBRARY_BYTES_MAX,
+  type FunctionsAnswer,
+  type FunctionsCall,
+  type FunctionsRecord,
+} from '../../../cluster/index.ts';
+import type { RpcOutcome } from '../../../rpc/index.ts';
+import type { Runtime } from '../../../runtime/index.ts';
+import { Change, type Commits } from '../../change/index.ts';
+import type { ClusterState } from '../../fleet/index.ts';
+import type { Answer } from './node-calls.ts';
+
+interface Waiting {
+  readonly call: FunctionsCall;
+  readonly answer: Answer;
+  /** Later calls for the same tenant, which this one makes outdated. */
+  readonly others: Answer[];
+}
+
+export interface FunctionChangesHost {
+  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+  readonly state: ClusterState;
+}
+
+const CONFIRM_MS = 2000;
+const CONFIRM_POLL_MS = 5;
+/** What may be written to the store, and sent to all nodes together. */
+const STORED_BYTES_PER_MS = 2 * 1024;
+const SENT_BYTES_PER_MS = 32 * 1024;
+const WAITING_MAX = 256;
+
+const answered = (isStored: boolean): RpcOutcome => ({
+  ok: true,
+  body: { isStored } satisfies FunctionsAnswer,
+});
+const failed = (...error: ConstructorParameters<typeof CachectlError>): RpcOutcome => ({
+  ok: false,
+  error: new CachectlError(...error),
+});
+
+export class FunctionChanges {
+  readonly #host: FunctionChangesHost;
+  readonly #commits: Commits;
+  readonly #nodeDigests: () => readonly string[];
+  /** By the tenant's number, in order of arrival. The first one is in progress. */
+  readonly #waiting = new Map<number, Waiting>();
+  #isBusy = false;
+  #isStopped = false;
+
+  /** @param nodeDigests what each live node has, by its heartbeats */
+  constructor(host: FunctionChangesHost, commits: Commits, nodeDigests: () => readonly string[]) {
+    this.#host = host;
+    this.#commits = commits;
+    this.#nodeDigests = nodeDigests;
+  }
+
+  add(call: FunctionsCall, answer: Answer): void {
+    const earlier = this.#waiting.get(call.number);
+    if (earlier !== undefined) earlier.others.push(answer);
+    else if (this.#waiting.size < WAITING_MAX) {
+      this.#waiting.set(call.number, { call, answer, others: [] });
+    } else answer(failed('ERR_CACHECTL_OVERLOADED', 'too many changes are pending'));
+    this.#goOn();
+  }
+
+  /** The nodes submit what is left to the next leader. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#goOn();
+  }
+
+  #goOn(): void {
+    for (const waiting of this.#waiting.values()) {
+      if (this.#isBusy) return;
+      const { tenant, number, libraries } = waiting.call;
+      const [digest, bytes] = [digestOfLibraries(libraries), bytesOfLibraries(libraries)];
+      const record = { tenant, number, digest, bytes, libraries };
+      const refusal = this.#refusalOf(record, waiting.call.before);
+      if (refusal === undefined) this.#store(waiting, record);
+      else this.#answer(waiting, refusal);
+    }
+  }
+
+  #refusalOf({ tenant, number, bytes }: FunctionsRecord, before: string): RpcOutcome | undefined {
+    const { featureVersion, tenants, functions } = this.#host.state;
+    const current = functions.get(number);
+    if (this.#isStopped || (current?.digest ?? '') !== before) return answered(false);
+    if (!hasFeature(featureVersion, 'functions')) {
+      const message = 'functions need a newer feature version: run cachectl upgrade finalize';
+      return failed('ERR_CACHECTL_CONFLICT', message);
+    }
+    if (tenants.get(tenant)?.number !== number) {
+      return failed('ERR_CACHECTL_NOT_FOUND', `the tenant '${tenant}' was deleted`);
+    }
+    const growth = bytes - (current?.bytes ?? 0);
+    const total = [...functions.values()].reduce((sum, record) => sum + record.bytes, growth);
+    const isTooLarge = bytes > TENANT_LIBRARY_BYTES_MAX || total > CLUSTER_LIBRARY_BYTES_MAX;
+    if (growth <= 0 || !isTooLarge) return undefined;
+    const limit = formatSize(CLUSTER_LIBRARY_BYTES_MAX);
+    return failed('ERR_CACHECTL_VALUE', `the libraries of all tenants would exceed ${limit}`);
+  }
+
+  #store(waiting: Waiting, record: FunctionsRecord): void {
+    const { state, runtime } = this.#host;
+    const key = METADATA_KEYS.functionsOf(record.tenant);
+    const change = new Change(state, Math.floor(runtime.clock.wallUs() / 1000));
+    change.restsOn(key, METADATA_KEYS.tenant(record.tenant));
+    if (record.libraries.length === 0) change.delete(key);
+    else change.put(key, record);
+    const finish = (outcome: RpcOutcome): void => {
+      this.#answer(waiting, outcome);
+      const sentBytes = record.bytes * state.nodes.size;
+      const pauseMs = record.bytes / STORED_BYTES_PER_MS + sentBytes / SENT_BYTES_PER_MS;
+      runtime.timers.after(pauseMs, () => {
+        this.#isBusy = false;
+        this.#goOn();
+      });
+    };
+    this.#isBusy = true;
+    this.#commits.commit(change, (outcome) => {
+      if (outcome === 'committed') this.#whenConfirmed(() => finish(answered(true)));
+      else if (outcome === 'conflict') finish(answered(false));
+      else finish(failed('ERR_CACHECTL_TIMEOUT', 'no quorum of meta peers confirmed the change'));
+    });
+  }
+
+  #whenConfirmed(done: () => void): void {
+    const { state, runtime } = this.#host;
+    const untilUs = runtime.clock.monotonicUs() + CONFIRM_MS * 1000;
+    const poll = (): void => {
+      const digest = digestOfFunctionRecords(state.functions.values());
+      const isConfirmed = this.#nodeDigests().every((one) => one === digest);
+      if (isConfirmed || this.#isStopped || runtime.clock.monotonicUs() >= untilUs) done();
+      else runtime.timers.after(CONFIRM_POLL_MS, poll);
+    };
+    poll();
+  }
+
+  #answer({ call, answer, others }: Waiting, outcome: RpcOutcome): void {
+    this.#waiting.delete(call.number);
+    answer(outcome);
+    for (const other of others) other(answered(false));
+  }
+}

@@ -1,0 +1,231 @@
+/** HyperLogLogs: strings that estimate a number of distinct elements, with a standard error of 0.81%. */
+import { copyBytes } from '../../../runtime/index.ts';
+import { DUTY } from '../../cluster/routing.ts';
+import type { Call } from '../../command/call.ts';
+import { WorkInSteps } from '../../command/work-in-steps.ts';
+import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import { Draft } from './draft.ts';
+import {
+  CACHE_AT,
+  cacheCount,
+  cachedCount,
+  DENSE,
+  DENSE_BYTES,
+  denseOffset,
+  EMPTY,
+  ENCODING_AT,
+  HEADER_BYTES,
+  isHyperLogLog,
+  mergeInto,
+  raiseDense,
+  STALE,
+  STALE_AT,
+} from './encodings.ts';
+import { estimate, observationOf, RANKS, REGISTERS } from './registers.ts';
+
+const NOT_ONE = 'WRONGTYPE Key is not a valid HyperLogLog string value.';
+const CORRUPT = 'INVALIDOBJ Corrupted HLL object detected';
+/** With more elements than this, repeated ones skip the linear search of the sparse encoding. */
+const FEW_ELEMENTS = 16;
+/** With more elements than this, replicas are sent the whole value. */
+const PATCHED_ELEMENTS_MAX = 256;
+
+const draft = new Draft();
+/** One in each byte. */
+const registers = new Uint8Array(REGISTERS);
+
+/** Whether the record is missing or a HyperLogLog. */
+function isValid(call: Call, ref: number): boolean {
+  if (call.string(ref) === 0) return true;
+  const { arena } = call.engine;
+  return isHyperLogLog(arena.octets(ref), arena.valueStart(ref), arena.valueLength(ref));
+}
+
+function isDense({ engine: { arena } }: Call, ref: number): boolean {
+  return ref !== 0 && arena.octets(ref)[arena.valueStart(ref) + ENCODING_AT] === DENSE;
+}
+
+const observe = ({ bytes, starts, ends }: Call, index: number): number =>
+  observationOf(bytes, starts[index], ends[index]);
+const indexIn = (observation: number): number => Math.floor(observation / RANKS);
+
+function pfadd(call: Call): void {
+  const ref = call.engine.use(call.domain, call.bytes, call.starts[1], call.length(1));
+  if (!isValid(call, ref)) {
+    call.fail(NOT_ONE);
+    return;
+  }
+  if (isDense(call, ref) && call.count <= PATCHED_ELEMENTS_MAX) {
+    addInPlace(call, ref);
+    return;
+  }
+  loadDraft(call, ref);
+  const seen = call.count > FEW_ELEMENTS ? registers.fill(0) : undefined;
+  let isChanged = ref === 0;
+  for (let element = 2; element < call.count; element++) {
+    const observation = observe(call, element);
+    const [index, rank] = [indexIn(observation), observation % RANKS];
+    if (seen !== undefined) {
+      if (seen[index] >= rank) continue;
+      seen[index] = rank;
+    }
+    if (draft.raise(index, rank)) isChanged = true;
+  }
+  if (!isChanged && !draft.isCorrupt) call.replyInteger(0);
+  else if (storeDraft(call)) call.replyInteger(1);
+}
+
+function addInPlace(call: Call, ref: number): void {
+  const { arena } = call.engine;
+  const [octets, start] = [arena.octets(ref), arena.valueStart(ref)];
+  let ranges: number[] | undefined;
+  for (let element = 2; element < call.count; element++) {
+    const observation = observe(call, element);
+    const index = indexIn(observation);
+    if (!raiseDense(octets, start, index, observation % RANKS)) continue;
+    ranges ??= [STALE_AT, HEADER_BYTES];
+    ranges.push(denseOffset(index), Math.min(DENSE_BYTES, denseOffset(index) + 2));
+  }
+  if (ranges !== undefined) {
+    octets[start + STALE_AT] |= STALE;
+    call.patched(1, ref, DENSE_BYTES, ranges);
+  }
+  call.replyInteger(ranges === undefined ? 0 : 1);
+}
+
+function loadDraft({ engine: { arena } }: Call, ref: number): void {
+  if (ref === 0) draft.load(EMPTY, 0, EMPTY.length);
+  else draft.load(arena.octets(ref), arena.valueStart(ref), arena.valueLength(ref));
+}
+
+/** Stores the draft at key 1, which keeps its TTL; false after an error reply. */
+function storeDraft(call: Call): boolean {
+  const { bytes, length, isCorrupt } = draft;
+  if (isCorrupt) call.fail(CORRUPT);
+  if (isCorrupt || !call.reserve(1, length)) return false;
+  const { arena } = call.engine;
+  const ref = call.resize(1, length);
+  bytes[STALE_AT] |= STALE;
+  copyBytes(bytes, 0, arena.octets(ref), arena.valueStart(ref), length);
+  call.changed(1, ref);
+  return true;
+}
+
+/**
+ * Sets `registers` to the union of all keys, in this turn. Gives their records; undefined after an error reply.
+ *
+ * @param firstRef that of key 1, which was read already
+ */
+function unite(call: Call, node: NodeParts, firstRef: number): Set<number> | undefined {
+  const { arena } = call.engine;
+  const refs = new Set<number>();
+  registers.fill(0);
+  const work = new WorkInSteps(node, [], function* (reply) {
+    for (let index = 1; index < call.count; index++) {
+      const ref = index === 1 ? firstRef : call.read(index);
+      if (ref === 0 || refs.has(ref)) continue;
+      if (refs.size > 0) yield;
+      refs.add(ref);
+      if (!isValid(call, ref)) reply.failure = NOT_ONE;
+      else if (
+        !mergeInto(registers, arena.octets(ref), arena.valueStart(ref), arena.valueLength(ref))
+      ) {
+        reply.failure = CORRUPT;
+      }
+      if (reply.failure !== undefined) return;
+    }
+  });
+  work.isAtOnce = true;
+  node.longCommands.start(call, work);
+  return work.failure === undefined ? refs : undefined;
+}
+
+function pfcount(call: Call, node: NodeParts): void {
+  const { arena } = call.engine;
+  const ref = call.read(1);
+  const isSingle = call.count === 2;
+  if (isSingle && isValid(call, ref)) {
+    const cached = ref === 0 ? 0 : cachedCount(arena.octets(ref), arena.valueStart(ref));
+    if (cached !== undefined) {
+      call.replyInteger(cached);
+      return;
+    }
+  }
+  if (unite(call, node, ref) === undefined) return;
+  const count = estimate(registers);
+  if (isSingle) remember(call, node, ref, count);
+  call.replyInteger(count);
+}
+
+/**
+ * Caches the count in the value, if this node may write to the shard now. Replicas are told, but no client:
+ * the registers are unchanged.
+ */
+function remember(call: Call, { cluster }: NodeParts, ref: number, count: number): void {
+  const { engine, domain, bytes, starts, ends, slot } = call;
+  const mayWrite =
+    cluster === undefined || (cluster.isOpen && cluster.routing.dutyOf(slot) === DUTY.primary);
+  if (!mayWrite) return;
+  const { arena } = engine;
+  cacheCount(arena.octets(ref), arena.valueStart(ref), count);
+  const ranges = isDense(call, ref) ? [CACHE_AT, HEADER_BYTES] : undefined;
+  cluster?.changed(domain, bytes, starts[1], ends[1], slot, ref, undefined, ranges);
+}
+
+function pfmerge(call: Call, node: NodeParts): void {
+  const refs = unite(call, node, call.read(1));
+  if (refs === undefined) return;
+  const isAnyDense = [...refs].some((ref) => isDense(call, ref));
+  loadDraft(call, call.find(1));
+  if (isAnyDense) draft.makeDense();
+  for (let index = 0; index < REGISTERS; index++) {
+    if (registers[index] > 0) draft.raise(index, registers[index]);
+  }
+  if (storeDraft(call)) call.ok();
+}
+
+const common = { group: 'hyperloglog', since: '2.8.9', leavesNothing: true } as const;
+const first = { first: 1, last: 1, step: 1 };
+
+export const HYPERLOGLOG_COMMANDS: readonly NodeCommand[] = [
+  {
+    ...common,
+    name: 'pfadd',
+    arity: -2,
+    flags: ['write', 'denyoom', 'fast'],
+    keys: [{ ...first, access: 'RW insert' }],
+    summary: 'Adds elements to a HyperLogLog; returns 1 if it changed.',
+    complexity: 'O(1) for each element',
+    // Elements are hashed, not stored.
+    longestValueOf: () => 0,
+    syntax: 'key [element [element ...]]',
+    run: pfadd,
+  },
+  {
+    ...common,
+    name: 'pfcount',
+    arity: -2,
+    flags: ['readonly'],
+    keys: [{ ...first, last: -1, access: 'RW access' }],
+    summary: 'Estimates the number of distinct elements in the union of HyperLogLogs.',
+    complexity: 'O(N) with N keys',
+    syntax: 'key [key ...]',
+    maySlow: true,
+    run: pfcount,
+  },
+  {
+    ...common,
+    name: 'pfmerge',
+    arity: -2,
+    flags: ['write', 'denyoom'],
+    keys: [
+      { ...first, access: 'RW access insert' },
+      { first: 2, last: -1, step: 1, access: 'RO access' },
+    ],
+    summary: 'Adds the elements of HyperLogLogs to another.',
+    complexity: 'O(N) with N keys',
+    syntax: 'destination [source [source ...]]',
+    maySlow: true,
+    run: pfmerge,
+  },
+];

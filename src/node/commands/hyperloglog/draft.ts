@@ -1,0 +1,128 @@
+/**
+ * A copy of a HyperLogLog that a command changes and then stores.
+ *
+ * The same registers have many sparse encodings. Runs are split and joined by the rules of Redis, so the
+ * same commands give the same bytes.
+ */
+import { copyBytes } from '../../../runtime/index.ts';
+import {
+  DENSE,
+  DENSE_BYTES,
+  ENCODING_AT,
+  HEADER_BYTES,
+  LONG_RUN,
+  mergeInto,
+  raiseDense,
+  runBytes,
+  runLength,
+  runValue,
+  VALUE_RUN,
+} from './encodings.ts';
+import { REGISTERS } from './registers.ts';
+
+/** Redis' `hll-sparse-max-bytes`: a value that would grow beyond it becomes dense. */
+const SPARSE_BYTES_MAX = 3000;
+const SPARSE_RANK_MAX = 32;
+const SHORT_RUN_MAX = 64;
+const VALUE_RUN_MAX = 4;
+/** After a change, this many runs are checked for a neighbour to join, from the one before it. */
+const JOIN_STEPS = 5;
+/** Two bytes for each register. */
+const BYTES_MAX = HEADER_BYTES + 2 * REGISTERS;
+
+export class Draft {
+  readonly bytes = new Uint8Array(BYTES_MAX);
+  length = 0;
+  /** Whether the runs do not add up. The draft must then be discarded. */
+  isCorrupt = false;
+  /** What replaces a run: at most two long runs and a value. */
+  readonly #runs = new Uint8Array(5);
+  #runsBytes = 0;
+
+  get isDense(): boolean {
+    return this.bytes[ENCODING_AT] === DENSE;
+  }
+
+  load(source: Uint8Array, start: number, length: number): void {
+    this.isCorrupt = length > BYTES_MAX;
+    this.length = Math.min(length, BYTES_MAX);
+    copyBytes(source, start, this.bytes, 0, this.length);
+  }
+
+  /** Returns whether the register was lower. */
+  raise(index: number, rank: number): boolean {
+    if (this.isCorrupt) return false;
+    if (!this.isDense) {
+      const isRaised = rank > SPARSE_RANK_MAX ? undefined : this.#raiseSparse(index, rank);
+      if (isRaised !== undefined) return isRaised;
+      this.makeDense();
+    }
+    return raiseDense(this.bytes, 0, index, rank);
+  }
+
+  makeDense(): void {
+    if (this.isDense) return;
+    const { bytes } = this;
+    const registers = new Uint8Array(REGISTERS);
+    if (!mergeInto(registers, bytes, 0, this.length)) this.isCorrupt = true;
+    this.length = DENSE_BYTES;
+    bytes[ENCODING_AT] = DENSE;
+    bytes.fill(0, HEADER_BYTES, DENSE_BYTES);
+    for (let index = 0; index < REGISTERS; index++) raiseDense(bytes, 0, index, registers[index]);
+  }
+
+  /** Undefined: the value would become too long, and is unchanged. */
+  #raiseSparse(index: number, rank: number): boolean | undefined {
+    const { bytes, length } = this;
+    let at = HEADER_BYTES;
+    let previous = at;
+    /** The first register after the run at `at`. */
+    let next = runLength(bytes, at);
+    while (at < length && next <= index) {
+      previous = at;
+      at += runBytes(bytes[at]);
+      next += runLength(bytes, at);
+    }
+    const end = at + runBytes(bytes[at]);
+    this.isCorrupt = !(end <= length);
+    const value = runValue(bytes[at]);
+    if (this.isCorrupt || value >= rank) return false;
+    this.#runsBytes = 0;
+    this.#addRun(value, index - (next - runLength(bytes, at)));
+    this.#addRun(rank, 1);
+    this.#addRun(value, next - index - 1);
+    const growth = this.#runsBytes - (end - at);
+    if (growth > 0 && length + growth > SPARSE_BYTES_MAX) return undefined;
+    this.#shift(end, growth);
+    copyBytes(this.#runs, 0, bytes, at, this.#runsBytes);
+    this.#join(previous);
+    return true;
+  }
+
+  #addRun(value: number, count: number): void {
+    if (count === 0) return;
+    const runs = this.#runs;
+    const code = count - 1;
+    if (count > SHORT_RUN_MAX) runs[this.#runsBytes++] = LONG_RUN | (code >> 8);
+    runs[this.#runsBytes++] = value === 0 ? code : VALUE_RUN | ((value - 1) << 2) | code;
+  }
+
+  #join(from: number): void {
+    const { bytes } = this;
+    for (let at = from, steps = 0; steps < JOIN_STEPS && at + 1 < this.length; steps++) {
+      const isSame = bytes[at] >= VALUE_RUN && runValue(bytes[at]) === runValue(bytes[at + 1]);
+      if (isSame && runLength(bytes, at) + runLength(bytes, at + 1) <= VALUE_RUN_MAX) {
+        bytes[at] += runLength(bytes, at + 1);
+        this.#shift(at + 2, -1);
+      } else {
+        at += runBytes(bytes[at]);
+      }
+    }
+  }
+
+  /** Moves the bytes from `from` on. */
+  #shift(from: number, by: number): void {
+    this.bytes.copyWithin(from + by, from, this.length);
+    this.length += by;
+  }
+}

@@ -1,0 +1,253 @@
+/** What a running script or function asks of the node: its commands, its time and its memory. */
+import type { LuaMachine } from '../../lua/index.ts';
+import { OutputBuffer, type Runtime } from '../../runtime/index.ts';
+import { DUTY, type Routing } from '../cluster/routing.ts';
+import type { Call } from '../command/call.ts';
+import type { CommandTable } from '../command/command-table.ts';
+import type { Command } from '../command/command.ts';
+import { ERRORS } from '../command/errors.ts';
+import type { Databases } from '../command/numbered-databases.ts';
+import { shownText, subcommandOf } from '../command/refusal.ts';
+import type { Steps } from '../command/steps.ts';
+import type { NodeSettings } from '../settings.ts';
+import type { FoundFunction } from './function-libraries.ts';
+import type { ScriptHost } from './redis-library.ts';
+import type { Script } from './script-cache.ts';
+import { ScriptRequest } from './script-request.ts';
+
+/** How a script is called. */
+export interface ScriptCall {
+  readonly script: Script | FoundFunction;
+  readonly mayWrite: boolean;
+  /** Arguments from here on are keys, and from there on others. */
+  readonly keysStart: number;
+  readonly keysEnd: number;
+  /** The slot of its keys, in a cluster; undefined: it names none. */
+  readonly slot: number | undefined;
+}
+
+/** Looks at a clock that stands still, as in the simulator, after which a script ends. */
+const LOOKS_MAX = 100_000;
+/** A script that has written may use this many times `script-memory`, up to what Lua can address. */
+const MEMORY_AFTER_WRITE = 4;
+const MACHINE_BYTES_MAX = 2048 * 1024 * 1024;
+const US_PER_MS = 1000;
+export const TOO_MUCH_MEMORY = 'ERR the script has used too much memory';
+const LOG_LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
+
+/** Ends a script past everything that it might do about it. */
+export class ScriptEnded extends Error {}
+
+export interface ScriptsHost {
+  readonly runtime: Pick<Runtime, 'clock' | 'log' | 'processor' | 'timers'>;
+  readonly settings: Pick<NodeSettings, 'scriptBytesMax' | 'scriptMsMax'>;
+  readonly table: Pick<CommandTable, 'byName' | 'find'>;
+  readonly scripts: { isRunning: boolean };
+  readonly steps: Steps;
+  readonly databases: Pick<Databases, 'of'>;
+  /** Undefined: the node stands alone. */
+  readonly cluster:
+    | {
+        readonly isOpen: boolean;
+        readonly routing: Pick<Routing, 'duties' | 'shardBySlot'>;
+      }
+    | undefined;
+}
+
+/** What the scripts of one machine ask of the node. */
+export class NodeHost implements ScriptHost {
+  respVersion: 2 | 3 = 2;
+  readonly request = new ScriptRequest();
+  readonly #node: ScriptsHost;
+  readonly #out = new OutputBuffer();
+  #call: Call | undefined;
+  /** The command that runs the script. */
+  #commandName = '';
+  #mayWrite = false;
+  /** Whether a guardrail refused the script's last command. */
+  #wasRefused = false;
+  /** The slot of the script's keys. */
+  #slot: number | undefined;
+  /** What a machine does before its first script counts for none. */
+  #isTimed = false;
+  /** Looks since the clock last moved. */
+  #looks = 0;
+
+  constructor(node: ScriptsHost) {
+    this.#node = node;
+  }
+
+  get memoryBytesMax(): number {
+    const { settings, steps } = this.#node;
+    const factor = this.#isTimed && steps.budget.hasWritten ? MEMORY_AFTER_WRITE : 1;
+    return Math.min(MACHINE_BYTES_MAX, settings.scriptBytesMax * factor);
+  }
+
+  /** A script begins. In a transaction it shares that one's time. */
+  begin(): void {
+    const { steps } = this.#node;
+    if (!steps.isUnderWay) steps.beginBudget();
+    this.#isTimed = true;
+    this.#looks = 0;
+  }
+
+  outOfMemory(call: Call): void {
+    const { steps } = this.#node;
+    steps.exceeded = TOO_MUCH_MEMORY;
+    steps.stopped(call, 'script-memory');
+  }
+
+  /** Carries out the function that is between the error handler and its arguments, as one step. */
+  run(
+    call: Call,
+    { script, mayWrite, slot }: ScriptCall,
+    lua: LuaMachine,
+  ): 'returned' | 'failed' | 'refused' {
+    const { steps } = this.#node;
+    const { memory } = steps;
+    const { onFull } = script.heading;
+    const { command, bytes, starts, ends, count, slot: slotBefore, session } = call;
+    const { out, version } = call;
+    const { domain, database } = session;
+    this.#call = call;
+    this.#commandName = call.commandName;
+    this.#mayWrite = mayWrite && script.heading.mayWrite;
+    this.#slot = slot;
+    this.#wasRefused = false;
+    this.respVersion = 2;
+    const isPart = steps.isUnderWay;
+    if (!isPart) {
+      steps.begin();
+      memory.beginScript(call);
+    }
+    memory.allowsOom = onFull === 'allow';
+    this.#node.scripts.isRunning = true;
+    try {
+      const needsRoom = mayWrite && onFull === 'refuse' && (slot !== undefined || this.#ownsKeys());
+      if (needsRoom && !memory.admitsDeclaredScript(call)) return 'refused';
+      if (lua.call(lua.top - 2, 1, 1)) return 'returned';
+      if (this.#wasRefused) steps.cutShort();
+      return 'failed';
+    } finally {
+      memory.allowsOom = false;
+      if (steps.isOutOfMemory) steps.stopped(call, 'memory');
+      this.#node.scripts.isRunning = false;
+      if (!isPart) steps.end(call);
+      this.#call = undefined;
+      this.#out.clear();
+      this.request.clear();
+      // What a script selects is for the script alone. `SWAPDB` may have changed the domain.
+      session.domain = call.domain = this.#node.databases.of(session).get(database) ?? domain;
+      session.database = database;
+      call.out = out;
+      call.version = version;
+      call.command = command;
+      call.bytes = bytes;
+      call.starts = starts;
+      call.ends = ends;
+      call.count = count;
+      call.slot = slotBefore;
+      call.failed = false;
+    }
+  }
+
+  /** A node without primaries has no share of a memory quota, and nothing to write to. */
+  #ownsKeys(): boolean {
+    return this.#node.cluster?.routing.duties.includes(DUTY.primary) ?? true;
+  }
+
+  /** Ends a script that has taken too long, or that goes on where the clock stands still. */
+  look(): void {
+    if (!this.#isTimed) return;
+    const { budget } = this.#node.steps;
+    const { checkedAtUs } = budget;
+    const limit = budget.exceeded();
+    this.#looks = budget.checkedAtUs === checkedAtUs ? this.#looks + 1 : 0;
+    if (limit === undefined && this.#looks <= LOOKS_MAX) return;
+    const shown = limit ?? `${this.#node.settings.scriptMsMax} ms (script-timeout)`;
+    throw new ScriptEnded(`ERR the script took longer than ${shown} and was stopped`);
+  }
+
+  clockSeconds(): number {
+    return this.#node.runtime.clock.monotonicUs() / US_PER_MS / 1000;
+  }
+
+  mayRun(): boolean | undefined {
+    const { request } = this;
+    const call = this.#call;
+    if (call === undefined) return undefined;
+    call.bytes = request.argumentBytes;
+    call.starts = request.starts;
+    call.ends = request.ends;
+    call.count = request.argumentCount;
+    const container = this.#node.table.find(call.bytes, call.starts[0], call.ends[0]);
+    const command = container && subcommandOf(call, container);
+    if (command === undefined) return undefined;
+    return call.session.user?.access?.denialOf(call, command) === undefined;
+  }
+
+  log(level: number, words: string): void {
+    this.#node.runtime.log.write(LOG_LEVELS[level], words);
+  }
+
+  command(): Uint8Array {
+    const call = this.#call;
+    if (call === undefined) throw new Error('a script asks while it runs');
+    const { out, version } = call;
+    const scratch = this.#out;
+    scratch.length = 0;
+    call.out = scratch;
+    call.version = this.respVersion;
+    const refusal = this.#admit(call, this.request);
+    if (refusal === undefined) this.#wasRefused = this.#node.steps.perform(call, this.request);
+    else if (refusal === OTHER_SLOT) call.failCrossSlot(refusal, this.#commandName);
+    else call.fail(refusal);
+    call.out = out;
+    call.version = version;
+    // A few steps of a script may be many of a command that looks through all keys.
+    this.look();
+    return scratch.bytes;
+  }
+
+  /** Finds the request's command and slot; or gives why it is refused. */
+  #admit(call: Call, request: ScriptRequest): string | undefined {
+    call.bytes = request.argumentBytes;
+    call.starts = request.starts;
+    call.ends = request.ends;
+    call.count = request.argumentCount;
+    const container = this.#node.table.find(call.bytes, call.starts[0], call.ends[0]);
+    const command = container && subcommandOf(call, container);
+    if (command?.run === undefined) {
+      return `ERR Unknown Redis command '${shownText(call.text(0))}' called from script`;
+    }
+    if (!command.takes(call.count)) {
+      return 'ERR Wrong number of args calling Redis command from script';
+    }
+    if (command.isNotForScripts) return 'ERR This Redis command is not allowed from script';
+    if (command.isHeard && !this.#mayWrite) {
+      return 'ERR Write commands are not allowed from read-only scripts.';
+    }
+    request.command = command;
+    return this.#node.cluster === undefined ? undefined : this.#route(call, request, command);
+  }
+
+  #route(call: Call, request: ScriptRequest, command: Command): string | undefined {
+    const { cluster } = this.#node;
+    if (cluster === undefined) return undefined;
+    if (command.isOnAllKeys && command.isWrite) return ERRORS.notInTransaction;
+    const keys = command.keysOf(call);
+    if (keys.count === 0) return undefined;
+    const slot = call.slotOf(keys.first);
+    request.slot = slot;
+    for (let key = 1; key < keys.count; key++) {
+      if (call.slotOf(keys.at(key)) !== slot) return OTHER_SLOT;
+    }
+    if (this.#slot !== undefined && slot !== this.#slot) return OTHER_SLOT;
+    const { duties, shardBySlot } = cluster.routing;
+    const isHere = cluster.isOpen && duties[shardBySlot[slot]] === DUTY.primary;
+    if (isHere || (!command.isWrite && this.#slot !== undefined)) return undefined;
+    return 'ERR Script attempted to access a non local key in a cluster node';
+  }
+}
+
+const OTHER_SLOT = 'ERR Script attempted to access keys that do not hash to the same slot';
