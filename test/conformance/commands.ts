@@ -2,6 +2,7 @@
  * Each command in each way: refused by each guard without an effect, and unchanged by guards that it
  * does not violate. Each function returns the cells that failed.
  */
+import { categoriesOf } from '../../src/node/command/command-description.ts';
 import { describeData, isError, load, send, type Deployment, type Route } from './deployment.ts';
 import { EXAMPLES, type Example } from './examples.ts';
 import { INTERNAL, type Guard } from './guards.ts';
@@ -100,7 +101,7 @@ export async function checkOthers({ deployment }: Matrix): Promise<string[]> {
   for await (const [route, form] of waysOf(deployment)) {
     const sendable = others.filter((example) => canSend(example, route, form));
     for (const { command, words } of sample(sendable, 16, `others ${route} ${form}`)) {
-      const isPrivileged = command.spec.flags.includes('admin');
+      const isPrivileged = categoriesOf(command.spec).includes('@admin');
       await using client = await deployment.connect(route, isPrivileged ? operator : account.login);
       const reply = await ask(client, form, words);
       const isRefused = /^(-(NOAUTH|NOPERM|GUARD|QUOTA|OOM|ERR ACL failure|ERR internal)|\()/;
