@@ -187,6 +187,26 @@ const STREAMS = lines(`
   XINFO GROUPS @x
 `);
 
+const HYPERLOGLOGS = lines(`
+  PFADD @p $m
+  PFADD @new a b c; DEL @new
+  PFCOUNT @p
+  PFCOUNT @p @p2
+  PFMERGE @new @p @p2
+`);
+
+const POSITIONS = lines(`
+  GEOADD @g 13 38 new; ZREM @g new
+  GEOPOS @g $m
+  GEOHASH @g $m
+  GEODIST @g $m $m
+  GEOSEARCH @g FROMMEMBER $m BYRADIUS 2 km ASC WITHDIST
+  GEOSEARCH @g FROMMEMBER $m BYBOX 50 50 km COUNT 10
+  GEOSEARCHSTORE @new @g FROMMEMBER $m BYRADIUS 2 km
+  GEORADIUS @g 13 38 2 km; GEORADIUS_RO @g 13 38 2 km
+  GEORADIUSBYMEMBER @g $m 2 km; GEORADIUSBYMEMBER_RO @g $m 2 km WITHCOORD
+`);
+
 export const CYCLES = [
   ...STRINGS,
   ...KEYS,
@@ -195,6 +215,8 @@ export const CYCLES = [
   ...SORTED_SETS,
   ...LISTS,
   ...STREAMS,
+  ...HYPERLOGLOGS,
+  ...POSITIONS,
 ];
 
 /** Commands with a key that have no cycle: Redis lacks them, or they need a payload or a subscriber. */
@@ -247,6 +269,10 @@ export function fillOf(cycle: string, size: number): string[][] {
     z: (key) => batches(['ZADD', key], (at) => [`${at}`, member(at)]),
     lex: (key) => batches(['ZADD', key], (at) => ['0', member(at)]),
     l: (key) => batches(['RPUSH', key], (at) => [member(at)]),
+    p: (key) => batches(['PFADD', key], (at) => [member(at)]),
+    p2: (key) => batches(['PFADD', key], (at) => [member(at * 2)]),
+    g: (key) =>
+      batches(['GEOADD', key], (at) => [`${13 + (at % 317) / 100}`, `${38 + at / 31_700}`, member(at)]),
     x: (key) => [
       ...Array.from({ length: size }, (_, at) => ['XADD', key, `${at + 1}-0`, 'a', '1']),
       ['XGROUP', 'CREATE', key, 'g', '0'],
