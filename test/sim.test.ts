@@ -1,7 +1,9 @@
 /** The simulator as its users start it: campaigns, files, and what is wrong with them. */
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { afterAll, describe, expect, test } from 'vitest';
 import { startCachectl } from './support/cachectl.ts';
 
@@ -40,15 +42,15 @@ test(
   { timeout: TIMEOUT_MS },
   async () => {
     const all = ['raft', '--seeds', String(SEEDS), '--jobs', '2', '--require-points'];
-    const once = await campaign(...all);
-    expect(once.failures).toEqual([]);
-    expect(once.missed).toEqual([]);
-    expect([once.seeds, once.exit]).toEqual([SEEDS, 0]);
+    const first = await campaign(...all);
+    expect(first.failures).toEqual([]);
+    expect(first.missed).toEqual([]);
+    expect([first.seeds, first.exit]).toEqual([SEEDS, 0]);
     // On other threads, in another order.
     const again = await campaign('raft', '--seeds', String(SEEDS_TWICE), '--jobs', '3');
     expect(Object.keys(again.traceHashes)).toHaveLength(SEEDS_TWICE);
-    expect(once.traceHashes).toMatchObject(again.traceHashes);
-    expect(new Set(Object.values(once.traceHashes)).size).toBe(SEEDS);
+    expect(first.traceHashes).toMatchObject(again.traceHashes);
+    expect(new Set(Object.values(first.traceHashes)).size).toBe(SEEDS);
   },
 );
 
@@ -101,4 +103,21 @@ test('a campaign lasts as long as it is told to, and leaves a JUnit file', async
   expect(exit, words).toBe(0);
   expect(out).toContain('raft');
   expect(readFileSync(path, 'utf8')).toMatch(/<testsuite name="sim raft" tests="\d+" failures="0"/);
+});
+
+test.each(['1', '2'])('Ctrl-C abandons the runs under way, with --jobs %s', async (jobs) => {
+  const [failing, long] = ['failing.yaml', 'long.yaml'].map((name) => join(directory, name));
+  const traffic = 'version: 2\ntraffic: { shop: { rate: 400/s } }\n';
+  writeFileSync(failing, `${traffic}seed: 1\nlasts: 1s\nexpect: { all: [failureRate > 50%] }\n`);
+  writeFileSync(long, `${traffic}lasts: 10m\n`);
+  const flags = ['--seeds', '2', '--jobs', jobs, '--json', '--failures', directory];
+  await using started = startCachectl(['sim', 'run', failing, long, ...flags]);
+  // The report of the first file's failure shows that the second is about to begin.
+  await once(started.process.stderr ?? started.process, 'data');
+  await setTimeout(300);
+  started.process.kill('SIGINT');
+  const { exit, out, words } = await started.ended();
+  expect(exit, words).toBe(130);
+  const { data } = JSON.parse(out) as { data: readonly Campaign[] };
+  expect(data.map(({ seeds }) => seeds).filter((seeds) => seeds > 0)).toEqual([1]);
 });

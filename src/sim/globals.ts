@@ -57,12 +57,18 @@ export function withBannedGlobals<T>(body: () => T): T {
 /** Bodies that are awaited come one after another. */
 let last: Promise<unknown> = Promise.resolve();
 
-/** Like `withBannedGlobals`, for a body that awaits only microtasks. */
-export function withBannedGlobalsAsync<T>(body: () => Promise<T>): Promise<T> {
+/** Lifts the ban while it awaits `wait`, which may let the event loop turn. */
+type Unbanned = (wait: () => Promise<void>) => Promise<void>;
+
+/** Like `withBannedGlobals`, for a body that awaits only microtasks, and its argument. */
+export function withBannedGlobalsAsync<T>(body: (unbanned: Unbanned) => Promise<T>): Promise<T> {
   const run = async (): Promise<T> => {
-    const restore = ban();
+    let restore = ban();
     try {
-      return await body();
+      return await body(async (wait) => {
+        restore();
+        await wait().finally(() => (restore = ban()));
+      });
     } finally {
       restore();
     }

@@ -29,6 +29,17 @@ export const KERNEL_ORACLES = [
 /** A run that needs more events than this keeps itself busy. */
 const STEPS_MAX = 3_000_000;
 
+/** Events in a slice of a run: about a tenth of a second. */
+const SLICE_STEPS = 20_000;
+
+export interface AsyncRunOptions extends TraceOptions {
+  /**
+   * Awaited between slices of the run, with the real globals: here the event loop may turn. If it
+   * rejects, so does the run.
+   */
+  readonly betweenSlices?: () => Promise<void>;
+}
+
 export interface Failure {
   readonly oracle: string;
   /** One sentence: what was violated. */
@@ -66,30 +77,33 @@ export function runScenario<Options, Op extends ScenarioOperation>(
   trace: TraceOptions = {},
 ): RunResult {
   return withBannedGlobals(() => {
-    const step = new Run(world, scenario, trace).steps().next();
+    const steps = new Run(world, scenario, trace).steps();
+    let step = steps.next();
+    while (step.value === 'slice') step = steps.next();
     if (step.done === true) return step.value;
     throw new Error(`the world ${world.name} uses promises: use runScenarioAsync`);
   });
 }
 
 /**
- * Like `runScenario`, but lets promises settle after each event. Blocks the event loop until it
- * ends.
+ * Like `runScenario`, but lets promises settle after each event. Blocks the event loop, except
+ * in `betweenSlices`.
  *
  * @throws {Divergence} as `runScenario` does
  */
 export function runScenarioAsync<Options, Op extends ScenarioOperation>(
   world: World<Options, Op>,
   scenario: Scenario<Options, Op>,
-  trace: TraceOptions = {},
+  { betweenSlices, ...trace }: AsyncRunOptions = {},
 ): Promise<RunResult> {
-  return withBannedGlobalsAsync(async () => {
+  return withBannedGlobalsAsync(async (unbanned) => {
     const promises = new PromiseQueue();
     try {
       const steps = new Run(world, scenario, trace).steps();
       let step = steps.next();
       while (step.done !== true) {
-        await promises.settled();
+        if (step.value === 'promises') await promises.settled();
+        else if (betweenSlices !== undefined) await unbanned(betweenSlices);
         step = steps.next();
       }
       return step.value;
@@ -99,14 +113,15 @@ export function runScenarioAsync<Options, Op extends ScenarioOperation>(
   });
 }
 
-/** Pauses where promises have to come to rest. */
-type Steps<Result> = Generator<undefined, Result, undefined>;
+/** Pauses where promises have to settle, and at the end of each slice. */
+type Steps<Result> = Generator<'promises' | 'slice', Result, undefined>;
 
 class Run<Options, Op extends ScenarioOperation> {
   readonly #scenario: Scenario<Options, Op>;
   readonly #simulation: Simulation;
   readonly #injector: Injector;
   readonly #subject: Subject;
+  #sliceEnd = SLICE_STEPS;
 
   constructor(world: World<Options, Op>, scenario: Scenario<Options, Op>, trace: TraceOptions) {
     const { seed, network } = scenario;
@@ -188,8 +203,12 @@ class Run<Options, Op extends ScenarioOperation> {
       }
       queue.runNext();
       if (this.#simulation.isUnsettled) {
-        yield;
+        yield 'promises';
         this.#simulation.settled();
+      }
+      if (this.#simulation.steps >= this.#sliceEnd) {
+        this.#sliceEnd += SLICE_STEPS;
+        yield 'slice';
       }
       if (this.#simulation.steps > STEPS_MAX) {
         throw new OracleViolation(

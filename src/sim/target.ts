@@ -1,6 +1,6 @@
 /** What to run: a world with generated scenarios, or a scenario file. Plain, serializable data. */
 import type { ServiceFile } from './service/index.ts';
-import { runScenario, runScenarioAsync, type RunResult } from './run.ts';
+import { runScenario, runScenarioAsync, type AsyncRunOptions, type RunResult } from './run.ts';
 import type { Scenario } from './scenario.ts';
 import { parseScenarioFile } from './scenario-file.ts';
 import { ScenarioFileError } from './scenario-source.ts';
@@ -28,7 +28,7 @@ export interface Runnable {
   scenario(seed: number): Scenario;
   /** Runs a world without promises. */
   run(seed: number): RunResult;
-  runAsync(seed: number): Promise<RunResult>;
+  runAsync(seed: number, options?: AsyncRunOptions): Promise<RunResult>;
 }
 
 /** @throws {ScenarioFileError} for an invalid file, or an unknown world */
@@ -65,6 +65,6 @@ function runnable(
     seed,
     scenario,
     run: (of) => runScenario(world, scenario(of)),
-    runAsync: (of) => runScenarioAsync(world, scenario(of)),
+    runAsync: (of, options) => runScenarioAsync(world, scenario(of), options),
   };
 }

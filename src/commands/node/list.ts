@@ -12,6 +12,6 @@ export default class NodeList extends AdminCommand {
     const { nodes } = await this.ask(flags, 'node.list', {});
     const versions = versionsOf(nodes, this.config.version);
     const words = versions.size > 1 ? [versionsInWords(versions)] : [];
-    await this.print({ ...nodeReport(nodes), above: () => Promise.resolve(words) });
+    await this.print({ ...nodeReport(nodes), above: () => words });
   }
 }

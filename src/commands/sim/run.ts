@@ -5,12 +5,15 @@ import { countFlag, durationFlag } from '../frame/input/flags.ts';
 
 /** A campaign that is bounded by time has so many seeds at most. */
 const SEEDS_UNBOUNDED = Number.MAX_SAFE_INTEGER / 2;
+/** As a shell reports SIGINT. */
+const EXIT_INTERRUPTED = 130;
 
 export default class SimRun extends BaseCommand {
   static override summary = 'Simulate a world, or a scenario from a file.';
   static override description =
     'The same seed gives the same run, on any machine. Without --seeds or --for, one seed is run. A ' +
-    'failure is saved to a file for sim replay and sim shrink. The command then exits with 1.';
+    'failure is saved to a file for sim replay and sim shrink. The command then exits with 1. ' +
+    'Ctrl-C prints the results of the finished seeds, and exits with 130.';
   static override examples = [
     '<%= config.bin %> sim run raft --seed 42',
     '<%= config.bin %> sim run raft --seeds 5000 --jobs 2',
@@ -48,7 +51,8 @@ export default class SimRun extends BaseCommand {
     const { argv, flags } = await this.parse(SimRun);
     const { simulateTargets } = await import('../frame/sim/simulation.ts');
     const controller = new AbortController();
-    process.once('SIGINT', () => controller.abort());
+    const interrupt = (): void => controller.abort();
+    process.once('SIGINT', interrupt);
     const outcome = await simulateTargets({
       targets: argv.map(String),
       seed: flags.seed,
@@ -65,9 +69,14 @@ export default class SimRun extends BaseCommand {
       say: (words) => this.say(words),
       warn: (message) => this.warn(message),
     });
+    // From here on, the signal ends the process.
+    process.off('SIGINT', interrupt);
+    const { aborted } = controller.signal;
     if (flags.junit !== undefined) writeFileSync(flags.junit, outcome.junit);
-    if (flags.report !== undefined) writeFileSync(flags.report, await outcome.page());
+    // The page may take another run.
+    if (flags.report !== undefined && !aborted) writeFileSync(flags.report, await outcome.page());
     await this.print(outcome.report);
+    if (aborted) this.exit(EXIT_INTERRUPTED);
     if (outcome.hasFailed) this.exit(1);
   }
 }

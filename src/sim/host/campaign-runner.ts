@@ -3,13 +3,18 @@
  *
  * A run is a function of its seed, so which thread runs it when makes no difference to its result.
  */
+import { once } from 'node:events';
+import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { Campaign, seedResult, type SeedResult } from '../campaign.ts';
-import { openTarget, type Target } from '../target.ts';
+import type { RunResult } from '../run.ts';
+import { openTarget, type Runnable, type Target } from '../target.ts';
 import { WORLDS } from '../worlds.ts';
 
 export interface CampaignOptions {
   readonly target: Target;
+  /** The target, for runs on this thread, if the caller has opened it. */
+  readonly runnable?: Runnable;
   readonly seedFirst: number;
   /** At most so many seeds. */
   readonly seeds: number;
@@ -18,27 +23,47 @@ export interface CampaignOptions {
   readonly jobs: number;
   /** Called with each result, in no particular order; a thread goes on when it is done with it. */
   readonly onResult: (result: SeedResult, campaign: Campaign) => Promise<void> | void;
+  /** Ends the campaign at once. Runs under way are abandoned, and not counted. */
   readonly signal?: AbortSignal;
 }
 
+/**
+ * Runs a seed on this thread, and lets the event loop deliver signals meanwhile.
+ *
+ * @returns undefined if it was aborted
+ */
+export async function runSeed(
+  runnable: Runnable,
+  seed: number,
+  signal: AbortSignal | undefined,
+): Promise<RunResult | undefined> {
+  const betweenSlices = (): Promise<void> => setImmediate(undefined, { signal });
+  try {
+    // A short run is a single slice.
+    await betweenSlices();
+    return await runnable.runAsync(seed, { betweenSlices });
+  } catch (error) {
+    if (signal?.aborted === true) return undefined;
+    throw error;
+  }
+}
+
 export async function runCampaign(options: CampaignOptions): Promise<Campaign> {
-  const { target, onResult } = options;
-  const runnable = openTarget(target, WORLDS);
+  const { target, onResult, signal, runnable = openTarget(target, WORLDS) } = options;
+  const threads = Math.min(options.jobs, options.seeds);
   const campaign = new Campaign(runnable.world.points);
   const seeds = seedsOf(options);
   const take = async (result: SeedResult): Promise<void> => {
     campaign.add(result);
     await onResult(result, campaign);
   };
-  if (options.jobs <= 1) {
+  if (threads <= 1) {
     for (const seed of seeds) {
-      await take(seedResult(await runnable.runAsync(seed)));
-      // A run does not let the event loop turn, by which signals come.
-      await new Promise((resume) => void setImmediate(resume));
+      const result = await runSeed(runnable, seed, signal);
+      if (result !== undefined) await take(seedResult(result));
     }
   } else {
-    const threads = Math.min(options.jobs, options.seeds);
-    await Promise.all(Array.from({ length: threads }, () => workThrough(target, seeds, take)));
+    await Promise.all(Array.from({ length: threads }, () => workThrough(options, seeds, take)));
   }
   return campaign;
 }
@@ -51,29 +76,25 @@ function* seedsOf({ seedFirst, seeds, milliseconds, signal }: CampaignOptions): 
   }
 }
 
-function workThrough(
-  target: Target,
+async function workThrough(
+  { target, signal }: CampaignOptions,
   seeds: Generator<number>,
   take: (result: SeedResult) => Promise<void>,
 ): Promise<void> {
   const file = import.meta.url.endsWith('.ts') ? './worker.ts' : './worker.js';
   const worker = new Worker(new URL(file, import.meta.url), { workerData: target });
-  return new Promise((resolve, reject) => {
-    const next = (): void => {
-      const seed = seeds.next();
-      if (seed.done === true) {
-        resolve(worker.terminate().then(() => undefined));
-      } else {
-        // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread has none
-        worker.postMessage(seed.value);
-      }
-    };
-    const goOn = async (result: SeedResult): Promise<void> => {
+  try {
+    // All threads share the generator, so an error in one ends the others, too.
+    for (const seed of seeds) {
+      // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread has none
+      worker.postMessage(seed);
+      // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- sent by `worker.ts`
+      const [result] = (await once(worker, 'message', { signal })) as [SeedResult];
       await take(result);
-      next();
-    };
-    worker.on('message', (result: SeedResult) => void goOn(result).catch(reject));
-    worker.on('error', reject);
-    next();
-  });
+    }
+  } catch (error) {
+    if (signal?.aborted !== true) throw error;
+  } finally {
+    await worker.terminate();
+  }
 }

@@ -5,6 +5,6 @@
  * Reading order: `campaign-runner.ts`, `worker.ts`, `failure-files.ts`, `failure-text.ts`; for
  * drills, `drill-pool.ts` and `drill-worker.ts`.
  */
-export { runCampaign } from './campaign-runner.ts';
+export { runCampaign, runSeed } from './campaign-runner.ts';
 export { DrillPool } from './drill-pool.ts';
 export { readFailure, readText, writeFailure } from './failure-files.ts';

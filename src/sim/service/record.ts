@@ -1,5 +1,5 @@
 /** A run of a service's scenario with all that was measured, for whoever wants to see it. */
-import { runScenarioAsync, type RunResult } from '../run.ts';
+import { runScenarioAsync, type AsyncRunOptions, type RunResult } from '../run.ts';
 import type { Scenario } from '../scenario.ts';
 import type { World } from '../world.ts';
 import { Recorder } from './recorder.ts';
@@ -11,9 +11,9 @@ export interface Recorded {
 }
 
 /** @param scenario of the world `service` */
-export async function recordRun(scenario: Scenario): Promise<Recorded> {
+export async function recordRun(scenario: Scenario, options?: AsyncRunOptions): Promise<Recorded> {
   let recorder = new Recorder();
   const world: World = serviceWorldWith((built) => (recorder = built));
-  const result = await runScenarioAsync(world, scenario);
+  const result = await runScenarioAsync(world, scenario, options);
   return { result, recorder };
 }

@@ -27,7 +27,7 @@ export interface Report {
   /** For people: `table` and `wide`. */
   readonly view: string | { readonly columns: readonly Column[]; readonly rows: readonly Row[] };
   /** For people as well: lines above a table. They are given the columns of the terminal, if any. */
-  readonly above?: (room: number | undefined) => Promise<readonly string[]>;
+  readonly above?: (room: number | undefined) => readonly string[];
   /** What the things shown are called, one a line: `-o name`. */
   readonly names: readonly string[];
 }
@@ -94,7 +94,7 @@ export async function render(
     case 'wide':
       if (typeof report.view === 'string') return `${report.view}\n`;
       return [
-        ...((await report.above?.(room)) ?? []).map((line) => `${line}\n`),
+        ...(report.above?.(room) ?? []).map((line) => `${line}\n`),
         table(report.view.columns, report.view.rows, format === 'wide', room),
       ].join('');
   }

@@ -1,6 +1,6 @@
 /** What a scenario expected and what was measured: tables and plots for a terminal, and a page. */
 import { NO_DIFFERENCE, type Campaign, type Runnable } from '../../../sim/index.ts';
-import { page, plots, recordRun, type Shown } from '../../../sim/service/index.ts';
+import { page, plots, recordRun, type Recorded, type Shown } from '../../../sim/service/index.ts';
 import { rounded } from '../../../sim/service/expectation.ts';
 import { table } from '../output/output.ts';
 
@@ -10,6 +10,8 @@ export interface Judged {
   readonly campaign: Campaign;
   /** The first that failed, else the first. */
   readonly seed: number;
+  /** The last run of a service, unless it ran on another thread. */
+  readonly recorded: Recorded | undefined;
   /** The protection that it is without. */
   readonly without: string | undefined;
   /** To show what that is worth: what goes wrong for want of it. */
@@ -22,13 +24,8 @@ export interface Judged {
  * @param room columns of the terminal, if it is one
  * @returns lines; none for worlds without expectations
  */
-export async function expectationLines(
-  all: readonly Judged[],
-  room: number | undefined,
-): Promise<string[]> {
-  const lines = comparisonLines(all, room);
-  for (const one of all) lines.push(...(await linesOf(one, room)));
-  return lines;
+export function expectationLines(all: readonly Judged[], room: number | undefined): string[] {
+  return [...comparisonLines(all, room), ...all.flatMap((one) => linesOf(one, room))];
 }
 
 /** What each protection is worth. */
@@ -54,10 +51,10 @@ function linesOfTable(
   return table(columns, rows, false, room).trimEnd().split('\n');
 }
 
-async function linesOf(
-  { runnable, campaign, seed, differences }: Judged,
+function linesOf(
+  { runnable, campaign, recorded, differences }: Judged,
   room: number | undefined,
-): Promise<string[]> {
+): string[] {
   const { service, title } = runnable;
   const { expected } = campaign;
   if (service === undefined) return [];
@@ -69,18 +66,18 @@ async function linesOf(
   const columns = ['', 'phase', 'expected', 'measured', 'held'].map((name) => ({ title: name }));
   const lines = [title];
   if (rows.length > 0) lines.push(...linesOfTable(columns, failedFirst(rows), room));
-  if (campaign.seeds > 1 || differences !== undefined) return [...lines, ''];
-  const { recorder } = await recordRun(runnable.scenario(seed));
-  return [...lines, '', ...plots(service, recorder, room), ''];
+  if (campaign.seeds > 1 || differences !== undefined || recorded === undefined)
+    return [...lines, ''];
+  return [...lines, '', ...plots(service, recorded.recorder, room), ''];
 }
 
 /** One run of each scenario, as HTML. */
 export async function expectationPage(all: readonly Judged[]): Promise<string> {
   const shown: Shown[] = [];
-  for (const { target, runnable, campaign, seed } of all) {
+  for (const { target, runnable, campaign, seed, recorded: last } of all) {
     const { service, title } = runnable;
     if (service === undefined) continue;
-    const recorded = await recordRun(runnable.scenario(seed));
+    const recorded = last?.result.seed === seed ? last : await recordRun(runnable.scenario(seed));
     const command = `cachectl sim run ${target} --seed ${seed}`;
     const { seeds, failures } = campaign;
     shown.push({ ...recorded, title, service, command, seeds, failures: failures.length });

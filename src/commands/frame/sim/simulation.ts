@@ -5,7 +5,8 @@ import { CachectlError } from '../../../cluster/index.ts';
 import { clock } from '../../../runtime/node/clock.ts';
 import { differences, junit, openTarget, reportFailure, WORLDS } from '../../../sim/index.ts';
 import type { Campaign, Runnable, SeedResult, Target } from '../../../sim/index.ts';
-import { runCampaign, writeFailure } from '../../../sim/host/index.ts';
+import { runCampaign, runSeed, writeFailure } from '../../../sim/host/index.ts';
+import { recordRun, type Recorded } from '../../../sim/service/index.ts';
 import { expectationLines, expectationPage, type Judged } from './expectations.ts';
 import { readScenarioText } from './scenario-text.ts';
 import { orUsageError } from './usage-error.ts';
@@ -41,6 +42,7 @@ interface Outcome {
   readonly seconds: number;
   readonly seedFirst: number;
   readonly seedResults: readonly SeedResult[];
+  readonly recorded: Recorded | undefined;
 }
 
 export interface Simulated {
@@ -130,7 +132,8 @@ async function simulate(
   whole: Campaign | undefined,
   options: SimulateOptions,
 ): Promise<Outcome> {
-  const runnable = openTarget(target, WORLDS);
+  let recorded: Recorded | undefined;
+  const runnable = recording(openTarget(target, WORLDS), (latest) => (recorded = latest));
   const fixed = options.isSeedGiven ? undefined : runnable.seed;
   const seedResults: SeedResult[] = [];
   const beginUs = clock.monotonicUs();
@@ -140,6 +143,7 @@ async function simulate(
   let described = Promise.resolve();
   const campaign = await runCampaign({
     target,
+    runnable,
     seedFirst: fixed ?? options.seed,
     seeds: fixed === undefined ? options.seeds : 1,
     milliseconds: options.milliseconds,
@@ -165,7 +169,20 @@ async function simulate(
   const without = target.kind === 'file' ? target.without : undefined;
   const found = whole === undefined ? undefined : differences(whole, campaign);
   const outcome = { target: nameOf(target), without, runnable, differences: found, campaign };
-  return { ...outcome, seconds, seedFirst, seedResults };
+  return { ...outcome, seconds, seedFirst, seedResults, recorded };
+}
+
+/** Hands over the measurements of each run of a service, so that plots need no second run. */
+function recording(runnable: Runnable, onRecorded: (recorded: Recorded) => void): Runnable {
+  if (runnable.service === undefined) return runnable;
+  return {
+    ...runnable,
+    async runAsync(seed, options) {
+      const recorded = await recordRun(runnable.scenario(seed), options);
+      onRecorded(recorded);
+      return recorded.result;
+    },
+  };
 }
 
 /** As it is written behind `sim run`. */
@@ -182,7 +199,9 @@ async function describeFailure(
 ): Promise<string> {
   const runnable = openTarget(target, WORLDS);
   const scenario = runnable.scenario(seed);
-  const result = await runnable.runAsync(seed);
+  const result = await runSeed(runnable, seed, options.signal);
+  const again = `cachectl sim run ${nameOf(target)} --seed ${seed}`;
+  if (result === undefined) return `seed ${seed} failed. For the report, run: ${again}`;
   if (result.failure === undefined) {
     return `seed ${seed} failed, but passes when repeated: the run is not deterministic`;
   }
@@ -193,7 +212,7 @@ async function describeFailure(
     // What a service expected is not explained by the last words of the cluster's parts.
     ...(result.failure.oracle === 'expectation' ? { transitions: 0 } : {}),
   });
-  return `${report}\nseed      cachectl sim run ${nameOf(target)} --seed ${seed}\n`;
+  return `${report}\nseed      ${again}\n`;
 }
 
 function reportOf(outcomes: readonly Outcome[]): Report {
