@@ -38,7 +38,9 @@ if (existsSync(sources) && !existsSync(join(root, 'node_modules'))) {
 }
 
 const servesClients = ['node', 'proxy'].includes(process.argv[2]) && process.argv[3] === 'start';
-const simulates = process.argv[2] === 'sim' && process.argv[3] === 'run';
+const simulates =
+  process.argv[2] === 'sim' &&
+  ['run', 'drill', 'explore', 'shrink', 'explain'].includes(process.argv[3]);
 const command = [fileURLToPath(import.meta.url), ...process.argv.slice(2)];
 /**
  * glibc keeps freed memory for each thread, about 10 MB in all, unless it is told otherwise at the start.

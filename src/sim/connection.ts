@@ -54,6 +54,8 @@ export class Pipe {
   #waitingBytes = 0;
   #endAfterWaiting = false;
   #isHeld = false;
+  /** Whether it is among its link's `pipes`. */
+  #isListed = false;
   #lastSentUs = -1;
   #holds = 0;
 
@@ -70,14 +72,14 @@ export class Pipe {
   }
 
   send(output: OutputBuffer): void {
-    const bytes = output.view();
-    this.tap?.(bytes);
-    if (this.#waitingBytes > 0 || this.#unreadBytes + bytes.length > WINDOW_BYTES) {
-      this.#waiting.push(bytes.slice());
-      this.#waitingBytes += bytes.length;
+    const { bytes, length } = output;
+    this.tap?.(output.view());
+    if (this.#waitingBytes > 0 || this.#unreadBytes + length > WINDOW_BYTES) {
+      this.#waiting.push(bytes.slice(0, length));
+      this.#waitingBytes += length;
       this.#fill();
     } else {
-      this.#transmit(bytes);
+      this.#transmit(bytes, length);
     }
   }
 
@@ -126,7 +128,12 @@ export class Pipe {
     this.#waiting.length = 0;
     this.#waitingBytes = 0;
     this.#isHeld = false;
+    this.#unlist();
+  }
+
+  #unlist(): void {
     this.link.pipes.delete(this);
+    this.#isListed = false;
   }
 
   #fill(): void {
@@ -137,30 +144,30 @@ export class Pipe {
       else this.#waiting[0] = first.subarray(room);
       const taken = first.subarray(0, room);
       this.#waitingBytes -= taken.length;
-      this.#transmit(taken);
+      this.#transmit(taken, taken.length);
       if (this.#waitingBytes > 0) continue;
       if (this.#endAfterWaiting) this.end('end');
       else this.#from.drained();
     }
   }
 
-  #transmit(bytes: Uint8Array): void {
+  #transmit(bytes: Uint8Array, length: number): void {
     const { from } = this.link;
     if (from.clock.aheadUs > 0) from.show();
     const now = this.#network.simulation.queue.nowUs + from.clock.aheadUs;
-    this.#unreadBytes += bytes.length;
+    this.#unreadBytes += length;
     const last = this.#underWay.at(-1);
     // Where the pipe is lost, the last piece under way is not the last that was sent.
     if (!this.isLost && last !== undefined && 'bytes' in last && this.#lastSentUs === now) {
-      this.#append(last.bytes, bytes);
+      this.#append(last.bytes, bytes, length);
       return;
     }
     this.pieces += 1;
     this.#lastSentUs = now;
-    const { dueUs, sentUs, isReset } = this.#network.schedulePiece(this, bytes.length);
-    const array = this.#network.spares.take(bytes.length);
-    copyBytes(bytes, 0, array, 0, bytes.length);
-    this.#push({ bytes: { array, length: bytes.length }, sentUs, dueUs });
+    const { dueUs, sentUs, isReset } = this.#network.schedulePiece(this, length);
+    const array = this.#network.spares.take(length);
+    copyBytes(bytes, 0, array, 0, length);
+    this.#push({ bytes: { array, length }, sentUs, dueUs });
     if (isReset) {
       this.#network.simulation.queue.schedule(0, () => {
         this.#from.fail('ECONNRESET');
@@ -169,16 +176,16 @@ export class Pipe {
     }
   }
 
-  #append(to: Bytes, bytes: Uint8Array): void {
+  #append(to: Bytes, bytes: Uint8Array, added: number): void {
     const { spares } = this.#network;
     const { array, length } = to;
-    if (length + bytes.length > array.length) {
-      to.array = spares.take(length + bytes.length);
+    if (length + added > array.length) {
+      to.array = spares.take(length + added);
       copyBytes(array, 0, to.array, 0, length);
       spares.giveBack(array);
     }
-    copyBytes(bytes, 0, to.array, length, bytes.length);
-    to.length += bytes.length;
+    copyBytes(bytes, 0, to.array, length, added);
+    to.length += added;
   }
 
   #push(piece: Piece): void {
@@ -188,7 +195,8 @@ export class Pipe {
     }
     const last = this.#underWay.at(-1);
     if (last !== undefined && last.dueUs > piece.dueUs) piece.dueUs = last.dueUs;
-    this.link.pipes.add(this);
+    if (!this.#isListed) this.link.pipes.add(this);
+    this.#isListed = true;
     this.#underWay.push(piece);
     if (this.#underWay.length === 1) this.#scheduleFirst();
   }
@@ -212,7 +220,7 @@ export class Pipe {
     if ('end' in piece) {
       this.#underWay.shift();
       this.to.arrive(piece.end);
-      link.pipes.delete(this);
+      this.#unlist();
     } else {
       this.#deliver(piece);
     }

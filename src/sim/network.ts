@@ -92,7 +92,7 @@ export class SimNetwork {
   readonly simulation: Simulation;
   readonly spares = new SpareArrays();
   readonly #stream: Stream;
-  readonly #links = new Map<string, Link>();
+  readonly #links = new Map<number, Link>();
   readonly #listening = new Map<string, Listening>();
   readonly #endpoints = new Map<SimProcess, Set<Endpoint>>();
   #ports = EPHEMERAL_PORT_FIRST;
@@ -104,7 +104,7 @@ export class SimNetwork {
   }
 
   link(from: SimProcess, to: SimProcess): Link {
-    const key = `${from.id} ${to.id}`;
+    const key = from.id * 0x8000 + to.id;
     let link = this.#links.get(key);
     if (link === undefined) {
       link = new Link(from, to);

@@ -6,12 +6,14 @@
  * no effect on the world any more, and no callback of that life is called again.
  */
 import { scryptSync } from 'node:crypto';
-import { invariant, Lag, SystemError } from '../runtime/index.ts';
-import type { Crypto, Log, Random, Runtime, Timer, Timers } from '../runtime/index.ts';
+import { invariant, SystemError } from '../runtime/index.ts';
+import type { Crypto, Log, Random, Runtime } from '../runtime/index.ts';
 import { SimClock, type ClockSettings } from './clock.ts';
 import { chooseBy, type CrashMode } from './crash-states.ts';
 import { SimDisk, type DiskCall, type DiskOutcome } from './disk.ts';
 import type { SimEvent } from './event-queue.ts';
+import type { Stream } from './keyed-random.ts';
+import { processTimers } from './process-timers.ts';
 import type { Simulation } from './simulation.ts';
 import type { SimTls } from './tls.ts';
 
@@ -59,6 +61,7 @@ export class SimProcess {
   heldUpUs = 0;
   readonly #simulation: Simulation;
   readonly #settings: ProcessSettings;
+  readonly #lateness: Stream;
   #status: 'running' | 'paused' | 'down' = 'down';
   #hasPower = true;
   #life = 0;
@@ -85,6 +88,7 @@ export class SimProcess {
     this.zone = settings.zone;
     this.#simulation = simulation;
     this.#settings = settings;
+    this.#lateness = simulation.stream('timers');
     this.clock = new SimClock(simulation.queue, settings.clock);
     this.disk = new SimDisk({
       schedule: (delayUs, run) => void this.schedule(delayUs, 'disk', run),
@@ -239,9 +243,14 @@ export class SimProcess {
 
   /** Schedules a callback in this incarnation of the process, after `delayUs` of virtual time. */
   schedule(delayUs: number, what: string, run: () => void): SimEvent {
-    const life = this.#life;
-    const { aheadUs } = this.clock;
-    return this.#simulation.queue.schedule(delayUs + aheadUs, () => this.enter(life, what, run));
+    return this.#simulation.queue.schedule(delayUs + this.clock.aheadUs, run, this, what);
+  }
+
+  /** Draws how late its next timer fires. */
+  nextLatenessUs(): number {
+    const { timerLatenessUsMax: usMax } = this.#settings;
+    this.#timers += 1;
+    return usMax === 0 ? 0 : this.#lateness.between(0, usMax, this.id, this.#timers);
   }
 
   /** Runs a callback in incarnation `life` now, or once the process is no longer paused or busy. */
@@ -302,61 +311,16 @@ export class SimProcess {
 
   #runtime(): Runtime {
     const life = this.#life;
-    const { network } = this.#simulation;
+    const { network, queue } = this.#simulation;
     return {
       clock: this.clock,
-      timers: this.#makeTimers(),
+      timers: processTimers(this, queue),
       random: this.#makeRandom(life),
       network: network.portOf(this),
       disk: this.disk,
       crypto: this.#makeCrypto(),
       processor: { usedUs: () => this.#workedUs },
       log: this.#makeLog(),
-    };
-  }
-
-  #makeTimers(): Timers {
-    const { timerLatenessUsMax } = this.#settings;
-    const lateness = this.#simulation.stream('timers');
-    const lag = new Lag();
-    return {
-      lagUs: () => lag.us(this.clock.monotonicUs()),
-      after: (delayMs, callback) => {
-        this.#timers += 1;
-        const late =
-          timerLatenessUsMax === 0
-            ? 0
-            : lateness.between(0, timerLatenessUsMax, this.id, this.#timers);
-        const delayUs = this.clock.virtualDelayUs(Math.max(0, Math.ceil(delayMs * 1000)));
-        const dueAtUs = this.clock.monotonicUs() + Math.max(0, Math.ceil(delayMs * 1000));
-        return this.#timer(delayUs + late, () => {
-          lag.note(dueAtUs, this.clock.monotonicUs());
-          callback();
-        });
-      },
-      defer: (callback) => void this.schedule(0, 'deferred', callback),
-    };
-  }
-
-  /** Goes by the clock, so that what the machine sleeps meanwhile comes on top. */
-  #timer(delayUs: number, callback: () => void): Timer {
-    const { queue } = this.#simulation;
-    const dueUs = queue.nowUs + delayUs - this.clock.stoodStillUs;
-    let event: SimEvent;
-    let isCancelled = false;
-    const fire = (): void => {
-      // It may have been due while the process was paused, and cancelled before its turn came.
-      if (isCancelled) return;
-      const leftUs = dueUs + this.clock.stoodStillUs - queue.nowUs;
-      if (leftUs > 0) event = this.schedule(leftUs, 'timer', fire);
-      else callback();
-    };
-    event = this.schedule(delayUs, 'timer', fire);
-    return {
-      cancel: () => {
-        isCancelled = true;
-        event.run = undefined;
-      },
     };
   }
 

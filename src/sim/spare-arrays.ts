@@ -10,20 +10,19 @@ const LENGTH_MIN = 256;
 const LENGTH_MAX = 64 * 1024;
 
 export class SpareArrays {
-  readonly #byLength = new Map<number, Uint8Array[]>();
+  /** By the leading zeros of their length. */
+  readonly #spare = Array.from({ length: 32 }, (): Uint8Array[] => []);
 
   /** At least so long; what is in it is anybody's. */
   take(length: number): Uint8Array {
     let size = LENGTH_MIN;
     while (size < length) size *= 2;
-    return this.#byLength.get(size)?.pop() ?? withView(new Uint8Array(size));
+    return this.#spare[Math.clz32(size)].pop() ?? withView(new Uint8Array(size));
   }
 
   giveBack(array: Uint8Array): void {
     const { length } = array;
-    if (length < LENGTH_MIN || length > LENGTH_MAX) return;
-    const spare = this.#byLength.get(length);
-    if (spare === undefined) this.#byLength.set(length, [array]);
-    else spare.push(array);
+    const isOwn = length >= LENGTH_MIN && length <= LENGTH_MAX && (length & (length - 1)) === 0;
+    if (isOwn) this.#spare[Math.clz32(length)].push(array);
   }
 }

@@ -18,7 +18,8 @@ export class CommandTable {
     const size = 2 ** Math.ceil(Math.log2(commands.length * 4));
     this.#mask = size - 1;
     this.#slots = Array.from({ length: size }, () => undefined);
-    this.#names = Array.from({ length: size }, () => new Uint8Array(0));
+    const none = new Uint8Array(0);
+    this.#names = this.#slots.map(() => none);
     for (const command of this.commands) this.#add(command);
   }
 

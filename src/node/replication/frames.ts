@@ -46,6 +46,7 @@ import {
   RequestReader,
   writeArrayHeader,
   writeBulk,
+  writeBulkInteger,
   writeBulkPieces,
   writeBulkText,
 } from '../../resp/index.ts';
@@ -67,6 +68,8 @@ const ARGUMENT_COUNT_MAX = 64 * 1024;
 /** Under load nearly each frame is cut somewhere: memory of its own would call the collector. */
 const CARRY_BYTES_KEPT = 512 * 1024;
 const LINE_END_BYTES = 2;
+/** No frame has so long a name. */
+const NAME_BYTES_MAX = 32;
 /** What is given in pieces arrives as one. */
 export type FrameArgument = string | number | Uint8Array | readonly Uint8Array[];
 
@@ -75,13 +78,14 @@ export function writeFrame(out: OutputBuffer, args: readonly [string, ...FrameAr
   writeArrayHeader(out, args.length + 1);
   let start = 0;
   for (const arg of args) {
-    if (arg instanceof Uint8Array) writeBulk(out, arg);
-    else if (typeof arg === 'object') writeBulkPieces(out, arg);
-    else writeBulkText(out, String(arg));
+    if (typeof arg === 'number' && Number.isSafeInteger(arg)) writeBulkInteger(out, arg);
+    else if (typeof arg !== 'object') writeBulkText(out, String(arg));
+    else if (arg instanceof Uint8Array) writeBulk(out, arg);
+    else writeBulkPieces(out, arg);
     if (start === 0) start = out.length - LINE_END_BYTES - args[0].length;
   }
   const end = out.length - LINE_END_BYTES;
-  writeBulkText(out, String(checksumOf(out.bytes, start, end, args.length)));
+  writeBulkInteger(out, checksumOf(out.bytes, start, end, args.length));
 }
 
 /** A frame that has arrived; good until the handler returns. */
@@ -130,7 +134,10 @@ export class Frame {
     const { argumentBytes, starts, ends } = this.#request;
     const said = parseSmallInteger(argumentBytes, starts[count], ends[count]);
     if (said !== checksumOf(argumentBytes, starts[0], ends[count - 1], count)) return false;
-    this.name = this.text(0);
+    this.name = '';
+    // Decoding a view of so few bytes costs more than all other checks of a short frame.
+    const end = Math.min(ends[0], starts[0] + NAME_BYTES_MAX);
+    for (let at = starts[0]; at < end; at++) this.name += String.fromCharCode(argumentBytes[at]);
     return true;
   }
 }

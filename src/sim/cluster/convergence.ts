@@ -5,7 +5,6 @@
  */
 import {
   isMoveOver,
-  nodeIdOfName,
   replicaSet,
   takesShards,
   type Move,
@@ -50,10 +49,10 @@ export class Convergence {
     }
     const moving = [...state.moves.values()].find((move) => !isMoveOver(move));
     if (moving !== undefined) return this.#moveInWords(moving);
-    const takers = living.filter((process) => {
-      const record = state.nodes.get(nodeIdOfName(process.name));
-      return record !== undefined && takesShards(record);
-    });
+    const willing = [...state.nodes.values()]
+      .filter(takesShards)
+      .map(({ id }) => this.#byId.get(id));
+    const takers = living.filter((process) => willing.includes(process));
     for (const shard of map.shards) {
       const missing = this.#shardPending(shard, settings.replicas + 1, { takers, living });
       if (missing !== undefined) return `shard ${shard.id} ${missing}`;

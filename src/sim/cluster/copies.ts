@@ -43,7 +43,8 @@ export function has({ parts, end }: Extent, { epoch, offset }: StreamPosition): 
 
 /** Whether it ends in a later epoch, or later in the same. */
 export function isFurther(one: Extent, other: Extent): boolean {
-  const [epoch, otherEpoch] = [one, other].map(({ parts }) => parts.at(-1)?.epoch ?? 0);
+  const epoch = one.parts.at(-1)?.epoch ?? 0;
+  const otherEpoch = other.parts.at(-1)?.epoch ?? 0;
   return epoch === otherEpoch ? one.end > other.end : epoch > otherEpoch;
 }
 

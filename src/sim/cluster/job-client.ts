@@ -41,11 +41,13 @@ export abstract class JobClient {
   readonly key: string;
   readonly account: Account;
   protected readonly options: JobOptions;
+  readonly #keyId: string;
 
   constructor(options: JobOptions, what: string) {
     this.options = options;
     this.account = options.account;
     this.key = `${options.name}:${what}`;
+    this.#keyId = `${options.account.number}/${this.key}`;
   }
 
   /** The program of its process, beside others. */
@@ -74,9 +76,14 @@ export abstract class JobClient {
   protected newWrite(value: string | undefined): TrackedWrite {
     const { account, simulation } = this.options;
     return {
-      ...{ value, calledAtUs: simulation.queue.nowUs, returnedAtUs: undefined, isRefused: false },
-      ...{ promised: account.promised, keyId: `${account.number}/${this.key}` },
-      ...{ place: undefined, loss: undefined },
+      value,
+      calledAtUs: simulation.queue.nowUs,
+      returnedAtUs: undefined,
+      isRefused: false,
+      promised: account.promised,
+      keyId: this.#keyId,
+      place: undefined,
+      loss: undefined,
     };
   }
 

@@ -36,6 +36,8 @@ interface Entry {
 
 export class JobStream extends JobClient {
   readonly #added = new Map<string, Job>();
+  /** The ids of the added jobs that may not have been both taken and read yet. */
+  readonly #needed = new Map<string, string>();
   /** When each was given to the group as a new one. */
   readonly #given = new Map<string, TrackedWrite[]>();
   readonly #taken = new Set<string>();
@@ -82,6 +84,7 @@ export class JobStream extends JobClient {
       if (id !== undefined) {
         this.acknowledge(write);
         this.#added.set(job, { write, id });
+        this.#needed.set(job, id);
       }
       goOn();
     });
@@ -153,9 +156,9 @@ export class JobStream extends JobClient {
   /** The first id that somebody has not had yet, for all that is known. */
   #neededFrom(): string {
     let first = compare(this.#readUpTo, this.#takenUpTo) < 0 ? this.#readUpTo : this.#takenUpTo;
-    for (const [job, { id }] of this.#added) {
-      const isNeeded = !this.#taken.has(job) || !this.#read.has(job);
-      if (isNeeded && compare(id, first) < 0) first = id;
+    for (const [job, id] of this.#needed) {
+      if (this.#taken.has(job) && this.#read.has(job)) this.#needed.delete(job);
+      else if (compare(id, first) < 0) first = id;
     }
     return first;
   }
@@ -204,7 +207,7 @@ export class JobStream extends JobClient {
       if (why !== undefined) return `${job} of ${this.key} was given as a new one twice: ${why}`;
     }
     for (const [job, { write, id }] of this.#added) {
-      if (this.#isBehind(job, id)) continue;
+      if ((this.#taken.has(job) && this.#read.has(job)) || this.#isBehind(job, id)) continue;
       const missed = [
         { what: 'given to nobody', had: this.#taken, seen: this.#emptied },
         { what: 'not read', had: this.#read, seen: this.#ended },
@@ -231,10 +234,12 @@ function entriesIn(reply: Reply): Entry[] {
 }
 
 function compare(one: string, other: string): number {
-  const [ms, number] = one.split('-').map(Number);
-  const [otherMs, otherNumber] = other.split('-').map(Number);
-  return ms - otherMs || number - otherNumber;
+  return (
+    Number.parseInt(one, 10) - Number.parseInt(other, 10) || sequenceOf(one) - sequenceOf(other)
+  );
 }
+
+const sequenceOf = (id: string): number => Number(id.slice(id.indexOf('-') + 1));
 
 const numberOf = (job: string): number => Number(job.split('.')[1]);
 

@@ -6,6 +6,7 @@ export interface JudgedNode {
   readonly engine: Engine;
   /** Undefined: the node stands alone. */
   readonly cluster: Cluster | undefined;
+  readonly stats: { readonly evicted: number };
   /** Has it look at its clock. */
   beginBatch(): void;
 }

@@ -29,8 +29,10 @@ interface Seen {
 
 export class Ledger implements NodesView {
   readonly #simulation: Simulation;
-  readonly #judges = new Map<ShardId, ShardJudge>();
-  readonly #seen = new Map<SimProcess, Map<ShardId, Seen>>();
+  /** By shard. */
+  readonly #judges: Array<ShardJudge | undefined> = [];
+  /** By process and shard. */
+  readonly #seen: Array<Array<Seen | undefined> | undefined> = [];
   readonly #nodes: ReadonlyMap<SimProcess, JudgedNode>;
   readonly #ids: ReadonlyMap<SimProcess, NodeId>;
   readonly #down = new Set<NodeId>();
@@ -47,9 +49,7 @@ export class Ledger implements NodesView {
   }
 
   judgeOf(shard: ShardId): ShardJudge {
-    let judge = this.#judges.get(shard);
-    if (judge === undefined) this.#judges.set(shard, (judge = new ShardJudge(shard, this)));
-    return judge;
+    return (this.#judges[shard] ??= new ShardJudge(shard, this));
   }
 
   nowUs(): number {
@@ -82,7 +82,8 @@ export class Ledger implements NodesView {
   #copyOf(process: SimProcess, held: HeldShard): Copy {
     const node = this.#ids.get(process);
     invariant(node !== undefined, 'only nodes have copies');
-    return { node, process, life: process.life, ...extentOf(held) };
+    const { parts, end } = extentOf(held);
+    return { node, process, life: process.life, parts, end };
   }
 
   nodeDown(node: NodeId, isDown: boolean): void {
@@ -91,22 +92,21 @@ export class Ledger implements NodesView {
       return;
     }
     this.#down.add(node);
-    for (const judge of this.#judges.values()) judge.declaredDead(node);
+    for (const judge of this.#judges) judge?.declaredDead(node);
   }
 
   /** A node has taken a step. */
   stepped(process: SimProcess, node: JudgedNode, isOpen: boolean): void {
     const { cluster } = node;
     if (cluster === undefined) return;
-    let seen = this.#seen.get(process);
-    if (seen === undefined) this.#seen.set(process, (seen = new Map<ShardId, Seen>()));
+    const seen = (this.#seen[process.id] ??= []);
     for (const held of cluster.replication.shards) {
-      const last = seen.get(held.id);
+      const last = seen[held.id];
       const known = last?.held === held ? last : undefined;
       let lead = known?.lead;
       if (known === undefined || isChanged(held, known)) {
         lead = this.#look(process, held, known);
-        seen.set(held.id, {
+        seen[held.id] = {
           held,
           lead,
           end: held.backlog.end,
@@ -116,7 +116,7 @@ export class Ledger implements NodesView {
           history: held.history,
           freshAtUs: held.freshAtUs,
           kept: keptOf(held, known),
-        });
+        };
       }
       if (isOpen && lead !== undefined) this.judgeOf(held.id).served(lead);
     }
@@ -127,7 +127,7 @@ export class Ledger implements NodesView {
     // It may have been killed in the middle of a step, with what it wrote in it acknowledged.
     const node = this.#nodes.get(process);
     if (node !== undefined) this.stepped(process, node, node.cluster?.isOpenNow() === true);
-    this.#seen.delete(process);
+    this.#seen[process.id] = undefined;
     this.#stopping.delete(process);
     for (const held of node?.cluster?.replication.shards ?? []) {
       if (held.isWhole) this.judgeOf(held.id).lookAt(this.#copyOf(process, held));
@@ -169,24 +169,21 @@ export class Ledger implements NodesView {
     const clockUs = this.#nodes.get(process)?.cluster?.clockUs() ?? 0;
     const staleUs = clockUs - freshAtUs;
     const freshUs = this.nowUs() - staleUs / (1 - DRIFT_PPM_MAX / 1_000_000);
-    // By its own clock, or by what a primary said that did not know that it was none.
-    if (misledUntilUs(this.#simulation.processes) > freshUs) return;
     const position = { epoch: history.epoch, offset: backlog.end };
-    for (const lacked of this.judgeOf(id).streams.lackedAt(position)) {
-      if (lacked.atUs >= freshUs) continue;
-      const [behind, says] = [this.nowUs() - lacked.atUs, staleUs].map((us) =>
-        Math.round(us / 1000),
-      );
-      const sentence = `${process.name} says that its copy of shard ${id} is ${says} ms behind, and it is ${behind} ms`;
-      throw new OracleViolation('staleness', sentence);
-    }
+    const lacked = this.judgeOf(id).streams.lackedAt(position, freshUs);
+    // By its own clock, or by what a primary said that did not know that it was none.
+    if (lacked === undefined || misledUntilUs(this.#simulation.processes) > freshUs) return;
+    const [behind, says] = [this.nowUs() - lacked.atUs, staleUs].map((us) => Math.round(us / 1000));
+    const sentence = `${process.name} says that its copy of shard ${id} is ${says} ms behind, and it is ${behind} ms`;
+    throw new OracleViolation('staleness', sentence);
   }
 
   #callOut(held: HeldShard, known: Seen): void {
     const { role, epoch, epochMin, isWhole, history, followers, backlog } = held;
     const simulation = this.#simulation;
     if (role === 'primary') {
-      const isCopying = [...followers.values()].some((of) => !of.isCaughtUp && of.copiedBytes > 0);
+      let isCopying = false;
+      for (const of of followers.values()) isCopying ||= !of.isCaughtUp && of.copiedBytes > 0;
       const isWritten = known.lead !== undefined && backlog.end > known.end;
       const point = 'cluster: a full copy is made while writes go on';
       simulation.sometimes(isCopying && isWritten, point);

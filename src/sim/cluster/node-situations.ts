@@ -1,6 +1,5 @@
 /** Calls out what nodes come to: points that campaigns must reach, and signals that faults wait for. */
 import { DUTY, type Cluster } from '../../node/index.ts';
-import type { SimClock } from '../clock.ts';
 import type { SimProcess } from '../process.ts';
 import type { Simulation } from '../simulation.ts';
 
@@ -10,15 +9,25 @@ interface WatchedNode {
   readonly stats: { readonly errorsByCode: ReadonlyMap<string, number> };
 }
 
+/** A node when it was last looked at. */
+interface Seen {
+  isOpen: boolean;
+  stoodStillUs: number;
+  /** The shards that it held back. */
+  frozen: string;
+  /** How often it has told clients that the cluster is down. */
+  refusals: number;
+}
+
+function unseen(stoodStillUs: number): Seen {
+  return { isOpen: false, stoodStillUs, frozen: '', refusals: 0 };
+}
+
 export class NodeSituations {
   readonly #simulation: Simulation;
   readonly #leader: () => SimProcess | undefined;
-  /** Who served as a primary, when it was last looked at. */
-  readonly #wasOpen = new Map<SimProcess, boolean>();
-  readonly #sleptUs = new Map<SimClock, number>();
-  readonly #wasFrozen = new Map<SimProcess, string>();
-  /** How often a node has told clients that the cluster is down. */
-  readonly #refusals = new Map<SimProcess, number>();
+  /** By process. */
+  readonly #seen: Array<Seen | undefined> = [];
 
   constructor(simulation: Simulation, leader: () => SimProcess | undefined) {
     this.#simulation = simulation;
@@ -29,30 +38,29 @@ export class NodeSituations {
   stepped(process: SimProcess, node: WatchedNode, isOpen: boolean): void {
     const { cluster } = node;
     if (cluster === undefined) return;
-    this.#lookAtRefusals(process, node);
-    const wasOpen = this.#wasOpen.get(process) ?? false;
-    this.#wasOpen.set(process, isOpen);
+    const seen = (this.#seen[process.id] ??= unseen(0));
+    this.#lookAtRefusals(seen, node);
+    const wasOpen = seen.isOpen;
+    seen.isOpen = isOpen;
     if (wasOpen && !isOpen && cluster.routing.duties.includes(DUTY.primary)) {
       this.#simulation.reachable('cluster: a primary’s lease runs out');
     }
     if (isOpen && !cluster.hasLeader() && cluster.routing.duties.includes(DUTY.primary)) {
       this.#simulation.reachable('cluster: a primary serves without a leader');
     }
-    this.#lookAtSleep(process, cluster, isOpen);
-    this.#lookAtFreezes(process, cluster);
+    this.#lookAtSleep(seen, process, cluster, isOpen);
+    this.#lookAtFreezes(seen, process, cluster);
   }
 
   /** To be told of each node that has ended. */
   forget(process: SimProcess): void {
-    this.#wasOpen.delete(process);
-    this.#wasFrozen.delete(process);
-    this.#refusals.delete(process);
+    this.#seen[process.id] = unseen(this.#seen[process.id]?.stoodStillUs ?? 0);
   }
 
-  #lookAtRefusals(process: SimProcess, { stats, cluster }: WatchedNode): void {
+  #lookAtRefusals(seen: Seen, { stats, cluster }: WatchedNode): void {
     const refusals = stats.errorsByCode.get('CLUSTERDOWN') ?? 0;
-    if (refusals === (this.#refusals.get(process) ?? 0)) return;
-    this.#refusals.set(process, refusals);
+    if (refusals === seen.refusals) return;
+    seen.refusals = refusals;
     // One that has just started knows of nobody, and says so.
     this.#simulation.sometimes(
       cluster?.routing.map.epoch !== 0,
@@ -60,21 +68,21 @@ export class NodeSituations {
     );
   }
 
-  #lookAtSleep({ clock }: SimProcess, { routing }: Cluster, isOpen: boolean): void {
-    if (clock.stoodStillUs === (this.#sleptUs.get(clock) ?? 0)) return;
-    this.#sleptUs.set(clock, clock.stoodStillUs);
+  #lookAtSleep(seen: Seen, { clock }: SimProcess, { routing }: Cluster, isOpen: boolean): void {
+    if (clock.stoodStillUs === seen.stoodStillUs) return;
+    seen.stoodStillUs = clock.stoodStillUs;
     if (!routing.duties.includes(DUTY.primary)) return;
     const point = isOpen ? 'and does not know that it slept' : 'and its lease is over';
     this.#simulation.reachable(`cluster: a primary wakes, ${point}`);
   }
 
-  #lookAtFreezes(process: SimProcess, { routing, states, replication }: Cluster): void {
+  #lookAtFreezes(seen: Seen, process: SimProcess, { routing, states, replication }: Cluster): void {
     let frozen = '';
     for (const held of replication.shards) {
       if (held.isFrozen && held.role === 'primary' && states.isReady(held.id))
         frozen += `${held.id} `;
     }
-    const before = this.#wasFrozen.get(process) ?? '';
+    const before = seen.frozen;
     if (frozen !== '') {
       const leader = this.#leader();
       this.#simulation.sometimes(
@@ -83,7 +91,7 @@ export class NodeSituations {
       );
     }
     if (frozen === before) return;
-    this.#wasFrozen.set(process, frozen);
+    seen.frozen = frozen;
     this.#simulation.note(process, frozen === '' ? 'holds nothing back' : `holds back ${frozen}`);
     if (frozen.length > before.length) {
       this.#simulation.reachable('cluster: a shard is held back');

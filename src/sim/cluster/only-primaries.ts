@@ -13,8 +13,8 @@ import { LEASE_US_MAX } from './scenario.ts';
 export class OnlyPrimaries {
   readonly #simulation: Simulation;
   readonly #nodes: ReadonlyMap<SimProcess, JudgedNode>;
-  /** By shard: 1 where the node serves it, and nobody else did when it began. */
-  readonly #compared = new Map<SimProcess, Uint8Array>();
+  /** By process and shard: 1 where the node serves it, and nobody else did when it began. */
+  readonly #compared: Array<Uint8Array | undefined> = [];
 
   constructor(simulation: Simulation, nodes: ReadonlyMap<SimProcess, JudgedNode>) {
     this.#simulation = simulation;
@@ -24,14 +24,14 @@ export class OnlyPrimaries {
   /** @throws {OracleViolation} where another node serves what this one has begun to serve */
   stepped(process: SimProcess, cluster: Cluster, isOpen: boolean): void {
     if (!isOpen || this.#isMisled(process)) {
-      this.#compared.delete(process);
+      this.forget(process);
       return;
     }
     const { duties } = cluster.routing;
-    let compared = this.#compared.get(process);
+    let compared = this.#compared[process.id];
     if (compared?.length !== duties.length) {
       compared = new Uint8Array(duties.length);
-      this.#compared.set(process, compared);
+      this.#compared[process.id] = compared;
     }
     for (let shard = 0; shard < duties.length; shard += 1) {
       if (duties[shard] !== DUTY.primary) compared[shard] = 0;
@@ -41,7 +41,7 @@ export class OnlyPrimaries {
 
   /** To be told of each node that has ended. */
   forget(process: SimProcess): void {
-    this.#compared.delete(process);
+    this.#compared[process.id] = undefined;
   }
 
   /** 0 while both have to be compared again: the other one serves it, and cannot know better. */
@@ -51,7 +51,7 @@ export class OnlyPrimaries {
       if (other === process || cluster?.routing.duties[shard] !== DUTY.primary) continue;
       if (this.#isMisled(other)) {
         compared = 0;
-        this.#compared.delete(other);
+        this.forget(other);
       } else if (cluster.isOpenNow()) {
         const epochs = `${routing.map.epoch} and ${cluster.routing.map.epoch}`;
         throw new OracleViolation(

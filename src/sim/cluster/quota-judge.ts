@@ -67,9 +67,10 @@ export class QuotaJudge {
   }
 
   /** A node has taken a step. */
-  stepped({ name }: SimProcess, { cluster, engine }: JudgedNode): void {
+  stepped({ name }: SimProcess, { cluster, engine, stats }: JudgedNode): void {
     for (const tenant of cluster?.tenants.all() ?? []) {
       if (tenant.connections >= tenant.connectionsMax) this.#lookAtCrowd(tenant);
+      if (stats.evicted === 0 && tenant.refused === 0) continue;
       const now = { evicted: evictedOf(tenant), refused: tenant.refused };
       const before = this.#seen.get(tenant) ?? { evicted: 0, refused: 0 };
       if (now.evicted === before.evicted && now.refused === before.refused) continue;

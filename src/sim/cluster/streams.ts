@@ -13,6 +13,8 @@ export interface Effect extends StreamPosition {
   readonly keyId: string | undefined;
   readonly value: string | undefined;
   readonly atUs: number;
+  /** The latest `atUs` of the shard so far: a node that runs a script is ahead of the others. */
+  readonly latestUs: number;
 }
 
 /** Where a write is in the stream. */
@@ -33,23 +35,34 @@ export class ShardStreams {
   /** By epoch. */
   readonly #reached = new Map<Epoch, Map<SimProcess, number>>();
   readonly #reader = new EffectReader();
+  #latestUs = 0;
 
   /** Reads what the primary has written from that offset on. */
   read({ epoch, backlog }: HeldShard, from: number, atUs: number): void {
+    const latestUs = (this.#latestUs = Math.max(this.#latestUs, atUs));
     let offset = from;
     while (offset < backlog.end && backlog.read(offset)) {
       const { readBytes, readStart, readEnd } = backlog;
+      const bytes = Buffer.from(readBytes.buffer, readBytes.byteOffset, readBytes.length);
       let at = readStart;
       while (at < readEnd) {
         const next = this.#reader.next(readBytes, at, readEnd);
         offset += next - at;
         at = next;
-        this.#add({ epoch, offset, atUs, ...changeAt(this.#reader, readBytes) });
+        const { keyId, value } = changeAt(this.#reader, bytes);
+        this.#add({ epoch, offset, atUs, latestUs, keyId, value });
       }
     }
     // Nobody follows, or others' effects have taken its place in the backlog since.
     if (offset < backlog.end) {
-      this.#unseen = { epoch, offset: backlog.end, atUs, keyId: undefined, value: undefined };
+      this.#unseen = {
+        epoch,
+        offset: backlog.end,
+        atUs,
+        latestUs,
+        keyId: undefined,
+        value: undefined,
+      };
       this.#add(this.#unseen);
     }
   }
@@ -61,39 +74,43 @@ export class ShardStreams {
 
   find(keyId: string, { value, calledAtUs }: KeyWrite): Place | undefined {
     const effects = this.effectsOf(keyId);
-    const since = effects.filter((effect) => effect.value === value && effect.atUs >= calledAtUs);
-    const own = since.at(-1);
+    const since: Effect[] = [];
+    for (let i = effects.length - 1; i >= 0 && effects[i].latestUs >= calledAtUs; i -= 1) {
+      if (effects[i].atUs >= calledAtUs && effects[i].value === value) since.push(effects[i]);
+    }
+    const own = since.at(0);
     // Of what several clients take from a queue, nobody can tell whose is which.
     const isSure = value !== undefined || since.length === 1;
-    if (own !== undefined) return { ...own, kind: isSure ? 'own' : 'unseen' };
+    if (own !== undefined) return placeOf(own, isSure ? 'own' : 'unseen');
     const before = value === undefined ? effects.at(-1) : undefined;
     // What a deletion rests on may be in a part that nobody saw, too.
     const fromUs = Math.min(calledAtUs, before?.atUs ?? Infinity);
     if (this.#unseen !== undefined && this.#unseen.atUs >= fromUs) {
-      return { ...this.#unseen, kind: 'unseen' };
+      return placeOf(this.#unseen, 'unseen');
     }
-    return before && { ...before, kind: 'before' };
+    return before && placeOf(before, 'before');
   }
 
   effectsOf(keyId: string): readonly Effect[] {
     return this.#byKey.get(keyId) ?? [];
   }
 
-  /** The first effect that a copy at this position lacks, of each stream from its epoch on. */
-  *lackedAt(position: StreamPosition): Iterable<Effect> {
+  /** An effect from before `beforeUs` that is the first of its epoch which a copy at this position lacks. */
+  lackedAt(position: StreamPosition, beforeUs: number): Effect | undefined {
     for (const [epoch, effects] of this.#byEpoch) {
       if (epoch < position.epoch) continue;
       const from = epoch === position.epoch ? position.offset : 0;
       const first = firstAfter(effects, from);
-      if (first !== undefined) yield first;
+      if (first !== undefined && first.atUs < beforeUs) return first;
     }
+    return undefined;
   }
 
   /** The process has, or has had, the stream of that epoch up to there. */
   reached(process: SimProcess, { epoch, offset }: StreamPosition): void {
-    const reached = this.#reached.get(epoch) ?? new Map<SimProcess, number>();
-    this.#reached.set(epoch, reached);
-    reached.set(process, Math.max(reached.get(process) ?? 0, offset));
+    let reached = this.#reached.get(epoch);
+    if (reached === undefined) this.#reached.set(epoch, (reached = new Map<SimProcess, number>()));
+    if (offset > (reached.get(process) ?? -1)) reached.set(process, offset);
   }
 
   /** Those that have had it as a part of that epoch's stream. */
@@ -110,6 +127,10 @@ export class ShardStreams {
   }
 }
 
+function placeOf({ epoch, offset, atUs }: Effect, kind: Place['kind']): Place {
+  return { epoch, offset, atUs, kind };
+}
+
 /** Searched from the end, where it is as a rule. */
 function firstAfter(effects: readonly Effect[], offset: number): Effect | undefined {
   let first = effects.length;
@@ -117,16 +138,17 @@ function firstAfter(effects: readonly Effect[], offset: number): Effect | undefi
   return effects.at(first);
 }
 
-function changeAt(reader: EffectReader, bytes: Uint8Array): Pick<Effect, 'keyId' | 'value'> {
+function changeAt(reader: EffectReader, bytes: Buffer): Pick<Effect, 'keyId' | 'value'> {
   const { namespace, keyStart, keyLength, valueStart, valueLength } = reader;
   const keyId = `${namespace}/${text(bytes, keyStart, keyLength)}`;
   if (reader.isEdit) return { keyId, value: elementIn(bytes, valueStart, valueLength) };
   return { keyId, value: reader.isRemoval ? undefined : text(bytes, valueStart, valueLength) };
 }
 
+const edits = new JournalReader();
+
 /** What was written into a collection: see `key-commands.ts`. */
-function elementIn(bytes: Uint8Array, start: number, length: number): string | undefined {
-  const edits = new JournalReader();
+function elementIn(bytes: Buffer, start: number, length: number): string | undefined {
   edits.begin(bytes, start, start + length);
   let value: string | undefined;
   while (edits.next()) {
@@ -149,8 +171,8 @@ function entryIn(element: string): string | undefined {
   return element.startsWith('\0') ? /c\d+\.\d+(?:\.x*)?$/.exec(element)?.[0] : undefined;
 }
 
-function text(bytes: Uint8Array, start: number, length: number): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString('latin1');
+function text(bytes: Buffer, start: number, length: number): string {
+  return bytes.toString('latin1', start, start + length);
 }
 
 function listOf<Key, Item>(lists: Map<Key, Item[]>, key: Key): Item[] {
