@@ -1,6 +1,6 @@
 /**
  * The rules that keep two primaries of one shard from acting at one time, one function each:
- * docs/one-primary.md is the argument.
+ * docs/one-primary.md is the argument. The last two keep a tenant below its quota from being refused.
  *
  * They are given to the controller as one object, so that a test can put a mistake in the place of
  * one and see whether the oracles notice. Production knows `CONTROLLER_RULES` alone.
@@ -61,6 +61,10 @@ export interface ControllerRules {
   mayJoin(report: ShardReport, shard: Shard, silentMs: number): boolean;
   /** The target of a planned switch has all that its predecessor ever acknowledged. */
   hasAll(reached: ShardPosition, final: ShardPosition): boolean;
+  /** A proxy's weight when spare quota is divided; that of a node is the shards that it leads. */
+  proxyWeight(shardsLed: number, primaries: number): number;
+  /** How many times its demand a member is given beyond it, of a quota that allows `times`. */
+  quotaHeadroom(times: number): number;
 }
 
 /** What is left to be sent while writes are held back, at most. */
@@ -94,4 +98,8 @@ export const CONTROLLER_RULES: ControllerRules = Object.freeze({
     lagMs <= JOIN_LAG_MS + silentMs,
   hasAll: (reached: ShardPosition, final: ShardPosition) =>
     reached.epoch === final.epoch && reached.offset >= final.offset,
+  // Requests are counted where the client is connected: as much as an average primary.
+  proxyWeight: (shardsLed: number, primaries: number) =>
+    Math.ceil(shardsLed / Math.max(1, primaries)),
+  quotaHeadroom: (times: number) => times,
 });

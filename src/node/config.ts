@@ -4,6 +4,19 @@ import type { ClusterOptions } from './cluster/cluster-options.ts';
 import type { WarmRestartOptions } from './persistence/rules.ts';
 import type { NodeSettings } from './settings.ts';
 
+/** Replaced by tests, which put mistakes in their place. */
+export interface NodeRules {
+  /** Whether a transaction or script is admitted as a whole when memory is short. */
+  checksMemoryOnce(): boolean;
+  /** Whether a change of rights also reaches subscribed and blocked clients. */
+  reviewsRights(): boolean;
+}
+
+export const NODE_RULES: NodeRules = Object.freeze({
+  checksMemoryOnce: () => true,
+  reviewsRights: () => true,
+});
+
 /** What is given once, when the node starts. */
 export interface NodeOptions {
   listen: Address;
@@ -35,6 +48,7 @@ export interface NodeOptions {
   warmRestart?: WarmRestartOptions;
   /** Absent: the node stands alone, and owns all slots. */
   cluster?: ClusterOptions;
+  rules?: Partial<NodeRules>;
 }
 
 /** Told once, with the error where the node cannot listen, and the address that it is about. */

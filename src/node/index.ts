@@ -47,7 +47,7 @@ export type { Call, Command } from './command/index.ts';
 export { slotIn } from './slots.ts';
 export { describeNode } from './monitoring/info.ts';
 export { NO_SLOT } from './command/transaction.ts';
-export type { NodeOptions } from './config.ts';
+export type { NodeOptions, NodeRules } from './config.ts';
 export type { Session } from './connection/index.ts';
 export type { Front, FrontCounts, MakeFront } from './front.ts';
 export { DATABASES_MAX } from './tenants/database-numbers.ts';

@@ -33,7 +33,7 @@ import {
   type RequestArguments,
 } from './command/index.ts';
 import { COMMANDS } from './commands/index.ts';
-import type { NodeOptions, Started } from './config.ts';
+import { NODE_RULES, type NodeOptions, type NodeRules, type Started } from './config.ts';
 import {
   BlockedClients,
   ClientMemory,
@@ -95,6 +95,7 @@ const DRAIN_LOOK_MS = 10;
 export class CacheNode implements NodeParts {
   readonly runtime: Runtime;
   readonly options: NodeOptions;
+  readonly rules: NodeRules;
   readonly settings: NodeSettings;
   readonly engine: Engine;
   readonly table = new CommandTable(COMMANDS.map((spec) => commandOf(spec, this)));
@@ -163,6 +164,7 @@ export class CacheNode implements NodeParts {
   ) {
     this.runtime = runtime;
     this.options = options;
+    this.rules = { ...NODE_RULES, ...options.rules };
     this.settings = { ...NODE_SETTINGS, ...options.settings };
     this.requestLimits = requestLimits(this.settings);
     this.processFacts = processFacts;
@@ -330,7 +332,7 @@ export class CacheNode implements NodeParts {
   }
 
   rightsChanged(session: Session): void {
-    reviewRights(this, session);
+    if (this.rules.reviewsRights()) reviewRights(this, session);
   }
 
   /** Reads the clock, once for all requests of a batch and all batches of a turn. */

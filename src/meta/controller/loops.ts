@@ -43,7 +43,7 @@ export function makeLoops(
     new MoveLoop(rules),
     new RepairLoop(),
     new LeaseLengthLoop(times, rules),
-    new QuotaLoop(times),
+    new QuotaLoop(times, rules),
     new RolloutLoop(),
     new WitnessLoop(detailsOf),
   ];

@@ -15,6 +15,7 @@ import type { Transaction } from './transaction.ts';
 
 export interface MemoryCheckHost {
   readonly engine: Engine;
+  readonly rules: { checksMemoryOnce(): boolean };
   readonly settings: { readonly valueBytesMax: number };
   /** Undefined: the node is standalone. */
   readonly cluster: { readonly routing: { isPrimaryOf(slot: number): boolean } } | undefined;
@@ -91,6 +92,7 @@ export class MemoryCheck {
 
   /** To be called after `admitsTransaction`. */
   beginTransaction({ domain }: Call, transaction: Transaction): void {
+    if (!this.#node.rules.checksMemoryOnce()) return;
     const isDecided = transaction.deniesOom || transaction.growthBytes === 0;
     this.#state = isDecided ? 'admitted' : 'undecided';
     this.#expectedBytes = expectedOf(domain, transaction);
@@ -99,6 +101,7 @@ export class MemoryCheck {
 
   /** For a script outside a transaction. */
   beginScript(call: Call): void {
+    if (!this.#node.rules.checksMemoryOnce()) return;
     const { command } = call;
     this.#state = 'undecided';
     this.#expectedBytes = command ? this.growthOf(call, command) : 0;

@@ -90,12 +90,15 @@ export interface ReplicationOptions extends ApplierOptions {
 export interface ReplicationRules extends SourceRules, FollowerRules {
   /** Whether a removal goes into the stream. */
   streamsRemoval(held: HeldShard): boolean;
+  /** Whether a replica keeps its old data until a full sync can replace it. */
+  buffersSync(): boolean;
 }
 
 const REPLICATION_RULES: ReplicationRules = Object.freeze({
   ...SOURCE_RULES,
   ...FOLLOWER_RULES,
   streamsRemoval: () => true,
+  buffersSync: () => true,
 });
 
 /** How to reach the nodes that the map names. */
@@ -117,10 +120,7 @@ export class Replication {
   readonly #rules: ReplicationRules;
   readonly #pool: BacklogPool;
   readonly #held = new Map<ShardId, HeldShard>();
-  readonly #bySlot: Array<HeldShard | undefined> = Array.from(
-    { length: SLOT_COUNT },
-    () => undefined,
-  );
+  readonly #bySlot = new Array<HeldShard | undefined>(SLOT_COUNT).fill(undefined);
   readonly #sources = new Set<SourceLink>();
   /** What this node's commands change goes here. */
   readonly writer: StreamWriter;
@@ -148,6 +148,7 @@ export class Replication {
     const data = new ShardData(options, {
       isPrimary: (shard) => this.#held.get(shard)?.role === 'primary',
       onCleared: (held) => this.onCleared?.(held),
+      buffersSync: () => this.#rules.buffersSync(),
     });
     this.#data = data;
     this.#sourceHost = {

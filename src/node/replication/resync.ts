@@ -29,6 +29,8 @@ const SLICES_A_TURN = 16;
 export interface ResyncHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'log'>;
   readonly spaces: KeySpaces;
+  /** See `ReplicationRules.buffersSync`. */
+  readonly isBuffered: boolean;
   apply(effects: Uint8Array, start: number, end: number): void;
   /** Removes the old records that the sync has not replaced. */
   prune(done: () => void): void;
@@ -68,7 +70,7 @@ export class Resync {
     this.#buffer.appendFrom(effects, start, end);
     this.#unfinished.scan(effects, start, end);
     if (this.#unfinished.isEmpty) this.#finished = this.#buffer.end;
-    if (this.#state === 'receiving') this.#commitForMemory();
+    if (this.#state === 'receiving' && this.#host.isBuffered) this.#commitForMemory();
     else this.#committed = this.#buffer.end;
     // At least as much as has arrived: the buffer drains however fast the primary writes.
     const until = Math.min(this.#committed, this.#applied + end - start);

@@ -17,6 +17,7 @@ export interface ShardDataHost {
   readonly isPrimary: (shard: ShardId) => boolean;
   /** A shard that this node leads can be served now. */
   readonly onCleared: (held: HeldShard) => void;
+  readonly buffersSync: () => boolean;
 }
 
 export class ShardData {
@@ -135,6 +136,7 @@ export class ShardData {
     return new Resync(held, {
       runtime,
       spaces,
+      isBuffered: this.#host.buffersSync(),
       apply: (effects, start, end) => {
         this.beginBatch();
         this.#applier.apply(held, effects, start, end, true);

@@ -8,8 +8,9 @@
  *   and `chronicle.ts` tell the judges what really happened; `judged-node.ts` is what they see of a node.
  * - Who uses it: `client.ts` with `key-commands.ts`, `job-client.ts` with `queue.ts` and `job-stream.ts`, `tracked-keys.ts`, `replies/conversation.ts` with `replies/questions.ts` and
  *   `replies/line.ts`, `probes.ts`, `administrator.ts` and `tenants.ts`.
+ * - `workloads/`: quotas behind proxies, full memory, large collections and ACL changes.
  * - `scenario.ts` with `outages.ts` (what may happen), `points.ts` (what must) with `node-situations.ts`,
- *   `parts.ts`, `convergence.ts`, `without-peer.ts` and `world.ts` (how it is put together).
+ *   `oracles.ts`, `parts.ts`, `convergence.ts`, `without-peer.ts` and `world.ts` (how it is put together).
  * - `mutants.ts`: mistakes that it must notice.
  */
 export { CLUSTER_MUTANTS } from './mutants.ts';

@@ -146,4 +146,28 @@ export const CLUSTER_MUTANTS: readonly ClusterMutant[] = [
     seenIn: 'lease servers that restart without a grace period',
     mistakes: { rules: { outlivedMs: () => 0 } },
   },
+  {
+    name: 'no-spare-quota-for-proxies',
+    mistake: 'spare quota is divided by shards, so a proxy gets only what it has already used',
+    seenIn: 'cachectl: a tenant at 2% of its quota was refused at a proxy',
+    mistakes: { rules: { proxyWeight: () => 0, quotaHeadroom: () => 0 } },
+  },
+  {
+    name: 'syncs-in-place',
+    mistake: 'a replica replaces a large collection with the first piece of its full sync',
+    seenIn: 'cachectl: a failover during a full sync lost a whole list',
+    mistakes: { replicationRules: { buffersSync: () => false } },
+  },
+  {
+    name: 'checks-memory-per-command',
+    mistake: 'each command of a transaction or script is refused on its own when memory is full',
+    seenIn: 'cachectl: jobs were removed from one list and not added to the next',
+    mistakes: { nodeRules: { checksMemoryOnce: () => false } },
+  },
+  {
+    name: 'keeps-revoked-listeners',
+    mistake: 'new ACL rules apply to new commands, but not to subscribed or blocked clients',
+    seenIn: 'cachectl: a subscriber kept receiving messages after `user update`',
+    mistakes: { nodeRules: { reviewsRights: () => false } },
+  },
 ];

@@ -15,6 +15,7 @@ import {
   WITNESS_RULES,
   type LeaseRules,
   type NodeOptions,
+  type NodeRules,
   type ProcessFacts,
   type RoutingRules,
   type WitnessRules,
@@ -31,6 +32,7 @@ export interface ClusterMistakes {
   readonly witnessRules?: Partial<WitnessRules>;
   readonly replicationRules?: Partial<ReplicationRules>;
   readonly routingRules?: Partial<RoutingRules>;
+  readonly nodeRules?: Partial<NodeRules> | undefined;
   /** What nodes take for their machine's clock. */
   readonly clockOf?: (clock: Clock) => Clock;
 }
@@ -98,16 +100,25 @@ export function expectStarted(error?: Error): void {
   if (error !== undefined) throw error;
 }
 
+/** @param extraBytes memory beyond the scenario's `memoryBytes` */
 export function cacheNodeOptions(
   { name, zone }: SimProcess,
   { options, peers }: ClusterScenario,
-  { leaseRules, witnessRules, replicationRules = {}, routingRules }: ClusterMistakes,
+  {
+    leaseRules,
+    witnessRules,
+    replicationRules = {},
+    routingRules,
+    nodeRules = {},
+  }: ClusterMistakes,
+  extraBytes = 0,
 ): NodeOptions {
   const { memoryBytes, backlogBytes: backlogBytesMax, walkBuckets, replicaPort } = options;
   return {
     listen: nodeAddress(name),
     name,
-    settings: { memoryBytes, policy: 'lru', scriptMsMax: SCRIPT_MS_MAX },
+    rules: nodeRules,
+    settings: { memoryBytes: memoryBytes + extraBytes, policy: 'lru', scriptMsMax: SCRIPT_MS_MAX },
     cluster: {
       meta: metaAddresses({ peers }),
       name,

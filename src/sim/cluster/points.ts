@@ -27,6 +27,10 @@ export const CLUSTER_POINTS = [
   'cluster: a client keeps what it has read',
   'cluster: a client gets what it has waited for',
   'cluster: a client reads what comes to a stream',
+  'cluster: a proxy serves a step in load within a quota',
+  'cluster: a transaction is refused because memory is full',
+  'cluster: a replica is promoted during a full sync of a large collection',
+  'cluster: a blocked client loses its permission',
   'cluster: a second leader takes over',
   'cluster: a peer stops because of its disk',
 ] as const;

@@ -56,6 +56,12 @@ const quotas = z.strictObject({
   maxConnections: z.int().min(1),
 });
 
+/** See `workloads/`. */
+export const WORKLOAD_NAMES = [
+  ...(['proxied-load', 'full-memory', 'large-collection', 'acl-changes'] as const),
+];
+export type WorkloadName = (typeof WORKLOAD_NAMES)[number];
+
 export const clusterOptions = z.strictObject({
   electionTimeoutMs: z.int().min(2),
   heartbeatIntervalMs: z.int().min(1),
@@ -83,6 +89,8 @@ export const clusterOptions = z.strictObject({
   tracking: z.enum(['default', 'broadcast']).optional(),
   /** The port of each node where clients read from its copies. Absent: there is none. */
   replicaPort: z.int().min(1).max(65_535).optional(),
+  /** Run beside the clients, each in a tenant of its own. */
+  workloads: z.array(z.enum(WORKLOAD_NAMES)).readonly().optional(),
 });
 
 export type Promised = z.infer<typeof promise>;

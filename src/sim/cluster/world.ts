@@ -13,7 +13,7 @@ import type { Draws } from '../keyed-random.ts';
 import type { SimProcess } from '../process.ts';
 import { OracleViolation, type Simulation } from '../simulation.ts';
 import { leaderAmong, Supervisor } from '../supervisor.ts';
-import type { BuildHooks, Oracle, Subject, World } from '../world.ts';
+import type { BuildHooks, Subject, World } from '../world.ts';
 import { Administrator } from './administrator.ts';
 import { Chronicle, type Decision } from './chronicle.ts';
 import { DataClient } from './client.ts';
@@ -22,6 +22,7 @@ import { judgeKey } from './key-history.ts';
 import { Ledger } from './ledger.ts';
 import { NodeSituations } from './node-situations.ts';
 import { OnlyPrimaries } from './only-primaries.ts';
+import { CLUSTER_ORACLES } from './oracles.ts';
 import {
   cacheNodeOptions,
   metaAddresses,
@@ -63,39 +64,12 @@ import { trackedKeysOf } from './tracked-keys.ts';
 import type { ShardJudge, TrackedWrite } from './shard-judge.ts';
 import type { Effect } from './streams.ts';
 import { accountsOf, createTenants, type Account } from './tenants.ts';
+import { withWorkloads, workloadAccounts, workloadBytes, Workloads } from './workloads/index.ts';
 
 /** What a supervisor waits before it starts a process again that has stopped by itself. */
 const SETUP_US = 100_000;
 /** How often it is looked whether the cluster has converged. */
 const LOOK_US = 20_000;
-
-const ORACLES = [
-  {
-    name: 'one-primary',
-    promise: 'two nodes never serve one shard as its primary at the same true time',
-  },
-  {
-    name: 'no-loss',
-    promise:
-      'acknowledged writes are lost only in a failover, and no more than its receipt reports; overwritten values never return',
-  },
-  {
-    name: 'acknowledged-by-quorum',
-    promise: 'a quorum write is acknowledged when a majority has it',
-  },
-  {
-    name: 'told-of-changes',
-    promise: 'without faults, clients that track keys receive invalidations promptly',
-  },
-  { name: 'equal-copies', promise: 'at rest, replicas are equal to their primaries' },
-  { name: 'own-replies', promise: 'each reply and each message reaches the client that it is for' },
-  { name: 'memory', promise: 'a node’s memory stays within its limit' },
-  {
-    name: 'quotas',
-    promise:
-      'a tenant within its quotas has no calls rejected for them, and no keys evicted while its node has free memory',
-  },
-] as const satisfies readonly Oracle[];
 
 /** One life of a meta peer. */
 interface Running {
@@ -127,6 +101,7 @@ export class ClusterSubject implements Subject {
   readonly #clients: DataClient[] = [];
   readonly #queues: JobClient[] = [];
   readonly #accounts: readonly Account[];
+  readonly #workloads: Workloads;
   readonly #mayBeFull: boolean;
   readonly #administrator: Administrator;
   readonly #ledger: Ledger;
@@ -152,7 +127,7 @@ export class ClusterSubject implements Subject {
     { addPeer }: BuildHooks,
     { accounts = accountsOf(scenario.options), mayBeFull = false, onDecision }: ClusterExtras = {},
   ) {
-    this.#accounts = accounts;
+    this.#accounts = [...accounts, ...workloadAccounts(scenario)];
     this.#mayBeFull = mayBeFull;
     this.#simulation = simulation;
     this.#supervisor = new Supervisor(simulation, 'cluster');
@@ -178,6 +153,8 @@ export class ClusterSubject implements Subject {
       undrains: scenario.options.tenants.some((promised) => promised !== 'default'),
       perform: (operation) => this.perform(operation),
     });
+    const isOver = (): boolean => this.#supervisor.isHealed;
+    this.#workloads = new Workloads(simulation, scenario, isOver, (...of) => this.#judgeOf(...of));
     for (const { name } of scenario.peers) {
       if (isMetaPeer(name)) {
         const process = addPeer(name, (runtime) => this.#openPeer(process, runtime));
@@ -187,14 +164,13 @@ export class ClusterSubject implements Subject {
         this.#byId.set(nodeIdOfName(name), process);
       } else if (isProxy(name)) {
         const process = addPeer(name, (runtime) => {
-          const options = cacheNodeOptions(process, scenario, {});
+          const options = cacheNodeOptions(process, scenario, { nodeRules: mistakes.nodeRules });
           startProxy(runtime, options);
         });
       } else if (isClient(name)) {
         const client = this.#client(name, scenario.operations.filter(isData));
         this.#clients.push(client);
         const tracked = trackedKeysOf(simulation, scenario, name, this.#clients);
-        const isOver = (): boolean => this.#supervisor.isHealed;
         const conversations = conversationsOf(scenario, client, isOver, this.#quotas);
         const queues = this.#queuesOf(client, isOver);
         this.#queues.push(...queues);
@@ -203,6 +179,7 @@ export class ClusterSubject implements Subject {
           tracked?.run(runtime);
           for (const queue of queues) queue.run(runtime);
           for (const conversation of conversations) conversation.run(runtime);
+          if (client === this.#clients[0]) this.#workloads.run(runtime);
         });
       } else {
         addPeer(name, (runtime) => this.#administrator.run(runtime));
@@ -224,6 +201,10 @@ export class ClusterSubject implements Subject {
     const peer = this.leadingPeer();
     if (peer === undefined) return false;
     return this.#convergence.pending(peer, this.#startedNodes()) === undefined;
+  }
+
+  begun(): void {
+    this.#workloads.hasBegun = true;
   }
 
   leader(): SimProcess | undefined {
@@ -265,7 +246,9 @@ export class ClusterSubject implements Subject {
     for (const { name, left, lastError } of this.#clients) {
       if (left > 0) return `${left} operations of ${name} have no outcome yet (${lastError})`;
     }
-    for (const { pending } of this.#queues) if (pending !== undefined) return pending;
+    for (const { pending } of [...this.#queues, this.#workloads]) {
+      if (pending !== undefined) return pending;
+    }
     const core = this.#supervisor.core.filter(({ name }) => isNode(name));
     const peer = this.leadingPeer();
     if (peer === undefined) return 'no meta peer leads';
@@ -281,18 +264,18 @@ export class ClusterSubject implements Subject {
   }
 
   afterStep(process: SimProcess): void {
-    const running = this.#running.get(process);
-    if (running?.peer !== undefined) {
-      this.#lookAtPeer(process, running, running.peer);
+    const node = this.nodes.get(process);
+    if (node === undefined) {
+      const running = this.#running.get(process);
+      if (running?.peer !== undefined) this.#lookAtPeer(process, running, running.peer);
       return;
     }
-    const node = this.nodes.get(process);
-    if (node === undefined) return;
     // First, since what two primaries write is lost as well.
     const isOpen = node.cluster?.isOpenNow() === true;
     this.#lookAtNode(process, node, isOpen);
     this.#quotas?.stepped(process, node);
     this.#ledger.stepped(process, node, isOpen);
+    this.#workloads.stepped(process, node);
   }
 
   ended(process: SimProcess): void {
@@ -310,6 +293,7 @@ export class ClusterSubject implements Subject {
 
   finalChecks(): void {
     this.#checkHistories();
+    this.#workloads.finalChecks();
     const peer = this.#lastLeader;
     const words = peer && this.#convergence.difference(peer, this.#supervisor.core);
     if (words !== undefined) throw new OracleViolation('equal-copies', words);
@@ -472,13 +456,16 @@ export class ClusterSubject implements Subject {
 
   #startNode(process: SimProcess, runtime: Runtime): void {
     if (process.life > 1) this.#simulation.signal('restart', process);
-    const options = cacheNodeOptions(process, this.#scenario, this.#mistakes);
+    const scenario = this.#scenario;
+    const options = cacheNodeOptions(process, scenario, this.#mistakes, workloadBytes(scenario));
+    let isInScript = (): boolean => false;
     const own = withScriptTime(
       nodeRuntime(runtime, this.#mistakes),
       process,
-      () => this.nodes.get(process)?.scripts.isRunning === true,
+      () => isInScript(),
     );
     const node = new CacheNode(own, options, () => PROCESS_FACTS);
+    isInScript = () => node.scripts.isRunning;
     this.nodes.set(process, node);
     node.start(expectStarted);
   }
@@ -538,12 +525,12 @@ export function clusterWorldWith(
   return {
     name: 'cluster',
     summary: 'three meta peers, cache nodes with replication, moves and failover, and clients',
-    oracles: ORACLES,
+    oracles: CLUSTER_ORACLES,
     points: CLUSTER_POINTS,
     faults: CLUSTER_FAULTS,
     options: clusterOptions,
     operation: clusterOperation,
-    draw: drawClusterScenario,
+    draw: (seed, peers) => withWorkloads(drawClusterScenario(seed, peers)),
     withoutPeer,
     build: (simulation, scenario, hooks) =>
       new ClusterSubject(simulation, scenario, mistakes, hooks),

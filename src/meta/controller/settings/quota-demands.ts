@@ -8,6 +8,7 @@ import {
   type Tenant,
   type TenantUsage,
 } from '../../../cluster/index.ts';
+import type { ControllerRules } from '../../rules.ts';
 
 /** Use this close to the share says that more is wanted. */
 const NEARLY = 0.9;
@@ -76,13 +77,13 @@ export function demandsOf(
   members: readonly Member[],
   usages: Usages,
   shares: ReadonlyMap<NodeId, number>,
+  weights: Pick<ControllerRules, 'proxyWeight'>,
 ): Array<Demand<NodeId>> {
   const rules = KINDS[kind];
   const proxies = new Set(members.flatMap((it) => (isProxy(it.heartbeat) ? [it.node] : [])));
   const primaries = members.filter(({ shards }) => shards > 0);
   const led = primaries.reduce((sum, { shards }) => sum + shards, 0);
-  // Requests are counted where the client is connected: a proxy weighs as much as an average primary.
-  const proxyWeight = Math.ceil(led / Math.max(1, primaries.length));
+  const proxyWeight = weights.proxyWeight(led, primaries.length);
   const demands = members.map(({ node, shards }): Demand<NodeId> => {
     const usage = usages.get(node);
     const demand = usage === undefined ? 0 : rules.demandOf(usage, shares.get(node) ?? Infinity);

@@ -32,6 +32,7 @@ import {
 } from './quota-demands.ts';
 import type { ControllerLoop, LoopStep, LoopTime, NodePush } from '../../change/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
+import { CONTROLLER_RULES, type ControllerRules } from '../../rules.ts';
 
 const EVERY_US = 1_000_000;
 /** Where one map follows another. */
@@ -58,6 +59,7 @@ type NamespaceShares = NonNullable<QuotaShare['namespaces']>;
 export class QuotaLoop implements ControllerLoop {
   readonly name = 'quotas';
   readonly #handoverMs: number;
+  readonly #rules: ControllerRules;
   /** By tenant. */
   readonly #divided = new Map<string, Map<Kind, Divided>>();
   #dueAtUs = 0;
@@ -67,7 +69,8 @@ export class QuotaLoop implements ControllerLoop {
   /** Where the next turn begins among the tenants that do nothing. */
   #idleNext = 0;
 
-  constructor({ leaseMs, marginMs }: LeaseTimes) {
+  constructor({ leaseMs, marginMs }: LeaseTimes, rules = CONTROLLER_RULES) {
+    this.#rules = rules;
     this.#handoverMs = leaseMs + marginMs;
   }
 
@@ -189,12 +192,12 @@ export class QuotaLoop implements ControllerLoop {
     const { headroom, isHeld } = KINDS[kind];
     const kinds = this.#divided.get(tenant) ?? new Map<Kind, Divided>();
     const divided = kinds.get(kind) ?? {
-      division: new QuotaDivision<NodeId>(this.#handoverMs, headroom),
+      division: new QuotaDivision<NodeId>(this.#handoverMs, this.#rules.quotaHeadroom(headroom)),
       shares: new Map<NodeId, number>(),
     };
     this.#divided.set(tenant, kinds.set(kind, divided));
     const heartbeats = new Map(nodes.map(({ node, heartbeat }) => [node, heartbeat]));
-    const demands = demandsOf(kind, nodes, usages, divided.shares);
+    const demands = demandsOf(kind, nodes, usages, divided.shares, this.#rules);
     const total = demands.reduce((sum, { demand }) => sum + demand, 0);
     divided.shares = divided.division.divide(limit, demands, nowUs / 1000, {
       known: (node) =>

@@ -22,6 +22,8 @@ export interface LineOptions {
   readonly address: Address;
   /** Begins each connection. */
   readonly greeting: readonly Question[];
+  /** Whether the server may end it with an error that answers no request. */
+  readonly mayBeEnded?: boolean;
   /** What comes without being asked for; says whether it is for this client. */
   isForMe(message: readonly Plain[]): boolean;
   /** Where the key of a request is now, as a redirection says. */
@@ -37,6 +39,17 @@ const MESSAGES: ReadonlySet<Plain> = new Set([
   ...['smessage', 'message', 'sunsubscribe', 'invalidate', 'lease'],
 ]);
 
+const REMEMBERED_MAX = 9;
+
+interface Received {
+  /** Undefined for a message. */
+  readonly question: Question | undefined;
+  readonly value: Plain;
+}
+
+const inWords = ({ question, value }: Received): string =>
+  `${question === undefined ? '' : `${question.args.join(' ')} -> `}${JSON.stringify(value)}`;
+
 export class Line {
   readonly #options: LineOptions;
   readonly #parser = new ReplyParser();
@@ -48,7 +61,7 @@ export class Line {
   #hasHeard = false;
   #isClosed = false;
   /** The last replies, for whoever reads of a wrong one. */
-  #before: string[] = [];
+  readonly #before: Received[] = [];
 
   constructor(runtime: Runtime, options: LineOptions) {
     this.#options = options;
@@ -120,19 +133,21 @@ export class Line {
   #replied(reply: Reply, value: Plain): void {
     const question = this.#waiting.shift();
     if (question === undefined) {
-      this.#pushed(value);
+      if (reply instanceof ReplyError && this.#options.mayBeEnded === true) this.close();
+      else this.#pushed(value);
       return;
     }
-    const words = `${question.args.join(' ')} -> ${JSON.stringify(value)}`;
     if (this.#greetingLeft > 0) {
       this.#greetingLeft -= 1;
       if (reply instanceof ReplyError) this.close();
       return;
     }
     const isRight =
-      reply instanceof ReplyError ? isRefusal(reply) : question.isAnswer?.(value) === true;
-    if (!isRight) this.#fail(`was answered ${words}`);
-    this.#before = [...this.#before.slice(-8), words];
+      reply instanceof ReplyError && question.takesErrors !== true
+        ? isRefusal(reply)
+        : question.isAnswer?.(value) === true;
+    if (!isRight) this.#fail(`was answered ${inWords({ question, value })}`);
+    this.#remember({ question, value });
     if (reply instanceof ReplyError && reply.code === 'MOVED') {
       this.#options.onMoved(question, reply.text.split(' ')[2].split(':')[0]);
     }
@@ -142,12 +157,16 @@ export class Line {
     if (!isList(message) || !this.#options.isForMe(message)) {
       this.#fail(`was told ${JSON.stringify(message)}`);
     }
-    this.#before = [...this.#before.slice(-8), JSON.stringify(message)];
+    this.#remember({ question: undefined, value: message });
+  }
+
+  #remember(received: Received): void {
+    if (this.#before.push(received) > REMEMBERED_MAX) this.#before.shift();
   }
 
   #fail(words: string): never {
     const { name, address } = this.#options;
-    const before = this.#before.join('; ');
+    const before = this.#before.map(inWords).join('; ');
     throw new OracleViolation(
       'own-replies',
       `${name} ${words} by ${address.host}; before: ${before}`,

@@ -11,6 +11,8 @@ export interface Question {
   readonly args: readonly string[];
   /** Whether it may be the reply, where that is no error. Undefined: there is to be none. */
   readonly isAnswer?: (reply: Plain) => boolean;
+  /** Whether `isAnswer` is given errors, too. */
+  readonly takesErrors?: boolean;
 }
 
 /** What a node may say instead of carrying a request out. All else would be a mistake of the client. */
