@@ -26,6 +26,7 @@ const file = join(directory, 'shop.yaml');
 writeFileSync(
   file,
   `version: 2
+title: A node dies
 lasts: 20s
 cluster: { peers: 3, nodes: 6 }
 traffic: { shop: { rate: 350/s } }

@@ -107,7 +107,7 @@ test('a campaign lasts as long as it is told to, and leaves a JUnit file', async
 
 test.each(['1', '2'])('Ctrl-C abandons the runs under way, with --jobs %s', async (jobs) => {
   const [failing, long] = ['failing.yaml', 'long.yaml'].map((name) => join(directory, name));
-  const traffic = 'version: 2\ntraffic: { shop: { rate: 400/s } }\n';
+  const traffic = 'version: 2\ntitle: Shop\ntraffic: { shop: { rate: 400/s } }\n';
   writeFileSync(failing, `${traffic}seed: 1\nlasts: 1s\nexpect: { all: [failureRate > 50%] }\n`);
   writeFileSync(long, `${traffic}lasts: 10m\n`);
   const flags = ['--seeds', '2', '--jobs', jobs, '--json', '--failures', directory];
