@@ -459,11 +459,7 @@ export class ClusterSubject implements Subject {
     const scenario = this.#scenario;
     const options = cacheNodeOptions(process, scenario, this.#mistakes, workloadBytes(scenario));
     let isInScript = (): boolean => false;
-    const own = withScriptTime(
-      nodeRuntime(runtime, this.#mistakes),
-      process,
-      () => isInScript(),
-    );
+    const own = withScriptTime(nodeRuntime(runtime, this.#mistakes), process, () => isInScript());
     const node = new CacheNode(own, options, () => PROCESS_FACTS);
     isInScript = () => node.scripts.isRunning;
     this.nodes.set(process, node);
