@@ -4,7 +4,7 @@ title: A primary dies when one replica has been cut off from it for long, and th
 calm: true
 peers: 6 # three meta peers, three nodes
 timing: { faultsMs: 9000 }
-options: { replicas: 2, tenants: [default, default, default, default] }
+options: { replicas: 2, tenants: [default, default, default, default], workloads: [] }
 faults:
   - { kind: cut, links: ['n1~n3'], atMs: 300, forMs: 8000 }
   - {

@@ -4,7 +4,14 @@ title: On a busy machine the meta leader, which has most to do, waits longest fo
 calm: true
 peers: 6 # three meta peers, three nodes
 timing: { faultsMs: 11000 }
-options: { replicas: 2, electionTimeoutMs: 300, heartbeatIntervalMs: 60, callTimeoutMs: 8000 }
+options:
+  {
+    replicas: 2,
+    electionTimeoutMs: 300,
+    heartbeatIntervalMs: 60,
+    callTimeoutMs: 8000,
+    workloads: [],
+  }
 faults:
   - { kind: starve, peers: [m1, m2, m3, n1, n2, n3], atMs: 300, forMs: 600 }
   - { kind: starve, peers: [m1, m2, m3, n1, n2, n3], atMs: 1000, forMs: 600 }

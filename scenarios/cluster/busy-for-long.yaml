@@ -4,7 +4,14 @@ title: Nodes wait ever longer for a processor, and the meta leader changes in be
 calm: true
 peers: 6 # three meta peers, three nodes
 timing: { faultsMs: 24000 }
-options: { replicas: 2, electionTimeoutMs: 300, heartbeatIntervalMs: 60, callTimeoutMs: 8000 }
+options:
+  {
+    replicas: 2,
+    electionTimeoutMs: 300,
+    heartbeatIntervalMs: 60,
+    callTimeoutMs: 8000,
+    workloads: [],
+  }
 faults:
   - { kind: starve, peers: [n1, n2, n3], atMs: 300, forMs: 700 }
   - { kind: starve, peers: [n1, n2], atMs: 1100, forMs: 1900 }

@@ -4,7 +4,14 @@ title: All peers and nodes are on one busy machine, which has no processor for t
 calm: true
 peers: 6 # three meta peers, three nodes
 timing: { faultsMs: 9000 }
-options: { replicas: 2, electionTimeoutMs: 300, heartbeatIntervalMs: 60, callTimeoutMs: 8000 }
+options:
+  {
+    replicas: 2,
+    electionTimeoutMs: 300,
+    heartbeatIntervalMs: 60,
+    callTimeoutMs: 8000,
+    workloads: [],
+  }
 faults:
   - { kind: starve, peers: [m1, m2, m3, n1, n2, n3], atMs: 300, forMs: 840 }
   - { kind: starve, peers: [m1, m2, m3, n1, n2, n3], atMs: 1200, forMs: 1400 }

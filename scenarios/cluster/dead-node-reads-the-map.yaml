@@ -4,7 +4,7 @@ title: Two nodes learn that they were declared dead, and then lose the meta peer
 calm: true
 peers: 6 # three meta peers, three nodes
 timing: { faultsMs: 14000 } # until their common shards restart empty
-options: { replicas: 1, shards: 8, lateNodes: [] }
+options: { replicas: 1, shards: 8, lateNodes: [], workloads: [] }
 faults:
   - { kind: pause, peer: n1, atMs: 500, forMs: 1800 }
   - { kind: pause, peer: n2, atMs: 500, forMs: 1800 }

@@ -4,7 +4,7 @@ title: Two of three nodes are partitioned together, with all copies of some shar
 calm: true
 peers: 6 # three meta peers, three nodes
 timing: { faultsMs: 13000 } # until those shards restart empty
-options: { replicas: 1, lateNodes: [] }
+options: { replicas: 1, lateNodes: [], workloads: [] }
 faults:
   - {
       kind: cut,

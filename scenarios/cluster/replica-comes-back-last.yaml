@@ -4,7 +4,7 @@ title: A replica is away for long, and comes back when the primary has gone
 calm: true
 peers: 6 # three meta peers, three nodes
 timing: { faultsMs: 19000 }
-options: { replicas: 1 }
+options: { replicas: 1, workloads: [] }
 faults:
   - { kind: pause, peer: n2, atMs: 1000, forMs: 12500 }
   - {

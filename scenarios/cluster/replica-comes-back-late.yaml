@@ -4,7 +4,7 @@ title: The node with a shard's last copy comes back just before the shard would 
 calm: true
 peers: 6 # three meta peers, three nodes
 timing: { faultsMs: 17000 }
-options: { replicas: 1 }
+options: { replicas: 1, workloads: [] }
 faults:
   - {
       kind: crash,

@@ -4,7 +4,7 @@ title: Three of four nodes serve in a partition, until one restarts and reaches 
 calm: true
 peers: 7 # three meta peers, four nodes
 timing: { faultsMs: 6000 }
-options: { replicas: 2, shards: 8, lateNodes: [] }
+options: { replicas: 2, shards: 8, lateNodes: [], workloads: [] }
 faults:
   - {
       kind: cut,
