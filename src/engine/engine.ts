@@ -439,7 +439,7 @@ export class Engine {
     let ref = this.foreseen.recordIn(domain);
     // A ref is below 2^31, which the compiler does not know: without the `| 0` it is made a double.
     if (ref === 0) ref = domain.index.find(hash, bytes, start, length, domain.number) | 0;
-    return ref === 0 || this.#lives(domain, ref, isToWrite) ? ref : 0;
+    return ref > 0 && this.#lives(domain, ref, isToWrite) ? ref : 0;
   }
 
   /** Whether it has not expired. If it has it goes, unless it is to stay and no other has its key. */

@@ -14,6 +14,7 @@ import { KEY_LENGTH_MAX } from './record-sizes.ts';
 
 /** Each step of a look-up waits once for all: the more the better, while a core's cache holds them. */
 export const FORESEEN_MAX = 64;
+const ABSENT = -1;
 
 export class ForeseenKeys {
   readonly #arena: Arena;
@@ -71,6 +72,19 @@ export class ForeseenKeys {
   /** Looks them up, all at a time. */
   lookUp(): void {
     if (this.#bytes === undefined) return;
+    this.#fetchHeads();
+    this.#arena.seek(this.#bytes, this.#keys, this.#count);
+    this.#freedBefore = this.#arena.freed;
+  }
+
+  /** For keys that are known to be absent, and are each stored once: only their buckets are fetched. */
+  assumeAbsent(): void {
+    this.#fetchHeads();
+    this.#keys.records.fill(ABSENT, 0, this.#count);
+    this.#freedBefore = this.#arena.freed;
+  }
+
+  #fetchHeads(): void {
     const count = this.#count;
     const domains = this.#domains;
     let end = 0;
@@ -79,8 +93,6 @@ export class ForeseenKeys {
       while (end < count && domains[end].index === index) end++;
       index.headsOf(this.#hashes, start, end, this.#keys.records);
     }
-    this.#arena.seek(this.#bytes, this.#keys, count);
-    this.#freedBefore = this.#arena.freed;
   }
 
   /** The hash of a key, foreseen or not. */
@@ -103,7 +115,7 @@ export class ForeseenKeys {
     return this.#freedBefore === this.#arena.freed ? this.#keys.records[place] : 0;
   }
 
-  /** The record of the key whose hash was asked for last; 0 where that is to be looked up. */
+  /** The record of the key whose hash was asked for last; 0: to be looked up; negative: absent. */
   recordIn(domain: Domain): number {
     if (!this.#isForeseen || this.#freedBefore !== this.#arena.freed) return 0;
     return this.#domains[this.#at] === domain ? this.#keys.records[this.#at] : 0;

@@ -333,7 +333,7 @@ export class Collections {
     while (reader.next()) {
       if (reader.kind === EDIT.begin) {
         collection?.close();
-        const type = Object.values(TYPE).find((each) => each === reader.type);
+        const type = TYPES.at(reader.type);
         collection = type && this.of(type);
         const isMade = collection && this.create(domain, bytes, keyStart, keyLength, collection);
         if (collection === undefined || isMade !== true) return 0;

@@ -31,7 +31,8 @@ export const stopWrites = {
     const nodes = draft
       .readAll(METADATA_KEYS.nodes, nodeRecordSchema)
       .map(({ value }) => value)
-      .filter((node) => !isProxy(node) && node.state !== 'down');
+      .filter((node) => !isProxy(node) && node.state !== 'down')
+      .toSorted((one, other) => (one.name < other.name ? -1 : 1));
     const losses = [...lossesOf(context, nodes)];
     if (losses.length > 0 && !force) {
       throw conflict(`data would be lost: ${losses.join('; ')}`, 'To stop anyway, add --force.');

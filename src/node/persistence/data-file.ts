@@ -131,11 +131,18 @@ export class DataFileReader {
 
   /** Gives all further payloads to `take`, which ends the reading by returning an error. */
   readRest(take: (payload: Uint8Array) => SystemError | undefined, done: Done): void {
-    this.#next((readError, payload) => {
-      const error = readError ?? (payload.length === 0 ? undefined : take(payload));
-      if (error !== undefined || payload.length === 0) done(error);
-      else this.readRest(take, done);
-    });
+    let fault: SystemError | undefined;
+    const arrived = (error: SystemError | undefined, payload: Uint8Array): void => {
+      fault ??= error;
+      if (fault !== undefined || payload.length === 0) {
+        done(fault);
+        return;
+      }
+      // The disk reads the next payload while this one is stored, unless that has failed at once.
+      this.#next(arrived);
+      fault ??= take(payload);
+    };
+    this.#next(arrived);
   }
 
   /** Reads a payload together with the header that follows it. */

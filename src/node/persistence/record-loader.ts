@@ -87,14 +87,18 @@ export class RecordLoader {
     const { foreseen } = this.#target.engine;
     foreseen.begin(bytes);
     let at = start;
+    let hasCollections = false;
     for (let count = 0; count < FORESEEN_MAX && at < bytes.length; count++) {
       at = effect.next(bytes, at, bytes.length);
       const isRecord = !effect.isRemoval && !effect.isPatch && effect.keyLength <= KEY_LENGTH_MAX;
       if (at === -1 || !isRecord) return -1;
+      hasCollections ||= effect.isEdit;
       const domain = this.#domainOf(effect.namespace);
       if (domain !== undefined) foreseen.add(domain, effect.keyStart, effect.keyLength);
     }
-    foreseen.lookUp();
+    // A collection's key may come several times. Not searching saves a sixth of the time of a string.
+    if (hasCollections) foreseen.lookUp();
+    else foreseen.assumeAbsent();
     return at;
   }
 

@@ -205,6 +205,32 @@ describe('cluster stop', () => {
     expect(run.application.check()).toBe(0);
   });
 
+  test.for([
+    ['a tenant is close to its quota', 3 * 1024 ** 2, 2300],
+    ['the nodes are full', 1024 ** 3, 8000],
+  ] as const)('keeps the keys if %s, and most are on one node', ([, maxMemoryBytes, count]) => {
+    const run = new Run();
+    run.answer('tenant.update', { name: 'default', maxMemoryBytes });
+    const tag = run.application.keys.find((key) => run.cluster.nodeOf(key) === 'n3');
+    const keys = Array.from({ length: count }, (_, at) => (at % 4 === 0 ? `${at}` : `{${tag}}${at}`));
+    for (let first = 0; first < count; first += count / 10) {
+      const batch = keys.slice(first, first + count / 10);
+      run.ask('x1', ...batch.map((key) => ['SET', key, 'x'.repeat(1000)]));
+      run.cluster.run(1000);
+    }
+    const before = Number(run.ask('x1', ['DBSIZE'])[0]);
+    run.stopCluster();
+    for (const name of NODES) {
+      run.start(name);
+      run.machine(name).diskUs = SLOW_DISK_US;
+      run.cluster.run(5000);
+    }
+    run.untilHealthy();
+    run.cluster.run(5000);
+    expect(before).toBeGreaterThan(2300);
+    expect(run.ask('x1', ['DBSIZE'])).toEqual([`${before}`]);
+  });
+
   test('lets no flush succeed while a node is missing', () => {
     const run = new Run();
     run.stopCluster();
