@@ -92,6 +92,7 @@ describe('a standalone node', () => {
     started = await node.start();
     await until('keys expire', async () => (await node.ask('DBSIZE')) === `:${SAMPLE_KEYS / 2}`);
     expect(await describeSampleData(node.client)).toEqual(before);
+    expect(await node.ask('FCALL', 'answer', '0')).toBe(':42');
     await started[Symbol.asyncDispose]();
 
     started = await node.start();
@@ -171,6 +172,7 @@ describe('a standalone node', () => {
 
     started = await node.start(...flags, '--policy', 'noeviction');
     expect(await describeSampleData(node.client)).toEqual(before);
+    expect(await node.ask('FCALL', 'answer', '0')).toBe(':42');
     expect(await node.ask('INFO', 'memory')).toContain('maxmemory_policy:noeviction');
     await node.ask('SHUTDOWN', 'NOSAVE');
     expect((await started.ended()).exit).toBe(0);
@@ -211,6 +213,10 @@ test('the production shape keeps the data of each tenant when all its processes 
   await Promise.all(parts.map(async (part) => cluster.start(part)));
   await cluster.untilHealthy();
   expect(await until('the proxy serves', describeAll)).toEqual(before);
+  await using client = await shape.connect(shape.ports[1], jobs.login);
+  await until('the function runs', async () =>
+    (await client.ask('FCALL', 'answer', '0')).includes(':42'),
+  );
   await shape.switchShard();
   expect(await describeAll()).toEqual(before);
   await until('the quota counts the keys', async () => {

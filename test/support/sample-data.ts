@@ -6,6 +6,8 @@ const DATABASES = ['5', '0'];
 /** On both sides of the compact encodings, and of the size from which a collection is sent in pieces. */
 const SIZES = [1, 7, 150, 2311];
 
+const LIBRARY = "#!lua name=sample\nredis.register_function('answer', function() return 42 end)";
+
 function requestsFor(size: number, database: string): string[][] {
   const names = Array.from({ length: size }, (_, at) => `element:${database}:${at}`);
   const key = (type: string): string => `${type}:${size}`;
@@ -41,6 +43,7 @@ function requestsFor(size: number, database: string): string[][] {
 }
 
 export async function writeSampleData(client: WireClient): Promise<void> {
+  await client.ask('FUNCTION', 'LOAD', LIBRARY);
   for (const database of DATABASES) {
     const requests = SIZES.flatMap((size) => requestsFor(size, database));
     const replies = await client.exchange([['SELECT', database], ['SET', '', ''], ...requests]);

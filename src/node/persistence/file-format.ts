@@ -13,7 +13,7 @@
  */
 import { crc32 } from 'node:zlib';
 import { z } from 'zod';
-import { savedShardsSchema } from '../../cluster/index.ts';
+import { functionLibrariesSchema, savedShardsSchema } from '../../cluster/index.ts';
 import { viewOf } from '../../runtime/index.ts';
 
 const MAGIC = Buffer.from('CCTLWARM');
@@ -29,6 +29,8 @@ const headSchema = z.object({
   memoryBytes: count,
   /** The keys of each database, including those that had expired and so were not saved. */
   spaces: z.array(z.object({ space: z.int(), keys: count })),
+  /** A standalone node's. Those of a cluster are in its metadata. */
+  libraries: functionLibrariesSchema.readonly().default([]),
   /** Absent if a standalone node saved the file. */
   cluster: savedShardsSchema.extend({ unevictableBytes: count }).optional(),
 });

@@ -37,9 +37,10 @@ export const DOWNTIME_MS_DEFAULT = 10 * 60_000;
 /** A run shorter than this, without writes, does not end the downtime: the node may be failing to start. */
 const SHORT_RUN_MS = 10_000;
 
-type WarmNode = StandaloneNode & Pick<NodeParts, 'runtime' | 'cluster' | 'changes'>;
+type WarmNode = StandaloneNode & Pick<NodeParts, 'runtime' | 'cluster' | 'changes' | 'functions'>;
 type Finished = (error: CachectlError | undefined) => void;
 
+const STANDALONE_TENANT = 0;
 const LOG_LEVELS = { save: 'info', 'save-failed': 'error', load: 'info', drop: 'warn' } as const;
 
 export class WarmRestart {
@@ -144,6 +145,7 @@ export class WarmRestart {
         return;
       }
       if (error === undefined) {
+        this.#node.functions.replace(STANDALONE_TENANT, head.libraries);
         this.#loaded(head, loaded, new Map([['they do not fit in --memory', dropped]]));
       } else this.#discarded(keysOf(head), error.message);
       this.#removeFile(done);
@@ -212,7 +214,7 @@ export class WarmRestart {
 
   /** The node has stopped serving for good. It may be called again after an error. */
   save(done: Finished): void {
-    const { engine, runtime, cluster, databases } = this.#node;
+    const { engine, runtime, cluster, databases, functions } = this.#node;
     const stoppedAtMs = (this.#stoppedAtMs ??= this.#downSinceMs());
     const contents =
       cluster === undefined ? ofDatabases(engine, databases.default) : ofShards(engine, cluster);
@@ -223,7 +225,9 @@ export class WarmRestart {
       return;
     }
     const { spaces, cluster: shards } = contents;
-    const head: Head = { stoppedAtMs, memoryBytes: engine.memoryBytes, spaces, cluster: shards };
+    const { memoryBytes } = engine;
+    const libraries = cluster === undefined ? functions.librariesOf(STANDALONE_TENANT) : [];
+    const head: Head = { stoppedAtMs, memoryBytes, spaces, libraries, cluster: shards };
     const saver = new RecordSaver(contents);
     const payloads = function* (): Generator<Uint8Array> {
       yield encodeHead(head);

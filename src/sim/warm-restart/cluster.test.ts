@@ -212,7 +212,9 @@ describe('cluster stop', () => {
     const run = new Run();
     run.answer('tenant.update', { name: 'default', maxMemoryBytes });
     const tag = run.application.keys.find((key) => run.cluster.nodeOf(key) === 'n3');
-    const keys = Array.from({ length: count }, (_, at) => (at % 4 === 0 ? `${at}` : `{${tag}}${at}`));
+    const keys = Array.from({ length: count }, (_, at) =>
+      at % 4 === 0 ? `${at}` : `{${tag}}${at}`,
+    );
     for (let first = 0; first < count; first += count / 10) {
       const batch = keys.slice(first, first + count / 10);
       run.ask('x1', ...batch.map((key) => ['SET', key, 'x'.repeat(1000)]));
