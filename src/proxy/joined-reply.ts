@@ -1,6 +1,6 @@
 /** One reply put together from those of several nodes. */
 import { ReplySkimmer, writeArrayHeader, writeInteger } from '../resp/index.ts';
-import { invariant, OutputBuffer } from '../runtime/index.ts';
+import { copyBytes, invariant, newBytes, OutputBuffer } from '../runtime/index.ts';
 import { HELD_IN_VAIN } from './held-shard.ts';
 import { clientsOf, giveError, type ReplyTaker } from './request.ts';
 
@@ -10,6 +10,8 @@ export type Join = (out: OutputBuffer, replies: readonly Uint8Array[]) => void;
 /** What is said of a node that is gone, or by one that is not to answer now. */
 const NOT_SERVED = /^(CLUSTERDOWN|LOADING|MOVED|TRYAGAIN) /;
 
+/** The least that is worth borrowing. */
+const JOINED_BYTES_MIN = 4096;
 const ERROR_MARK = 0x2d;
 const INTEGER_MARK = 0x3a;
 const ARRAY_MARK = 0x2a;
@@ -37,16 +39,14 @@ export interface JoinOptions {
 
 export class JoinedReply implements ReplyTaker {
   readonly #options: JoinOptions;
-  readonly #begun: Array<OutputBuffer | undefined>;
-  readonly #replies: Uint8Array[];
+  readonly #begun: Array<OutputBuffer | undefined> = [];
+  readonly #replies: Uint8Array[] = [];
   #left: number;
   #isLost = false;
 
   constructor(options: JoinOptions) {
     this.#options = options;
     this.#left = options.parts;
-    this.#begun = Array.from({ length: options.parts });
-    this.#replies = Array.from({ length: options.parts });
   }
 
   get clients(): readonly ReplyTaker[] {
@@ -62,7 +62,8 @@ export class JoinedReply implements ReplyTaker {
       if (!isWhole) return;
       this.#replies[part] = whole.view();
     } else {
-      this.#replies[part] = bytes.slice(start, end);
+      this.#replies[part] = newBytes(end - start);
+      copyBytes(bytes, start, this.#replies[part], 0, end - start);
     }
     this.#options.onPart?.(part);
     if (--this.#left === 0 && !this.#isLost) this.#finish();
@@ -75,9 +76,10 @@ export class JoinedReply implements ReplyTaker {
 
   #finish(): void {
     const { taker, number, parts, join, changes, takesErrors = false, askAgain } = this.#options;
-    const errors = this.#replies.filter(([mark]) => mark === ERROR_MARK);
+    const errors = this.#replies.filter(isError);
     if (errors.length === 0 || takesErrors) {
-      const out = new OutputBuffer(1024);
+      const out = OutputBuffer.borrowing(0);
+      out.reserve(this.#replies.reduce((sum, { length }) => sum + length, JOINED_BYTES_MIN));
       try {
         join(out, this.#replies);
       } catch (error) {
@@ -87,6 +89,7 @@ export class JoinedReply implements ReplyTaker {
         return;
       }
       taker.giveReply(number, out.bytes, 0, out.length, true);
+      out.clear();
       return;
     }
     const text = Buffer.from(errors[0]).toString('latin1', 1).trimEnd();

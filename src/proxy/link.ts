@@ -78,7 +78,7 @@ export class Link implements ConnectionHandler {
   #skimmer = new ReplySkimmer({ tellsPushes: true });
   #connection: Connection | undefined;
   /** The beginning of a reply whose end has not come. */
-  readonly #begun = new OutputBuffer(1024);
+  readonly #begun = OutputBuffer.borrowing(1024, 4096);
   /** Whether a part of it was passed on. */
   #isInParts = false;
   /** Why a transaction is not carried out, as the reply to one of its requests has said. */
@@ -221,7 +221,8 @@ export class Link implements ConnectionHandler {
     const connection = this.#connection;
     this.#connection = undefined;
     this.#dialer.cancel();
-    this.#begun.clear();
+    // Not `clear`: a taker may still be reading it.
+    this.#begun.release();
     this.#scripts = new WeakSet();
     this.clientId = undefined;
     this.#refusal = '';

@@ -301,7 +301,7 @@ const SHEET_BYTES = 8192;
 let sheet = new ArrayBuffer(0);
 let sheetUsed = 0;
 
-function newBytes(length: number): Uint8Array<ArrayBuffer> {
+export function newBytes(length: number): Uint8Array<ArrayBuffer> {
   if (length > CUT_BYTES_MAX) return new Uint8Array(length);
   if (sheetUsed + length > sheet.byteLength) {
     sheet = new ArrayBuffer(SHEET_BYTES);
