@@ -23,9 +23,10 @@ export const FLOORS: Readonly<Record<string, readonly string[]>> = (() => {
     load: [...ground, 'sdk'],
     memory: [...ground, 'node', 'sdk'],
     proxy: [...ground, 'node', 'sdk'],
+    transfer: [...ground, 'rdb', 'node', 'sdk', 'memory'],
     manifest: [...ground, 'meta'],
     sim: [...ground, ...parts, 'proxy', 'manifest'],
-    commands: [...ground, ...parts, 'proxy', 'manifest', 'load', 'sim'],
+    commands: [...ground, ...parts, 'proxy', 'manifest', 'load', 'sim', 'rdb', 'transfer'],
     // It takes types of these, and the few files that load nothing.
     console: ['cluster', 'meta'],
   };

@@ -1,7 +1,7 @@
 /**
  * A client for unit tests that needs no server: `cachectl/memory`.
  *
- * Read `memory-cache.ts`; `loopback.ts` is its network, and `passing-time.ts` its clock.
+ * Read `memory-cache.ts`; `local-node.ts` is its node, `loopback.ts` its network, and `passing-time.ts` its clock.
  */
 import '../sdk/node-version.ts';
 

@@ -114,6 +114,16 @@ test('data commands', async () => {
   await run(`bench --meta ${shape.cluster.meta} ${load}`, asOwner());
 });
 
+test('export and import', async () => {
+  const asUser = { ...asOwner(), CACHECTL_TENANT: shape.account.login.username };
+  await run('kv set exported value --ttl 1h', asUser);
+  await run('export @/shop.rdb', asUser);
+  await run('kv del exported', asUser);
+  expect(await run('import @/shop.rdb --verify', asUser, 5)).toContain('exported');
+  await run('import @/shop.rdb --yes', asUser);
+  await show({ 'import @/shop.rdb --verify': 'no differences', 'kv get exported': 'value' }, asUser);
+});
+
 test('commands that show the cluster', async () => {
   await show({
     status: 'n1',

@@ -11,6 +11,7 @@
  * - `setup/`: `init` and `apply`.
  * - `diagnostics/`: `doctor`, `why` and `top`.
  * - `data/`: `kv` and `bench`.
+ * - `transfer/`: `import` and `export`.
  * - `serve/`: `node start`, `proxy start` and `meta start`; `processes/` runs them as child processes.
  * - `tls/`: TLS for servers, and `cert`.
  * - `dev/`: `cachectl dev`.

@@ -1,0 +1,114 @@
+/** The two sides of a transfer: a Redis server by its URL, and cachectl as for `kv`. */
+import { readFileSync } from 'node:fs';
+import { CachectlError } from '../../../cluster/errors.ts';
+import type { ClientRuntime } from '../../../runtime/index.ts';
+import type { Endpoint } from '../../../transfer/index.ts';
+import { targetSettings } from '../admin/cluster-target.ts';
+import { clientSettings, nodesOf, readCallSettings } from '../data/data-client.ts';
+import { clientRuntimeFor } from '../data/node-access.ts';
+import { duration, filePath, word } from '../input/kinds.ts';
+import { readSettings, setting } from '../input/settings.ts';
+
+const redisSettings = {
+  'redis-password': {
+    ...setting(word('text', /^.+$/s), undefined, 'Password of the Redis server.'),
+    secret: true,
+  },
+  'redis-ca': setting(filePath, undefined, "CA certificates for rediss://. Default: Node.js' own."),
+  'redis-cert': setting(filePath, undefined, 'Client certificate for rediss://.'),
+  'redis-key': setting(filePath, undefined, 'Private key of --redis-cert.'),
+  timeout: setting(
+    duration({ min: 1 }),
+    10_000,
+    'How long a server may be unresponsive. A cluster gets three times this to fail over.',
+  ),
+};
+
+export const endpointSettings = { ...clientSettings, ...redisSettings, ...targetSettings };
+
+type Flags = Readonly<Record<string, unknown>>;
+
+const DEFAULT_PORT = 6379;
+const URL_HINT =
+  'The form is redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE], or rediss:// for TLS. Percent-encode special characters, or set CACHECTL_REDIS_PASSWORD.';
+
+export const isUrl = (text: string): boolean => /^\s*[a-z][a-z\d+.-]*:\/\//i.test(text);
+
+/** The URL is never repeated in a message, because it can contain a password. */
+function badUrl(problem: string): CachectlError {
+  return new CachectlError('ERR_CACHECTL_VALUE', `the URL ${problem}`, { hint: URL_HINT });
+}
+
+function decoded(text: string): string | undefined {
+  try {
+    return text === '' ? undefined : decodeURIComponent(text);
+  } catch {
+    throw badUrl('has an invalid escape in its user or password');
+  }
+}
+
+/** @returns with the database that the URL selects */
+export async function redisEndpoint(
+  role: Endpoint['role'],
+  text: string,
+  flags: Flags,
+): Promise<Endpoint & { readonly database: number | undefined }> {
+  const url = URL.parse(text.trim());
+  if (url === null || url.hostname === '' || url.hash !== '') throw badUrl('is invalid');
+  if (!/^(?:redis|valkey)s?:$/.test(url.protocol)) throw badUrl(`has the scheme ${url.protocol}`);
+  if (url.search !== '') throw badUrl('has a query, which is not supported');
+  if (!/^\/?\d{0,9}$/.test(url.pathname)) throw badUrl('has a path that is not a database number');
+  const values = readSettings(redisSettings, { flags, environment: process.env });
+  const isTls = /^(?:redis|valkey)s:$/.test(url.protocol);
+  const files = { ca: values['redis-ca'], cert: values['redis-cert'], key: values['redis-key'] };
+  if (!isTls && Object.values(files).some((path) => path !== undefined)) {
+    throw badUrl('must start with rediss:// for --redis-ca, --redis-cert and --redis-key');
+  }
+  const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
+  return {
+    role,
+    runtime: isTls ? await secureRuntime(files) : await clientRuntimeFor(undefined),
+    seeds: [{ host, port: url.port === '' ? DEFAULT_PORT : Number(url.port) }],
+    username: decoded(url.username),
+    password: decoded(url.password) ?? values['redis-password'],
+    loginHint: 'Put the user in the URL, and the password there or in CACHECTL_REDIS_PASSWORD.',
+    timeoutMs: values.timeout ?? redisSettings.timeout.default,
+    database: url.pathname.length > 1 ? Number(url.pathname.slice(1)) : undefined,
+  };
+}
+
+async function secureRuntime(files: {
+  readonly [Name in 'ca' | 'cert' | 'key']: string | undefined;
+}): Promise<ClientRuntime> {
+  const { ca, cert, key } = files;
+  if ((cert === undefined) !== (key === undefined)) {
+    throw new CachectlError('ERR_CACHECTL_USAGE', '--redis-cert and --redis-key need each other');
+  }
+  const { createSecureContext } = await import('node:tls');
+  const { secureClientRuntime } = await import('../../../runtime/node/tls/secure-client.ts');
+  const { authoritiesOf } = await import('../tls/running-tls.ts');
+  const trust = ca === undefined ? {} : { ca: authoritiesOf(ca) };
+  if (cert === undefined || key === undefined) return secureClientRuntime(trust);
+  try {
+    const identity = { cert: readFileSync(cert), key: readFileSync(key) };
+    createSecureContext(identity);
+    return secureClientRuntime({ ...trust, ...identity });
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new CachectlError('ERR_CACHECTL_VALUE', `cannot use ${cert} and ${key}: ${reason}`);
+  }
+}
+
+export async function cacheEndpoint(role: Endpoint['role'], flags: Flags): Promise<Endpoint> {
+  const settings = readCallSettings(flags);
+  const timeoutMs = settings.timeout ?? redisSettings.timeout.default;
+  return {
+    role,
+    runtime: await clientRuntimeFor(settings['tls-ca']),
+    seeds: await nodesOf(settings, timeoutMs),
+    username: settings.tenant,
+    password: settings.secret,
+    loginHint: 'Pass the tenant with --tenant, and its secret in CACHECTL_SECRET.',
+    timeoutMs,
+  };
+}

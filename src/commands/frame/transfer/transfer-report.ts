@@ -1,0 +1,96 @@
+/** What `import` and `export` print. */
+import { formatSize } from '../../../cluster/quantities.ts';
+import type { CheckResult, Finding, Tally } from '../../../transfer/index.ts';
+import { table, type Report } from '../output/output.ts';
+
+export function counted(count: number, one: string, many = `${one}s`): string {
+  return `${count.toLocaleString('en-US')} ${count === 1 ? one : many}`;
+}
+
+export function dataOf({ keys, updates, expired, libraries, skipped }: Tally) {
+  return { keys, updates, expired, libraries, skipped: skipped.all };
+}
+
+function findingLines(title: string, findings: readonly Finding[]): string[] {
+  if (findings.length === 0) return [];
+  const lines = findings.flatMap(({ reason, count, examples }) => [
+    `  ${reason}: ${count.toLocaleString('en-US')}`,
+    ...examples.map(
+      ({ database, key }) => `    ${key}${database > 0 ? ` (database ${database})` : ''}`,
+    ),
+    ...(count > examples.length ? [`    and ${count - examples.length} more`] : []),
+  ]);
+  return [`${title}:`, ...lines];
+}
+
+const namesOf = (findings: readonly Finding[]): string[] =>
+  findings.flatMap(({ examples }) => examples.map(({ key }) => key));
+
+const librariesOf = ({ libraries }: Tally): string =>
+  libraries === 0 ? '' : ` and ${counted(libraries, 'function library', 'function libraries')}`;
+
+export function copyReport(kind: string, tally: Tally, durationMs: number): Report {
+  const { keys, updates, expired, skipped } = tally;
+  const lines = [
+    `Copied ${counted(keys, 'key')}${librariesOf(tally)} in ${(durationMs / 1000).toFixed(1)} s.`,
+    ...(updates === 0 ? [] : [`Applied ${counted(updates, 'update')}.`]),
+    ...(expired === 0 ? [] : [`Left out ${counted(expired, 'expired key')}.`]),
+    ...findingLines('Skipped', skipped.all),
+  ];
+  const data = { ...dataOf(tally), durationMs: Math.round(durationMs) };
+  return { kind, data, view: lines.join('\n'), names: namesOf(skipped.all) };
+}
+
+export function verifyReport(tally: Tally): Report {
+  const { keys, libraries, differences, skipped } = tally;
+  const found =
+    differences.count === 0 ? 'no differences' : counted(differences.count, 'difference');
+  const lines = [
+    `Compared ${counted(keys, 'key')}${librariesOf(tally)}: ${found}.`,
+    ...findingLines('Differences', differences.all),
+    ...findingLines('Not compared', skipped.all),
+  ];
+  return {
+    kind: 'Verification',
+    data: { keys, libraries, differences: differences.all, skipped: skipped.all },
+    view: lines.join('\n'),
+    names: namesOf(differences.all),
+  };
+}
+
+export function checkReport(result: CheckResult, tally: Tally): Report {
+  const { server, databases, types, largest, memoryBytes, missingCommands, settings } = result;
+  const list = (counts: Readonly<Record<string, number>>): string =>
+    Object.entries(counts)
+      .map(([name, count]) => `${name}: ${count.toLocaleString('en-US')}`)
+      .join(', ') || 'none';
+  const rows = settings.map(({ name, value, flag, note }) => [
+    `${name} ${value}`,
+    [flag, note].filter((it) => it !== undefined).join('; '),
+  ]);
+  const lines = [
+    result.canMove ? 'This source can move to cachectl.' : 'This source cannot move completely.',
+    '',
+    ...(server === null ? [] : [`Server:     ${server}`]),
+    `Keys:       ${counted(tally.keys, 'key')}${librariesOf(tally)}`,
+    `Databases:  ${list(databases)}`,
+    `Types:      ${list(types)}`,
+    ...(largest ? [`Largest:    ${largest.key}, about ${counted(largest.bytes, 'byte')}`] : []),
+    `Memory:     about ${formatSize(memoryBytes)}, and as much for each replica`,
+    ...(missingCommands.length === 0 ? [] : ['Commands in use that cachectl does not have:']),
+    ...missingCommands.map(
+      ({ name, calls }) => `  ${name.replace('|', ' ').toUpperCase()}: ${counted(calls, 'call')}`,
+    ),
+    ...findingLines('Would be skipped', tally.skipped.all),
+    ...(rows.length === 0
+      ? []
+      : ['', table([{ title: 'setting' }, { title: 'in cachectl' }], rows, false).trimEnd()]),
+  ];
+  const { keys, expired, libraries } = tally;
+  return {
+    kind: 'ImportCheck',
+    data: { ...result, keys, expired, libraries, skipped: tally.skipped.all },
+    view: lines.join('\n'),
+    names: missingCommands.map(({ name }) => name),
+  };
+}

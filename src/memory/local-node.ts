@@ -1,0 +1,20 @@
+/** A standalone node in this process, which clients reach through a loopback network. */
+import { CacheNode, type NodeOptions } from '../node/index.ts';
+import type { Address, Runtime } from '../runtime/index.ts';
+import { Loopback } from './loopback.ts';
+
+const ADDRESS = { host: 'memory', port: 7400 };
+
+/** The node is never stopped, so the timers should not keep the process alive. */
+export type LocalRuntime = Omit<Runtime, 'network' | 'log'>;
+
+export function startLocalNode(
+  runtime: LocalRuntime,
+  options: Omit<NodeOptions, 'listen'>,
+): { readonly network: Loopback; readonly address: Address } {
+  const network = new Loopback(runtime.timers);
+  const facts = { pid: 0, residentBytes: 0, userCpuUs: 0, systemCpuUs: 0, version: '' };
+  const own = { ...runtime, network: network.forServer, log: { write() {} } };
+  new CacheNode(own, { ...options, listen: ADDRESS }, () => facts).start(() => {});
+  return { network, address: ADDRESS };
+}

@@ -1,0 +1,40 @@
+/** Every operation reads a source into a sink. */
+import type { RdbEntry } from '../rdb/index.ts';
+import type { SlotSet } from './servers/index.ts';
+
+export interface Sink {
+  /** The entry is valid only during the call. */
+  put(entry: RdbEntry): void;
+  /** The source does not have this key. */
+  remove(database: number, key: Buffer): void;
+  /** A promise, if the source must wait for it before the next key. */
+  backPressure(): Promise<void> | undefined;
+  /** Completes everything that was put. */
+  flush(): Promise<void>;
+}
+
+export interface Source {
+  /** For messages. */
+  readonly name: string;
+  /** The number of keys in each database that has any; approximate for a server. */
+  readonly keys: ReadonlyMap<number, number>;
+  /** By how much a deadline can be off. */
+  readonly deadlineErrorMs: number;
+  /** Whether this database is part of the transfer. */
+  covers(database: number): boolean;
+  /**
+   * Puts every key into the sink, possibly more than once. It yields about every `STEP_MS`, and at the
+   * end, with no read in flight.
+   *
+   * @param slots undefined: all
+   */
+  read(sink: Sink, slots?: SlotSet): AsyncGenerator<undefined, void>;
+  /** Reads the current state of these keys. Absent if the source cannot change. */
+  readAgain?(sink: Sink, database: number, keys: readonly Buffer[]): Promise<void>;
+  /** Those of the keys that it does not have. */
+  lacks(database: number, keys: readonly Buffer[]): Promise<Buffer[]>;
+  /** The code of its function libraries. */
+  libraries(): Promise<readonly Buffer[]>;
+}
+
+export const STEP_MS = 500;

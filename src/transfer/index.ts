@@ -1,0 +1,22 @@
+/**
+ * Moves keys between cachectl, Redis servers and their files: `cachectl import` and `cachectl export`.
+ *
+ * What it guarantees:
+ * - It is an ordinary client of both sides, and never writes to the source.
+ * - It copies the state of keys, never commands, so every write can be repeated.
+ * - A key that is not copied is reported, and a failover of either side loses none.
+ *
+ * Reading order: `contracts.ts` (sources and sinks) and `tally.ts` (results); then the operations:
+ * `copy.ts` with `target.ts`, `mirror.ts` (`--live`), `verify.ts` and `check/`. They are built from
+ * `sources/`, `sinks/` and `servers/`, with `in-flight.ts` and `key-set.ts`.
+ */
+export type { LocalRuntime } from '../memory/local-node.ts';
+export { checkSource, type CheckResult } from './check/index.ts';
+export type { Source } from './contracts.ts';
+export { copyToFile, copyToServer } from './copy.ts';
+export { Mirror } from './mirror.ts';
+export { type Endpoint, Server } from './servers/index.ts';
+export { type NamedFile, openFiles, ServerSource } from './sources/index.ts';
+export { type Finding, Tally } from './tally.ts';
+export { Target } from './target.ts';
+export { verify } from './verify.ts';

@@ -1,0 +1,62 @@
+/** Encoded requests for one database, each with a key as its first argument. */
+import { slotOfKey } from '../../cluster/index.ts';
+import { writeArrayHeader, writeBulk, writeBulkText } from '../../resp/index.ts';
+import { OutputBuffer } from '../../runtime/index.ts';
+import type { Request } from './link.ts';
+
+export class Batch {
+  readonly database: number;
+  readonly out: OutputBuffer;
+  /** For each request: where it starts, and where its key starts and ends. */
+  readonly #marks: number[] = [];
+
+  constructor(database: number, capacity = 16 * 1024) {
+    this.database = database;
+    this.out = new OutputBuffer(capacity);
+  }
+
+  /** The encoded start of a request with this many arguments after the key. */
+  static head(command: string, argumentCount: number): Uint8Array {
+    const out = new OutputBuffer(64);
+    writeArrayHeader(out, 2 + argumentCount);
+    writeBulkText(out, command);
+    return out.view();
+  }
+
+  get count(): number {
+    return this.#marks.length / 3;
+  }
+
+  /** Starts a request. The caller writes its other arguments to `out`. */
+  begin(head: Uint8Array, key: Uint8Array, start = 0, end = key.length): void {
+    const { out } = this;
+    const first = out.length;
+    out.append(head);
+    writeBulk(out, key, start, end);
+    const keyEnd = out.length - 2;
+    this.#marks.push(first, keyEnd - (end - start), keyEnd);
+  }
+
+  add(command: string, key: Uint8Array, rest: Request = []): this {
+    this.begin(Batch.head(command, rest.length), key);
+    for (const argument of rest) {
+      if (typeof argument === 'string') writeBulkText(this.out, argument);
+      else writeBulk(this.out, argument);
+    }
+    return this;
+  }
+
+  keyAt(index: number): Buffer {
+    const marks = this.#marks;
+    return Buffer.from(this.out.bytes.subarray(marks[index * 3 + 1], marks[index * 3 + 2]));
+  }
+
+  slotAt(index: number): number {
+    return slotOfKey(this.out.bytes, this.#marks[index * 3 + 1], this.#marks[index * 3 + 2]);
+  }
+
+  copyTo(out: OutputBuffer, index: number): void {
+    const marks = this.#marks;
+    out.append(this.out.bytes, marks[index * 3], marks.at(index * 3 + 3) ?? this.out.length);
+  }
+}

@@ -1,0 +1,18 @@
+/**
+ * A pipelining client for either end of a transfer: Redis, Valkey or cachectl, standalone or clustered.
+ * It retries after redirects, failovers and quota errors, so every request must be idempotent.
+ *
+ * Reading order: `link.ts` (one connection), `batch.ts` (requests with their keys), `retry.ts`,
+ * `server.ts` (routing), `slot-changes.ts` (what a failover may have affected), `info.ts`, `scan.ts`,
+ * `read-keys.ts`, `libraries.ts`, and `change-feed.ts` (which keys are modified).
+ */
+export { Batch } from './batch.ts';
+export { ChangeFeed } from './change-feed.ts';
+export { type Info, infoOf, keysByDatabase, readInfos, sumOf } from './info.ts';
+export { librariesOf, libraryName, loadLibrary } from './libraries.ts';
+export { bytesOf, itemsOf, Link, type Request } from './link.ts';
+export { KeyReader } from './read-keys.ts';
+export { sleep } from './retry.ts';
+export { scan } from './scan.ts';
+export { type Endpoint, Server } from './server.ts';
+export { hasKey, type SlotSet } from './slot-changes.ts';

@@ -1,0 +1,301 @@
+/** Routes requests to the primaries of a server or cluster, over one link for each node and database. */
+import { CachectlError, formatAddress, SLOT_COUNT } from '../../cluster/index.ts';
+import { encodeRequest, ReplyError, type Reply } from '../../resp/index.ts';
+import type { Address, ClientRuntime } from '../../runtime/index.ts';
+import { readMoved, Topology } from '../../sdk/nodes/topology.ts';
+import type { Batch } from './batch.ts';
+import { infoOf, type Info } from './info.ts';
+import { Link, LOST, type Request } from './link.ts';
+import { errorOf, isFatal, isOutage, isTransient, Retry } from './retry.ts';
+import { SlotChanges } from './slot-changes.ts';
+
+export interface Endpoint {
+  readonly role: 'source' | 'target';
+  readonly runtime: ClientRuntime;
+  readonly seeds: readonly Address[];
+  readonly username?: string | undefined;
+  readonly password?: string | undefined;
+  /** How to supply credentials, for the error when they are refused. */
+  readonly loginHint?: string;
+  /** How long a node may be silent or unreachable. */
+  readonly timeoutMs: number;
+}
+
+/** A cluster gets this many timeouts to fail over. Redis Cluster needs about 20 s by default. */
+const FAILOVER_TIMEOUTS = 3;
+const NOT_SERVED = new ReplyError('CLUSTERDOWN Hash slot not served');
+
+export class Server implements Disposable {
+  readonly endpoint: Endpoint;
+  /** For messages, such as `the source 10.0.0.5:6379`. */
+  readonly name: string;
+  readonly changes = new SlotChanges();
+  /** `INFO` of the first node that answered. */
+  info: Info = new Map();
+  isCluster = false;
+  readonly #topology = new Topology();
+  /** Each resolves to the error, if the login fails. */
+  readonly #links = new Map<string, Promise<Link | ReplyError>>();
+  readonly #open = new Set<Link>();
+  #refreshing: Promise<void> | undefined;
+  #isClosed = false;
+
+  private constructor(endpoint: Endpoint) {
+    this.endpoint = endpoint;
+    this.name = `the ${endpoint.role} ${formatAddress(endpoint.seeds[0])}`;
+  }
+
+  /** Fails at once if no seed answers. */
+  static async connect(endpoint: Endpoint): Promise<Server> {
+    const server = new Server(endpoint);
+    try {
+      await server.#discover();
+      return server;
+    } catch (error) {
+      server[Symbol.dispose]();
+      throw error;
+    }
+  }
+
+  get primaries(): readonly Address[] {
+    return this.#topology.nodes;
+  }
+
+  get isCachectl(): boolean {
+    return this.info.get('server_name') === 'cachectl';
+  }
+
+  ownerOf(slot: number): Address | undefined {
+    return this.#topology.ownerOf(slot);
+  }
+
+  /** Notes a change for all slots of a node. */
+  distrust(node: Address): void {
+    this.changes.noteAll((slot) => isSame(this.ownerOf(slot), node));
+  }
+
+  retry(): Retry {
+    const { runtime, timeoutMs } = this.endpoint;
+    return new Retry(runtime, this.name, timeoutMs * (this.isCluster ? FAILOVER_TIMEOUTS : 1));
+  }
+
+  errorOf(reply: ReplyError): CachectlError {
+    return errorOf(this.name, reply);
+  }
+
+  /**
+   * The replies to a batch. Errors that concern a single key are among them; others are thrown.
+   *
+   * @param bytesMax see `Link.exchange`
+   */
+  async run(batch: Batch, bytesMax?: number): Promise<Reply[]> {
+    const replies = new Array<Reply>(batch.count);
+    for (let index = 0; index < replies.length; index++) replies[index] = NOT_SERVED;
+    const retry = this.retry();
+    for (let open = [...replies.keys()]; ;) {
+      const sending = [...this.#route(batch, open, replies)].map(([node, indexes]) =>
+        this.#send(node, batch, indexes, replies, bytesMax),
+      );
+      await Promise.all(sending);
+      const failed: number[] = [];
+      let error: ReplyError | undefined;
+      for (const index of open) {
+        const reply = replies[index];
+        if (!(reply instanceof ReplyError)) continue;
+        if (isFatal(reply)) throw this.errorOf(reply);
+        if (!isTransient(reply)) continue;
+        failed.push(index);
+        error = reply;
+        // A proxy hides which node it was.
+        if (isOutage(reply) && reply.code !== LOST) this.changes.note(batch.slotAt(index));
+      }
+      if (error === undefined) return replies;
+      if (!this.isCluster && isOutage(error)) this.changes.noteAll();
+      if (failed.length < open.length) retry.progressed();
+      await retry.after(error);
+      await this.refresh();
+      open = failed;
+    }
+  }
+
+  /** Sends one request to one node. Only a lost connection is not retried. */
+  async ask(node: Address, database: number, request: Request): Promise<Reply> {
+    for (const retry = this.retry(); ;) {
+      const link = await this.#link(node, database);
+      const reply = link instanceof Link ? await link.ask(...request) : link;
+      if (!(reply instanceof ReplyError) || reply.code === LOST || !isTransient(reply))
+        return reply;
+      await retry.after(reply);
+    }
+  }
+
+  /** The reply of each primary, by its address. */
+  async askAll(...request: Request): Promise<Map<string, Reply>> {
+    for (const retry = this.retry(); ; await this.refresh()) {
+      const nodes = [...this.primaries];
+      const replies = await Promise.all(nodes.map((node) => this.ask(node, 0, request)));
+      const lost = replies.find((reply) => reply instanceof ReplyError && reply.code === LOST);
+      if (lost instanceof ReplyError) await retry.after(lost);
+      else return new Map(nodes.map((node, at) => [formatAddress(node), replies[at]]));
+    }
+  }
+
+  /** Fails if the server does not have this database. */
+  async select(database: number): Promise<void> {
+    await this.#link(this.primaries[0], database);
+  }
+
+  /** Finds broken connections, keeps the others from idling out, and updates the slot map. */
+  async probe(): Promise<void> {
+    const links = await Promise.allSettled(this.#links.values());
+    await Promise.all(
+      links.map(async (it) => 'value' in it && it.value instanceof Link && it.value.ask('PING')),
+    );
+    await this.refresh();
+  }
+
+  /** Updates the slot map, if any node answers. */
+  refresh(): Promise<void> {
+    return (this.#refreshing ??= this.#readSlots().finally(() => (this.#refreshing = undefined)));
+  }
+
+  /** A connection of the caller's own. Returns an error that is worth a retry, and throws others. */
+  async dial(node: Address, database: number): Promise<Link | ReplyError> {
+    if (this.#isClosed) throw new CachectlError('ERR_CACHECTL_CLOSED', `${this.name} is closed`);
+    const { runtime, timeoutMs, username, password, loginHint } = this.endpoint;
+    const link = new Link(runtime, node, timeoutMs);
+    this.#open.add(link);
+    const user = username === undefined ? [] : [username];
+    const hasLogin = password !== undefined || username !== undefined;
+    const login = await (hasLogin ? link.ask('AUTH', ...user, password ?? '') : link.ask('PING'));
+    const isIn = !(login instanceof ReplyError);
+    const reply = isIn && database !== 0 ? await link.ask('SELECT', `${database}`) : login;
+    if (!(reply instanceof ReplyError)) return link;
+    link.close();
+    this.#open.delete(link);
+    if (isTransient(reply)) return reply;
+    if (isIn) {
+      const message = `${this.name} refuses database ${database}: ${reply.text}`;
+      const hint = 'Raise its setting `databases`. A Redis Cluster has only database 0.';
+      throw new CachectlError('ERR_CACHECTL_SERVER', message, { hint });
+    }
+    const hint = loginHint === undefined ? {} : { hint: loginHint };
+    throw new CachectlError('ERR_CACHECTL_AUTH', `${this.name}: ${reply.text}`, hint);
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    for (const link of this.#open) link.close();
+  }
+
+  async #discover(): Promise<void> {
+    let failure = NOT_SERVED;
+    for (const seed of this.endpoint.seeds) {
+      const reply = await this.ask(seed, 0, ['INFO']);
+      if (reply instanceof ReplyError) {
+        failure = reply;
+        continue;
+      }
+      this.info = infoOf(reply);
+      this.isCluster = (this.info.get('redis_mode') ?? this.info.get('server_mode')) === 'cluster';
+      if (!this.isCluster) {
+        this.#topology.setAlone(seed);
+        return;
+      }
+      const slots = await this.ask(seed, 0, ['CLUSTER', 'SLOTS']);
+      if (this.#topology.setSlots(slots, seed) !== undefined) return;
+      if (slots instanceof ReplyError) failure = slots;
+    }
+    throw this.errorOf(failure);
+  }
+
+  async #readSlots(): Promise<void> {
+    if (!this.isCluster) return;
+    const topology = this.#topology;
+    const nodes = [...this.primaries, ...this.endpoint.seeds];
+    // A random start, because a node that is cut off keeps answering with its old map.
+    const first = this.endpoint.runtime.random.uint32() % this.primaries.length;
+    for (const node of [...nodes.slice(first), ...nodes.slice(0, first)]) {
+      const link = await this.#link(node, 0);
+      if (!(link instanceof Link)) continue;
+      const reply = await link.ask('CLUSTER', 'SLOTS');
+      const before = Array.from({ length: SLOT_COUNT }, (_, slot) => topology.ownerOf(slot));
+      const hasChanged = topology.setSlots(reply, node);
+      if (hasChanged === undefined) continue;
+      if (hasChanged) this.changes.noteAll((slot) => !isSame(before[slot], this.ownerOf(slot)));
+      return;
+    }
+  }
+
+  #link(node: Address, database: number): Promise<Link | ReplyError> {
+    const name = `${formatAddress(node)}/${database}`;
+    const known = this.#links.get(name);
+    if (known !== undefined) return known;
+    const dialing = this.dial(node, database).then((link) => {
+      if (link instanceof ReplyError) this.#links.delete(name);
+      else {
+        link.onLost = () => {
+          this.#links.delete(name);
+          this.#open.delete(link);
+          this.distrust(node);
+        };
+      }
+      return link;
+    });
+    this.#links.set(name, dialing);
+    return dialing;
+  }
+
+  /** Groups requests by the node to send them to. */
+  #route(batch: Batch, indexes: number[], replies: readonly Reply[]): Map<Address, number[]> {
+    if (!this.isCluster) return new Map([[this.primaries[0], indexes]]);
+    const groups = new Map<Address, number[]>();
+    for (const index of indexes) {
+      const node = this.#redirectOf(replies[index]) ?? this.ownerOf(batch.slotAt(index));
+      if (node === undefined) continue;
+      const group = groups.get(node);
+      if (group === undefined) groups.set(node, [index]);
+      else group.push(index);
+    }
+    return groups;
+  }
+
+  #redirectOf(reply: Reply): Address | undefined {
+    if (reply === NOT_SERVED || !(reply instanceof ReplyError)) return undefined;
+    const moved = new ReplyError(reply.text.replace(/^ASK /, 'MOVED '));
+    const node = readMoved(moved, this.endpoint.seeds[0])?.node;
+    return node && (this.primaries.find((known) => isSame(known, node)) ?? node);
+  }
+
+  async #send(
+    node: Address,
+    batch: Batch,
+    indexes: readonly number[],
+    replies: Reply[],
+    bytesMax: number | undefined,
+  ): Promise<void> {
+    const link = await this.#link(node, batch.database);
+    if (link instanceof ReplyError) {
+      for (const index of indexes) replies[index] = link;
+      return;
+    }
+    /** The request of each reply; -1 for `ASKING`. */
+    const order: number[] = [];
+    for (const index of indexes) {
+      const last = replies[index];
+      if (last !== NOT_SERVED && last instanceof ReplyError && last.code === 'ASK') {
+        encodeRequest(link.out, ['ASKING']);
+        order.push(-1);
+      }
+      batch.copyTo(link.out, index);
+      order.push(index);
+    }
+    if (order.length === 0) return;
+    const received = await link.exchange(order.length, bytesMax);
+    for (let at = 0; at < order.length; at++) if (order[at] >= 0) replies[order[at]] = received[at];
+  }
+}
+
+function isSame(one: Address | undefined, other: Address | undefined): boolean {
+  return one?.port === other?.port && one?.host === other?.host;
+}

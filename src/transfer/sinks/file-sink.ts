@@ -1,0 +1,30 @@
+/** Writes each key once to an RDB file: a scan can repeat a key, and servers refuse a duplicate. */
+import type { RdbEntry, RdbFileWriter } from '../../rdb/index.ts';
+import type { Sink } from '../contracts.ts';
+import { KeySet } from '../key-set.ts';
+import type { Tally } from '../tally.ts';
+
+export class FileSink implements Sink {
+  readonly #writer: RdbFileWriter;
+  readonly #tally: Tally;
+  readonly #written = new KeySet();
+
+  constructor(writer: RdbFileWriter, tally: Tally) {
+    this.#writer = writer;
+    this.#tally = tally;
+  }
+
+  put(entry: RdbEntry): void {
+    const key = entry.keyBytes();
+    if (!this.#written.add(entry.database, key)) return;
+    const refusal = this.#writer.put(entry);
+    if (refusal === undefined) this.#tally.keys++;
+    else this.#tally.skipped.add(refusal, entry.database, key);
+  }
+
+  remove(): void {}
+
+  backPressure(): undefined {}
+
+  async flush(): Promise<void> {}
+}

@@ -1,0 +1,140 @@
+/**
+ * Writes a collection or stream with many commands. Some are not idempotent, and the key can be evicted
+ * in between, so the length is checked at the end. A value that is incomplete is deleted.
+ */
+import {
+  dumpGroups,
+  idText,
+  PARTS_OF_ELEMENTS,
+  piecesOf,
+  readStreamState,
+  skipStreamNodes,
+  streamNodesOf,
+  type RdbEntry,
+} from '../../rdb/index.ts';
+import { ReplyError, type Reply } from '../../resp/index.ts';
+import { Batch, type Request, type Server } from '../servers/index.ts';
+
+const PIECE_BYTES = 256 * 1024;
+const ATTEMPTS = 3;
+const DAMAGED = 'damaged value';
+
+const COMMANDS = {
+  list: { add: 'RPUSH', length: 'LLEN' },
+  set: { add: 'SADD', length: 'SCARD' },
+  hash: { add: 'HSET', length: 'HLEN' },
+  'timed hash': { add: 'HSET', length: 'HLEN' },
+  'sorted set': { add: 'ZADD', length: 'ZCARD' },
+} as const;
+
+/** The value cannot be written in this attempt. */
+class Refusal extends Error {}
+
+/** Returns the reason, if the value could not be written. */
+export async function writeInPieces(server: Server, entry: RdbEntry): Promise<string | undefined> {
+  const value = new PiecewiseValue(server, entry);
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await value.write(attempt === 1);
+      return undefined;
+    } catch (error) {
+      const isRefusal = error instanceof Refusal;
+      if (isRefusal && attempt < ATTEMPTS) continue;
+      await value.send('DEL').catch(() => {});
+      if (isRefusal) return error.message;
+      throw error;
+    }
+  }
+}
+
+class PiecewiseValue {
+  readonly #server: Server;
+  readonly #entry: RdbEntry;
+  readonly #key: Buffer;
+
+  constructor(server: Server, entry: RdbEntry) {
+    this.#server = server;
+    this.#entry = entry;
+    this.#key = entry.keyBytes();
+  }
+
+  /** @param isPipelined retries can reorder pipelined requests, which `XADD` refuses */
+  async write(isPipelined: boolean): Promise<void> {
+    const { deadlineMs, type } = this.#entry;
+    await (type === 'stream' ? this.#writeStream(isPipelined) : this.#writeCollection());
+    if (deadlineMs !== 0) await this.send('PEXPIREAT', [`${deadlineMs}`]);
+  }
+
+  async send(command: string, rest: Request = []): Promise<Reply> {
+    const [reply] = await this.#run(this.#batch().add(command, this.#key, rest));
+    return reply;
+  }
+
+  async #writeCollection(): Promise<void> {
+    const { form } = this.#entry;
+    if (form === undefined) throw new Refusal(DAMAGED);
+    const { type } = form;
+    await this.send('DEL');
+    let count = 0;
+    for (const piece of piecesOf(this.#entry.open(), form, PIECE_BYTES)) {
+      if (piece === undefined) throw new Refusal(DAMAGED);
+      count += piece.length / PARTS_OF_ELEMENTS[type];
+      let parts = piece;
+      if (type === 'sorted set') parts = piece.map((_, at) => piece[at ^ 1]);
+      if (type === 'timed hash') parts = piece.filter((_, at) => at % 3 !== 2);
+      if (parts.length > 0) await this.send(COMMANDS[type].add, parts);
+    }
+    await this.#requireLength(COMMANDS[type].length, count);
+    if (type !== 'timed hash') return;
+    for (const piece of piecesOf(this.#entry.open(), form, PIECE_BYTES)) {
+      if (piece === undefined) throw new Refusal(DAMAGED);
+      const batch = this.#batch();
+      for (let at = 0; at < piece.length; at += 3) {
+        if (piece[at + 2].toString('latin1') === '0') continue;
+        batch.add('HPEXPIREAT', this.#key, [piece[at + 2], 'FIELDS', '1', piece[at]]);
+      }
+      await this.#run(batch);
+    }
+  }
+
+  async #writeStream(isPipelined: boolean): Promise<void> {
+    const entry = this.#entry;
+    const reader = entry.open();
+    const state = skipStreamNodes(reader) ? readStreamState(reader, entry.code) : undefined;
+    if (state === undefined) throw new Refusal(DAMAGED);
+    await this.send('RESTORE', ['0', dumpGroups(state), 'REPLACE']);
+    let batch = this.#batch();
+    for (const node of streamNodesOf(entry.open())) {
+      if (node === undefined) throw new Refusal(DAMAGED);
+      for (const { id, content } of node) {
+        batch.add('XADD', this.#key, [idText(id), ...content]);
+        if (isPipelined && batch.out.length < PIECE_BYTES) continue;
+        await this.#run(batch);
+        batch = this.#batch();
+      }
+    }
+    await this.#run(batch);
+    await this.send('XSETID', [
+      idText(state.lastId),
+      ...['ENTRIESADDED', `${state.added}`, 'MAXDELETEDID', idText(state.deletedIdMax)],
+    ]);
+    await this.#requireLength('XLEN', state.count);
+  }
+
+  async #requireLength(command: string, expected: number): Promise<void> {
+    if ((await this.send(command)) === expected) return;
+    throw new Refusal('the value has duplicate elements, or was evicted or modified on the target');
+  }
+
+  #batch(): Batch {
+    return new Batch(this.#entry.database, 256);
+  }
+
+  async #run(batch: Batch): Promise<Reply[]> {
+    const replies = await this.#server.run(batch);
+    const error = replies.find((reply) => reply instanceof ReplyError);
+    if (error === undefined) return replies;
+    const lacksFieldTtls = /^ERR unknown command .HPEXPIREAT/.test(error.text);
+    throw new Refusal(lacksFieldTtls ? 'hash with field TTLs, which the target lacks' : error.text);
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * Writes keys to a server as an ordinary client, so its quotas, guardrails and replication apply. Each
+ * write replaces a whole key. A key that the server refuses is skipped; a full server is an error.
+ */
+import { appendDump, FOOTER_BYTES, Span, type RdbEntry } from '../../rdb/index.ts';
+import { ReplyError, writeBulk, writeBulkHeader, writeBulkInteger } from '../../resp/index.ts';
+import type { Sink } from '../contracts.ts';
+import { InFlight } from '../in-flight.ts';
+import { Batch, libraryName, loadLibrary, type Server } from '../servers/index.ts';
+import { NO_DATABASE, type Tally } from '../tally.ts';
+import { writeInPieces } from './large-values.ts';
+
+/** Larger collections are written in pieces, so that no single command stalls the server. */
+export const LARGE_BYTES = 1024 * 1024;
+const BATCH_KEYS = 1024;
+const BATCH_BYTES = 192 * 1024;
+const BATCHES_IN_FLIGHT = 8;
+
+const SET = Batch.head('SET', 1);
+const SET_EXPIRING = Batch.head('SET', 3);
+const RESTORE = Batch.head('RESTORE', 4);
+const DEL = Batch.head('DEL', 0);
+const PXAT = Buffer.from('$4\r\nPXAT\r\n');
+const RESTORE_END = Buffer.from('\r\n$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n');
+
+interface Options {
+  /** Whether a skipped or expired key is deleted, so that no older copy of it remains. */
+  readonly isMirror?: boolean;
+  readonly keepsExpired?: boolean;
+}
+
+export class ServerWriter implements Sink {
+  readonly #server: Server;
+  readonly #tally: Tally;
+  readonly #options: Options;
+  readonly #tasks = new InFlight();
+  readonly #value = new Span();
+  #batch = new Batch(0);
+  /** Writes in pieces, by key. A scan can return a key twice, and their pieces must not interleave. */
+  readonly #piecewise = new Map<string, Promise<unknown>>();
+  #hasLarge = false;
+  #nowMs = 0;
+
+  constructor(server: Server, tally: Tally, options: Options = {}) {
+    this.#server = server;
+    this.#tally = tally;
+    this.#options = options;
+    this.#readClock();
+  }
+
+  put(entry: RdbEntry): void {
+    const { type, deadlineMs } = entry;
+    if (deadlineMs !== 0 && deadlineMs <= this.#nowMs) {
+      this.#tally.expired++;
+      if (this.#options.isMirror === true) this.remove(entry.database, entry.keyBytes());
+    } else if (type === 'unsupported') {
+      this.#skip(entry.description, entry.database, entry.keyBytes());
+    } else if (type === 'string') {
+      this.#putString(entry);
+    } else if (entry.size > LARGE_BYTES || (type === 'timed hash' && !this.#server.isCachectl)) {
+      // Redis and Valkey do not restore each other's encoding of field TTLs.
+      this.#hasLarge ||= entry.size > LARGE_BYTES;
+      this.#tasks.add(this.#putPieces(entry.keep()));
+    } else {
+      this.#putDump(entry);
+    }
+  }
+
+  remove(database: number, key: Buffer): void {
+    this.#batchFor(database).begin(DEL, key);
+  }
+
+  backPressure(): Promise<void> | undefined {
+    if (!this.#hasLarge && this.#tasks.count < BATCHES_IN_FLIGHT) return undefined;
+    return this.#hasLarge ? this.flush() : this.#tasks.downTo(BATCHES_IN_FLIGHT - 1);
+  }
+
+  async flush(): Promise<void> {
+    this.#send(this.#batch.database);
+    await this.#tasks.downTo(0);
+    this.#hasLarge = false;
+  }
+
+  async putLibraries(libraries: readonly Buffer[]): Promise<void> {
+    let loaded = 0;
+    for (const code of libraries) {
+      const error = await loadLibrary(this.#server, code);
+      if (error === undefined) loaded++;
+      else {
+        const name = Buffer.from(libraryName(code), 'latin1');
+        this.#tally.skipped.add(`function library: ${error.text}`, NO_DATABASE, name);
+      }
+    }
+    this.#tally.libraries = loaded;
+  }
+
+  #putString(entry: RdbEntry): void {
+    const { key, deadlineMs } = entry;
+    const value = this.#value;
+    if (!entry.open().locate(value)) {
+      this.#skip('damaged value', entry.database, entry.keyBytes());
+      return;
+    }
+    const batch = this.#batchFor(entry.database);
+    batch.begin(deadlineMs === 0 ? SET : SET_EXPIRING, key.bytes, key.start, key.end);
+    writeBulk(batch.out, value.bytes, value.start, value.end);
+    this.#hasLarge ||= entry.size > LARGE_BYTES;
+    if (deadlineMs === 0) return;
+    batch.out.append(PXAT);
+    writeBulkInteger(batch.out, deadlineMs);
+  }
+
+  #putDump(entry: RdbEntry): void {
+    const { key } = entry;
+    const value = this.#value;
+    if (!entry.open().locateRaw(value, entry.end - entry.start)) {
+      this.#skip('damaged value', entry.database, entry.keyBytes());
+      return;
+    }
+    const batch = this.#batchFor(entry.database);
+    const { out } = batch;
+    batch.begin(RESTORE, key.bytes, key.start, key.end);
+    writeBulkInteger(out, entry.deadlineMs);
+    writeBulkHeader(out, 1 + value.end - value.start + FOOTER_BYTES);
+    appendDump(out, entry.code, entry.isValkey, value);
+    out.append(RESTORE_END);
+  }
+
+  async #putPieces(entry: RdbEntry): Promise<void> {
+    const name = `${entry.database} ${entry.keyBytes().toString('latin1')}`;
+    const before = this.#piecewise.get(name) ?? Promise.resolve();
+    const writing = before.then(() => writeInPieces(this.#server, entry));
+    this.#piecewise.set(name, writing);
+    const refusal = await writing;
+    if (this.#piecewise.get(name) === writing) this.#piecewise.delete(name);
+    if (refusal === undefined) this.#tally.wrote(1);
+    else this.#skip(refusal, entry.database, entry.keyBytes());
+  }
+
+  #skip(reason: string, database: number, key: Buffer): void {
+    this.#tally.skipped.add(reason, database, key);
+    if (this.#options.isMirror !== true) return;
+    // A refusal of this is not reported again.
+    this.#tasks.add(this.#server.run(new Batch(database, 64).add('DEL', key)).then(() => {}));
+  }
+
+  #batchFor(database: number): Batch {
+    const batch = this.#batch;
+    const isFull = batch.count >= BATCH_KEYS || batch.out.length >= BATCH_BYTES;
+    if (isFull || batch.database !== database) this.#send(database);
+    return this.#batch;
+  }
+
+  /** @param database of the next batch */
+  #send(database: number): void {
+    const batch = this.#batch;
+    if (batch.count === 0 && batch.database === database) return;
+    this.#batch = new Batch(database, Math.min(batch.out.length, BATCH_BYTES) + 4096);
+    this.#readClock();
+    if (batch.count > 0) this.#tasks.add(this.#run(batch));
+  }
+
+  async #run(batch: Batch): Promise<void> {
+    const replies = await this.#server.run(batch);
+    let written = 0;
+    for (let index = 0; index < replies.length; index++) {
+      const reply = replies[index];
+      if (reply instanceof ReplyError) this.#skip(reply.text, batch.database, batch.keyAt(index));
+      else if (reply !== 0) written++;
+    }
+    this.#tally.wrote(written);
+  }
+
+  #readClock(): void {
+    if (this.#options.keepsExpired === true) return;
+    this.#nowMs = this.#server.endpoint.runtime.clock.wallUs() / 1000;
+  }
+}

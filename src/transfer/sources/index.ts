@@ -1,0 +1,10 @@
+/**
+ * What keys are read from.
+ *
+ * Reading order: `rdb-source.ts`, `server-source.ts` with `source-guard.ts`, and `aof-source.ts` with
+ * `aof-commands.ts` and `scratch-node.ts`.
+ */
+export { openFiles } from './aof-source.ts';
+export { type NamedFile, RdbSource } from './rdb-source.ts';
+export { startScratchNode } from './scratch-node.ts';
+export { ServerSource } from './server-source.ts';

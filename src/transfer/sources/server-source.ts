@@ -1,0 +1,138 @@
+/** A running server or cluster, read with `SCAN` and `DUMP`. It is never written to. */
+import { ReplyError } from '../../resp/index.ts';
+import { STEP_MS, type Sink, type Source } from '../contracts.ts';
+import { InFlight } from '../in-flight.ts';
+import {
+  Batch,
+  KeyReader,
+  keysByDatabase,
+  librariesOf,
+  readInfos,
+  scan,
+  type Info,
+  type Server,
+  type SlotSet,
+} from '../servers/index.ts';
+import type { Tally } from '../tally.ts';
+import { guardSource } from './source-guard.ts';
+
+const EXISTS = Batch.head('EXISTS', 0);
+const PAGES_IN_FLIGHT = 4;
+const PAGE_KEYS = 1000;
+/** For deadlines that are computed from a TTL. */
+const DEADLINE_ERROR_MS = 2000;
+
+export class ServerSource implements Source {
+  readonly server: Server;
+  readonly name: string;
+  readonly deadlineErrorMs: number;
+  /** Of each primary, as of the last `check`. */
+  infos: ReadonlyMap<string, Info> = new Map();
+  /** Set by whoever follows its changes, when all keys are invalidated. */
+  wasInvalidated = false;
+  readonly #reader: KeyReader;
+  readonly #tally: Tally;
+  readonly #database: number | undefined;
+
+  private constructor(server: Server, tally: Tally, database: number | undefined) {
+    this.server = server;
+    this.name = server.name;
+    this.#reader = new KeyReader(server);
+    this.deadlineErrorMs = this.#reader.hasExactDeadlines ? 0 : DEADLINE_ERROR_MS;
+    this.#tally = tally;
+    this.#database = database;
+  }
+
+  /** @param database the only one to read; undefined: all */
+  static async open(server: Server, tally: Tally, database?: number): Promise<ServerSource> {
+    const source = new ServerSource(server, tally, database);
+    await source.check();
+    const others = [...keysByDatabase(source.infos).keys()].filter((it) => !source.covers(it));
+    if (others.length > 0) {
+      tally.warnings.add(
+        `the URL selects database ${database}, so the keys of database ${others.join(', ')} are left out`,
+      );
+    }
+    return source;
+  }
+
+  get keys(): ReadonlyMap<number, number> {
+    return new Map([...keysByDatabase(this.infos)].filter(([database]) => this.covers(database)));
+  }
+
+  covers(database: number): boolean {
+    return this.#database === undefined || database === this.#database;
+  }
+
+  /** Updates `infos`, and fails if the source has restarted or was flushed. */
+  async check(): Promise<void> {
+    const { infos: before, wasInvalidated } = this;
+    this.wasInvalidated = false;
+    await this.server.probe();
+    const now = (this.infos = await readInfos(this.server));
+    guardSource(this.name, {
+      before,
+      now,
+      wasInvalidated: wasInvalidated || this.wasInvalidated,
+      covers: (database) => this.covers(database),
+    });
+  }
+
+  async *read(sink: Sink, slots?: SlotSet): AsyncGenerator<undefined, void> {
+    const { clock } = this.server.endpoint.runtime;
+    const pages = new InFlight();
+    let stepUs = clock.monotonicUs();
+    for (const database of this.keys.keys()) {
+      for await (const keys of scan(this.server, database, slots)) {
+        pages.add(this.#readPage(sink, database, keys, false));
+        const isDue = clock.monotonicUs() - stepUs >= STEP_MS * 1000;
+        await pages.downTo(isDue ? 0 : PAGES_IN_FLIGHT - 1);
+        if (!isDue) continue;
+        await this.check();
+        yield;
+        stepUs = clock.monotonicUs();
+      }
+    }
+    await pages.downTo(0);
+    await this.check();
+    yield;
+  }
+
+  async readAgain(sink: Sink, database: number, keys: readonly Buffer[]): Promise<void> {
+    const pages = new InFlight();
+    for (let at = 0; at < keys.length; at += PAGE_KEYS) {
+      pages.add(this.#readPage(sink, database, keys.slice(at, at + PAGE_KEYS), true));
+      await pages.downTo(PAGES_IN_FLIGHT - 1);
+    }
+    await pages.downTo(0);
+  }
+
+  async lacks(database: number, keys: readonly Buffer[]): Promise<Buffer[]> {
+    const batch = new Batch(database);
+    for (const key of keys) batch.begin(EXISTS, key);
+    const replies = await this.server.run(batch);
+    const error = replies.find((reply) => reply instanceof ReplyError);
+    if (error !== undefined) throw this.server.errorOf(error);
+    return keys.filter((_, at) => replies[at] === 0);
+  }
+
+  async libraries(): Promise<readonly Buffer[]> {
+    const libraries = await librariesOf(this.server);
+    if (!(libraries instanceof ReplyError)) return libraries;
+    this.#tally.warnings.add(`function libraries are left out: ${this.name}: ${libraries.text}`);
+    return [];
+  }
+
+  #readPage(
+    sink: Sink,
+    database: number,
+    keys: readonly Buffer[],
+    reportsAbsent: boolean,
+  ): Promise<void> {
+    return this.#reader.read(database, keys, (index, entry) => {
+      if (entry !== undefined) sink.put(entry);
+      else if (reportsAbsent) sink.remove(database, keys[index]);
+      return sink.backPressure();
+    });
+  }
+}

@@ -1,0 +1,73 @@
+/** What an operation has done so far, for progress and for its report. */
+import { isUtf8 } from 'node:buffer';
+import { KeySet } from './key-set.ts';
+
+const EXAMPLES_MAX = 10;
+/** Reasons can quote the data. Further ones are counted together. */
+const REASONS_MAX = 50;
+const KEY_BYTES_SHOWN = 100;
+
+export interface Finding {
+  readonly reason: string;
+  count: number;
+  /** The first few keys. */
+  readonly examples: Array<{ readonly database: number; readonly key: string }>;
+}
+
+/** A key as printable text, with escapes as in `redis-cli`. */
+export function keyText(key: Buffer): string {
+  const encoding = isUtf8(key) ? 'utf8' : 'latin1';
+  const escape = (text: string): string =>
+    Buffer.from(text, encoding).toString('hex').replaceAll(/../g, '\\x$&');
+  const text = key.toString(encoding, 0, KEY_BYTES_SHOWN);
+  const shown = text.replaceAll(encoding === 'utf8' ? /\p{C}/gu : /[^ -~]/g, escape);
+  return key.length > KEY_BYTES_SHOWN ? `${shown}…` : shown;
+}
+
+/** Keys grouped by what is wrong with them. Each is counted once. */
+export class Findings {
+  count = 0;
+  readonly #byReason = new Map<string, Finding>();
+  readonly #seen = new KeySet();
+
+  get all(): Finding[] {
+    return [...this.#byReason.values()];
+  }
+
+  add(given: string, database: number, key: Buffer): void {
+    if (!this.#seen.add(database, key)) return;
+    const hasRoom = this.#byReason.has(given) || this.#byReason.size < REASONS_MAX;
+    const reason = hasRoom ? given.replaceAll(/\p{C}/gu, '?') : 'other reasons';
+    const finding = this.#byReason.get(reason) ?? { reason, count: 0, examples: [] };
+    this.#byReason.set(reason, finding);
+    this.count++;
+    if (finding.count++ < EXAMPLES_MAX) finding.examples.push({ database, key: keyText(key) });
+  }
+
+  has(database: number, key: Buffer): boolean {
+    return this.count > 0 && this.#seen.has(database, key);
+  }
+}
+
+/** Stands for the database of what is not a key, such as a function library. */
+export const NO_DATABASE = -1;
+
+export class Tally {
+  /** Keys that were copied, compared or examined. */
+  keys = 0;
+  /** Keys that were copied again, after a change or a failover. */
+  updates = 0;
+  /** Whether writes count as `updates`. */
+  isUpdating = false;
+  /** Keys of a file whose TTL had run out. */
+  expired = 0;
+  libraries = 0;
+  readonly skipped = new Findings();
+  readonly differences = new Findings();
+  readonly warnings = new Set<string>();
+
+  wrote(count: number): void {
+    if (this.isUpdating) this.updates += count;
+    else this.keys += count;
+  }
+}
