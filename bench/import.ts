@@ -62,7 +62,10 @@ async function importFrom(source: string, keys: number) {
 }
 
 const sizes = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [1e6, 1e7];
-assert.ok(sizes.every((it) => Number.isInteger(it) && it > 0), 'expected numbers of keys');
+assert.ok(
+  sizes.every((it) => Number.isInteger(it) && it > 0),
+  'expected numbers of keys',
+);
 console.log(describeMachine());
 for (const keys of sizes) {
   using stack = new DisposableStack();
@@ -75,10 +78,15 @@ for (const keys of sizes) {
   const version = /(?:valkey|redis)_version:\S+/.exec(await client.info('server'))?.[0];
   const replicaMs = await replicate(redis.port, keys);
   console.log(`\n${keys} keys, ${version}\nREPLICAOF        ${(replicaMs / 1000).toFixed(2)} s`);
-  const sources = { 'import redis://': urlOf(redis), 'import dump.rdb': join(directory, 'dump.rdb') };
+  const sources = {
+    'import redis://': urlOf(redis),
+    'import dump.rdb': join(directory, 'dump.rdb'),
+  };
   for (const [name, source] of Object.entries(sources)) {
     const { elapsedMs, peakMb } = await importFrom(source, keys);
     const ratio = `${(replicaMs / elapsedMs).toFixed(2)}× the speed of REPLICAOF`;
-    console.log(`${name}  ${(elapsedMs / 1000).toFixed(2)} s, ${ratio}, peak ${peakMb.toFixed(0)} MB`);
+    console.log(
+      `${name}  ${(elapsedMs / 1000).toFixed(2)} s, ${ratio}, peak ${peakMb.toFixed(0)} MB`,
+    );
   }
 }

@@ -22,7 +22,8 @@ const [keys = 1_000_000, rate = 5000] = process.argv.slice(2).map(Number);
 assert.ok(keys >= 1000 && rate > 0, 'expected at least 1000 keys, and writes per second');
 const startMs = performance.now();
 const secondsSince = (ms: number): string => ((performance.now() - ms) / 1000).toFixed(1);
-const say = (words: string): void => console.log(`${secondsSince(startMs).padStart(6)} s  ${words}`);
+const say = (words: string): void =>
+  console.log(`${secondsSince(startMs).padStart(6)} s  ${words}`);
 
 await using shape = await startProduction('--memory', '1gb');
 const { cluster, account, ca } = shape;
@@ -52,7 +53,9 @@ async function migrate(args: readonly string[], from: Redis, to: Redis, victim: 
   const cutoverMs = performance.now();
   const { exit, out, text } = await live.cutOver();
   assert.equal(exit, 0, text);
-  say(`${achieved} writes/s, cutover in ${secondsSince(cutoverMs)} s. ${out.replaceAll('\n', ' ')}`);
+  say(
+    `${achieved} writes/s, cutover in ${secondsSince(cutoverMs)} s. ${out.replaceAll('\n', ' ')}`,
+  );
 
   const equal = await run([...args, '--verify'], environment);
   assert.equal(equal.exit, 0, equal.text);

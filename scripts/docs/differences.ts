@@ -20,7 +20,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 
 ## Not supported
 
-- [Persistence](durability.md#persistence), RDB import, and replication to or from Redis. \`REPLICAOF\` accepts only \`NO ONE\`; use \`cachectl failover\` to change a primary.
+- [Persistence](durability.md#persistence) and replication to or from Redis; use [import and export](migration.md). \`REPLICAOF\` accepts only \`NO ONE\`; use \`cachectl failover\` to change a primary.
 - Modules, and the test commands \`PFDEBUG\` and \`PFSELFTEST\`.
 - \`SWAPDB\` in a cluster or with several processes.
 - Transactions across hash slots in a cluster, except in a [one-shard namespace](proxy.md#one-shard-namespaces). A proxy can [split those that only set and delete keys](proxy.md#split-batches).
@@ -44,7 +44,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - A client can track at most 1,024 prefixes.
 - A command whose reply would exceed \`max-output\` or \`max-unread\` returns an error and changes nothing.
 - \`MONITOR\` truncates arguments at 16 KiB.
-- \`RESTORE\` validates \`IDLETIME\` and \`FREQ\` but ignores them. It rejects unsupported types, including streams dumped by Redis 8.8. Valkey 9.1 rejects dumps of hashes with field TTLs.
+- \`RESTORE\` validates \`IDLETIME\` and \`FREQ\` but ignores them. It rejects unsupported types. Valkey 9.1 rejects dumps of hashes with field TTLs.
 - Commands on large collections run in steps, and other clients are served in between. A reply reflects the data when the command started. Writes to the keys of a storing command, such as \`ZUNIONSTORE\`, wait until it finishes.
 
 ## Scripts and transactions

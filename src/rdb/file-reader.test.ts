@@ -150,7 +150,9 @@ test('the records that the fuzzer starts from are valid', () => {
 });
 
 test('no mutated file makes the reader hang, crash or trust a length', () => {
-  const huge = ['80ffffffff', '817fffffffffffffff', 'c3 01 80ffffffff', 'ffffffff', '7fff'].map(hex);
+  const huge = ['80ffffffff', '817fffffffffffffff', 'c3 01 80ffffffff', 'ffffffff', '7fff'].map(
+    hex,
+  );
   const edit = fc.record({
     position: fc.nat(),
     removed: fc.nat(2),

@@ -25,7 +25,7 @@ export function keyText(key: Buffer): string {
 }
 
 /** Keys grouped by what is wrong with them. Each is counted once. */
-export class Findings {
+class Findings {
   count = 0;
   readonly #byReason = new Map<string, Finding>();
   readonly #seen = new KeySet();

@@ -121,7 +121,10 @@ test('export and import', async () => {
   await run('kv del exported', asUser);
   expect(await run('import @/shop.rdb --verify', asUser, 5)).toContain('exported');
   await run('import @/shop.rdb --yes', asUser);
-  await show({ 'import @/shop.rdb --verify': 'no differences', 'kv get exported': 'value' }, asUser);
+  await show(
+    { 'import @/shop.rdb --verify': 'no differences', 'kv get exported': 'value' },
+    asUser,
+  );
 });
 
 test('commands that show the cluster', async () => {

@@ -8,7 +8,9 @@ export type Words = [command: string, ...rest: Array<string | number | Buffer>];
 export const FAR_MS = 4_102_444_800_000;
 const PIPELINE_KEYS = 2000;
 
-export function clientOf(port: number, options: RedisOptions = {}): Redis & Disposable {
+type Login = Pick<RedisOptions, 'username' | 'password' | 'tls'>;
+
+export function clientOf(port: number, options: Login = {}): Redis & Disposable {
   const client = new Redis({ ...options, port, host: '127.0.0.1', protocol: 2 });
   client.on('error', () => {});
   return Object.assign(client, { [Symbol.dispose]: () => client.disconnect() });
@@ -108,7 +110,9 @@ const listOf = (text: Text): Text[] => (Array.isArray(text) ? text : []);
 
 function pairsOf(text: Text): Array<[string, Text]> {
   const items = listOf(text);
-  return items.flatMap((name, at) => (at % 2 === 0 ? [[String(name), items[at + 1]] as const] : []));
+  return items.flatMap((name, at) =>
+    at % 2 === 0 ? [[String(name), items[at + 1]] as const] : [],
+  );
 }
 
 type Ask = (...words: Words) => Promise<Text>;
@@ -116,16 +120,24 @@ type Ask = (...words: Words) => Promise<Text>;
 async function valueOf(ask: Ask, key: Buffer, type: Text): Promise<unknown> {
   if (type === 'string') return ask('GET', key);
   if (type === 'list') return ask('LRANGE', key, 0, -1);
-  if (type === 'set') return listOf(await ask('SMEMBERS', key)).map(String).toSorted();
+  if (type === 'set')
+    return listOf(await ask('SMEMBERS', key))
+      .map(String)
+      .toSorted();
   if (type === 'zset') {
     const pairs = pairsOf(await ask('ZRANGE', key, 0, -1, 'WITHSCORES'));
-    return pairs.map(([name, score]) => [name, Number(String(score).replace('inf', 'Infinity')) + 0]);
+    return pairs.map(([name, score]) => [
+      name,
+      Number(String(score).replace('inf', 'Infinity')) + 0,
+    ]);
   }
   if (type === 'hash') {
     const fields = pairsOf(await ask('HGETALL', key)).toSorted(([a], [b]) => (a < b ? -1 : 1));
     const names = fields.map(([name]) => Buffer.from(name, 'latin1'));
     // Redis 7.0 has no field TTLs.
-    const deadlines = await ask('HPEXPIRETIME', key, 'FIELDS', names.length, ...names).catch(() => []);
+    const deadlines = await ask('HPEXPIRETIME', key, 'FIELDS', names.length, ...names).catch(
+      () => [],
+    );
     return fields.map((field, at) => [...field, deadlines.at(at) ?? '-1']);
   }
   if (type !== 'stream') return type;
@@ -141,8 +153,8 @@ async function valueOf(ask: Ask, key: Buffer, type: Text): Promise<unknown> {
 }
 
 /** The type, value and deadline of every key, by database and name. */
-export async function contentsOf(port: number, options: RedisOptions = {}) {
-  using client = clientOf(port, options);
+export async function contentsOf(port: number) {
+  using client = clientOf(port);
   const ask: Ask = async (command, ...rest) => textOf(await client.callBuffer(command, ...rest));
   const contents: Record<string, unknown> = {};
   for (const [, database] of (await client.info('keyspace')).matchAll(/^db(\d+):/gm)) {

@@ -121,7 +121,12 @@ describe.skipIf(redisServerIsMissing())('files', () => {
   test('an AOF reports its torn end and its unknown commands, and keeps the rest', async () => {
     await using node = await startCacheNode();
     const commands = aofOf(
-      ...['SET kept 1 EX 1000', 'SET expired 1 PXAT 1500000000000', 'SET json 1', 'JSON.SET json $ 2'],
+      ...[
+        'SET kept 1 EX 1000',
+        'SET expired 1 PXAT 1500000000000',
+        'SET json 1',
+        'JSON.SET json $ 2',
+      ],
       ...['MULTI', 'SET kept 2', 'EXEC'],
     );
     const path = fileOf(Buffer.concat([Buffer.from('#TS:1\r\n'), commands.subarray(0, -3)]));

@@ -9,7 +9,14 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { openInput } from '../../src/commands/frame/transfer/files.ts';
 import { createRuntime } from '../../src/runtime/node/index.ts';
 import { idleTimers } from '../../src/runtime/node/idle-timers.ts';
-import { copyToServer, openFiles, Server, Tally, Target, verify } from '../../src/transfer/index.ts';
+import {
+  copyToServer,
+  openFiles,
+  Server,
+  Tally,
+  Target,
+  verify,
+} from '../../src/transfer/index.ts';
 import { startCacheNode } from '../support/cache-node.ts';
 import { redisServerIsMissing, startRedisServer } from '../support/redis-server.ts';
 import { contentsOf } from './data.ts';
@@ -24,7 +31,9 @@ afterAll(() => rmSync(directory, { recursive: true }));
 /** The keys that servers of several releases load from it, by the table of the samples. */
 function listedKeys(name: string): number {
   const lines = readFileSync(join(samples, 'public/README.md'), 'utf8').split('\n');
-  const cells = lines.find((line) => line.includes(`\`${name.replace('public/', '')}\``))?.split('|');
+  const cells = lines
+    .find((line) => line.includes(`\`${name.replace('public/', '')}\``))
+    ?.split('|');
   return Math.max(...(cells ?? []).slice(4, 7).map((cell) => Number.parseInt(cell, 10) || 0));
 }
 
@@ -36,6 +45,7 @@ async function loadedByRedis(name: string) {
   const options = ['--dir', own, '--appendonly', isAof ? 'yes' : 'no'];
   await using redis = await startRedisServer(...options).catch((error: unknown) => {
     if (!REFUSED.test(String(error))) throw error;
+    return undefined;
   });
   return redis === undefined ? undefined : await contentsOf(redis.port);
 }

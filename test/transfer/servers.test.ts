@@ -71,20 +71,24 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     expect(await contentsOf(node.port)).toEqual(await contentsOf(redis.port));
   });
 
-  test.each(['FLUSHALL', 'a restart'])('%s of the source ends it, and empties nothing', async (event) => {
-    await using redis = await startRedisServer();
-    await using node = await startCacheNode();
-    using source = clientOf(redis.port);
-    await fill(source, 100);
-    await using live = startLive(['import', urlOf(redis), '--timeout', '1m'], at(node));
-    await live.untilInSync();
-    await (event === 'FLUSHALL' ? source.flushall() : redis.stop());
-    await using _ = event === 'FLUSHALL' ? undefined : await startRedisServer('--port', `${redis.port}`);
-    const { exit, text } = await resultOf(live);
-    expect(exit).toBe(1);
-    expect(text).toMatch(/has (executed FLUSHALL|restarted).*Copied 100 of 100 keys/);
-    expect(Object.keys(await contentsOf(node.port))).toHaveLength(100);
-  });
+  test.each(['FLUSHALL', 'a restart'])(
+    '%s of the source ends it, and empties nothing',
+    async (event) => {
+      await using redis = await startRedisServer();
+      await using node = await startCacheNode();
+      using source = clientOf(redis.port);
+      await fill(source, 100);
+      await using live = startLive(['import', urlOf(redis), '--timeout', '1m'], at(node));
+      await live.untilInSync();
+      await (event === 'FLUSHALL' ? source.flushall() : redis.stop());
+      await using _ =
+        event === 'FLUSHALL' ? undefined : await startRedisServer('--port', `${redis.port}`);
+      const { exit, text } = await resultOf(live);
+      expect(exit).toBe(1);
+      expect(text).toMatch(/has (executed FLUSHALL|restarted).*Copied 100 of 100 keys/);
+      expect(Object.keys(await contentsOf(node.port))).toHaveLength(100);
+    },
+  );
 
   test('--check names what cannot move, translates settings, and estimates memory', async () => {
     await using redis = await startRedisServer('--maxmemory', '1gb', '--timeout', '300');

@@ -25,6 +25,7 @@ const EXAMPLES = [
   ['cachectl init', 'set up a secured cluster'],
   ['cachectl node start --memory 4gb', 'start a cache node'],
   ['cachectl kv set greeting hello', 'write a key'],
+  ['cachectl import redis://old:6379 --check', 'see whether your Redis can move'],
   ['cachectl bench --against 127.0.0.1:6379', 'compare it with your Redis'],
   ['cachectl COMMAND --help', 'show examples and flags'],
 ];

@@ -8,9 +8,9 @@
  */
 export { Batch } from './batch.ts';
 export { ChangeFeed } from './change-feed.ts';
-export { type Info, infoOf, keysByDatabase, readInfos, sumOf } from './info.ts';
+export { type Info, keysByDatabase, readInfos, sumOf } from './info.ts';
 export { librariesOf, libraryName, loadLibrary } from './libraries.ts';
-export { bytesOf, itemsOf, Link, type Request } from './link.ts';
+export { itemsOf, Link, type Request } from './link.ts';
 export { KeyReader } from './read-keys.ts';
 export { sleep } from './retry.ts';
 export { scan } from './scan.ts';

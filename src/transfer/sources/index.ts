@@ -5,6 +5,6 @@
  * `aof-commands.ts` and `scratch-node.ts`.
  */
 export { openFiles } from './aof-source.ts';
-export { type NamedFile, RdbSource } from './rdb-source.ts';
+export type { NamedFile } from './rdb-source.ts';
 export { startScratchNode } from './scratch-node.ts';
 export { ServerSource } from './server-source.ts';

@@ -46,7 +46,7 @@ interface Mode {
   readonly yes: boolean;
 }
 
-export const sumOfKeys = (keys: ReadonlyMap<number, number>): number =>
+const sumOfKeys = (keys: ReadonlyMap<number, number>): number =>
   [...keys.values()].reduce((sum, count) => sum + count, 0);
 
 export abstract class TransferCommand extends BaseCommand {
