@@ -5,16 +5,17 @@ import { Loopback } from './loopback.ts';
 
 const ADDRESS = { host: 'memory', port: 7400 };
 
-/** The node is never stopped, so the timers should not keep the process alive. */
+/** Its timers should not keep the process alive. */
 export type LocalRuntime = Omit<Runtime, 'network' | 'log'>;
 
 export function startLocalNode(
   runtime: LocalRuntime,
   options: Omit<NodeOptions, 'listen'>,
-): { readonly network: Loopback; readonly address: Address } {
+): { readonly node: CacheNode; readonly network: Loopback; readonly address: Address } {
   const network = new Loopback(runtime.timers);
   const facts = { pid: 0, residentBytes: 0, userCpuUs: 0, systemCpuUs: 0, version: '' };
   const own = { ...runtime, network: network.forServer, log: { write() {} } };
-  new CacheNode(own, { ...options, listen: ADDRESS }, () => facts).start(() => {});
-  return { network, address: ADDRESS };
+  const node = new CacheNode(own, { ...options, listen: ADDRESS }, () => facts);
+  node.start(() => {});
+  return { node, network, address: ADDRESS };
 }

@@ -41,7 +41,8 @@ export async function checkSource(
   tally: Tally,
   stop: AbortSignal,
 ): Promise<CheckResult> {
-  using node = await startScratchNode(runtime);
+  using stack = new DisposableStack();
+  const node = await startScratchNode(runtime, stack);
   const keyCount = [...source.keys.values()].reduce((sum, count) => sum + count, 0);
   const survey = new Survey(node, tally, keyCount);
   for (const database of source.keys.keys()) await node.select(database);

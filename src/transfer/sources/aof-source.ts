@@ -41,7 +41,7 @@ export async function openFiles(
     return base;
   }
   const frozen = { ...runtime.clock, wallUs: () => FROZEN_MS * 1000 };
-  const node = stack.use(await startScratchNode(runtime, frozen));
+  const node = await startScratchNode({ ...runtime, clock: frozen }, stack);
   if (base !== undefined) await loadBase(base, node, tally);
   for (const { file, start } of parts) {
     const cut = await replay(node, file, start, tally);
