@@ -5,13 +5,7 @@ import { processor } from '../runtime/node/clock.ts';
 import { crypto } from '../runtime/node/crypto.ts';
 import { createDisk } from '../runtime/node/disk.ts';
 import { idleTimers } from '../runtime/node/idle-timers.ts';
-import {
-  checkSource,
-  openFiles,
-  Server,
-  type LocalRuntime,
-  type Source,
-} from '../transfer/index.ts';
+import { openFiles, Server, type LocalRuntime, type Source } from '../transfer/index.ts';
 import { withProgress } from './frame/output/progress.ts';
 import { cacheEndpoint, isUrl, redisEndpoint } from './frame/transfer/endpoints.ts';
 import { openInput } from './frame/transfer/files.ts';
@@ -61,6 +55,7 @@ export default class Import extends TransferCommand {
     }
     const open = await this.#prepare(args.source, flags);
     if (flags.check) {
+      const { checkSource } = await import('../transfer/check/index.ts');
       const source = await open();
       const result = await this.watch('Read', source, (stop) =>
         checkSource(runtime, source, tally, stop),

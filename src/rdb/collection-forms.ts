@@ -1,6 +1,7 @@
 /** The encodings of hashes, sets, sorted sets and lists, by their type code. */
-import { intsetEntries, listpackEntries, ziplistEntries, zipmapEntries } from './packed-lists.ts';
-import type { RdbReader } from './rdb-reader.ts';
+import { readIntset, readListpack, readZiplist, readZipmap } from './packed-lists.ts';
+import { Parts } from './parts.ts';
+import { Span, type RdbReader } from './rdb-reader.ts';
 
 export type CollectionName = 'hash' | 'timed hash' | 'set' | 'sorted set' | 'list';
 
@@ -14,7 +15,7 @@ export const PARTS_OF_ELEMENTS: Readonly<Record<CollectionName, number>> = {
 };
 
 type Field = 'string' | 'length' | 'eight bytes' | 'double text';
-type Unpack = (bytes: Buffer) => Buffer[] | undefined;
+type Unpack = (list: Span, into: Parts) => boolean;
 
 /** A value is a sequence of items: elements, or packed lists of them. */
 export interface Form {
@@ -24,34 +25,44 @@ export interface Form {
   /** Whether the number of items precedes them; otherwise there is one. */
   readonly isCounted: boolean;
   readonly fields: readonly Field[];
-  /** Appends the parts of an item's elements; false if it is damaged. Scores and deadlines are text. */
-  read(reader: RdbReader, into: Buffer[], earliestMs: number): boolean;
+  /** Appends the parts of an item's elements; false if it is damaged. */
+  read(reader: RdbReader, into: Parts, earliestMs: number): boolean;
 }
 
-const NO_DEADLINE = Buffer.from('0');
 /** What stands before a node of a list that is one element, and no listpack. */
 const PLAIN = 1;
 
-function add(into: Buffer[], part: Buffer | undefined): boolean {
-  if (part !== undefined) into.push(part);
-  return part !== undefined;
+const span = new Span();
+
+function addOne(reader: RdbReader, into: Parts): boolean {
+  if (!reader.locate(span)) return false;
+  into.add(span.bytes, span.start, span.end);
+  return true;
 }
 
-function addDeadline(into: Buffer[], deadlineMs: number): boolean {
-  if (Number.isNaN(deadlineMs)) return false;
-  return add(into, deadlineMs === 0 ? NO_DEADLINE : Buffer.from(`${deadlineMs}`));
-}
-
-function addPacked(reader: RdbReader, into: Buffer[], unpack: Unpack): boolean {
-  const bytes = reader.string();
-  const entries = bytes && unpack(bytes);
-  for (const entry of entries ?? []) into.push(entry);
-  return entries !== undefined;
-}
-
-const addOne = (reader: RdbReader, into: Buffer[]): boolean => add(into, reader.string());
-const addPair = (reader: RdbReader, into: Buffer[]): boolean =>
+const addPair = (reader: RdbReader, into: Parts): boolean =>
   addOne(reader, into) && addOne(reader, into);
+
+const addPacked = (reader: RdbReader, into: Parts, unpack: Unpack): boolean =>
+  reader.locate(span) && unpack(span, into);
+
+function addDeadline(into: Parts, deadlineMs: number): boolean {
+  into.addInteger(deadlineMs);
+  return !Number.isNaN(deadlineMs);
+}
+
+function addTextScore(reader: RdbReader, into: Parts): boolean {
+  const text = reader.doubleText();
+  if (text !== undefined) into.add(text, 0, text.length);
+  return text !== undefined;
+}
+
+function addBinaryScore(reader: RdbReader, into: Parts): boolean {
+  if (!reader.locateRaw(span, 8)) return false;
+  into.add(span.bytes, span.start, span.end);
+  into.hasBinaryScores = true;
+  return true;
+}
 
 function counted(type: CollectionName, fields: readonly Field[], read: Form['read']): Form {
   return { type, hasEarliest: false, isCounted: true, fields, read };
@@ -85,31 +96,31 @@ const FORMS: Readonly<Record<number, Form | undefined>> = {
   3: counted(
     'sorted set',
     ['string', 'double text'],
-    (reader, into) => addOne(reader, into) && add(into, reader.doubleText()),
+    (reader, into) => addOne(reader, into) && addTextScore(reader, into),
   ),
   4: counted('hash', ['string', 'string'], addPair),
   5: counted(
     'sorted set',
     ['string', 'eight bytes'],
-    (reader, into) => addOne(reader, into) && add(into, reader.double()),
+    (reader, into) => addOne(reader, into) && addBinaryScore(reader, into),
   ),
-  9: packed('hash', zipmapEntries),
-  10: packed('list', ziplistEntries),
-  11: packed('set', intsetEntries),
-  12: packed('sorted set', ziplistEntries),
-  13: packed('hash', ziplistEntries),
-  14: counted('list', ['string'], (reader, into) => addPacked(reader, into, ziplistEntries)),
-  16: packed('hash', listpackEntries),
-  17: packed('sorted set', listpackEntries),
+  9: packed('hash', readZipmap),
+  10: packed('list', readZiplist),
+  11: packed('set', readIntset),
+  12: packed('sorted set', readZiplist),
+  13: packed('hash', readZiplist),
+  14: counted('list', ['string'], (reader, into) => addPacked(reader, into, readZiplist)),
+  16: packed('hash', readListpack),
+  17: packed('sorted set', readListpack),
   18: counted('list', ['length', 'string'], (reader, into) =>
-    reader.length() === PLAIN ? addOne(reader, into) : addPacked(reader, into, listpackEntries),
+    reader.length() === PLAIN ? addOne(reader, into) : addPacked(reader, into, readListpack),
   ),
-  20: packed('set', listpackEntries),
+  20: packed('set', readListpack),
   // Of the release candidates of Redis 7.4.
   22: TIMED,
-  23: packed('timed hash', listpackEntries),
+  23: packed('timed hash', readListpack),
   24: { ...TIMED, hasEarliest: true },
-  25: { ...packed('timed hash', listpackEntries), hasEarliest: true },
+  25: { ...packed('timed hash', readListpack), hasEarliest: true },
 };
 
 /** From this code on, Redis and Valkey assign different meanings. */
@@ -143,9 +154,25 @@ function skipField(reader: RdbReader, field: Field): boolean {
   }
 }
 
+/** Decodes a whole value; false if it is damaged. See `PARTS_OF_ELEMENTS` for the order of its parts. */
+export function readCollection(reader: RdbReader, form: Form, into: Parts): boolean {
+  const earliestMs = form.hasEarliest ? reader.time() : 1;
+  const count = form.isCounted ? reader.length() : 1;
+  let isSound = !Number.isNaN(earliestMs + count);
+  for (let item = 0; isSound && item < count; item++) {
+    isSound = readItem(reader, form, into, earliestMs);
+  }
+  span.release();
+  return isSound;
+}
+
+function readItem(reader: RdbReader, form: Form, into: Parts, earliestMs: number): boolean {
+  return form.read(reader, into, earliestMs) && into.count % PARTS_OF_ELEMENTS[form.type] === 0;
+}
+
 /**
- * Decodes a value in pieces of whole items, each of about `pieceBytes`. A piece has the parts of its
- * elements one after the other: see `PARTS_OF_ELEMENTS`. Undefined is the last piece of a damaged value.
+ * The same in pieces of whole items, each of about `pieceBytes`. Scores and deadlines are text.
+ * Undefined is the last piece of a damaged value.
  */
 export function* piecesOf(
   reader: RdbReader,
@@ -156,12 +183,11 @@ export function* piecesOf(
   let left = form.isCounted ? reader.length() : 1;
   let isSound = !Number.isNaN(earliestMs + left);
   do {
-    const piece: Buffer[] = [];
+    const piece = new Parts();
     const until = reader.expandedBytes + pieceBytes;
     for (; isSound && left > 0 && reader.expandedBytes < until; left--) {
-      isSound =
-        form.read(reader, piece, earliestMs) && piece.length % PARTS_OF_ELEMENTS[form.type] === 0;
+      isSound = readItem(reader, form, piece, earliestMs);
     }
-    yield isSound ? piece : undefined;
+    yield isSound ? piece.toBuffers() : undefined;
   } while (isSound && left > 0);
 }

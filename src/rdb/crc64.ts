@@ -67,6 +67,14 @@ export function crc64(bytes: Uint8Array, start: number, end: number, before = 0n
   return (BigInt(sum[1] >>> 0) << 32n) | BigInt(sum[0] >>> 0);
 }
 
+/** Whether the eight bytes after `bytes[start, end)` are its checksum. */
+export function hasCrc64(bytes: Uint8Array, start: number, end: number): boolean {
+  const view = viewOf(bytes);
+  sum[0] = sum[1] = 0;
+  add(view, start, end);
+  return view.getInt32(end, true) === sum[0] && view.getInt32(end + 4, true) === sum[1];
+}
+
 /** Stores the checksum of `bytes[start, end)` in the eight bytes that follow, without allocating. */
 export function putCrc64(bytes: Uint8Array, start: number, end: number): void {
   const view = viewOf(bytes);

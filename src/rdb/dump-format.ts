@@ -5,8 +5,14 @@
  */
 import { parseInteger } from '../resp/index.ts';
 import { OutputBuffer, viewOf } from '../runtime/index.ts';
-import { formOf, piecesOf, VENDOR_CODE_MIN, type CollectionName } from './collection-forms.ts';
-import { crc64, putCrc64 } from './crc64.ts';
+import {
+  formOf,
+  readCollection,
+  VENDOR_CODE_MIN,
+  type CollectionName,
+} from './collection-forms.ts';
+import { crc64, hasCrc64, putCrc64 } from './crc64.ts';
+import { Parts } from './parts.ts';
 import { RdbReader, type Span } from './rdb-reader.ts';
 import { isStreamCode, readStream, type DumpedStream } from './stream-format.ts';
 
@@ -181,7 +187,7 @@ export type Restored =
   | {
       readonly kind: 'collection';
       readonly type: CollectionName;
-      readonly entries: readonly Buffer[];
+      readonly parts: Parts;
     }
   | { readonly kind: 'stream'; readonly stream: DumpedStream }
   /** Its version or checksum is wrong. */
@@ -223,22 +229,31 @@ export function appendDump(out: OutputBuffer, code: number, isValkey: boolean, v
   out.length += FOOTER_BYTES;
 }
 
-/** What a dump, of this node or of a Redis, holds. */
-export function readDump(dump: Buffer, lengthMax: number): Restored {
-  const end = dump.length - FOOTER_BYTES;
-  const isWhole =
-    end > 0 && dump.readBigUInt64LE(end + VERSION_BYTES) === crc64(dump, 0, end + VERSION_BYTES);
-  if (!isWhole) return { kind: 'damaged' };
-  const [code] = dump;
-  const reader = new RdbReader(dump.subarray(1, end), lengthMax);
-  const form = formOf(code, isOfValkey(dump));
+/**
+ * What the dump in `bytes[start, end)`, of this node or of a Redis, holds. The result can refer to `bytes`.
+ *
+ * @param parts empty; takes the elements of a collection
+ */
+export function readDump(
+  bytes: Uint8Array,
+  lengthMax: number,
+  start = 0,
+  end = bytes.length,
+  parts = new Parts(),
+): Restored {
+  const footer = end - FOOTER_BYTES;
+  if (footer <= start || !hasCrc64(bytes, start, footer + VERSION_BYTES))
+    return { kind: 'damaged' };
+  const code = bytes[start];
+  const value = Buffer.from(bytes.buffer, bytes.byteOffset + start + 1, footer - start - 1);
+  const reader = new RdbReader(value, lengthMax);
+  const form = formOf(code, viewOf(bytes).getUint16(footer, true) >= FORMAT_VERSION_VALKEY);
   if (code === CODES.string) {
-    const bytes = reader.string();
-    if (bytes !== undefined) return { kind: 'string', bytes };
+    const string = reader.string();
+    if (string !== undefined) return { kind: 'string', bytes: string };
   } else if (form !== undefined) {
-    const [entries] = piecesOf(reader, form, Infinity);
-    if (entries !== undefined && entries.length > 0 && reader.isAtEnd) {
-      return { kind: 'collection', type: form.type, entries };
+    if (readCollection(reader, form, parts) && parts.count > 0 && reader.isAtEnd) {
+      return { kind: 'collection', type: form.type, parts };
     }
   } else if (isStreamCode(code)) {
     const stream = readStream(reader, code);

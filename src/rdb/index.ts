@@ -4,8 +4,8 @@
  * No input makes a reader hang, or allocate more than the input could expand to.
  *
  * Reading order:
- * - Values: `rdb-reader.ts` (lengths and strings), `collection-forms.ts` with `packed-lists.ts`,
- *   `stream-format.ts` with `stream-groups.ts`, and `foreign-values.ts` (what is only skipped).
+ * - Values: `rdb-reader.ts` (lengths and strings), `collection-forms.ts` with `packed-lists.ts`
+ *   and `parts.ts`, `stream-format.ts` with `stream-groups.ts`, and `foreign-values.ts` (what is only skipped).
  * - `dump-format.ts`: a value with its checksum (`crc64.ts`). `function-dump.ts`: the same for function libraries.
  * - Files: `rdb-entry.ts` (one key), `file-reader.ts` and `file-writer.ts`.
  */
@@ -24,6 +24,7 @@ export { isRdbFile, RdbError, RdbFileReader } from './file-reader.ts';
 export { RdbFileWriter, type RdbFormat } from './file-writer.ts';
 export { dumpLibraries, readLibraries } from './function-dump.ts';
 export { ListpackWriter } from './packed-lists.ts';
+export { Parts } from './parts.ts';
 export { RdbEntry } from './rdb-entry.ts';
 export { type ByteSource, RdbReader, Span } from './rdb-reader.ts';
 export {

@@ -1,28 +1,26 @@
 /**
  * The packed lists in which Redis keeps small collections, and saves them: listpacks, and the ziplists,
- * intsets and zipmaps of older releases. Each gives its entries as text; undefined where it is damaged.
+ * intsets and zipmaps of older releases. Each adds its entries as text, and returns false if it is damaged.
  */
 import { OutputBuffer, viewOf } from '../runtime/index.ts';
+import type { Parts } from './parts.ts';
+import type { Span } from './rdb-reader.ts';
 
 const END = 0xff;
+/** Returned instead of the end of an entry. It is beyond the end of any list. */
+const DAMAGED = 2 ** 31 - 1;
 
-type Entries = Buffer[] | undefined;
-
-/** Gives the bytes in `[start, end)`; undefined where there are not so many. */
-function slice(bytes: Buffer, start: number, length: number): Buffer | undefined {
-  const isThere = length >= 0 && start + length <= bytes.length;
-  return isThere ? bytes.subarray(start, start + length) : undefined;
+/** Adds a string, and returns where it ends. */
+function addString({ bytes, end }: Span, start: number, length: number, into: Parts): number {
+  if (!(start + length <= end)) return DAMAGED;
+  into.add(bytes, start, start + length);
+  return start + length;
 }
 
-function integerAt(bytes: Buffer, at: number, size: number): Buffer | undefined {
-  if (at + size > bytes.length) return undefined;
-  const value = size === 8 ? bytes.readBigInt64LE(at) : bytes.readIntLE(at, size);
-  return Buffer.from(value.toString());
-}
-
-interface Entry {
-  readonly text: Buffer | undefined;
-  readonly end: number;
+function addInteger({ bytes, end }: Span, at: number, size: number, into: Parts): number {
+  if (at + size > end) return DAMAGED;
+  into.addInteger(size === 8 ? bytes.readBigInt64LE(at) : bytes.readIntLE(at, size));
+  return at + size;
 }
 
 const LISTPACK_HEADER_BYTES = 6;
@@ -36,39 +34,33 @@ const LISTPACK_INTEGERS: Readonly<Record<number, number>> = {
   0xf4: 8,
 };
 
-export function listpackEntries(bytes: Buffer): Entries {
-  const entries: Buffer[] = [];
-  for (let at = LISTPACK_HEADER_BYTES; at < bytes.length;) {
-    if (bytes[at] === END) return at + 1 === bytes.length ? entries : undefined;
-    const { text, end } = listpackEntry(bytes, at);
-    if (text === undefined) return undefined;
-    entries.push(text);
-    const length = end - at;
-    at = end + 1 + BACK_LENGTHS.filter((limit) => length >= limit).length;
+export function readListpack(list: Span, into: Parts): boolean {
+  const { bytes, start, end } = list;
+  for (let at = start + LISTPACK_HEADER_BYTES; at < end;) {
+    if (bytes[at] === END) return at + 1 === end;
+    const length = addListpackEntry(list, at, into) - at;
+    at += length + 1;
+    for (let more = 0; length >= BACK_LENGTHS[more]; more++) at++;
   }
-  return undefined;
+  return false;
 }
 
-function listpackEntry(bytes: Buffer, at: number): Entry {
+function addListpackEntry(list: Span, at: number, into: Parts): number {
+  const { bytes, end } = list;
   const first = bytes[at];
-  const next = bytes[at + 1];
-  if (first < 0x80) return { text: Buffer.from(`${first}`), end: at + 1 };
-  if (first < 0xc0) return stringAt(bytes, at + 1, first & 0x3f);
+  if (first < 0x80) {
+    into.addInteger(first);
+    return at + 1;
+  }
+  if (first < 0xc0) return addString(list, at + 1, first & 0x3f, into);
   if (first < 0xe0) {
-    const value = ((first & 0x1f) << 8) | next;
-    return { text: Buffer.from(`${value >= 4096 ? value - 8192 : value}`), end: at + 2 };
+    const value = ((first & 0x1f) << 8) | bytes[at + 1];
+    into.addInteger(value >= 4096 ? value - 8192 : value);
+    return at + 2;
   }
-  if (first < 0xf0) return stringAt(bytes, at + 2, ((first & 0xf) << 8) | next);
-  if (first === 0xf0) {
-    const hasLength = at + 5 <= bytes.length;
-    return stringAt(bytes, at + 5, hasLength ? bytes.readUInt32LE(at + 1) : -1);
-  }
-  const size = LISTPACK_INTEGERS[first] ?? Infinity;
-  return { text: integerAt(bytes, at + 1, size), end: at + 1 + size };
-}
-
-function stringAt(bytes: Buffer, start: number, length: number): Entry {
-  return { text: slice(bytes, start, length), end: start + length };
+  if (first < 0xf0) return addString(list, at + 2, ((first & 0xf) << 8) | bytes[at + 1], into);
+  if (first > 0xf0) return addInteger(list, at + 1, LISTPACK_INTEGERS[first] ?? Infinity, into);
+  return at + 5 > end ? DAMAGED : addString(list, at + 5, bytes.readUInt32LE(at + 1), into);
 }
 
 /** In a listpack's header: it has to be counted. */
@@ -153,67 +145,57 @@ const ZIPLIST_INTEGERS: Readonly<Record<number, number>> = {
 /** In the place of a length below it: four bytes follow. */
 const LONG = 254;
 
-export function ziplistEntries(bytes: Buffer): Entries {
-  const entries: Buffer[] = [];
-  for (let at = ZIPLIST_HEADER_BYTES; at < bytes.length;) {
-    if (bytes[at] === END) return at + 1 === bytes.length ? entries : undefined;
+export function readZiplist(list: Span, into: Parts): boolean {
+  const { bytes, start, end } = list;
+  for (let at = start + ZIPLIST_HEADER_BYTES; at < end;) {
+    if (bytes[at] === END) return at + 1 === end;
     // First comes the length of the entry before.
-    const { text, end } = ziplistEntry(bytes, at + (bytes[at] === LONG ? 5 : 1));
-    if (text === undefined) return undefined;
-    entries.push(text);
-    at = end;
+    at = addZiplistEntry(list, at + (bytes[at] === LONG ? 5 : 1), into);
   }
-  return undefined;
+  return false;
 }
 
-function ziplistEntry(bytes: Buffer, at: number): Entry {
+function addZiplistEntry(list: Span, at: number, into: Parts): number {
+  const { bytes, end } = list;
   const first = bytes[at];
-  if (first < 0x40) return stringAt(bytes, at + 1, first);
-  if (first < 0x80) return stringAt(bytes, at + 2, ((first & 0x3f) << 8) | bytes[at + 1]);
+  if (first < 0x40) return addString(list, at + 1, first, into);
+  if (first < 0x80) return addString(list, at + 2, ((first & 0x3f) << 8) | bytes[at + 1], into);
   if (first === 0x80) {
-    const hasLength = at + 5 <= bytes.length;
-    return stringAt(bytes, at + 5, hasLength ? bytes.readUInt32BE(at + 1) : -1);
+    return at + 5 > end ? DAMAGED : addString(list, at + 5, bytes.readUInt32BE(at + 1), into);
   }
   if (first > 0xf0 && first < 0xfe) {
-    return { text: Buffer.from(`${(first & 0xf) - 1}`), end: at + 1 };
+    into.addInteger((first & 0xf) - 1);
+    return at + 1;
   }
-  const size = ZIPLIST_INTEGERS[first] ?? Infinity;
-  return { text: integerAt(bytes, at + 1, size), end: at + 1 + size };
+  return addInteger(list, at + 1, ZIPLIST_INTEGERS[first] ?? Infinity, into);
 }
 
 const INTSET_HEADER_BYTES = 8;
 
-export function intsetEntries(bytes: Buffer): Entries {
-  if (bytes.length < INTSET_HEADER_BYTES) return undefined;
-  const size = bytes.readUInt32LE(0);
-  const count = bytes.readUInt32LE(4);
-  if (![2, 4, 8].includes(size) || bytes.length !== INTSET_HEADER_BYTES + size * count) {
-    return undefined;
-  }
-  const entries: Buffer[] = [];
-  for (let at = INTSET_HEADER_BYTES; at < bytes.length; at += size) {
-    const text = integerAt(bytes, at, size);
-    if (text !== undefined) entries.push(text);
-  }
-  return entries;
+export function readIntset(list: Span, into: Parts): boolean {
+  const { bytes, start, end } = list;
+  const first = start + INTSET_HEADER_BYTES;
+  if (first > end) return false;
+  const size = bytes.readUInt32LE(start);
+  const count = bytes.readUInt32LE(start + 4);
+  if (![2, 4, 8].includes(size) || end !== first + size * count) return false;
+  for (let at = first; at < end;) at = addInteger(list, at, size, into);
+  return true;
 }
 
-export function zipmapEntries(bytes: Buffer): Entries {
-  const entries: Buffer[] = [];
-  for (let at = 1; at < bytes.length;) {
-    if (bytes[at] === END) return at + 1 === bytes.length ? entries : undefined;
+export function readZipmap(list: Span, into: Parts): boolean {
+  const { bytes, start, end } = list;
+  for (let at = start + 1; at < end;) {
+    if (bytes[at] === END) return at + 1 === end;
     for (const isValue of [false, true]) {
       const isLong = bytes[at] === LONG;
-      if (isLong && at + 5 > bytes.length) return undefined;
+      if (at + (isLong ? 5 : 1) >= end) return false;
       const length = isLong ? bytes.readUInt32LE(at + 1) : bytes[at];
       at += isLong ? 5 : 1;
       // Behind a value there may be room that is not used: how much stands before it.
       const spare = isValue ? bytes[at++] : 0;
-      const text = slice(bytes, at, length);
-      if (text === undefined) return undefined;
-      entries.push(text);
-      at += length + spare;
+      at = addString(list, at, length, into) + spare;
     }
   }
-  return undefined;
+  return false;
 }

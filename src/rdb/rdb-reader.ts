@@ -49,7 +49,7 @@ export class Span {
   allocate(length: number): Buffer {
     if (length > WINDOW_BYTES) this.bytes = Buffer.allocUnsafe(length);
     else {
-      if (length > this.#scratch.length) this.#scratch = Buffer.allocUnsafe(length * 2);
+      if (length > this.#scratch.length) this.#scratch = withView(Buffer.allocUnsafe(length * 2));
       this.bytes = this.#scratch;
     }
     this.start = 0;
@@ -57,11 +57,17 @@ export class Span {
     return this.bytes;
   }
 
-  /** The bytes, which stay valid when the span is reused. */
+  /** Lets go of the input, which can be large. */
+  release(): void {
+    this.set(NO_BYTES);
+  }
+
+  /** Takes the bytes out of the span. They stay valid when it is reused. */
   keep(): Buffer {
     const { bytes, start, end } = this;
-    if (bytes === this.#scratch) this.#scratch = NO_BYTES;
-    return bytes.subarray(start, end);
+    const kept = bytes.subarray(start, end);
+    this.release();
+    return bytes === this.#scratch ? Buffer.from(kept) : kept;
   }
 }
 
@@ -182,12 +188,6 @@ export class RdbReader {
     if (!this.skip(stored)) return false;
     this.expandedBytes += length + STRING_OVERHEAD_BYTES;
     return true;
-  }
-
-  /** A number in eight bytes, as text. */
-  double(): Buffer | undefined {
-    if (!this.#has(8)) return undefined;
-    return Buffer.from(`${this.#bytes.readDoubleLE((this.#at += 8) - 8)}`);
   }
 
   /** A number in the digits that older releases wrote; its length may stand for one that has none. */

@@ -6,11 +6,13 @@
  * with its flags, and by how much its id is above that of the listpack.
  */
 import { viewOf } from '../runtime/index.ts';
-import { listpackEntries } from './packed-lists.ts';
-import type { RdbReader } from './rdb-reader.ts';
+import { readListpack } from './packed-lists.ts';
+import { Parts } from './parts.ts';
+import { Span, type RdbReader } from './rdb-reader.ts';
 
 /** By the first byte of a dump: of Redis 5 and 6, of 7.0, 7.2, 8.6 and 8.8. Each adds to the one before. */
 const CODES = { oldest: 15, counting: 19, active: 21, producers: 26, released: 27 } as const;
+const ALL_CODES: ReadonlySet<number> = new Set(Object.values(CODES));
 /** Owns the pending entries that were released by `XNACK`; Redis shows them under this name, too. */
 const NOBODY = Buffer.alloc(0);
 const IS_DELETED = 1n;
@@ -18,7 +20,8 @@ export const HAS_FIRST_FIELDS = 2n;
 export const NUMBER_AT = 8;
 const ID_BYTES = 16;
 
-const newId = (): Uint8Array => new Uint8Array(ID_BYTES);
+/** From the pool of small buffers: a view of an array of its own would first move it off the heap. */
+const newId = (): Uint8Array => Buffer.allocUnsafe(ID_BYTES).fill(0);
 
 interface Consumer {
   readonly name: Uint8Array;
@@ -67,7 +70,7 @@ export interface DumpedStream extends StreamState {
 export const idText = (id: Uint8Array): string => `${halfOf(id, 0)}-${halfOf(id, NUMBER_AT)}`;
 
 export function isStreamCode(code: number): boolean {
-  return Object.values(CODES).some((known) => known === code);
+  return ALL_CODES.has(code);
 }
 
 const halfOf = (id: Uint8Array, at: number): bigint => viewOf(id).getBigUint64(at);
@@ -160,8 +163,11 @@ function idOf(ms: bigint, number: bigint): Uint8Array {
 
 /** Adds the entries of a listpack; false where it is damaged. */
 function unpack(first: Buffer, packed: Buffer, entries: DumpedEntry[]): boolean {
-  const texts = listpackEntries(packed);
-  if (texts === undefined) return false;
+  const list = new Span();
+  const parts = new Parts();
+  list.set(packed);
+  if (!readListpack(list, parts)) return false;
+  const texts = parts.toBuffers();
   let at = 0;
   const next = (): Buffer | undefined => texts.at(at++);
   const number = (): bigint | undefined => {

@@ -7,11 +7,11 @@
  * - A key that is not copied is reported, and a failover of either side loses none.
  *
  * Reading order: `contracts.ts` (sources and sinks) and `tally.ts` (results); then the operations:
- * `copy.ts` with `target.ts`, `mirror.ts` (`--live`), `verify.ts` and `check/`. They are built from
+ * `copy.ts` with `target.ts`, `mirror.ts` (`--live`), `verify.ts` and `check/` (imported on demand). They are built from
  * `sources/`, `sinks/` and `servers/`, with `in-flight.ts` and `key-set.ts`.
  */
 export type { LocalRuntime } from '../memory/local-node.ts';
-export { checkSource, type CheckResult } from './check/index.ts';
+export type { CheckResult } from './check/index.ts';
 export type { Source } from './contracts.ts';
 export { copyToFile, copyToServer } from './copy.ts';
 export { Mirror } from './mirror.ts';

@@ -5,10 +5,11 @@ import type { Call } from '../command/call.ts';
 import { replyDump, restoreCollection, whyNotRestored } from './collections/whole.ts';
 import { restoreStream } from './streams/dumps.ts';
 import { ERRORS } from '../command/errors.ts';
-import { INT64_MAX, parseInt64 } from '../command/numbers.ts';
+import { INT64_MAX, parseInt64, parseInteger } from '../command/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 const FREQUENCY_MAX = 255;
+const OPTIONS = ['replace', 'absttl', 'idletime', 'freq'] as const;
 
 function dump(call: Call, node: NodeParts): void {
   const ref = call.read(1);
@@ -38,7 +39,7 @@ function parseOptions(call: Call): RestoreOptions | undefined {
   const options = { replaces: false, isAbsolute: false };
   let hint = '';
   for (let at = 4; at < call.count; at++) {
-    const word = call.word(at);
+    const word = OPTIONS.find((option) => call.is(at, option));
     const isHint = word === 'idletime' || word === 'freq';
     if (word === 'replace') {
       options.replaces = true;
@@ -67,10 +68,11 @@ function isHintFine(call: Call, word: 'idletime' | 'freq', index: number): boole
 
 /** The deadline, in milliseconds since 1970; 0: none. Undefined after an error reply. */
 function parseDeadline(call: Call, isAbsolute: boolean): number | undefined {
+  const plain = parseInteger(call.bytes, call.starts[2], call.ends[2]);
+  if (plain === 0 || (isAbsolute && plain > 0 && Number.isSafeInteger(plain))) return plain;
   const given = parseInt64(call.bytes, call.starts[2], call.ends[2]);
   if (given === undefined) call.fail(ERRORS.notInteger);
   else if (given < 0n) call.fail('ERR Invalid TTL value, must be >= 0');
-  else if (given === 0n) return 0;
   else {
     const deadline = isAbsolute ? given : given + BigInt(call.nowMs);
     // Beyond the end of time Redis counts from its beginning.
@@ -113,9 +115,14 @@ function restore(call: Call, node: NodeParts): void {
 
 /** 0 for a payload that `RESTORE` refuses. */
 function longestValueOf(call: Call): number {
-  const restored = readDump(call.copy(3), call.valueBytesMax);
+  const restored = readDump(call.bytes, call.valueBytesMax, call.starts[3], call.ends[3]);
   if (restored.kind === 'string') return restored.bytes.length;
-  if (restored.kind === 'collection') return longestOf(restored.entries);
+  if (restored.kind === 'collection') {
+    const { parts } = restored;
+    let longest = 0;
+    for (let at = 0; at < parts.count; at++) longest = Math.max(longest, parts.lengthOf(at));
+    return longest;
+  }
   if (restored.kind !== 'stream') return 0;
   return restored.stream.entries.reduce((most, it) => Math.max(most, longestOf(it.content)), 0);
 }

@@ -55,8 +55,8 @@ export class Batch {
     return slotOfKey(this.out.bytes, this.#marks[index * 3 + 1], this.#marks[index * 3 + 2]);
   }
 
-  copyTo(out: OutputBuffer, index: number): void {
+  copyTo(out: OutputBuffer, first: number, count = 1): void {
     const marks = this.#marks;
-    out.append(this.out.bytes, marks[index * 3], marks.at(index * 3 + 3) ?? this.out.length);
+    out.append(this.out.bytes, marks[first * 3], marks.at((first + count) * 3) ?? this.out.length);
   }
 }

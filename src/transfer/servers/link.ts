@@ -51,7 +51,7 @@ export class Link {
   readonly #exchanges = new Queue<Exchange>();
   readonly #attempt: ConnectAttempt;
   /** Write requests here, then call `exchange`. */
-  readonly out = new OutputBuffer(4096, 1024 * 1024);
+  readonly out = new OutputBuffer(4096);
   #connection: Connection | undefined;
   #timer: Timer | undefined;
   #heardUs = 0;

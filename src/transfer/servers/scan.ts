@@ -29,7 +29,11 @@ export async function* scan(
     const slots = pending.map(
       (isPending, slot) => isPending & Number(server.ownerOf(slot) === node),
     );
-    const filter = slots.includes(0) ? slots : undefined;
+    // A node also has the keys that it has received of a slot that is still migrating to it.
+    const wanted = slots.map((isOwn, slot) =>
+      server.ownerOf(slot) === node ? isOwn : (only?.[slot] ?? 1),
+    );
+    const filter = wanted.includes(0) ? wanted : undefined;
     const failure =
       node === undefined ? NOT_SERVED : yield* scanNode(server, node, database, filter);
     if (failure !== undefined) await retry.after(failure);

@@ -279,6 +279,13 @@ export class Server implements Disposable {
       for (const index of indexes) replies[index] = link;
       return;
     }
+    if (!this.isCluster && indexes.length === batch.count) {
+      batch.copyTo(link.out, 0, batch.count);
+      const received = batch.count === 0 ? [] : await link.exchange(batch.count, bytesMax);
+      for (const index of indexes) replies[index] = received[index];
+      return;
+    }
+    link.out.reserve(Math.ceil((batch.out.length * indexes.length) / batch.count));
     /** The request of each reply; -1 for `ASKING`. */
     const order: number[] = [];
     for (const index of indexes) {
@@ -290,7 +297,6 @@ export class Server implements Disposable {
       batch.copyTo(link.out, index);
       order.push(index);
     }
-    if (order.length === 0) return;
     const received = await link.exchange(order.length, bytesMax);
     for (let at = 0; at < order.length; at++) if (order[at] >= 0) replies[order[at]] = received[at];
   }

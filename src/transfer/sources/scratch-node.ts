@@ -1,5 +1,5 @@
 /** A private node inside this process: for replaying an AOF, and for measuring memory use. */
-import { startLocalNode, type LocalRuntime } from '../../memory/local-node.ts';
+import type { LocalRuntime } from '../../memory/local-node.ts';
 import { ARGUMENT_BYTES_CEILING, REQUEST_BYTES_CEILING } from '../../resp/index.ts';
 import { Server } from '../servers/index.ts';
 
@@ -16,6 +16,8 @@ export async function startScratchNode(
   runtime: LocalRuntime,
   stack: DisposableStack,
 ): Promise<Server> {
+  // Loading a node takes longer than most imports need to start.
+  const { startLocalNode } = await import('../../memory/local-node.ts');
   const { node, network, address } = startLocalNode(runtime, {
     databases: DATABASES,
     settings: {

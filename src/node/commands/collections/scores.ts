@@ -49,10 +49,18 @@ function simpleNumber(bytes: Uint8Array, start: number, end: number): number {
   return first === start ? value : -value;
 }
 
-/** The same as `parseDouble`, for an argument. */
+/** The same as `parseDouble`, for `bytes[start, end)`. */
+export function doubleOf(bytes: Uint8Array, start: number, end: number): number {
+  const simple = simpleNumber(bytes, start, end);
+  if (!Number.isNaN(simple)) return simple;
+  return parseDouble(
+    Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1'),
+  );
+}
+
+/** The same for an argument. */
 export function doubleIn(call: Arguments, index: number): number {
-  const simple = simpleNumber(call.bytes, call.starts[index], call.ends[index]);
-  return Number.isNaN(simple) ? parseDouble(call.text(index)) : simple;
+  return doubleOf(call.bytes, call.starts[index], call.ends[index]);
 }
 
 /** The score in an argument; NaN where it is none, or too large or small to be one. */

@@ -21,6 +21,7 @@ import { removeOld, type Plan } from '../../command/store-in-steps.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import {
   DumpWriter,
+  Parts,
   PARTS_OF_ELEMENTS,
   readDump,
   type CollectionName,
@@ -29,10 +30,9 @@ import {
 import { writeStreamDump } from '../streams/dump-writing.ts';
 import { create, hasRoom, mayCreate } from './access.ts';
 import { putScored } from './scored-members.ts';
-import { parseDouble } from './scores.ts';
+import { doubleOf } from './scores.ts';
 import { eachOf } from './walks.ts';
 
-const NO_VALUE = Buffer.alloc(0);
 const BAD_FORMAT = 'ERR Bad data format';
 const LINE_END = Buffer.from('\r\n');
 /** For a collection's record, and what the cleaner needs. */
@@ -189,6 +189,8 @@ export function renameCollection(call: Call, node: NodeParts): boolean {
 
 /** Elements of a dump that are stored between two pauses. */
 const RESTORED_TOGETHER = 128;
+/** Up to this many names are compared with each other, which is faster than a set of them. */
+const COMPARED_MAX = 32;
 const TYPES: Readonly<Record<CollectionName, CollectionType>> = {
   hash: TYPE.hash,
   'timed hash': TYPE.hash,
@@ -225,38 +227,67 @@ export function restoreCollection(
     type: TYPES[type],
     reads: [],
     deadlineMs,
-    make: (maker) => putDump(maker, readDump(call.copy(3), node.settings.valueBytesMax)),
+    make: (maker) => putDump(maker, call),
   });
 }
 
-function* putDump(maker: Maker, restored: Restored): Work {
-  maker.reply.failure = whyNotRestored(restored);
-  if (restored.kind !== 'collection') return;
-  const isSound = yield* giveElements(restored, maker);
-  if (isSound) writeSimpleString(maker.reply.out, 'OK');
-  else maker.reply.failure = BAD_FORMAT;
+/** For the next dump. A restore that takes several turns keeps its own. */
+let spareParts: Parts | undefined;
+
+function* putDump(maker: Maker, call: Call): Work {
+  const parts = spareParts ?? new Parts();
+  spareParts = undefined;
+  const restored = readDump(call.bytes, call.valueBytesMax, call.starts[3], call.ends[3], parts);
+  const { reply } = maker;
+  reply.failure = whyNotRestored(restored);
+  if (restored.kind === 'collection') {
+    const { type } = restored;
+    const step = PARTS_OF_ELEMENTS[type];
+    const names = parts.count > COMPARED_MAX * step ? new Set<string>() : undefined;
+    for (let at = 0; at < parts.count && reply.failure === undefined; at += step) {
+      const isSound =
+        (type === 'list' || isNew(parts, at, step, names)) && putElement(maker, type, parts, at);
+      if (!isSound) reply.failure = BAD_FORMAT;
+      if ((at / step) % RESTORED_TOGETHER === RESTORED_TOGETHER - 1) yield;
+    }
+    if (reply.failure === undefined) writeSimpleString(reply.out, 'OK');
+  }
+  parts.clear();
+  spareParts = parts;
 }
 
-/** False where some of them are none. */
-function* giveElements(
-  { type, entries }: Extract<Restored, { kind: 'collection' }>,
-  maker: Maker,
-): Generator<undefined, boolean> {
-  const step = PARTS_OF_ELEMENTS[type];
-  const names = new Set<string>();
-  for (let at = 0; at < entries.length; at += step) {
-    const name = entries[at];
-    const score = type === 'sorted set' ? parseDouble(entries[at + 1].toString('latin1')) : 0;
-    const fieldMs = type === 'timed hash' ? deadlineIn(entries[at + 2]) : 0;
-    if (type !== 'list') names.add(name.toString('latin1'));
-    const isRepeated = type !== 'list' && names.size <= at / step;
-    if (isRepeated || Number.isNaN(score) || Number.isNaN(fieldMs)) return false;
-    if (type === 'sorted set') putScored(maker, name, 0, name.length, score);
-    else maker.put(name, 0, name.length, TYPES[type] === TYPE.hash ? entries[at + 1] : NO_VALUE);
-    if (fieldMs !== 0) maker.journal.time(name, 0, name.length, fieldMs);
-    if ((at / step) % RESTORED_TOGETHER === RESTORED_TOGETHER - 1) yield;
-  }
+/** Whether no earlier element has this name. */
+function isNew(parts: Parts, at: number, step: number, names: Set<string> | undefined): boolean {
+  if (names !== undefined) return names.add(parts.bufferAt(at).toString('latin1')).size > at / step;
+  for (let earlier = 0; earlier < at; earlier += step)
+    if (parts.areEqual(earlier, at)) return false;
   return true;
+}
+
+/** False if its score or deadline is invalid. */
+function putElement(maker: Maker, type: CollectionName, parts: Parts, at: number): boolean {
+  const { bytes } = parts;
+  const start = parts.startOf(at);
+  const length = parts.lengthOf(at);
+  if (type === 'list' || type === 'set') {
+    maker.put(bytes, start, length);
+    return true;
+  }
+  const valueStart = start + length;
+  const valueEnd = valueStart + parts.lengthOf(at + 1);
+  if (type === 'sorted set') {
+    const score = parts.hasBinaryScores
+      ? parts.binaryScoreAt(at + 1)
+      : doubleOf(bytes, valueStart, valueEnd);
+    // Adding 0 turns -0 into 0.
+    putScored(maker, bytes, start, length, score + 0);
+    return !Number.isNaN(score);
+  }
+  maker.put(bytes, start, length, bytes, valueStart, valueEnd - valueStart);
+  if (type === 'hash') return true;
+  const deadlineMs = parseInteger(bytes, valueEnd, valueEnd + parts.lengthOf(at + 2));
+  if (deadlineMs > 0) maker.journal.time(bytes, start, length, deadlineMs);
+  return deadlineMs >= 0;
 }
 
 function stored(call: Call, index: number, collection: Collection, deadlineMs: number): void {
@@ -324,10 +355,4 @@ function writeElement(writer: DumpWriter, collection: Collection, earliestMs: nu
   if (!(collection instanceof ExpiringFields)) return;
   const { valueStart, valueLength } = collection;
   writer.string(octets, valueStart, valueStart + valueLength);
-}
-
-/** NaN where the text is no deadline. */
-function deadlineIn(text: Buffer): number {
-  const deadlineMs = parseInteger(text, 0, text.length);
-  return deadlineMs < 0 ? NaN : deadlineMs;
 }
