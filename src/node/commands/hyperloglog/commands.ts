@@ -2,7 +2,8 @@
 import { copyBytes } from '../../../runtime/index.ts';
 import { DUTY } from '../../cluster/routing.ts';
 import type { Call } from '../../command/call.ts';
-import { WorkInSteps } from '../../command/work-in-steps.ts';
+import type { LongReply } from '../../command/long-reply.ts';
+import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { Draft } from './draft.ts';
 import {
@@ -29,6 +30,8 @@ const CORRUPT = 'INVALIDOBJ Corrupted HLL object detected';
 const FEW_ELEMENTS = 16;
 /** With more elements than this, replicas are sent the whole value. */
 const PATCHED_ELEMENTS_MAX = 256;
+/** Keys between two checks of the time. */
+const MERGED_TOGETHER = 8;
 
 const draft = new Draft();
 /** One in each byte. */
@@ -117,27 +120,24 @@ function storeDraft(call: Call): boolean {
  * @param firstRef that of key 1, which was read already
  */
 function unite(call: Call, node: NodeParts, firstRef: number): Set<number> | undefined {
-  const { arena } = call.engine;
   const refs = new Set<number>();
-  registers.fill(0);
-  const work = new WorkInSteps(node, [], function* (reply) {
-    for (let index = 1; index < call.count; index++) {
-      const ref = index === 1 ? firstRef : call.read(index);
-      if (ref === 0 || refs.has(ref)) continue;
-      if (refs.size > 0) yield;
-      refs.add(ref);
-      if (!isValid(call, ref)) reply.failure = NOT_ONE;
-      else if (
-        !mergeInto(registers, arena.octets(ref), arena.valueStart(ref), arena.valueLength(ref))
-      ) {
-        reply.failure = CORRUPT;
-      }
-      if (reply.failure !== undefined) return;
-    }
-  });
+  const work = new WorkInSteps(node, [], (reply) => mergeAll(call, firstRef, refs, reply));
   work.isAtOnce = true;
   node.longCommands.start(call, work);
   return work.failure === undefined ? refs : undefined;
+}
+
+function* mergeAll(call: Call, firstRef: number, refs: Set<number>, reply: LongReply): Work {
+  const { arena } = call.engine;
+  registers.fill(0);
+  for (let index = 1; index < call.count && reply.failure === undefined; index++) {
+    const ref = index === 1 ? firstRef : call.read(index);
+    if (ref === 0 || refs.has(ref)) continue;
+    if (refs.add(ref).size % MERGED_TOGETHER === 0) yield;
+    const [start, length] = [arena.valueStart(ref), arena.valueLength(ref)];
+    if (!isValid(call, ref)) reply.failure = NOT_ONE;
+    else if (!mergeInto(registers, arena.octets(ref), start, length)) reply.failure = CORRUPT;
+  }
 }
 
 function pfcount(call: Call, node: NodeParts): void {
@@ -175,12 +175,9 @@ function remember(call: Call, { cluster }: NodeParts, ref: number, count: number
 function pfmerge(call: Call, node: NodeParts): void {
   const refs = unite(call, node, call.read(1));
   if (refs === undefined) return;
-  const isAnyDense = [...refs].some((ref) => isDense(call, ref));
   loadDraft(call, call.find(1));
-  if (isAnyDense) draft.makeDense();
-  for (let index = 0; index < REGISTERS; index++) {
-    if (registers[index] > 0) draft.raise(index, registers[index]);
-  }
+  if ([...refs].some((ref) => isDense(call, ref))) draft.setDense(registers);
+  else draft.raiseAll(registers);
   if (storeDraft(call)) call.ok();
 }
 

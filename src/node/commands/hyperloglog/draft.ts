@@ -39,7 +39,7 @@ export class Draft {
   readonly #runs = new Uint8Array(5);
   #runsBytes = 0;
 
-  get isDense(): boolean {
+  get #isDense(): boolean {
     return this.bytes[ENCODING_AT] === DENSE;
   }
 
@@ -52,23 +52,36 @@ export class Draft {
   /** Returns whether the register was lower. */
   raise(index: number, rank: number): boolean {
     if (this.isCorrupt) return false;
-    if (!this.isDense) {
+    if (!this.#isDense) {
       const isRaised = rank > SPARSE_RANK_MAX ? undefined : this.#raiseSparse(index, rank);
       if (isRaised !== undefined) return isRaised;
-      this.makeDense();
+      const registers = new Uint8Array(REGISTERS);
+      this.isCorrupt = !mergeInto(registers, this.bytes, 0, this.length);
+      this.setDense(registers);
     }
     return raiseDense(this.bytes, 0, index, rank);
   }
 
-  makeDense(): void {
-    if (this.isDense) return;
+  /** @param registers one in each byte, none lower than the draft's */
+  raiseAll(registers: Uint8Array): void {
+    for (let index = 0; index < REGISTERS && !this.#isDense; index++) {
+      if (registers[index] > 0) this.raise(index, registers[index]);
+    }
+    if (this.#isDense) this.setDense(registers);
+  }
+
+  /** @param registers one in each byte */
+  setDense(registers: Uint8Array): void {
     const { bytes } = this;
-    const registers = new Uint8Array(REGISTERS);
-    if (!mergeInto(registers, bytes, 0, this.length)) this.isCorrupt = true;
     this.length = DENSE_BYTES;
     bytes[ENCODING_AT] = DENSE;
-    bytes.fill(0, HEADER_BYTES, DENSE_BYTES);
-    for (let index = 0; index < REGISTERS; index++) raiseDense(bytes, 0, index, registers[index]);
+    for (let index = 0, at = HEADER_BYTES; index < REGISTERS; index += 4) {
+      const low = registers[index] | (registers[index + 1] << 6);
+      const four = low | (registers[index + 2] << 12) | (registers[index + 3] << 18);
+      bytes[at++] = four;
+      bytes[at++] = four >> 8;
+      bytes[at++] = four >> 16;
+    }
   }
 
   /** Undefined: the value would become too long, and is unchanged. */
