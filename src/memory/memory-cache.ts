@@ -2,7 +2,6 @@
  * A cache in the memory of this process, for tests of services: a real node, which real clients reach
  * without a network. So it does what a cluster does, leases and tags included.
  */
-import { formatAddress } from '../cluster/index.ts';
 import { clientRuntime } from '../runtime/node/client.ts';
 import { crypto } from '../runtime/node/crypto.ts';
 import { createDisk } from '../runtime/node/disk.ts';
@@ -41,7 +40,8 @@ export class MemoryCache {
       timers: this.#time.over(clientRuntime.timers),
       network: this.#node.network.forClients,
     };
-    const seeds = [formatAddress(this.#node.address)];
+    const { host, port } = this.#node.address;
+    const seeds = [`${host}:${port}`];
     return CacheClient.connect(runtime, { ...options, seeds }, true);
   }
 
