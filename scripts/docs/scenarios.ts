@@ -93,6 +93,7 @@ function limitRows(): string {
       LIMITS.calls,
     ],
     ['Calls of a burst', LIMITS.burstCalls],
+    ['Run time of a job', formatDuration(LIMITS.workMs)],
     ['Timeline steps', LIMITS.steps],
   ];
   return rows.map(([what, limit]) => `| ${what} | ${limit.toLocaleString('en-US')} |`).join('\n');
@@ -211,6 +212,8 @@ A file past one of these limits is refused with a message that names it. To mode
 | Limit | Value |
 |---|---|
 ${limitRows()}
+
+Traffic begins after at most ${formatDuration(LIMITS.warmUpMs)} of warm-up. Keys that are not stored by then start cold, for example behind a slow origin or a low quota. See also [what the simulator does not predict](simulator.md#accuracy).
 
 ## Shipped scenarios
 

@@ -122,6 +122,7 @@ class Run<Options, Op extends ScenarioOperation> {
   readonly #injector: Injector;
   readonly #subject: Subject;
   #sliceEnd = SLICE_STEPS;
+  readonly #stepsMax: number;
 
   constructor(world: World<Options, Op>, scenario: Scenario<Options, Op>, trace: TraceOptions) {
     const { seed, network } = scenario;
@@ -138,6 +139,7 @@ class Run<Options, Op extends ScenarioOperation> {
       addPeer: (name, program) => this.#addPeer(name, program),
     });
     simulation.observer = this.#subject;
+    this.#stepsMax = STEPS_MAX + (this.#subject.extraStepsMax ?? 0);
   }
 
   *steps(): Steps<RunResult> {
@@ -210,10 +212,10 @@ class Run<Options, Op extends ScenarioOperation> {
         this.#sliceEnd += SLICE_STEPS;
         yield 'slice';
       }
-      if (this.#simulation.steps > STEPS_MAX) {
+      if (this.#simulation.steps > this.#stepsMax) {
         throw new OracleViolation(
           'bounded-work',
-          `the run exceeded the limit of ${STEPS_MAX} events`,
+          `the run exceeded the limit of ${this.#stepsMax} events`,
         );
       }
     }

@@ -77,6 +77,8 @@ export interface Subject extends Observer {
   settle(): number;
   /** @throws {OracleViolation} if the final state violates an invariant */
   finalChecks(): void;
+  /** Events that its workload may need, in addition to the limit that detects a livelock. */
+  readonly extraStepsMax?: number;
   /** The results of the expectations, after the run has ended. */
   readonly verdicts?: readonly Verdict[];
   /** The state of a process in a few words, for the columns of a report. */

@@ -4,6 +4,7 @@ import { NEVER, Stream } from '../keyed-random.ts';
 import type { Fault } from '../faults/index.ts';
 import { SCENARIO_VERSION, type PeerSettings, type Scenario } from '../scenario.ts';
 import type { Raw } from '../scenario-source.ts';
+import { LIMITS } from './limits.ts';
 import type { ServiceOperation } from './operation.ts';
 import type { ReadServiceFile } from './service-file.ts';
 import { serviceFileSchema, type ServiceFile } from './schema.ts';
@@ -26,7 +27,6 @@ export const serviceFileOf = (options: Raw): Raw => ({ title: SERVICE_WORLD, ...
 
 export type ServiceScenario = Scenario<Raw, ServiceOperation>;
 
-const WARM_UP_MS = 20_000;
 const CONVERGE_MS = 90_000;
 /** Ids of what one step becomes are next to each other. */
 const PARTS_MAX = 100;
@@ -45,7 +45,7 @@ export function compile({ service, raw }: ReadServiceFile, seed: number): Servic
     version: SCENARIO_VERSION,
     world: SERVICE_WORLD,
     seed,
-    timing: { warmUpMs: WARM_UP_MS, faultsMs: service.lasts, convergeMs: CONVERGE_MS },
+    timing: { warmUpMs: LIMITS.warmUpMs, faultsMs: service.lasts, convergeMs: CONVERGE_MS },
     peers: peersOf(service, seed),
     network: {
       latency: calm,

@@ -19,6 +19,10 @@ export const LIMITS = Object.freeze({
   /** Keys of one traffic group. */
   keys: 100_000,
   steps: 500,
+  /** The run time of one job. */
+  workMs: 60_000,
+  /** How long traffic waits for the cluster to form and for warm groups to store their keys. */
+  warmUpMs: 20_000,
   memoryBytesMin: MIB,
   memoryBytesMax: 64 * MIB,
   lastsMsMin: 1000,

@@ -15,7 +15,7 @@ export interface QueueClientOptions extends Reporting {
 }
 
 /** The pause before a push is repeated. */
-export const PUSH_AGAIN_MS = 500;
+const PUSH_AGAIN_MS = 500;
 
 export class Producer implements ServiceClient {
   isReady = false;

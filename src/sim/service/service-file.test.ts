@@ -150,6 +150,7 @@ test.each([
   [group('namespace: jobs'), "traffic.a.namespace: there is no namespace 'jobs'; there are none"],
   [group('zones: [a, europe]'), "zones.1: there is no zone 'europe'; expected one of a, b, c"],
   [group('pick: uniform, skew: 1.2'), "traffic.a.skew: applies only to 'pick: zipf'"],
+  [`${HEAD}queues: { q: { work: 5m } }\n`, 'work: exceeds the limit of a scenario: at most 1m'],
   [`${HEAD}queues: { shop: {} }\n`, 'queues.shop: is also the name of a traffic group'],
   [`${HEAD}queues: { q: { take: pop, redeliver: 1s } }\n`, "applies only to 'take: move'"],
   [

@@ -103,7 +103,11 @@ function* groupProblems(path: Path, group: Group): Generator<Problem> {
   if (group.ttl === 0) yield at('ttl', 'must be above 0: the SDK requires a TTL');
 }
 
-function* queueProblems(path: Path, { take, redeliver }: Queue): Generator<Problem> {
+function* queueProblems(path: Path, { take, redeliver, work }: Queue): Generator<Problem> {
+  if (work > LIMITS.workMs) {
+    const words = `exceeds the limit of a scenario: at most ${formatDuration(LIMITS.workMs)}`;
+    yield { path: [...path, 'work'], words };
+  }
   if (redeliver === undefined) return;
   const field = [...path, 'redeliver'];
   if (take === 'pop') yield { path: field, words: "applies only to 'take: move'" };
@@ -111,22 +115,27 @@ function* queueProblems(path: Path, { take, redeliver }: Queue): Generator<Probl
 }
 
 function* totalProblems(service: ServiceFile): Generator<Problem> {
-  const { traffic, queues, timeline, lasts } = service;
-  const path = [Object.keys(traffic).length === 0 ? 'queues' : 'traffic'];
+  const path = [Object.keys(service.traffic).length === 0 ? 'queues' : 'traffic'];
   const own = members(service).length + watchedTenants(service).length + 1;
   const processes = own + clientsOf(service).length;
   if (processes > LIMITS.processes) {
     const words = `makes ${processes} processes including the cluster's, and the limit is ${LIMITS.processes}`;
     yield { path, words };
   }
+  const calls = totalCalls(service);
+  if (calls > LIMITS.calls) {
+    yield { path, words: `makes ${Math.round(calls)} calls, and the limit is ${LIMITS.calls}` };
+  }
+}
+
+/** The calls of all groups, queues and bursts, as they count towards the limit. */
+export function totalCalls({ traffic, queues, timeline, lasts }: ServiceFile): number {
   let calls = 0;
   for (const group of Object.values(traffic))
     calls += callsOf(group, lasts) * CALL_WEIGHTS[group.data];
   for (const queue of Object.values(queues)) calls += callsOf(queue, lasts) * CALL_WEIGHTS.jobs;
   for (const step of timeline) if (step.do === 'burst') calls += step.calls;
-  if (calls > LIMITS.calls) {
-    yield { path, words: `makes ${Math.round(calls)} calls, and the limit is ${LIMITS.calls}` };
-  }
+  return calls;
 }
 
 function callsOf(workload: Workload, lastsMs: number): number {

@@ -13,7 +13,7 @@ import type { QueueClientOptions } from './producer.ts';
 import { keepOpening, RETRY_MS, transportOf, type Transport } from './transport.ts';
 
 const BLOCK_MS = 500;
-export const REDELIVER_MS = 2000;
+const REDELIVER_MS = 2000;
 /** How often the active list is checked within the redelivery time. */
 const SWEEPS = 4;
 /** Jobs per command when the lists are read at the end. */

@@ -37,6 +37,7 @@ import type { Raw } from '../scenario-source.ts';
 import { Recorder, type ClusterSample, type MemberSample } from './recorder.ts';
 import { serviceFileSchema, type ServiceFile } from './schema.ts';
 import { clientsOf, members } from './topology.ts';
+import { totalCalls } from './traffic-checks.ts';
 import { keyOf } from './traffic.ts';
 
 const ORACLES = [
@@ -45,7 +46,11 @@ const ORACLES = [
 ] as const satisfies readonly Oracle[];
 
 const SAMPLE_US = 100_000;
+/** The largest cluster needs 12 events per millisecond when idle, and a replicated call about 15. */
+const STEPS_MAX = { perMs: 25, perCall: 30 };
+
 class ServiceSubject implements Subject {
+  readonly extraStepsMax: number;
   readonly #simulation: Simulation;
   readonly #scenario: ServiceScenario;
   readonly #service: ServiceFile;
@@ -71,6 +76,7 @@ class ServiceSubject implements Subject {
     this.#recorder = recorder;
     const service = serviceFileSchema.parse(serviceFileOf(scenario.options));
     this.#service = service;
+    this.extraStepsMax = Math.ceil(service.lasts * STEPS_MAX.perMs + totalCalls(service) * STEPS_MAX.perCall);
     this.#cast = castOf(service);
     const cluster = clusterOf(service, scenario);
     this.#cluster = new ClusterSubject(simulation, cluster, mistakesOf(service), hooks, {
