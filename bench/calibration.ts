@@ -1,10 +1,10 @@
 /**
  * Predictions of the simulator, compared with the same scenarios on real processes.
  *
- *     npm run bench -- calibration [--runs 5]
+ *     npm run bench -- calibration [--runs 5] [--seeds 5]
  *
- * A stampede, a resharding and a failover are each described once. The simulator runs them with one
- * seed per run, and `support/real-scenario.ts` plays them against a new cluster on loopback. Both
+ * A stampede, a resharding and a failover are each described once. The simulator runs them once for
+ * each seed, and `support/real-scenario.ts` plays them against a new cluster on loopback. Both
  * sides are evaluated by the same measures, and the medians are compared.
  */
 import { cpus, release } from 'node:os';
@@ -23,9 +23,13 @@ import type { ScenarioInput } from '../src/sim/service/simulate.ts';
 import { ClusterProcesses } from '../test/support/cluster-processes.ts';
 import { playReally } from './support/real-scenario.ts';
 
-const { values } = parseArgs({ options: { runs: { type: 'string', default: '5' } } });
-const runs = Number(values.runs);
-if (!Number.isInteger(runs) || runs < 1) throw new Error('--runs must be a positive integer');
+const { values } = parseArgs({
+  options: { runs: { type: 'string', default: '5' }, seeds: { type: 'string', default: '5' } },
+});
+const [runs, seeds] = [Number(values.runs), Number(values.seeds)];
+if (![runs, seeds].every((count) => Number.isInteger(count) && count > 0)) {
+  throw new Error('--runs and --seeds must be positive integers');
+}
 
 const CLUSTER = { nodes: 3, proxies: 1, replicas: 1, shards: 12, memory: '32mb' };
 const ZONES = ['a', 'b', 'c', 'd'];
@@ -133,7 +137,7 @@ function note(
 
 // First, because a simulation blocks the event loop and bans the real timers.
 for (const each of CASES) {
-  for (let seed = 1; seed <= runs; seed += 1) {
+  for (let seed = 1; seed <= seeds; seed += 1) {
     const { result, recorder } = await recordRun(compile(each, seed));
     if (result.failure !== undefined) throw new Error(result.failure.sentence);
     note(each, 'simulated', recorder);
@@ -165,7 +169,7 @@ function errorOf(simulated: number, real: number): string {
 console.log(
   `${cpus()[0].model}, ${cpus().length} cores, Linux ${release()}, Node ${process.version}`,
 );
-console.log(`\nMedians of ${runs} runs, with their range.\n`);
+console.log(`\nMedians of ${seeds} simulated and ${runs} real runs, with their range.\n`);
 console.log('| Scenario | Measure | Group | Simulated | Real | Error |');
 console.log('| --- | --- | --- | --: | --: | --: |');
 for (const { service, samples } of CASES) {

@@ -76,7 +76,9 @@ class ServiceSubject implements Subject {
     this.#recorder = recorder;
     const service = serviceFileSchema.parse(serviceFileOf(scenario.options));
     this.#service = service;
-    this.extraStepsMax = Math.ceil(service.lasts * STEPS_MAX.perMs + totalCalls(service) * STEPS_MAX.perCall);
+    this.extraStepsMax = Math.ceil(
+      service.lasts * STEPS_MAX.perMs + totalCalls(service) * STEPS_MAX.perCall,
+    );
     this.#cast = castOf(service);
     const cluster = clusterOf(service, scenario);
     this.#cluster = new ClusterSubject(simulation, cluster, mistakesOf(service), hooks, {
