@@ -62,7 +62,7 @@ async function migrate(args: readonly string[], from: Redis, to: Redis, victim: 
   // A count that does not depend on the comparison. The last TTLs of 1 ms may not be reaped yet.
   await until('both have as many keys', async () => (await from.dbsize()) === (await to.dbsize()));
   say(equal.out.trim());
-  await to.hset('hash:1', 'name', 'planted');
+  await to.hset('hash:1', 'name', `planted after ${args[0]}`);
   const planted = await run([...args, '--verify', '-o', 'name'], environment);
   assert.deepEqual([planted.exit, planted.out], [5, 'hash:1\n'], planted.text);
   say('--verify found the planted difference');

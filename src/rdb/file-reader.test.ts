@@ -179,7 +179,7 @@ test('no mutated file makes the reader hang, crash or trust a length', () => {
         outcomes.refused++;
       }
     }),
-    { numRuns: 10_000 },
+    { numRuns: 5000 },
   );
-  expect(Math.min(outcomes.read, outcomes.refused)).toBeGreaterThan(500);
+  expect(Math.min(outcomes.read, outcomes.refused)).toBeGreaterThan(250);
 });

@@ -37,14 +37,19 @@ function listedKeys(name: string): number {
   return Math.max(...(cells ?? []).slice(4, 7).map((cell) => Number.parseInt(cell, 10) || 0));
 }
 
+const refusedHeaders = new Set<string>();
+
 /** Undefined if the server refuses the file. */
 async function loadedByRedis(name: string) {
+  const header = readFileSync(join(samples, name)).toString('latin1', 0, 9);
+  if (refusedHeaders.has(header)) return undefined;
   const own = mkdtempSync(join(directory, 'redis-'));
   const isAof = name.endsWith('.aof');
   cpSync(join(samples, name), join(own, isAof ? 'appendonly.aof' : 'dump.rdb'));
   const options = ['--dir', own, '--appendonly', isAof ? 'yes' : 'no'];
   await using redis = await startRedisServer(...options).catch((error: unknown) => {
     if (!REFUSED.test(String(error))) throw error;
+    if (!isAof) refusedHeaders.add(header);
     return undefined;
   });
   return redis === undefined ? undefined : await contentsOf(redis.port);
@@ -56,7 +61,7 @@ describe.skipIf(names.length === 0 || redisServerIsMissing())('a sample file is 
 
   test.each(names.length === 0 ? ['none'] : names)('%s', async (name) => {
     using stack = new DisposableStack();
-    await using node = await startCacheNode({ policy: 'noeviction' });
+    await using node = await startCacheNode({ policy: 'noeviction', memoryBytes: 16 * 1024 ** 2 });
     const seeds = [{ host: '127.0.0.1', port: node.port }];
     using server = await Server.connect({ role: 'target', runtime, seeds, timeoutMs: 60_000 });
     const tally = new Tally();
