@@ -244,6 +244,28 @@ describe('a router, in a simulated world', () => {
     expect(caller.router.status()).toEqual([{ node: 'node:7400', state: 'connected' }]);
   });
 
+  test.each([800, 1_100, 1_400, 1_700, 2_000, 2_300])(
+    'finds a successor that comes after %i ms, however long it backs off from the dead node',
+    (failoverMs) => {
+      let owner = 7401;
+      const { program } = scripted(
+        ([name], port) =>
+          name === 'CLUSTER' ? slotsAt([0, 0, 7400], [1, 16_383, owner]) : `:${port}\r\n`,
+        { ports: [7400] },
+      );
+      const world = createWorld({ program });
+      const caller = new Caller(world);
+      for (let ms = 0; ms < failoverMs + 300; ms += 50) {
+        if (ms === failoverMs) owner = 7400;
+        caller.call(['GET', 'k']);
+        world.run(50);
+      }
+      const after = caller.call(['GET', 'k']);
+      world.run(5);
+      expect(after.result).toBe(7400);
+    },
+  );
+
   test('stops waiting for a silent node that has been replaced', () => {
     let owner = 7401;
     const { program } = scripted(

@@ -284,10 +284,12 @@ export class Router {
       this.#submit(moved.node, args, deadlineUs, redirectionsLeft - 1, resolve, reject);
     };
     const onError = (error: CachectlError): void => {
-      if (error.code === 'ERR_CACHECTL_TIMEOUT') this.#map.doubt(node);
+      const isTakeover = error.code === 'ERR_CACHECTL_CONNECT' && this.#isBeingReplaced(node);
+      // The link's own attempts back off, and would find the successor late.
+      if (isTakeover || error.code === 'ERR_CACHECTL_TIMEOUT') this.#map.doubt(node);
       if (error.code !== 'ERR_CACHECTL_CONNECT') reject(error, 'none');
       else if (call.wasSent) reject(error, 'unknown');
-      else reject(error, this.#isBeingReplaced(node) ? 'takeover' : 'untouched');
+      else reject(error, isTakeover ? 'takeover' : 'untouched');
     };
     const call = new Call(args, deadlineUs, onReply, onError);
     this.#linkTo(node).submit(call);
