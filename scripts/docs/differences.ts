@@ -83,6 +83,7 @@ Every stop after a write is [reported](durability.md#data-loss-events).
 
 A node passes the test suite of Redis 7.2.6, except for tests of the features above and these cases:
 
+- \`FUNCTION LOAD\` that runs too long fails with the error of \`script-timeout\`.
 - \`KEYS\` matches patterns with thousands of \`*\`, for which Redis returns nothing.
 - \`SLOWLOG\` has no entry for a command that blocked, such as \`BLPOP\`.
 - \`rdb_changes_since_last_save\` counts \`LMOVE\` and \`BLMOVE\` as two changes.
