@@ -122,6 +122,17 @@ describe('a lease', () => {
     expect(lease.dueMs(20_100_000, lagUs)).toBe(dueMs - 100);
   });
 
+  test('is not waited for beyond the time that it has named, by any rounding error', () => {
+    for (let lagUs = 600_000; lagUs < 600_100; lagUs += 1) {
+      const lease = new Lease();
+      lease.answered(heartbeat);
+      let nowUs = 20_000_000;
+      const endUs = nowUs + Math.round(lease.dueMs(nowUs, lagUs) * 1000);
+      for (; nowUs < endUs; nowUs += 100_000) lease.look(nowUs);
+      expect(lease.dueMs(endUs, lagUs), `a lag of ${lagUs}`).toBe(0);
+    }
+  });
+
   test('that was given up stays so', () => {
     const lease = new Lease();
     lease.answered(heartbeat);

@@ -108,10 +108,11 @@ export class Lease {
   dueMs(nowUs: number, localLagUs: number): number {
     if (this.#untilUs === 0) return 0;
     this.look(nowUs);
-    const reconnectMs = this.#hasStalled ? busyMs(LEASE_TIMES) : 0;
-    const moreMs = Math.max(reconnectMs, adaptiveTimeouts(localLagUs).nodeUs / 1000);
-    const leftMs = DUE_MS + moreMs - this.#listenedUs / 1000;
-    if (leftMs > 0) return leftMs;
+    const reconnectUs = this.#hasStalled ? busyMs(LEASE_TIMES) * 1000 : 0;
+    const moreUs = Math.max(reconnectUs, adaptiveTimeouts(localLagUs).nodeUs);
+    // In microseconds: in milliseconds, a rounding error could remain, too short for a timer to wait.
+    const leftUs = DUE_MS * 1000 + moreUs - this.#listenedUs;
+    if (leftUs > 0) return leftUs / 1000;
     // Clients have been told that the cluster is down: so it stays until there is a lease.
     this.#listenedUs = Infinity;
     return 0;
