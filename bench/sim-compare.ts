@@ -58,7 +58,6 @@ async function measure(checkout: string, target: string, seeds: number) {
 }
 
 try {
-  const rows: Record<string, unknown> = {};
   for (const { name, target, seeds: usual } of TARGETS) {
     if (values.only?.split(',').includes(name) === false) continue;
     const seeds = Math.ceil(usual * Number(values.scale));
@@ -66,7 +65,7 @@ try {
     const same = Object.entries(own.traceHashes).filter(
       ([seed, hash]) => other.traceHashes[seed] === hash,
     );
-    rows[name] = {
+    const row = {
       'seeds per CPU minute': Math.round(seeds / own.cpuMinutes),
       other: Math.round(seeds / other.cpuMinutes),
       ratio: Number((other.cpuMinutes / own.cpuMinutes).toFixed(2)),
@@ -74,8 +73,8 @@ try {
       'other events': Math.round(other.events / seeds),
       'equal traces': `${same.length} of ${seeds}`,
     };
+    console.table({ [name]: row });
   }
-  console.table(rows);
 } finally {
   rmSync(directory, { recursive: true });
 }
