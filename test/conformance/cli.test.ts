@@ -203,11 +203,11 @@ test('contexts and certificates', async () => {
   await run(`context add prod --meta ${shape.cluster.meta} --save-token`);
   await run('context use prod');
   await show({ 'context list': 'prod', 'status --context prod': 'n1' });
-  await using capture = start('sim capture --for 1s --context prod --tenant shop');
+  await using capture = start('sim capture --for 1s --context prod --tenant shop --json');
   const { out: scenario, words } = await capture.ended();
-  expect(scenario, words).toContain('proxies: 2');
-  writeFileSync(join(directory, 'captured.yaml'), scenario);
-  await show({ 'sim drill @/captured.yaml --only hot-key-expires': 'shop' });
+  expect(scenario, words).toContain('"proxies": 2');
+  writeFileSync(join(directory, 'captured.json'), scenario);
+  await show({ 'sim drill @/captured.json --only hot-key-expires': 'shop' });
   await run('context remove prod');
   await run('cert create --dir @/certs --name billing --client');
   await run('cert renew --dir @/certs --name billing');

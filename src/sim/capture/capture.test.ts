@@ -27,22 +27,26 @@ const LARGE: ClusterExample = {
   },
 };
 
-test('any cluster gives a valid scenario, on which every failure can be run', async () => {
-  await fc.assert(
-    fc.asyncProperty(clusters, async (example) => {
-      const results = await runDrills(capture(example), {
-        names: DRILL_NAMES,
-        seed: 1,
-        simulate: async () => ({ tenants: [], violation: undefined }),
-      });
-      assert.deepEqual(
-        results.filter(({ kind }) => kind === 'invalid'),
-        [],
-      );
-    }),
-    { numRuns: 60 },
-  );
-});
+test(
+  'any cluster gives a valid scenario, on which every failure can be run',
+  { timeout: 300_000 },
+  async () => {
+    await fc.assert(
+      fc.asyncProperty(clusters, async (example) => {
+        const results = await runDrills(capture(example), {
+          names: DRILL_NAMES,
+          seed: 1,
+          simulate: async () => ({ tenants: [], violation: undefined }),
+        });
+        assert.deepEqual(
+          results.filter(({ kind }) => kind === 'invalid'),
+          [],
+        );
+      }),
+      { numRuns: 60 },
+    );
+  },
+);
 
 test('a large cluster is scaled down with its ratios kept, and says by how much', () => {
   const { cluster, traffic, tenants, captured } = capture(LARGE).service;

@@ -147,7 +147,8 @@ function trafficAssumptions(
     Math.abs(fill - realFill) > 0.1 &&
       `Memory is ${percent(fill)} full instead of ${percent(realFill)}.`,
     large !== '' && `The values of ${large} are reduced to ${formatSize(VALUE_BYTES_MAX)}.`,
-    collections !== '' && `The collections of ${collections} are simulated as session hashes.`,
+    collections !== '' &&
+      `The collections of ${collections} are simulated as session hashes, with two commands per call.`,
     spread !== '' && `All traffic of ${spread} goes to the default namespace.`,
     live.configs.size > 0 && 'Nodes have the default settings: config documents are not simulated.',
     'Clients time out after 250ms, and load missing strings from an origin that answers in 20ms.',

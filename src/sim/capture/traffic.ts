@@ -1,6 +1,7 @@
 /** A tenant's traffic as the groups of a scenario. */
 import { formatDuration, formatSize } from '../../cluster/index.ts';
 import type { Raw } from '../scenario-source.ts';
+import { CALL_WEIGHTS } from '../service/limits.ts';
 import { unusedName } from './names.ts';
 import { ASSUMED, type Profile } from './observation.ts';
 import { rough, VALUE_BYTES_MAX, type Scale } from './scale.ts';
@@ -40,8 +41,9 @@ export function groupsOf(profile: Profile, place: Place): Array<[name: string, g
     tenant,
     ...client,
     processes: part === 1 ? 2 : 1,
-    rate: `${rough(rate * part)}/s`,
-    reads: `${Math.round(profile.readShare * 100)}%`,
+    // Nodes count commands, and a session call is several.
+    rate: `${rough((rate * part) / ('data' in client ? CALL_WEIGHTS.sessions : 1))}/s`,
+    reads: `${readPercentOf(profile)}%`,
     keys: Math.max(1, Math.round(keysOf(profile, scale) * part)),
     ...(skew > 0 && { pick: 'zipf', skew }),
     size: sizesOf(profile),
@@ -68,6 +70,10 @@ export function groupsOf(profile: Profile, place: Place): Array<[name: string, g
   }
   return groups;
 }
+
+/** Rare writes are not rounded away. */
+const readPercentOf = ({ readShare }: Profile): number =>
+  readShare > 0.99 ? Math.floor(readShare * 1000) / 10 : Math.round(readShare * 100);
 
 /** A uniform range with the measured mean, and the measured deviation as far as that allows. */
 function sizesOf({ valueBytes, valueBytesDeviation }: Profile): string {

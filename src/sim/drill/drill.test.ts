@@ -17,7 +17,11 @@ async function drill(name: DrillName, fields: object) {
 }
 
 test('with ack: replica, a lost zone fails writes, and a second replica helps', SLOW, async () => {
-  const { service, rows } = await drill('zone-lost', { tenants: { shop: { ack: 'replica' } } });
+  const { service, rows } = await drill('zone-lost', {
+    tenants: { shop: { ack: 'replica' } },
+    // However rare its writes are.
+    traffic: { shop: { ...shop, reads: '99.9%' } },
+  });
   expect(rows).toMatchObject([{ result: 'failed', lostWrites: 0, remedy: 'replicas: 2' }]);
   expect(rows[0].downtimeMs).toBeGreaterThan(10_000);
   expect(rows[0].findings).toEqual([expect.stringMatching(/[6-9]\d% of writes fail for over 1\d/)]);
@@ -59,6 +63,19 @@ test('a tenant without a quota floods, and only its neighbors are judged', SLOW,
     { tenant: 'crawler', result: 'passed', isFlooding: true },
   ]);
   expect(rows[1].failedCalls).toBeGreaterThan(0);
+});
+
+test('a flood that evicts a neighbor fails, and a memory quota helps', SLOW, async () => {
+  const pages = { ...shop, reads: 1, keys: 500, size: '4kb' };
+  const { rows } = await drill('tenant-floods', {
+    cluster: { nodes: 1, peers: 1, replicas: 0, memory: '4mb' },
+    tenants: { shop: { maxMemory: '3mb' }, crawler: { maxMemory: '64mb' } },
+    traffic: { shop: pages, crawler: { ...shop, tenant: 'crawler', rate: '10/s' } },
+  });
+  expect(rows[0]).toMatchObject({
+    findings: [expect.stringMatching(/hit rate down \d+ points as crawler floods/)],
+    remedy: expect.stringContaining('max-memory for crawler'),
+  });
 });
 
 test('a failure that does not apply is skipped, and one past a limit fails', async () => {

@@ -26,6 +26,7 @@ const LEAD_MS = 1500;
 /** An outage is followed for this long, or for longer than its limit. */
 const OUTAGE_MS = 11_000;
 const RESTART_EVERY_MS = 2500;
+const WRITES_PER_SECOND_MIN = 5;
 const HOT_CALLS_MAX = 1000;
 const FLOOD = { perSecond: 300, forMs: 3000, valueBytesMax: 256 * 1024 };
 /** SDK clients load this many keys before the traffic begins, even if they start cold. */
@@ -46,8 +47,18 @@ function after(forMs: number, steps: readonly Raw[], more: Raw = {}): Plan {
   return { atMs: LEAD_MS, timeline, overlay: { lasts: ms(LEAD_MS + forMs), ...more } };
 }
 
-const crash = ({ drill }: ServiceFile, who: string, forMs = OUTAGE_MS): Plan =>
-  after(Math.max(forMs, drill.downtime + 3000), [{ do: 'crash', who, how: 'power' }]);
+function crash(service: ServiceFile, who: string, forMs = OUTAGE_MS): Plan {
+  const traffic = mapValues(service.traffic, (group) => ({ reads: readShareOf(service, group) }));
+  const steps = [{ do: 'crash', who, how: 'power' }];
+  return after(Math.max(forMs, service.drill.downtime + 3000), steps, { traffic });
+}
+
+/** Writes that wait for replicas can fail while reads succeed. Rare writes would not show that. */
+function readShareOf(service: ServiceFile, group: Group): number {
+  const { ack = 'primary', maxUnreplicated } = tenantOf(service, group.tenant) ?? {};
+  if (group.reads === 1 || (ack === 'primary' && maxUnreplicated === undefined)) return group.reads;
+  return Math.min(group.reads, Math.max(0.5, 1 - WRITES_PER_SECOND_MIN / peakRateOf(group)));
+}
 
 export const FAILURES: Readonly<Record<DrillName, Failure>> = {
   'node-dies': (service) => crash(service, 'n1'),
@@ -113,15 +124,21 @@ function hotKeyExpires(service: ServiceFile): Plan | string {
 /** The tenant with the largest memory quota, or none, writes more than the cluster can hold. */
 function tenantFloods(service: ServiceFile): Plan | string {
   const { cluster, traffic, queues, tenants } = service;
-  const quotaOf = ({ tenant }: Group) =>
-    tenantOf(service, tenant)?.maxMemory ?? Number.MAX_SAFE_INTEGER;
+  const quotaOf = ({ tenant }: Group, quota: 'maxMemory' | 'maxQps'): number =>
+    tenantOf(service, tenant)?.[quota] ?? Number.MAX_SAFE_INTEGER;
   const tenant = Object.values(traffic)
-    .toSorted((one, other) => quotaOf(other) - quotaOf(one) || peakRateOf(one) - peakRateOf(other))
+    .toSorted(
+      (one, other) =>
+        quotaOf(other, 'maxMemory') - quotaOf(one, 'maxMemory') ||
+        quotaOf(other, 'maxQps') - quotaOf(one, 'maxQps') ||
+        peakRateOf(one) - peakRateOf(other),
+    )
     .at(0)?.tenant;
   if (tenant === undefined) return 'the scenario has no traffic groups';
   const capacityBytes = (cluster.nodes * cluster.memory) / (cluster.replicas + 1);
+  const admitted = Math.min(FLOOD.perSecond, tenantOf(service, tenant)?.maxQps ?? Infinity);
   const valueBytes = Math.min(
-    Math.ceil((1.5 * capacityBytes) / ((FLOOD.perSecond * FLOOD.forMs) / 1000)),
+    Math.ceil((1.5 * capacityBytes) / ((admitted * FLOOD.forMs) / 1000)),
     FLOOD.valueBytesMax,
     parseSize(tenantOf(service, tenant)?.guardrails['max-value-size'] ?? '') ?? Infinity,
   );

@@ -39,7 +39,11 @@ interface Messages {
 export async function drill(file: string, flags: DrillFlags, { say, warn }: Messages) {
   const notes: string[] = [];
   const text = await readScenarioText(file, (note) => notes.push(note), flags.manifest);
-  const read = orUsageError(() => readServiceFile(new Source(text, file)));
+  const read = orUsageError(() => {
+    const source = new Source(text, file);
+    if ('world' in source.root()) source.fail([], 'a drill needs a scenario of version 2');
+    return readServiceFile(source);
+  });
   const { service } = read;
   if (service.timeline.length + Object.keys(service.expect).length > 0) {
     notes.push("a drill ignores the scenario's timeline and expectations; sim run uses them");

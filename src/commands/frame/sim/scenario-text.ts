@@ -4,7 +4,7 @@ import { stringify } from 'yaml';
 import { CachectlError } from '../../../cluster/index.ts';
 import { applyManifest, manifestPathOf } from '../../../sim/capture/index.ts';
 import { readText } from '../../../sim/host/index.ts';
-import { Source } from '../../../sim/scenario-source.ts';
+import { isRecord, Source } from '../../../sim/scenario-source.ts';
 import { readManifest } from '../setup/manifest-files.ts';
 import { orUsageError } from './usage-error.ts';
 
@@ -18,7 +18,7 @@ export async function readScenarioText(
   warn: (message: string) => void,
   manifests?: readonly string[],
 ): Promise<string> {
-  const text = orUsageError(() => readText(file));
+  const text = orUsageError(() => withoutEnvelope(readText(file), file));
   const source = orUsageError(() => new Source(text, file));
   const named = orUsageError(() => manifestPathOf(source));
   const paths =
@@ -33,4 +33,10 @@ export async function readScenarioText(
   const { raw, warnings } = orUsageError(() => applyManifest(source, manifest));
   for (const warning of warnings) warn(warning);
   return stringify(raw);
+}
+
+/** `sim capture -o json` and `-o yaml` print the scenario inside the CLI's envelope. */
+function withoutEnvelope(text: string, file: string): string {
+  const { kind, data } = new Source(text, file).root();
+  return kind === 'Scenario' && isRecord(data) ? stringify(data) : text;
 }
