@@ -22,4 +22,4 @@ origin: { latency: 20ms, capacity: 100 }
 captured:
   scale: { nodes: 1, calls: 100, keys: 2048, memory: 2048 }
   tenants:
-    shop: { replicas: 1 }
+    shop: { replicas: 1, used: 2gb }

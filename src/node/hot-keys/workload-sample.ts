@@ -9,8 +9,10 @@ import { WORKLOAD_TENANTS_MAX, type Workload } from '../../cluster/index.ts';
 import { KEY_LENGTH_MAX } from '../../engine/index.ts';
 import type { Call } from '../command/call.ts';
 import type { Command } from '../command/command.ts';
+import type { CommandGroup } from '../command/groups.ts';
 
 const EARLY_SAMPLES_MAX = 256;
+const COLLECTION_GROUPS = new Set<CommandGroup>(['hash', 'list', 'set', 'sorted-set', 'stream']);
 
 /** Sums over one period. A sample counts for the operations that it stands for. */
 class Sums {
@@ -55,6 +57,8 @@ export class WorkloadSample {
     if (command.isLookup) sums.reads += weight;
     else sums.writes += weight;
     if (command.spec.group === 'lease') sums.leases += weight;
+    // By the command: a queue that keeps up is empty, and so does not exist.
+    if (COLLECTION_GROUPS.has(command.spec.group)) sums.collections += weight;
     this.#addKey(sums, id);
 
     const { engine, domain, bytes, starts, nowMs } = call;
@@ -65,7 +69,6 @@ export class WorkloadSample {
     const { arena } = engine;
     const isCollection = arena.isCollection(ref);
     const valueBytes = isCollection ? arena.recordBytes(ref) : arena.valueLength(ref);
-    if (isCollection) sums.collections += weight;
     sums.values += weight;
     sums.valueBytes += weight * valueBytes;
     sums.valueSquares += weight * valueBytes * valueBytes;

@@ -128,11 +128,23 @@ describe('a manifest', () => {
     expect(tenants['shop'].guardrails).toEqual({ 'max-ttl': '1h' });
   });
 
-  test('keeps a memory quota above or below the data, in a cluster that is mostly empty', () => {
+  test('keeps a memory quota above the data, and a namespace in proportion to it', () => {
     const example = { memoryBytes: 8 * GIB, tenants: { shop: { rate: 100, keys: 2000 } } };
-    const quotaOf = (quota: string) =>
-      apply({ shop: { 'max-memory': quota } }, example).service.tenants['shop'].maxMemory;
-    expect([quotaOf('1mb'), quotaOf('4mb')]).toEqual([MIB, 4 * MIB]);
+    const shopWith = (quota: string, namespaces = {}) =>
+      apply({ shop: { 'max-memory': quota, namespaces } }, example).service.tenants['shop'];
+    expect(shopWith('4mb').maxMemory).toBe(4 * MIB);
+    const { maxMemory = 0, namespaces } = shopWith('64mb', { jobs: { 'max-memory': '16mb' } });
+    expect((namespaces['jobs'].maxMemory ?? 0) / maxMemory).toBeCloseTo(0.25);
+  });
+
+  test('is refused with a memory quota below the usage, and warns of one too small to scale', () => {
+    expect(() => apply({ shop: { 'max-memory': '8gb' } })).toThrow(
+      /shop to 8gb, but it uses about/,
+    );
+    const example = { ...LARGE, tenants: { ...LARGE.tenants, small: { rate: 50, keys: 100 } } };
+    expect(apply({ small: { 'max-memory': '8mb' } }, example).warnings).toEqual([
+      expect.stringMatching(/max-memory of small \(8mb\) is simulated \d+ times too large/),
+    ]);
   });
 
   test('raises the replicas of all shards for one tenant, and lowers them with a warning', () => {

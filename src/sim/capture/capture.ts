@@ -14,7 +14,7 @@ import { SERVICE_FILE_VERSION } from '../service/schema.ts';
 import { overlay } from '../service/service-file.ts';
 import { ASSUMED, profilesOf, type Observation, type Profile } from './observation.ts';
 import { recordBytesOf, scaleOf, VALUE_BYTES_MAX, type Scale } from './scale.ts';
-import { tenantSettings, unsimulatedSettings } from './tenant-settings.ts';
+import { raisedQuota, tenantSettings, unsimulatedSettings } from './tenant-settings.ts';
 import { topologyOf } from './topology.ts';
 import { callScaleOf, groupsOf, keysOf } from './traffic.ts';
 
@@ -57,8 +57,11 @@ export function captureScenario(observation: Observation, wanted: readonly strin
     for (const [name, group] of groupsOf(profile, place)) traffic[name] = group;
     origins[tenant] = {
       replicas: spec.settings.replicas,
+      used: formatSize(Math.floor(profile.usedBytes / 1024) * 1024),
       ...(calls !== scale.calls && { calls }),
     };
+    const raised = raisedQuota(tenant, spec, { ...scale, calls, dataBytes });
+    if (raised !== undefined) assumptions.push(raised);
     const ignored = unsimulatedSettings(spec).join(', ');
     if (ignored !== '') assumptions.push(`Not simulated for ${tenant}: ${ignored}.`);
   }
@@ -102,8 +105,8 @@ function warningsOf(
   const shape = `${percent(ASSUMED.readShare)} reads of ${formatSize(ASSUMED.valueBytes)} values`;
   return [
     status.health !== 'healthy' &&
-      `The cluster is ${status.health}: see cachectl status. It is simulated with all members up, ` +
-        'and its traffic may be lower than usual.',
+      `The cluster is ${status.health}: see cachectl status. All nodes and meta peers are simulated as up. ` +
+        'A proxy that is down is no longer registered, so check cluster.proxies and the traffic.',
     idle !== '' && `No traffic was seen for ${idle}. A light load with ${shape} is assumed.`,
     unsampled !== '' &&
       `Only the rate was measured for ${unsampled}; ${shape} are assumed. Sampling needs nodes ` +
@@ -148,7 +151,7 @@ function trafficAssumptions(
       `Memory is ${percent(fill)} full instead of ${percent(realFill)}.`,
     large !== '' && `The values of ${large} are reduced to ${formatSize(VALUE_BYTES_MAX)}.`,
     collections !== '' &&
-      `The collections of ${collections} are simulated as session hashes, with two commands per call.`,
+      `The collections of ${collections} are simulated as session hashes, with two commands per call. If they are job queues, describe them under queues.`,
     spread !== '' && `All traffic of ${spread} goes to the default namespace.`,
     live.configs.size > 0 && 'Nodes have the default settings: config documents are not simulated.',
     'Clients time out after 250ms, and load missing strings from an origin that answers in 20ms.',

@@ -1,11 +1,16 @@
 /** Applies a manifest to a scenario, so that a change can be tested before `cachectl apply`. */
-import { few } from '../../cluster/index.ts';
+import { few, formatSize, parseSize } from '../../cluster/index.ts';
 import type { Manifest } from '../../manifest/index.ts';
 import { ScenarioFileError, type Raw, type Source } from '../scenario-source.ts';
 import type { ServiceFile } from '../service/schema.ts';
 import { overlay, readServiceFile, type ReadServiceFile } from '../service/service-file.ts';
+import { tenantOf } from '../service/topology.ts';
 import { RECORD_OVERHEAD_BYTES } from './scale.ts';
-import { tenantSettings, unsimulatedSettings } from './tenant-settings.ts';
+import { raisedQuota, tenantSettings, unsimulatedSettings } from './tenant-settings.ts';
+
+const MIB = 1024 ** 2;
+/** A full tenant with `noeviction` can exceed its quota by an eighth. */
+const USED_TOLERANCE = 1.15;
 
 /** @throws {ScenarioFileError} */
 export function manifestPathOf(source: Source): string | undefined {
@@ -47,7 +52,17 @@ export function applyManifest(
       continue;
     }
     const { calls, replicas: before } = capturedTenant(service, name);
-    tenants[name] = tenantSettings(spec, { ...scale, calls, dataBytes: dataOf(service, name) });
+    const quota = spec.settings['max-memory'];
+    const usedBytes = usedBytesOf(service, name);
+    if (usedBytes > USED_TOLERANCE * (parseSize(quota ?? '') ?? Infinity)) {
+      const used = formatSize(Math.round(usedBytes / MIB) * MIB);
+      const problem = `sets the max-memory of ${name} to ${quota}, but it uses about ${used}`;
+      source.fail(['manifest'], `${problem}; cachectl apply refuses a limit below the usage`);
+    }
+    const own = { ...scale, calls, dataBytes: dataOf(service, name) };
+    tenants[name] = tenantSettings(spec, own);
+    const raised = raisedQuota(name, spec, own);
+    if (raised !== undefined) warnings.push(raised);
     const ignored = unsimulatedSettings(spec);
     if (ignored.length > 0) warnings.push(`not simulated for ${name}: ${ignored.join(', ')}`);
     if (replicas === undefined || replicas >= before) continue;
@@ -79,7 +94,15 @@ export function capturedTenant({ captured, cluster }: ServiceFile, name: string)
   return {
     calls: own.calls ?? captured.scale.calls,
     replicas: own.replicas ?? cluster.replicas,
+    used: own.used,
   };
+}
+
+/** At real scale. A scenario that is not scaled may describe a cluster that has no data yet. */
+function usedBytesOf(service: ServiceFile, name: string): number {
+  const { keys } = service.captured.scale;
+  const held = Math.min(dataOf(service, name), tenantOf(service, name)?.maxMemory ?? Infinity);
+  return capturedTenant(service, name).used ?? (keys > 1 ? held * keys : 0);
 }
 
 function dataOf({ traffic }: ServiceFile, name: string): number {

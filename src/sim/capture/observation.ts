@@ -9,7 +9,7 @@ export interface Sample {
   readonly usage: ReadonlyArray<
     Pick<
       OperationOutput<'cluster.usage'>['tenants'][number],
-      'tenant' | 'opsPerSecond' | 'keys' | 'hits' | 'misses'
+      'tenant' | 'opsPerSecond' | 'keys' | 'bytes' | 'hits' | 'misses'
     >
   >;
   /** Empty if the meta peers are of a release without workloads. */
@@ -44,6 +44,8 @@ export interface Profile {
   readonly leaseShare: number;
   readonly collectionShare: number;
   readonly keys: number;
+  /** Memory in use, which its quota limits. */
+  readonly usedBytes: number;
   readonly skew: number;
   readonly valueBytes: number;
   readonly valueBytesDeviation: number;
@@ -118,6 +120,7 @@ function profileOf(tenant: string, readings: readonly Reading[]): Profile {
     leaseShare: shape?.leaseShare ?? 0,
     collectionShare: shape?.collectionShare ?? 0,
     keys,
+    usedBytes: last?.bytes ?? 0,
     skew: fitSkew(keys, repeatChance),
     valueBytes: shape?.valueBytes ?? ASSUMED.valueBytes,
     valueBytesDeviation: shape?.valueBytesDeviation ?? 0,

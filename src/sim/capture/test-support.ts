@@ -43,7 +43,7 @@ export function observationOf(example: ClusterExample): Observation {
   const sample: Sample = {
     isComplete: true,
     usage: all.map(([tenant, { rate = 0, keys = 0 }]) => {
-      return { tenant, opsPerSecond: rate, keys, hits: 0, misses: 0 };
+      return { tenant, opsPerSecond: rate, keys, bytes: keys * 1080, hits: 0, misses: 0 };
     }),
     workloads: all
       .filter(([, { rate = 0 }]) => rate > 0)

@@ -21,9 +21,14 @@ export function topologyOf({ status, settings }: Observation, assume: (text: str
     const hint = 'Start nodes with: cachectl node start --meta ADDRESS';
     throw new CachectlError('ERR_CACHECTL_UNHEALTHY', 'the cluster has no nodes', { hint });
   }
-  // Round-robin gives the first zones the most nodes.
+  // Round-robin gives the first zones the most nodes and proxies.
+  const proxiesIn = (name: string): number =>
+    status.proxies?.filter(({ zone }) => zone === name).length ?? 0;
   const byZone = [...Map.groupBy(status.nodes, ({ zone }) => zone)].toSorted(
-    ([name, one], [otherName, other]) => other.length - one.length || (name < otherName ? -1 : 1),
+    ([name, one], [otherName, other]) =>
+      other.length - one.length ||
+      proxiesIn(otherName) - proxiesIn(name) ||
+      (name < otherName ? -1 : 1),
   );
   const zones = byZone.slice(0, LIMITS.zones).map(([zone]) => zone);
   const wanted = Math.min(settings.replicas, LIMITS.replicas);

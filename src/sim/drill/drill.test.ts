@@ -24,11 +24,26 @@ test('with ack: replica, a lost zone fails writes, and a second replica helps', 
   });
   expect(rows).toMatchObject([{ result: 'failed', lostWrites: 0, remedy: 'replicas: 2' }]);
   expect(rows[0].downtimeMs).toBeGreaterThan(10_000);
-  expect(rows[0].findings).toEqual([expect.stringMatching(/[6-9]\d% of writes fail for over 1\d/)]);
+  expect(rows[0].findings).toEqual([
+    expect.stringMatching(/[6-9]\d% of writes fail for (over )?1\d/),
+  ]);
   expect(drillJunit('shop.yaml', rows, 1)).toMatch(/failures="1"[^]*<failure .*replicas: 2/);
   const page = drillPage(service, rows, []);
   expect(page).toContain('Passes with replicas: 2');
   expect(page).not.toContain('<b>Shop');
+});
+
+test('a single proxy in a lost zone is named as the cause', SLOW, async () => {
+  const { rows } = await drill('zone-lost', {
+    cluster: { proxies: 1, shards: 3 },
+    traffic: { shop: { ...shop, via: 'proxies', rate: '20/s', keys: 20 } },
+  });
+  expect(rows).toMatchObject([{ isStillDown: true, remedy: 'a second proxy in another zone' }]);
+});
+
+test('rejections name a rate quota that the traffic exceeds by itself', SLOW, async () => {
+  const { rows } = await drill('cold-start', { tenants: { shop: { maxQps: 20 } } });
+  expect(rows[0].findings).toEqual([expect.stringContaining('exceeds max-qps even without')]);
 });
 
 test('a hot key is read at its real rate, and fill leases end the stampede', SLOW, async () => {

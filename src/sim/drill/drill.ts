@@ -78,8 +78,10 @@ async function runDrill(name: DrillName, base: Raw, options: DrillOptions): Prom
       .map(({ impact }) => impact.tenant);
   const remedies = violation === undefined ? remediesFor({ name, service, plan, affected }) : [];
   for (const remedy of remedies) {
-    const open = tenants.filter((own) => own.findings.length > 0 && own.remedy === undefined);
-    if (open.length === 0) break;
+    const open = tenants
+      .filter((own) => own.findings.length > 0 && own.remedy === undefined)
+      .filter(({ impact }) => remedy.tenants?.includes(impact.tenant) ?? true);
+    if (open.length === 0) continue;
     // The same tenant has to flood, although the remedy gives it a quota.
     const same = plan.culprit === undefined ? undefined : plan;
     const next = await attempt(name, overlay(base, remedy.overlay), options, same);

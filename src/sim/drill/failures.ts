@@ -23,8 +23,8 @@ type Failure = (service: ServiceFile) => Plan | string;
 
 /** Probes write for this long first, so that there is something to lose. */
 const LEAD_MS = 1500;
-/** An outage is followed for this long, or for longer than its limit. */
-const OUTAGE_MS = 11_000;
+/** Long enough for the cluster to give up on a dead node and replace its replicas. */
+const OUTAGE_MS = 13_000;
 const RESTART_EVERY_MS = 2500;
 const WRITES_PER_SECOND_MIN = 5;
 const HOT_CALLS_MAX = 1000;
@@ -104,6 +104,7 @@ function hotKeyExpires(service: ServiceFile): Plan | string {
   const groups = Object.entries(traffic);
   if (groups.length === 0) return 'the scenario has no traffic groups';
   const steps = groups.flatMap(([name, group]) => {
+    if (group.reads === 0) return [];
     const { skew = group.pick === 'zipf' ? 1 : 0 } = group;
     const reads = peakRateOf(group) * group.reads * capturedTenant(service, group.tenant).calls;
     const perSecond = reads * hottestShare(group.keys * captured.scale.keys, skew);

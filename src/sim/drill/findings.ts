@@ -2,9 +2,10 @@
 import { formatDuration, plural } from '../../cluster/index.ts';
 import { capturedTenant } from '../capture/index.ts';
 import type { DrillName } from '../service/drill-fields.ts';
+import { CALL_WEIGHTS } from '../service/limits.ts';
 import type { ServiceFile } from '../service/schema.ts';
 import { tenantOf } from '../service/topology.ts';
-import type { Plan } from './failures.ts';
+import { peakRateOf, type Plan } from './failures.ts';
 import type { Impact } from './impact.ts';
 
 export type Symptom = 'downtime' | 'loss' | 'rejections' | 'origin' | 'evictions';
@@ -50,7 +51,7 @@ export function findingsOf(
   // A tenant that floods is meant to run into its quotas.
   if (plan.culprit?.tenant === tenant) return findings;
   if (rejectedShare > limits.rejectedCalls) {
-    add('rejections', `${percent(rejectedShare)} of calls rejected`);
+    add('rejections', `${percent(rejectedShare)} of calls rejected${overQuota(service, tenant)}`);
   }
   if (name === 'hot-key-expires' && loadsPerKey > limits.loadsPerKey) {
     add('origin', `one key loaded ${loadsPerKey} times (limit ${limits.loadsPerKey})`);
@@ -66,6 +67,15 @@ export function findingsOf(
     add('evictions', `hit rate down ${Math.round(hitRateDrop * 100)} points as ${culprit} floods`);
   }
   return findings;
+}
+
+/** Says so if the tenant's own traffic explains its rejections. */
+function overQuota(service: ServiceFile, tenant: string): string {
+  const commands = Object.values(service.traffic)
+    .filter((group) => group.tenant === tenant)
+    .reduce((sum, group) => sum + peakRateOf(group) * CALL_WEIGHTS[group.data], 0);
+  const isOver = commands > (tenantOf(service, tenant)?.maxQps ?? Infinity);
+  return isOver ? ' (its traffic exceeds max-qps even without a failure)' : '';
 }
 
 function outageOf({ failedReadShare, failedWriteShare, downtimeMs, isStillDown }: Impact): string {

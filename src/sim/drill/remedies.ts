@@ -11,6 +11,8 @@ export interface Remedy {
   /** As the operator of the real cluster would do it. */
   readonly text: string;
   readonly overlay: Raw;
+  /** The tenants that it can help. Default: all. */
+  readonly tenants?: readonly string[];
 }
 
 export interface Trouble {
@@ -34,7 +36,7 @@ export function remediesFor(trouble: Trouble): Remedy[] {
 }
 
 function clusterRemedies({ name, service }: Trouble): Array<Remedy | false> {
-  const { nodes, peers, replicas, tellsZones, featureVersion } = service.cluster;
+  const { nodes, peers, proxies, replicas, tellsZones, featureVersion } = service.cluster;
   const change = (text: string, cluster: Raw): Remedy => ({ text, overlay: { cluster } });
   const taken = new Set(service.cluster.zones);
   while (taken.size < 3) unusedName('zone', taken);
@@ -42,7 +44,13 @@ function clusterRemedies({ name, service }: Trouble): Array<Remedy | false> {
   const hasFewZones = isZone && new Set(service.cluster.zones).size < 3;
   const isControlPlane = name === 'control-plane-down';
   const three = { nodes: Math.max(3, nodes), zones: [...taken], peers: Math.max(3, peers) };
+  const proxied = [...Object.values(service.traffic), ...Object.values(service.queues)]
+    .filter(({ via }) => via === 'proxies')
+    .map(({ tenant }) => tenant);
+  const secondProxy = (text: string, more: Raw): Remedy | false =>
+    isZone && proxies === 1 && { ...change(text, { proxies: 2, ...more }), tenants: proxied };
   return [
+    secondProxy('a second proxy in another zone', {}),
     isControlPlane &&
       featureVersion < FEATURE_VERSION &&
       change('cachectl upgrade finalize', { featureVersion: FEATURE_VERSION }),
@@ -67,6 +75,7 @@ function clusterRemedies({ name, service }: Trouble): Array<Remedy | false> {
           .join(' and '),
         { ...(hasFewZones ? three : { nodes: three.nodes }), replicas: 2 },
       ),
+    replicas < 2 && secondProxy('a second proxy in another zone and replicas: 2', { replicas: 2 }),
   ];
 }
 
@@ -80,7 +89,13 @@ function tenantRemedies({ service, plan, affected }: Trouble): Array<Remedy | fa
         const changed = change(own);
         return changed === false ? [] : [[name, changed]];
       });
-    return changes.length > 0 && { text, overlay: { tenants: Object.fromEntries(changes) } };
+    return (
+      changes.length > 0 && {
+        text,
+        overlay: { tenants: Object.fromEntries(changes) },
+        tenants: changes.map(([name]) => name),
+      }
+    );
   };
   const { nodes, memory, replicas } = service.cluster;
   const quarter = Math.max(MIB, Math.floor((nodes * memory) / (replicas + 1) / 4));

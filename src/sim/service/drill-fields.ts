@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { nameSchema } from '../../cluster/id-schemas.ts';
 import { about } from './fields.ts';
-import { duration, rate, share } from './kinds.ts';
+import { duration, rate, share, size } from './kinds.ts';
 
 export const DRILL_NAMES = [
   ...(['node-dies', 'zone-lost', 'control-plane-down', 'rolling-restart'] as const),
@@ -27,10 +27,11 @@ export const captured = z.strictObject({
       nameSchema,
       z.strictObject({
         replicas: z.int().min(0).optional(),
+        used: size.optional(),
         calls: factor.optional(),
       }),
     ),
-    "Each tenant's `replicas` setting, and its own scale of `calls` if that differs.",
+    "Each tenant's `replicas` setting, the memory that it `used`, and its own scale of `calls` if that differs.",
   ).default({}),
   assumptions: about(z.array(z.string()), 'What was assumed instead of measured.').default([]),
 });
