@@ -8,7 +8,7 @@
 import type { RdbEntry } from '../rdb/index.ts';
 import { SLOT_COUNT } from '../cluster/index.ts';
 import { STEP_MS, type Sink } from './contracts.ts';
-import { ChangeFeed, sleep, sumOf, type SlotSet } from './servers/index.ts';
+import { ChangeFeed, sleep, sumOf, volatileKeys, type SlotSet } from './servers/index.ts';
 import { LARGE_BYTES, ServerWriter } from './sinks/index.ts';
 import type { ServerSource } from './sources/index.ts';
 import type { Tally } from './tally.ts';
@@ -28,6 +28,8 @@ const UNANNOUNCED_MS = 5000;
 const UNANNOUNCED_FACTOR = 10;
 /** So many writes without one keyspace notification mean that notifications are disabled. */
 const SILENT_WRITES_MAX = 100;
+/** Redis counts expired keys until it reaps them, which can be this share of those with a TTL. */
+const UNREAPED_SHARE = 0.25;
 
 export class Mirror {
   /** Whether the first scan is complete. */
@@ -91,10 +93,16 @@ export class Mirror {
     await this.#source.check();
     await this.#scan(undefined, stop);
     this.hasScanned = true;
-    for (;;) {
+    for (let hasRecounted = false; ;) {
       const isLast = stop.aborted;
       await this.#round(isLast);
       await this.#target.check();
+      if (isLast && this.#isTargetShort()) {
+        if (!hasRecounted) this.#target.noteLoss();
+        else
+          this.#tally.warnings.add('the target still has fewer keys than the source: run --verify');
+        hasRecounted = true;
+      }
       const changed = watches.map((watch) => watch()).filter((slots) => slots !== undefined);
       if (changed.length > 0) {
         this.isInSync = false;
@@ -115,6 +123,19 @@ export class Mirror {
 
   get #sourceWrites(): number {
     return sumOf(this.#source.infos.values(), 'rdb_changes_since_last_save');
+  }
+
+  /** Once the writers have stopped, both sides have equally many keys. */
+  #isTargetShort(): boolean {
+    const source = this.#source;
+    if (this.#target.hasEvicted) return false;
+    const found = this.#target.keysOf(source);
+    let missing = 0;
+    for (const [database, count] of source.keys) {
+      const unreaped = volatileKeys(source.infos.values(), database) * UNREAPED_SHARE;
+      missing += Math.max(0, count - unreaped - (found.get(database) ?? 0));
+    }
+    return missing > this.#tally.skipped.count + this.backlog;
   }
 
   /** @param slots undefined: the first scan, of all slots */

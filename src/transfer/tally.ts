@@ -57,6 +57,8 @@ export class Tally {
   keys = 0;
   /** Keys that were copied again, after a change or a failover. */
   updates = 0;
+  /** Keys that were deleted on the target, because the source does not have them. */
+  deleted = 0;
   /** Whether writes count as `updates`. */
   isUpdating = false;
   /** Keys of a file whose TTL had run out. */

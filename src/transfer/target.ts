@@ -4,8 +4,15 @@ import type { Source } from './contracts.ts';
 import { keysByDatabase, readInfos, scan, sumOf, type Info, type Server } from './servers/index.ts';
 import type { Tally } from './tally.ts';
 
+/** Counts are not exact: a write can expire at once, and a hash disappears with its last field. */
+const UNEXPLAINED_SHARE_MAX = 0.1;
+
 export class Target {
   readonly server: Server;
+  /** Whether it has evicted keys since it was opened. */
+  hasEvicted = false;
+  /** `Tally.deleted` at the last `check`. */
+  #deleted = 0;
   #infos: ReadonlyMap<string, Info> = new Map();
   readonly #tally: Tally;
   readonly #allowsEviction: boolean;
@@ -32,17 +39,19 @@ export class Target {
     if (source.keys.size > 0) await this.server.select(Math.max(...source.keys.keys()));
   }
 
-  /** Notes failovers in `server.changes`, and fails if keys were evicted. */
+  /** Notes failovers and flushes in `server.changes`, and fails if keys were evicted. */
   async check(): Promise<void> {
     const { server } = this;
     const before = this.#infos;
     await server.probe();
     this.#infos = await readInfos(server);
+    if (this.#hasLostKeys(before)) this.noteLoss();
     const hasEvicted = [...this.#infos].some(
       ([node, info]) =>
         sumOf([info], 'evicted_keys') > sumOf([before.get(node) ?? info], 'evicted_keys'),
     );
     if (!hasEvicted) return;
+    this.hasEvicted = true;
     const message = `${server.name} is full, and has evicted keys`;
     if (this.#allowsEviction) {
       this.#tally.warnings.add(message);
@@ -51,6 +60,28 @@ export class Target {
     throw new CachectlError('ERR_CACHECTL_SERVER', message, {
       hint: 'Raise its memory limit or quota, or pass --allow-eviction.',
     });
+  }
+
+  /** Has all slots copied again. */
+  noteLoss(): void {
+    this.server.changes.noteAll();
+    this.#tally.warnings.add(
+      `${this.server.name} had fewer keys than expected, so all were copied again`,
+    );
+  }
+
+  /** Whether more keys are gone than were deleted, expired or evicted. A failover is noted by its slots. */
+  #hasLostKeys(before: ReadonlyMap<string, Info>): boolean {
+    const now = this.#infos;
+    const deleted = this.#tally.deleted - this.#deleted;
+    this.#deleted = this.#tally.deleted;
+    if (![...before.keys()].every((node) => now.has(node))) return false;
+    const keysIn = (infos: typeof now): number =>
+      [...keysByDatabase(infos).values()].reduce((sum, count) => sum + count, 0);
+    const growth = (field: string): number =>
+      Math.max(0, sumOf(now.values(), field) - sumOf(before.values(), field));
+    const explained = deleted + growth('expired_keys') + growth('evicted_keys');
+    return keysIn(before) - keysIn(now) - explained > keysIn(before) * UNEXPLAINED_SHARE_MAX;
   }
 
   /** Yields, in pages, the keys that the source does not have. */

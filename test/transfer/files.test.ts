@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { openInput } from '../../src/commands/frame/transfer/files.ts';
 import { encodeRequest } from '../../src/resp/index.ts';
 import { OutputBuffer } from '../../src/runtime/index.ts';
 import { until } from '../conformance/until.ts';
@@ -116,6 +117,12 @@ describe.skipIf(redisServerIsMissing())('files', () => {
     const contents = await contentsOf(redis.port);
     expect(await run(['import', home], at(node))).toMatchObject({ exit: 0 });
     expect(await contentsOf(node.port)).toEqual(contents);
+
+    await client.save();
+    expect(() => openInput(home, new DisposableStack())).toThrow('both an AOF and an RDB file');
+    const parts = join(home, 'appendonlydir');
+    fs.rmSync(fs.globSync(join(parts, '*.base.rdb')).toSorted().at(-1) ?? '');
+    expect(() => openInput(parts, new DisposableStack())).toThrow('the AOF is incomplete');
   });
 
   test('an AOF reports its torn end and its unknown commands, and keeps the rest', async () => {

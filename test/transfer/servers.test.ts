@@ -11,6 +11,8 @@ import { at, resultOf, run, startLive, urlOf } from './run.ts';
 
 const LIBRARY = "#!lua name=greet\nredis.register_function('hi', function() return 'hi' end)";
 const KEYS = 1000;
+/** As in docs/migration.md. */
+const READER_RULES = '~* +@read +@connection +info +function|list +cluster|slots';
 
 describe.skipIf(redisServerIsMissing())('servers', () => {
   test('a live import over TLS needs only a read-only user, and ends with equal data', async () => {
@@ -23,7 +25,7 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     await using node = await startCacheNode();
     using source = clientOf(redis.port);
     using target = clientOf(node.port);
-    const rules = '~* +@read +@connection +info +function|list +cluster|slots';
+    const rules = READER_RULES;
     await source.call('ACL', 'SETUSER', 'reader', 'on', '>p@ss/word', ...rules.split(' '));
     await fill(source, KEYS);
     await target.set('surplus', 1);
@@ -31,6 +33,7 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
       ...['import', `rediss://reader:p%40ss%2Fword@127.0.0.1:${port}`, '--yes'],
       ...['--redis-ca', ca, '--redis-cert', cert, '--redis-key', key],
     ];
+    expect((await run(args.slice(0, -4), at(node))).text).toContain('--redis-cert');
     await using writer = keepWriting(source, KEYS, 500);
     await using live = startLive(args, at(node));
     await live.untilInSync();
@@ -64,7 +67,10 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     const refused = await run(['import', urlOf(redis), '--live'], at(node));
     expect([refused.exit, refused.text]).toEqual([1, expect.stringContaining('events to EA')]);
     await source.config('SET', 'notify-keyspace-events', 'EA');
-    await using live = startLive(['import', urlOf(redis)], at(node));
+    const rules = `on >secret ${READER_RULES} +psubscribe &__keyevent@*__:*`;
+    await source.call('ACL', 'SETUSER', 'reader', ...rules.split(' '));
+    const url = `redis://reader:secret@127.0.0.1:${redis.port}`;
+    await using live = startLive(['import', url], at(node));
     await live.untilInSync();
     await fill(source, 100);
     expect(await live.cutOver()).toMatchObject({ exit: 0 });
@@ -89,6 +95,32 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
       expect(Object.keys(await contentsOf(node.port))).toHaveLength(100);
     },
   );
+
+  test('keys that the target loses are copied again, and an empty or stale source deletes none', async () => {
+    await using redis = await startRedisServer();
+    await using node = await startCacheNode();
+    using source = clientOf(redis.port);
+    using target = clientOf(node.port);
+    await source.mset(Array.from({ length: 200 }, (_, index) => `${index}`));
+    await target.set('surplus', 1);
+    const args = ['import', urlOf(redis), '--yes'];
+    await using live = startLive(args, at(node));
+    await live.untilInSync();
+    await target.flushall();
+    await until('the flush is repaired', async () => (await target.dbsize()) === 100);
+    await target.del('0');
+    const { exit, text } = await live.cutOver();
+    expect([exit, text]).toEqual([0, expect.stringMatching(/Deleted 1 key [^]*copied again/)]);
+    expect(await target.dbsize()).toBe(100);
+
+    await source.flushall();
+    expect((await run([...args, '--live'], at(node))).text).toContain('would delete most');
+    await source.replicaof('127.0.0.1', await freePort());
+    expect((await run([...args, '--live'], at(node))).text).toContain(
+      'replica that is not in sync',
+    );
+    expect(await target.dbsize()).toBe(100);
+  });
 
   test('--check names what cannot move, translates settings, and estimates memory', async () => {
     await using redis = await startRedisServer('--maxmemory', '1gb', '--timeout', '300');

@@ -11,7 +11,7 @@ import { isTransient } from './retry.ts';
 import type { Server } from './server.ts';
 
 const NOTIFICATIONS_HINT =
-  'Allow HELLO and CLIENT TRACKING for this user, or set notify-keyspace-events to EA on the source.';
+  'Allow HELLO and CLIENT TRACKING for this user, or else allow it +psubscribe &__keyevent@*__:* and set notify-keyspace-events to EA.';
 
 interface Listener {
   /** The database is not known. */

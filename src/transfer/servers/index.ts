@@ -8,7 +8,7 @@
  */
 export { Batch } from './batch.ts';
 export { ChangeFeed } from './change-feed.ts';
-export { type Info, keysByDatabase, readInfos, sumOf } from './info.ts';
+export { type Info, keysByDatabase, readInfos, sumOf, volatileKeys } from './info.ts';
 export { librariesOf, libraryName, loadLibrary } from './libraries.ts';
 export { itemsOf, Link, type Request } from './link.ts';
 export { KeyReader } from './read-keys.ts';

@@ -30,6 +30,14 @@ export function sumOf(infos: Iterable<Info>, field: string): number {
   return sum;
 }
 
+/** The number of keys that have a TTL. */
+export function volatileKeys(infos: Iterable<Info>, database: number): number {
+  let sum = 0;
+  for (const info of infos)
+    sum += Number(/expires=(\d+)/.exec(info.get(`db${database}`) ?? '')?.[1] ?? 0);
+  return sum;
+}
+
 /** The number of keys in each database that has any, in ascending order. */
 export function keysByDatabase(infos: ReadonlyMap<string, Info>): Map<number, number> {
   const fields = [...infos.values()].flatMap((info) => [...info.keys()]);

@@ -44,6 +44,11 @@ export function errorOf(name: string, { code, text }: ReplyError): CachectlError
       hint: 'Raise its memory limit or quota, and run the command again.',
     });
   }
+  if (code === 'NOPERM') {
+    return new CachectlError('ERR_CACHECTL_AUTH', `${name}: ${text}`, {
+      hint: 'Change the ACL rules of this user: it needs this command, and all keys (~*).',
+    });
+  }
   const kind = DENIED.has(code) ? 'ERR_CACHECTL_AUTH' : 'ERR_CACHECTL_SERVER';
   return new CachectlError(kind, `${name}: ${text}`);
 }

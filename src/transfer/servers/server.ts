@@ -17,6 +17,8 @@ export interface Endpoint {
   readonly password?: string | undefined;
   /** How to supply credentials, for the error when they are refused. */
   readonly loginHint?: string;
+  /** What else to check if the first connection fails. */
+  readonly connectHint?: string | undefined;
   /** How long a node may be silent or unreachable. */
   readonly timeoutMs: number;
 }
@@ -206,7 +208,10 @@ export class Server implements Disposable {
       if (this.#topology.setSlots(slots, seed) !== undefined) return;
       if (slots instanceof ReplyError) failure = slots;
     }
-    throw this.errorOf(failure);
+    const error = this.errorOf(failure);
+    const { connectHint } = this.endpoint;
+    if (failure.code !== LOST || connectHint === undefined) throw error;
+    throw new CachectlError(error.code, error.message, { hint: `${error.hint} ${connectHint}` });
   }
 
   async #readSlots(): Promise<void> {

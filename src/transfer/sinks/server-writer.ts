@@ -166,7 +166,8 @@ export class ServerWriter implements Sink {
     for (let index = 0; index < replies.length; index++) {
       const reply = replies[index];
       if (reply instanceof ReplyError) this.#skip(reply.text, batch.database, batch.keyAt(index));
-      else if (reply !== 0) written++;
+      else if (typeof reply === 'number') this.#tally.deleted += reply;
+      else written++;
     }
     this.#tally.wrote(written);
   }

@@ -1,5 +1,5 @@
 /**
- * Detects that a source has restarted or was flushed. Its keys are then no longer those that the user
+ * Detects that a source has restarted, was flushed, or is a stale replica. Its keys are then no longer those that the user
  * meant to move, and following it would empty the target too.
  */
 import { CachectlError } from '../../cluster/index.ts';
@@ -23,6 +23,13 @@ export interface Observation {
 
 /** @throws {CachectlError} */
 export function guardSource(name: string, observation: Observation): void {
+  for (const info of observation.now.values()) {
+    if (info.get('role') !== 'slave' || info.get('master_link_status') === 'up') continue;
+    const message = `${name} is a replica that is not in sync with its primary`;
+    throw new CachectlError('ERR_CACHECTL_FAILED', message, {
+      hint: 'Use the primary, or wait for master_link_status:up. To copy the replica as it is, promote it with REPLICAOF NO ONE.',
+    });
+  }
   const event = eventIn(observation);
   if (event === undefined) return;
   throw new CachectlError('ERR_CACHECTL_FAILED', `${name} ${event}`, {

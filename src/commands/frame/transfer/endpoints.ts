@@ -72,6 +72,9 @@ export async function redisEndpoint(
     username: decoded(url.username),
     password: decoded(url.password) ?? values['redis-password'],
     loginHint: 'Put the user in the URL, and the password there or in CACHECTL_REDIS_PASSWORD.',
+    connectHint: isTls
+      ? 'A private CA needs --redis-ca, and a server that requires client certificates needs --redis-cert and --redis-key.'
+      : undefined,
     timeoutMs: values.timeout ?? redisSettings.timeout.default,
     database: url.pathname.length > 1 ? Number(url.pathname.slice(1)) : undefined,
   };

@@ -44,7 +44,16 @@ function manifestsIn(directory: string): string[] {
 
 function manifestIn(directory: string): string {
   const found = [directory, join(directory, 'appendonlydir')].flatMap((it) => manifestsIn(it));
-  if (found.length === 1) return found[0];
+  if (found.length === 1) {
+    // Either can be stale, and modification times do not survive a copy.
+    const isSnapshot = (name: string) => name.endsWith('.rdb') && !name.endsWith('.base.rdb');
+    const snapshot = fs.readdirSync(directory).find((name) => isSnapshot(name));
+    if (snapshot === undefined) return found[0];
+    throw failure(
+      `the directory ${directory} has both an AOF and an RDB file`,
+      `Specify ${found[0]} if the server runs with appendonly yes, and otherwise ${join(directory, snapshot)}.`,
+    );
+  }
   const count = found.length === 0 ? 'no AOF manifest' : 'several AOF manifests';
   throw failure(`the directory ${directory} has ${count}`, 'Specify a manifest or an RDB file.');
 }
@@ -65,6 +74,13 @@ function partsOf(manifest: string): string[] {
     parts[type].push(join(dirname(manifest), name));
   }
   const files = [...parts['b'], ...parts['i']];
+  const missing = files.find((file) => !fs.existsSync(file));
+  if (missing !== undefined) {
+    throw failure(
+      `the AOF is incomplete: ${manifest} lists ${basename(missing)}, which is missing`,
+      'Copy the whole directory again, while no AOF rewrite is running.',
+    );
+  }
   if (files.length === 0) throw failure(`${manifest} lists no files`);
   return files;
 }

@@ -25,6 +25,8 @@ import { copyReport, counted, dataOf, verifyReport } from './transfer-report.ts'
 
 /** Without a terminal, progress is a line this often. */
 const PROGRESS_LINE_MS = 10_000;
+/** A source with less than this share of the target's keys has probably lost its data. */
+const SOURCE_SHARE_MIN = 0.1;
 
 export const transferFlags = {
   live: Flags.boolean({
@@ -85,11 +87,19 @@ export abstract class TransferCommand extends BaseCommand {
       return;
     }
     const existing = sumOfKeys(target.keysOf(source));
+    const offered = sumOfKeys(source.keys);
+    const counts = `The source has ${counted(offered, 'key')}, and the target ${counted(existing, 'key')}.`;
+    if (mode.live && offered < existing * SOURCE_SHARE_MIN) {
+      const message = `${counts} --live would delete most of the target, so nothing was changed`;
+      throw new CachectlError('ERR_CACHECTL_FAILED', message, {
+        hint: 'Check that the source has its data. If it does, empty the target first.',
+      });
+    }
     if (existing > 0) {
       const effect = mode.live
-        ? 'Overwrite them, and delete those that the source does not have?'
-        : 'Overwrite those with the same names?';
-      await confirmOrRefuse(`The target has ${counted(existing, 'key')}. ${effect}`, mode);
+        ? 'Overwrite the keys of the target, and delete those that the source does not have?'
+        : 'Overwrite the keys of the target that have the same names?';
+      await confirmOrRefuse(`${counts} ${effect}`, mode);
     }
     if (mode.live && source instanceof ServerSource) await this.#mirror(source, target);
     else await this.watch('Copied', source, (stop) => copyToServer(source, target, tally, stop));
@@ -124,12 +134,17 @@ export abstract class TransferCommand extends BaseCommand {
       return await withProgress(words, () => work(stop.signal));
     } catch (thrown) {
       const { code, message, hint, cause } = toCachectlError(thrown);
+      const deleted = tally.deleted === 0 ? '' : `, deleted ${tally.deleted}`;
       const skipped = tally.skipped.count === 0 ? '' : `, and skipped ${tally.skipped.count}`;
-      throw new CachectlError(code, `${message.replace(/\.$/, '')}. ${done()}${skipped}.`, {
-        cause,
-        details: dataOf(tally),
-        ...(hint === undefined ? {} : { hint }),
-      });
+      throw new CachectlError(
+        code,
+        `${message.replace(/\.$/, '')}. ${done()}${deleted}${skipped}.`,
+        {
+          cause,
+          details: dataOf(tally),
+          ...(hint === undefined ? {} : { hint }),
+        },
+      );
     } finally {
       timer.cancel();
     }

@@ -7,8 +7,8 @@ export function counted(count: number, one: string, many = `${one}s`): string {
   return `${count.toLocaleString('en-US')} ${count === 1 ? one : many}`;
 }
 
-export function dataOf({ keys, updates, expired, libraries, skipped }: Tally) {
-  return { keys, updates, expired, libraries, skipped: skipped.all };
+export function dataOf({ keys, updates, deleted, expired, libraries, skipped }: Tally) {
+  return { keys, updates, deleted, expired, libraries, skipped: skipped.all };
 }
 
 function findingLines(title: string, findings: readonly Finding[]): string[] {
@@ -30,10 +30,11 @@ const librariesOf = ({ libraries }: Tally): string =>
   libraries === 0 ? '' : ` and ${counted(libraries, 'function library', 'function libraries')}`;
 
 export function copyReport(kind: string, tally: Tally, durationMs: number): Report {
-  const { keys, updates, expired, skipped } = tally;
+  const { keys, updates, deleted, expired, skipped } = tally;
   const lines = [
     `Copied ${counted(keys, 'key')}${librariesOf(tally)} in ${(durationMs / 1000).toFixed(1)} s.`,
     ...(updates === 0 ? [] : [`Applied ${counted(updates, 'update')}.`]),
+    ...(deleted === 0 ? [] : [`Deleted ${counted(deleted, 'key')} that the source does not have.`]),
     ...(expired === 0 ? [] : [`Left out ${counted(expired, 'expired key')}.`]),
     ...findingLines('Skipped', skipped.all),
   ];
