@@ -186,15 +186,19 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     await fill(source, KEYS);
     await using live = startLive(['import', urlOf(redis)], cache);
     await live.untilInSync();
+    using doomed = clientOf(cluster.nodes[0].port);
+    await doomed.ping();
     // The node acknowledges these writes until its lease ends, and no replica gets them.
     cluster.cutOff(cluster.nodes[0], { mayClientsPass: true });
     await send(
       source,
       Array.from({ length: 200 }, (_, index) => ['SET', `late:${index}`, 1, 'PXAT', FAR_MS]),
     );
-    await until('the node has no shards', async () => {
+    await until('it has the writes, or has lost its shards before', async () => {
+      const keys = await doomed.keys('late:*').catch(() => undefined);
+      if (keys !== undefined && keys.length > 0) return true;
       const { nodes } = await cluster.ask('node.list', {});
-      return nodes.some(({ primaries }) => primaries === 0);
+      return nodes.some(({ name, primaries }) => name === cluster.nodes[0].name && primaries === 0);
     });
     await cluster.kill(cluster.nodes[0]);
     expect(await live.cutOver()).toMatchObject({ exit: 0 });
