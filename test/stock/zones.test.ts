@@ -38,6 +38,7 @@ test.skipIf(glide === undefined)('valkey-glide reads from its zone alone', async
     readFrom: 'AZAffinityReplicasAndPrimary',
     clientAz: 'z1',
     requestTimeout: 9_000,
+    advancedConfiguration: { connectionTimeout: 9_000 },
   });
   const before = await reads();
   const values = await Promise.all(KEYS.map((key) => client.get(key)));
