@@ -272,7 +272,11 @@ export function fillOf(cycle: string, size: number): string[][] {
     p: (key) => batches(['PFADD', key], (at) => [member(at)]),
     p2: (key) => batches(['PFADD', key], (at) => [member(at * 2)]),
     g: (key) =>
-      batches(['GEOADD', key], (at) => [`${13 + (at % 317) / 100}`, `${38 + at / 31_700}`, member(at)]),
+      batches(['GEOADD', key], (at) => [
+        `${13 + (at % 317) / 100}`,
+        `${38 + at / 31_700}`,
+        member(at),
+      ]),
     x: (key) => [
       ...Array.from({ length: size }, (_, at) => ['XADD', key, `${at + 1}-0`, 'a', '1']),
       ['XGROUP', 'CREATE', key, 'g', '0'],

@@ -5,7 +5,8 @@
  * A listpack begins with how many entries it has, how many were deleted, and the fields of the first one; an entry
  * with its flags, and by how much its id is above that of the listpack.
  */
-import { viewOf } from '../runtime/index.ts';
+import { parseInteger } from '../resp/index.ts';
+import { compareBytes, copyBytes, viewOf } from '../runtime/index.ts';
 import { readListpack } from './packed-lists.ts';
 import { Parts } from './parts.ts';
 import { Span, type RdbReader } from './rdb-reader.ts';
@@ -15,13 +16,15 @@ const CODES = { oldest: 15, counting: 19, active: 21, producers: 26, released: 2
 const ALL_CODES: ReadonlySet<number> = new Set(Object.values(CODES));
 /** Owns the pending entries that were released by `XNACK`; Redis shows them under this name, too. */
 const NOBODY = Buffer.alloc(0);
-const IS_DELETED = 1n;
-export const HAS_FIRST_FIELDS = 2n;
+const IS_DELETED = 1;
+export const HAS_FIRST_FIELDS = 2;
 export const NUMBER_AT = 8;
 const ID_BYTES = 16;
+const WORD = 2 ** 32;
+const ZERO_ID = Buffer.alloc(ID_BYTES);
 
 /** From the pool of small buffers: a view of an array of its own would first move it off the heap. */
-const newId = (): Uint8Array => Buffer.allocUnsafe(ID_BYTES).fill(0);
+const newId = (): Buffer => copyOf(ZERO_ID);
 
 interface Consumer {
   readonly name: Uint8Array;
@@ -84,7 +87,7 @@ export function readStream(reader: RdbReader, code: number): DumpedStream | unde
   }
   const state = readStreamState(reader, code);
   const isSound = state?.count === entries.length && areAscending(entries, state.lastId);
-  return isSound ? { ...state, entries } : undefined;
+  return isSound ? Object.assign(state, { entries }) : undefined;
 }
 
 /** The entries of one listpack after another. Undefined is the last of a damaged stream. */
@@ -140,25 +143,44 @@ function skipProducers(reader: RdbReader): boolean {
 }
 
 function areAscending(entries: readonly DumpedEntry[], lastId: Uint8Array): boolean {
-  let before: Uint8Array = newId();
+  let before: Uint8Array = ZERO_ID;
   for (const { id } of entries) {
-    if (Buffer.compare(before, id) >= 0) return false;
+    if (compareBytes(before, 0, ID_BYTES, id, 0, ID_BYTES) >= 0) return false;
     before = id;
   }
-  return Buffer.compare(before, lastId) <= 0;
+  return compareBytes(before, 0, ID_BYTES, lastId, 0, ID_BYTES) <= 0;
 }
 
 function readId(reader: RdbReader): Uint8Array | undefined {
-  const ms = reader.bigLength();
-  const number = reader.bigLength();
-  return ms === undefined || number === undefined ? undefined : idOf(ms, number);
+  const id = newId();
+  for (let at = 0; at < ID_BYTES; at += NUMBER_AT) {
+    const half = reader.bigLength();
+    if (half === undefined) return undefined;
+    id.writeBigUInt64BE(half, at);
+  }
+  return id;
 }
 
-function idOf(ms: bigint, number: bigint): Uint8Array {
-  const id = newId();
-  viewOf(id).setBigUint64(0, ms);
-  viewOf(id).setBigUint64(NUMBER_AT, number);
-  return id;
+/** Adds the decimal number of a part to one half of an id, modulo 2^64; false if it is no number. */
+function addToHalf(id: Buffer, at: number, parts: Parts, index: number): boolean {
+  const small = integerAt(parts, index);
+  if (Math.abs(small) < WORD) {
+    const low = id.readUInt32BE(at + 4) + small;
+    id.writeUInt32BE((id.readUInt32BE(at) + Math.floor(low / WORD)) >>> 0, at);
+    id.writeUInt32BE(low >>> 0, at + 4);
+    return true;
+  }
+  const text = index < parts.count ? parts.bufferAt(index).toString('latin1') : '';
+  if (!/^-?\d{1,20}$/.test(text)) return false;
+  id.writeBigUInt64BE(BigInt.asUintN(64, id.readBigUInt64BE(at) + BigInt(text)), at);
+  return true;
+}
+
+/** NaN if it is no integer, or beyond the last part. */
+function integerAt(parts: Parts, index: number): number {
+  if (index >= parts.count) return NaN;
+  const start = parts.startOf(index);
+  return parseInteger(parts.bytes, start, start + parts.lengthOf(index));
 }
 
 /** Adds the entries of a listpack; false where it is damaged. */
@@ -167,37 +189,28 @@ function unpack(first: Buffer, packed: Buffer, entries: DumpedEntry[]): boolean 
   const parts = new Parts();
   list.set(packed);
   if (!readListpack(list, parts)) return false;
-  const texts = parts.toBuffers();
-  let at = 0;
-  const next = (): Buffer | undefined => texts.at(at++);
-  const number = (): bigint | undefined => {
-    const text = next()?.toString('latin1') ?? '';
-    return /^-?\d+$/.test(text) ? BigInt(text) : undefined;
-  };
-  const [live, deleted, fieldCount] = [number(), number(), number()];
-  if (live === undefined || deleted === undefined || fieldCount === undefined) return false;
-  if (fieldCount < 0n || live < 0n || deleted < 0n) return false;
-  const fields = texts.slice(at, at + Number(fieldCount));
-  at += fields.length + 1;
-  for (let left = live + deleted; left > 0n; left--) {
-    const [flags, ms, seq] = [number(), number(), number()];
-    if (flags === undefined || ms === undefined || seq === undefined) return false;
-    const isAlike = (flags & HAS_FIRST_FIELDS) !== 0n;
-    const own = isAlike ? fieldCount : number();
-    if (own === undefined || own <= 0n || at + Number(own) >= texts.length) return false;
+  const [live, deleted, fieldCount] = [0, 1, 2].map((index) => integerAt(parts, index));
+  if (!(live >= 0 && deleted >= 0 && fieldCount >= 0 && fieldCount < parts.count - 3)) return false;
+  const fields: Buffer[] = [];
+  let at = 3;
+  while (fields.length < fieldCount) fields.push(parts.bufferAt(at++));
+  at++;
+  for (let left = live + deleted; left > 0; left--) {
+    const flags = integerAt(parts, at++);
+    const id = copyOf(first);
+    const hasId = addToHalf(id, 0, parts, at++) && addToHalf(id, NUMBER_AT, parts, at++);
+    const isAlike = (flags & HAS_FIRST_FIELDS) !== 0;
+    const own = isAlike ? fieldCount : integerAt(parts, at++);
+    const isSound = hasId && !Number.isNaN(flags) && own > 0;
+    if (!isSound || at + (isAlike ? own : 2 * own) >= parts.count) return false;
     const content: Buffer[] = [];
     for (let field = 0; field < own; field++) {
-      const name = isAlike ? fields.at(field) : next();
-      const value = next();
-      if (name === undefined || value === undefined) return false;
-      content.push(name, value);
+      content.push(isAlike ? fields[field] : parts.bufferAt(at++), parts.bufferAt(at++));
     }
     at++;
-    if ((flags & IS_DELETED) !== 0n) continue;
-    const id = idOf(halfOf(first, 0) + ms, halfOf(first, NUMBER_AT) + seq);
-    entries.push({ id, content });
+    if ((flags & IS_DELETED) === 0) entries.push({ id, content });
   }
-  return at === texts.length;
+  return at === parts.count;
 }
 
 function readGroups(reader: RdbReader, code: number): DumpedGroup[] | undefined {
@@ -231,7 +244,7 @@ function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
       const found = delivered.get(key);
       if (found === undefined) return false;
       delivered.delete(key);
-      pending.push({ ...found, consumer });
+      pending.push({ id: found.id, deliveredMs: found.deliveredMs, times: found.times, consumer });
     }
     return true;
   };
@@ -256,8 +269,8 @@ function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
   return { name, lastId, entriesRead: read, consumers, pending };
 }
 
-function copyOf(bytes: Uint8Array): Uint8Array {
-  const id = newId();
-  id.set(bytes);
+function copyOf(bytes: Uint8Array): Buffer {
+  const id = Buffer.allocUnsafe(ID_BYTES);
+  copyBytes(bytes, 0, id, 0, ID_BYTES);
   return id;
 }

@@ -360,7 +360,7 @@ export class OutputBuffer {
     const grown = this.#own === undefined ? new Uint8Array(wanted) : takeAtLeast(wanted);
     const { bytes } = this;
     const isBorrowed = this.#isBorrowed;
-    grown.set(bytes.subarray(0, this.length));
+    if (this.length > 0) grown.set(bytes.subarray(0, this.length));
     this.#replace(grown);
     if (isBorrowed) giveBytes(bytes);
   }

@@ -307,14 +307,21 @@ export class Collections {
     const reader = this.#reader;
     reader.begin(bytes, 0, length);
     while (reader.next()) {
-      const { kind, nameStart, nameLength, valueStart, valueLength } = reader;
+      const { kind, nameStart, nameLength } = reader;
       if (kind === EDIT.begin) collection.flags = reader.flags;
-      else if (kind === EDIT.put) {
-        collection.put(bytes, nameStart, nameLength, bytes, valueStart, valueLength);
-      } else if (collection instanceof ExpiringFields) {
+      else if (kind === EDIT.put) this.#put(collection, bytes);
+      else if (collection instanceof ExpiringFields) {
         collection.setDeadline(bytes, nameStart, nameLength, deadlineOf(reader, bytes));
       }
     }
+  }
+
+  /** Adds the element that the reader is at. */
+  #put(collection: Collection, bytes: Uint8Array): void {
+    const { nameStart, nameLength, valueStart, valueLength, bytesLeft } = this.#reader;
+    // A hash's fields take as many bytes in its part as in the journal.
+    if (collection === this.hash) this.hash.prepare(1, nameLength + valueLength + bytesLeft);
+    collection.put(bytes, nameStart, nameLength, bytes, valueStart, valueLength);
   }
 
   #apply(
@@ -343,8 +350,7 @@ export class Collections {
       } else if (reader.kind === EDIT.whole) {
         collection.flags &= ~IS_PARTIAL;
       } else if (reader.kind === EDIT.put) {
-        const { nameStart, nameLength, valueStart, valueLength } = reader;
-        collection.put(bytes, nameStart, nameLength, bytes, valueStart, valueLength);
+        this.#put(collection, bytes);
       } else if (reader.kind === EDIT.cut) {
         collection.cut(bytes, reader.nameStart, reader.nameLength);
       } else if (collection instanceof ExpiringFields) {

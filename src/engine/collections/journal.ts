@@ -193,6 +193,10 @@ export class JournalReader {
     this.#end = end;
   }
 
+  get bytesLeft(): number {
+    return this.#end - this.#at;
+  }
+
   /** Reads the next; false after the last, or where what follows makes no sense: `isSound` tells. */
   next(): boolean {
     if (this.#at >= this.#end) return false;

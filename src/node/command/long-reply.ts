@@ -67,6 +67,13 @@ export class LongReply {
     this.out.reserve(2 * PART_BYTES);
   }
 
+  /** Makes it as new, once it has ended and nobody can write to it any more. */
+  reset(): void {
+    this.failure = undefined;
+    this.#bytesBefore = this.head.length = this.out.length = 0;
+    this.out.reserve(2 * PART_BYTES);
+  }
+
   get bytes(): number {
     return this.#bytesBefore + this.out.length;
   }

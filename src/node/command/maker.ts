@@ -27,6 +27,14 @@ export class Maker {
     this.journal.out.reserve(BORROWED_BYTES);
   }
 
+  /** Makes it as new, after `end`. */
+  reset(): void {
+    this.elements = this.bytes = 0;
+    this.isWhole = false;
+    this.journal.out.reserve(BORROWED_BYTES);
+    this.reply.reset();
+  }
+
   get hasPieces(): boolean {
     return this.#taken < this.#bounds.length - 1;
   }

@@ -75,6 +75,8 @@ export class StoresInSteps {
   readonly holds: KeyHolds;
   readonly #makings = new Map<Session, Making>();
   readonly #scratch = new OutputBuffer(16 * 1024);
+  /** That of the last command which was done in its own turn. */
+  #spareMaker: Maker | undefined;
   #count = 0;
 
   constructor(node: NodeParts) {
@@ -96,7 +98,9 @@ export class StoresInSteps {
       this.forget(session);
       if (isStored || call.failed) return;
     }
-    const maker = new Maker();
+    const maker = this.#spareMaker ?? new Maker();
+    this.#spareMaker?.reset();
+    this.#spareMaker = undefined;
     const canHide = this.#beginHiddenKey(call, plan.key);
     const work = new WorkInSteps(this.#node, plan.reads, (reply, self) =>
       this.#make(session, plan, maker, self, reply),
@@ -109,6 +113,7 @@ export class StoresInSteps {
     }
     if (work.failure === undefined && storeAtOnce(maker)) writeReply(call, maker);
     maker.end();
+    if (!work.isLong) this.#spareMaker = maker;
   }
 
   /** Whether the client's command has begun to store in an earlier turn. */

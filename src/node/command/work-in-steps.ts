@@ -21,6 +21,9 @@ const PIECES_A_STEP = 64;
 /** In a cluster, for work that cannot pause: well below a lease. */
 const AT_ONCE_MS_MAX = 250;
 
+/** The reply of the last work that was done in its own turn: a new one costs more than a small command. */
+let spareReply: LongReply | undefined;
+
 export class WorkInSteps implements LongCommand {
   failure: string | undefined;
   /**
@@ -30,7 +33,7 @@ export class WorkInSteps implements LongCommand {
   isAtOnce = false;
   readonly #node: NodeParts;
   readonly #collections: readonly Collection[];
-  readonly #reply = new LongReply();
+  readonly #reply = spareReply ?? new LongReply();
   readonly #work: Work;
   #snapshot: Snapshot | undefined;
   #hasEnough = false;
@@ -47,6 +50,8 @@ export class WorkInSteps implements LongCommand {
     collections: readonly Collection[],
     work: (reply: LongReply, self: WorkInSteps) => Work,
   ) {
+    spareReply?.reset();
+    spareReply = undefined;
     this.#node = node;
     this.#collections = collections;
     this.#work = work(this.#reply, this);
@@ -94,7 +99,9 @@ export class WorkInSteps implements LongCommand {
   }
 
   replyMore(out: OutputBuffer): boolean {
-    return this.#reply.more(out);
+    const isLast = this.#reply.more(out);
+    if (isLast && !this.isLong) spareReply = this.#reply;
+    return isLast;
   }
 
   end(): void {

@@ -131,7 +131,7 @@ class EntryPacker {
     isAlike &&= fields === this.#nameLengths.length;
     const before = list.count;
     stream.copyId(this.#id);
-    list.integer(isAlike ? Number(HAS_FIRST_FIELDS) : 0);
+    list.integer(isAlike ? HAS_FIRST_FIELDS : 0);
     list.integer(this.#offsetAt(0));
     list.integer(this.#offsetAt(NUMBER_AT));
     if (!isAlike) list.integer(fields);

@@ -3,12 +3,15 @@ import { findGroup, GroupEdit, type Stream } from '../../../engine/index.ts';
 import type { Call } from '../../command/call.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import type { DumpedGroup, DumpedStream } from '../../../rdb/index.ts';
+import { OutputBuffer } from '../../../runtime/index.ts';
 import { create, hasRoom } from '../collections/access.ts';
 import { BLOCK_BYTES } from './access.ts';
 import { entriesUpTo, firstIdOf } from './read-counters.ts';
 
 /** What an entry that is pending takes, or a consumer, beside its name. */
 const ROW_BYTES = 64;
+/** The fields and values of one entry. */
+const joined = new OutputBuffer(1024, 64 * 1024);
 
 /** Stores what a dump holds at key 1; false after an error reply. */
 export function restoreStream(
@@ -20,9 +23,16 @@ export function restoreStream(
   const { stream } = call.engine.collections;
   if (!hasRoom(call, 1, bytesOf(dumped)) || !create(call, node, 1, stream)) return false;
   for (const { id, content } of dumped.entries) {
-    const ends = endsOf(content);
-    const starts = ends.map((end, at) => end - content[at].length);
-    stream.add(id, { bytes: Buffer.concat(content), starts, ends }, 0, content.length);
+    joined.length = 0;
+    const starts: number[] = [];
+    const ends: number[] = [];
+    for (const text of content) {
+      starts.push(joined.length);
+      joined.append(text);
+      ends.push(joined.length);
+    }
+    stream.add(id, { bytes: joined.bytes, starts, ends }, 0, content.length);
+    joined.clear();
   }
   stream.lastId.set(dumped.lastId);
   stream.deletedIdMax.set(dumped.deletedIdMax);
@@ -50,11 +60,6 @@ function restoreGroup(stream: Stream, dumped: DumpedGroup): void {
     if (owner !== undefined) edit.give(owner, id, deliveredMs, times);
   }
   edit.save();
-}
-
-function endsOf(content: readonly Buffer[]): number[] {
-  let end = 0;
-  return content.map(({ length }) => (end += length));
 }
 
 function bytesOf({ entries, groups }: DumpedStream): number {
