@@ -87,7 +87,10 @@ it.skipIf(glideOrNothing === undefined)('valkey-glide', async () => {
   const client = await glideOrNothing.GlideClusterClient.createClient({
     addresses: [{ host, port }],
     useTLS: true,
-    advancedConfiguration: { tlsAdvancedConfiguration: { rootCertificates: ca } },
+    advancedConfiguration: {
+      connectionTimeout: 9_000,
+      tlsAdvancedConfiguration: { rootCertificates: ca },
+    },
   });
   await Promise.all(KEYS.map((key) => client.set(key, `glide ${key}`)));
   const values = await Promise.all(KEYS.map((key) => client.get(key)));
@@ -147,7 +150,10 @@ it('certificates are renewed under load, and no call fails', async () => {
     addresses: [{ host, port }],
     useTLS: true,
     requestTimeout: options.timeout,
-    advancedConfiguration: { tlsAdvancedConfiguration: { rootCertificates: ca } },
+    advancedConfiguration: {
+      connectionTimeout: 9_000,
+      tlsAdvancedConfiguration: { rootCertificates: ca },
+    },
   });
   if (glide !== undefined) load.push(repeat(async () => glide.set('key:1', 'glide')));
   // Others come all the time, too.

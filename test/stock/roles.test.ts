@@ -80,6 +80,7 @@ function clientsGetWholeAnswers(): void {
     const client = await glideOrNothing?.GlideClusterClient.createClient({
       addresses: [{ host, port: cluster.nodes[1].port }],
       requestTimeout: 5000,
+      advancedConfiguration: { connectionTimeout: 9_000 },
     });
     await Promise.all(KEYS.map(async (key) => client?.set(key, key)));
     const before = await redirections();

@@ -282,6 +282,7 @@ test('every operation does as the document says', { timeout: 60_000 }, async () 
   await ok('workload.list');
   for (const id of ['hotkey.list', 'meta.peers', 'meta.snapshot', 'upgrade.finalize']) await ok(id);
   await ok('meta.set-lease', { leaseMs: 2000 });
+  await ok('cluster.stop', { force: true });
   await ok('healthz');
   await ok('livez');
   await client.call('meta.transfer-leader', { to: 'm1' });
