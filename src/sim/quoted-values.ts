@@ -5,7 +5,10 @@
 import type { z } from 'zod';
 import type { Raw } from './scenario-source.ts';
 
-type Parsed<Schema extends z.ZodType> = z.ZodSafeParseResult<z.output<Schema>> & {
+type Issues = Pick<z.ZodError, 'issues'>;
+type Failure = { readonly success: false; readonly error: Issues };
+
+type Parsed<Schema extends z.ZodType> = (z.ZodSafeParseSuccess<z.output<Schema>> | Failure) & {
   /** The text, with what was in quotes as it is meant. */
   readonly raw: Raw;
 };
@@ -17,11 +20,19 @@ export function parseQuoted<Schema extends z.ZodType>(schema: Schema, raw: Raw):
   let read = raw;
   while (!parsed.success) {
     const next = parsed.error.issues.reduce((value, { path }) => unquoteAt(value, path), read);
-    if (next === read) return { ...first, raw };
+    if (next === read) return { success: false, error: asWritten(parsed.error, first.error), raw };
     read = next;
     parsed = schema.safeParse(read);
   }
   return { ...parsed, raw: read };
+}
+
+/** The issues that remain, each as it was first found. Those that were only about quotes are gone. */
+function asWritten(last: Issues, first: Issues | undefined): Issues {
+  const keyOf = ({ code, path }: z.core.$ZodIssue): string =>
+    JSON.stringify([code === 'unrecognized_keys', ...path]);
+  const original = new Map(first?.issues.toReversed().map((issue) => [keyOf(issue), issue]));
+  return { issues: last.issues.map((issue) => original.get(keyOf(issue)) ?? issue) };
 }
 
 /** What a text in quotes would be without them; undefined where that is a text, too. */

@@ -19,6 +19,13 @@ interface Place {
   readonly col: number;
 }
 
+export interface Problem {
+  readonly path: readonly PropertyKey[];
+  readonly words: string;
+}
+
+const PROBLEMS_SHOWN_MAX = 20;
+
 export type Raw = Readonly<Record<string, unknown>>;
 
 export function isRecord(value: unknown): value is Raw {
@@ -52,31 +59,50 @@ export class Source {
     throw new ScenarioFileError(this.#file, this.#placeOf(path), path.join('.'), words);
   }
 
+  /** Reports the problems together, one a line. There must be at least one. */
+  failAll(problems: readonly Problem[]): never {
+    const [first, ...others] = problems.slice(0, PROBLEMS_SHOWN_MAX).map(({ path, words }) => {
+      return new ScenarioFileError(this.#file, this.#placeOf(path), path.join('.'), words);
+    });
+    const lines = [...new Set([first, ...others].map(({ message }) => message))];
+    if (problems.length > PROBLEMS_SHOWN_MAX) lines.push('… and more');
+    first.message = lines.join('\n  ');
+    throw first;
+  }
+
   /**
    * @param root what was looked at, whose place in the file is `prefix`
    * @param fieldsAt the names that there may be at a place, to tell who mistyped one
    */
   failBy(
-    error: z.ZodError,
+    { issues }: Pick<z.ZodError, 'issues'>,
     prefix: readonly PropertyKey[],
     root?: unknown,
     fieldsAt: (path: readonly PropertyKey[], root: unknown) => readonly string[] = () => [],
   ): never {
-    const isMistyped = ({ code }: z.core.$ZodIssue): boolean => code === 'unrecognized_keys';
-    const issue = error.issues.find(isMistyped) ?? error.issues[0];
-    const place = [...prefix, ...issue.path];
-    if (issue.code === 'unrecognized_keys') {
-      const [unknown] = issue.keys;
-      return this.fail(
-        [...place, unknown],
-        `no such field${meant(unknown, fieldsAt(issue.path, root))}`,
-      );
-    }
-    const choices = choicesOf(issue);
-    const given = valueAt(root, issue.path);
-    if (root !== undefined && given === undefined) return this.fail(place, 'is missing');
-    if (choices.length === 0 || typeof given !== 'string') return this.fail(place, issue.message);
-    return this.fail(place, `there is no '${given}'${meant(given, choices)}`);
+    const typos = issues
+      .flatMap((issue) =>
+        issue.code === 'unrecognized_keys'
+          ? issue.keys.map((key) => ({ at: issue.path, key }))
+          : [],
+      )
+      .slice(0, PROBLEMS_SHOWN_MAX + 1)
+      .map(({ at, key }) => ({ at, key, known: fieldsAt(at, root) }));
+    // A field whose name is mistyped is not reported as missing too.
+    const intended = new Set(
+      typos.map(({ at, key, known }) => [...at, suggest(key, known)].join('.')),
+    );
+    const others = issues.filter(
+      ({ code, path }) =>
+        code !== 'unrecognized_keys' &&
+        !(intended.has(path.join('.')) && valueAt(root, path) === undefined),
+    );
+    return this.failAll([
+      ...typos.map(({ at, key, known }) => {
+        return { path: [...prefix, ...at, key], words: `no such field${meant(key, known)}` };
+      }),
+      ...others.map((issue) => ({ path: [...prefix, ...issue.path], words: wordsOf(issue, root) })),
+    ]);
   }
 
   /** Whether the file itself says something there. */
@@ -104,6 +130,14 @@ export class Source {
     const node = isSeq(parent) && typeof last === 'number' ? parent.get(last, true) : parent;
     return isScalar(node) || isMap(node) || isSeq(node) ? node.range?.[0] : undefined;
   }
+}
+
+function wordsOf(issue: z.core.$ZodIssue, root: unknown): string {
+  const choices = choicesOf(issue);
+  const given = valueAt(root, issue.path);
+  if (root !== undefined && given === undefined) return 'is missing';
+  if (choices.length === 0 || typeof given !== 'string') return issue.message;
+  return `there is no '${given}'${meant(given, choices)}`;
 }
 
 /** What was meant, or all that there is. */

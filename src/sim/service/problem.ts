@@ -1,10 +1,8 @@
 /** What the checks of a scenario report. */
 import { suggest } from '../../cluster/suggest.ts';
+import type { Problem } from '../scenario-source.ts';
 
-export interface Problem {
-  readonly path: readonly PropertyKey[];
-  readonly words: string;
-}
+export type { Problem };
 
 /** Reports a name that is not among the known ones. */
 export function* unknown(

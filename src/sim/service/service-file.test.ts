@@ -172,6 +172,24 @@ test.each([
   expect(complaint(text)).toContain(words);
 });
 
+test('all typos are reported at once, and nothing that is only their consequence', () => {
+  const text = `version: 2
+titel: One
+cluster: { nodez: 3, replicaz: 1, shards: "8" }
+traffic: { shop: { client: plan } }
+`;
+  expect(complaint(text).split('\n  ')).toEqual([
+    "f.yaml:3:12: cluster.nodez: no such field; did you mean 'nodes'?",
+    "f.yaml:3:22: cluster.replicaz: no such field; did you mean 'replicas'?",
+    "f.yaml:2:1: titel: no such field; did you mean 'title'?",
+    "f.yaml:4:20: traffic.shop.client: there is no 'plan'; did you mean 'plain'?",
+  ]);
+  const names = step('{ at: 1s, do: crash, who: n4 }\n  - { at: 2s, do: expire, traffic: shp }');
+  expect(complaint(names)).toMatch(/there is no n4.*\n.*there is no group 'shp'/);
+  const many = Array.from({ length: 50 }, (_, at) => `typo${at}: 1\n`).join('');
+  expect(complaint(HEAD + many).split('\n')).toHaveLength(21);
+});
+
 test('a protection that a file does not name cannot be left out', () => {
   expect(complaint(HEAD, 'copies')).toContain(
     "there is no protection 'copies' to disable: the file names none",

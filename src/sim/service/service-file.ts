@@ -59,7 +59,11 @@ function readAs(source: Source, raw: Raw, layer: readonly PropertyKey[]): ReadSe
   if (parsed.data.manifest !== undefined) {
     source.fail(placeOf(['manifest']), 'cannot be read here: pass its text to scenario()');
   }
-  for (const { path, words } of problemsOf(parsed.data)) source.fail(placeOf(path), words);
+  const problems = Array.from(problemsOf(parsed.data), ({ path, words }) => ({
+    path: placeOf(path),
+    words,
+  }));
+  if (problems.length > 0) source.failAll(problems);
   return { service: parsed.data, raw: parsed.raw };
 }
 
