@@ -1,7 +1,7 @@
 import { Args } from '@oclif/core';
 import { CachectlError } from '../../cluster/errors.ts';
 import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { canPrompt } from '../frame/input/confirm.ts';
+import { canPrompt, promptContext } from '../frame/input/confirm.ts';
 import { askForSettings, settingsOf, tenantFlags } from '../frame/tenants/tenant-flags.ts';
 
 export default class TenantCreate extends AdminCommand {
@@ -42,5 +42,5 @@ async function askForName(): Promise<string> {
   const validate = (text: string) =>
     /^[a-z0-9][a-z0-9_-]{0,62}$/.test(text) ||
     'up to 63 characters from a-z, 0-9, - and _, starting with a letter or digit';
-  return input({ message: 'Name of the tenant:', validate }, { output: process.stderr });
+  return input({ message: 'Name of the tenant:', validate }, promptContext());
 }

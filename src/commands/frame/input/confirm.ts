@@ -14,10 +14,17 @@ export async function confirmOrRefuse(question: string, flags: { yes: boolean })
     throw new CachectlError('ERR_CACHECTL_REFUSED', message, { hint: 'Confirm with --yes.' });
   }
   const { confirm } = await import('@inquirer/prompts');
-  // The question goes to stderr: stdout is for data.
-  const agreed = await confirm({ message: question, default: false }, { output: process.stderr });
+  const agreed = await confirm({ message: question, default: false }, promptContext());
   if (!agreed)
     throw new CachectlError('ERR_CACHECTL_REFUSED', 'not confirmed, so nothing was changed');
+}
+
+/** The context of one prompt. It writes to stderr, because stdout is for data. */
+export function promptContext(): { output: NodeJS.WritableStream; signal: AbortSignal } {
+  const end = new AbortController();
+  // At the end of input, as with Ctrl-D, readline only pauses stdin, and the prompt would never settle.
+  process.stdin.once('pause', () => end.abort());
+  return { output: process.stderr, signal: end.signal };
 }
 
 /** Whether there is somebody to ask. */

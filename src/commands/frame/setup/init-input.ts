@@ -1,7 +1,7 @@
 /** The hosts and memory of `cachectl init`, from flags or prompts. */
 import { Flags } from '@oclif/core';
 import { CachectlError } from '../../../cluster/errors.ts';
-import { canPrompt } from '../input/confirm.ts';
+import { canPrompt, promptContext } from '../input/confirm.ts';
 import { badValue, type Kind } from '../input/kinds.ts';
 import { nodeSettings } from '../serve/node-settings.ts';
 import { defaultMetaHosts, hostList, type Machine, type MachineOrder } from './inventory.ts';
@@ -75,5 +75,5 @@ async function ask<T>(flag: string, message: string, kind: Kind<T>): Promise<T> 
   }
   const { input } = await import('@inquirer/prompts');
   const validate = (text: string) => kind.parse(text) !== undefined || `expected ${kind.form}`;
-  return parsed(flag, await input({ message, validate }, { output: process.stderr }), kind);
+  return parsed(flag, await input({ message, validate }, promptContext()), kind);
 }

@@ -3,6 +3,7 @@ import { Flags } from '@oclif/core';
 import { PRIORITIES, type Priority } from '../../../cluster/priority.ts';
 import { POLICY_NAMES, type PolicyName } from '../../../engine/policy/policy-names.ts';
 import type { OperationInput } from '../../../meta/admin/index.ts';
+import { promptContext } from '../input/confirm.ts';
 import { countFlag, limitFlag } from '../input/flags.ts';
 import { choice, count, duration, size, type Kind } from '../input/kinds.ts';
 
@@ -98,13 +99,12 @@ export async function askForSettings(flags: TenantFlags): Promise<TenantFlags> {
   const { input, select } = await import('@inquirer/prompts');
   // What is asked for proposes the same as what is left out for the tenant `default`.
   const { metaSettings } = await import('../serve/meta-settings.ts');
-  const context = { output: process.stderr };
   const limit = async (message: string, kind: Kind<number>, example: string) => {
     const validate = (text: string) =>
       text === 'none' || kind.parse(text) !== undefined || `${kind.form}, or 'none'`;
     const text = await input(
       { message: `${message}, such as ${example}:`, default: 'none', validate },
-      context,
+      promptContext(),
     );
     return text === 'none' ? null : kind.parse(text);
   };
@@ -116,14 +116,14 @@ export async function askForSettings(flags: TenantFlags): Promise<TenantFlags> {
           choices: [...POLICY_NAMES],
           default: metaSettings.policy.default,
         },
-        context,
+        promptContext(),
       ),
     );
   const replicas = async () => {
     const kind = count({ min: 0, max: 8 });
     const validate = (text: string) => kind.parse(text) !== undefined || kind.form;
     const message = 'Replicas per shard:';
-    return kind.parse(await input({ message, default: '1', validate }, context));
+    return kind.parse(await input({ message, default: '1', validate }, promptContext()));
   };
   return {
     ...flags,
