@@ -1,5 +1,7 @@
 /** What `cachectl init` has written, and what to do next. */
 import { join } from 'node:path';
+import { few } from '../../../cluster/few.ts';
+import { isLoopback } from '../../../cluster/loopback.ts';
 import { formatAddress } from '../../../cluster/quantities.ts';
 import type { Report } from '../output/output.ts';
 import type { ClusterDirectory } from './cluster-directory.ts';
@@ -23,11 +25,20 @@ export function machineReport(machines: readonly Machine[], directory: ClusterDi
 }
 
 export function weaknessesOf(machines: readonly Machine[]): string[] {
-  const nodes = machines.filter(({ node }) => node !== undefined).length;
+  const nodes = machines.filter(({ node }) => node !== undefined);
+  const hostsOf = (some: readonly Machine[]): string => few(some.map(({ host }) => host));
+  const local = machines.filter(({ host }) => isLoopback(host));
+  const zoneless = nodes.filter(({ zone }) => zone === undefined);
   const peers = metaAddresses(machines).length;
   return [
-    ...(nodes < 2 ? ['a single node has no replicas: a restart loses all keys'] : []),
+    ...(nodes.length < 2 ? ['a single node has no replicas: a restart loses all keys'] : []),
     ...(peers < 3 ? ['with fewer than three meta peers, failovers stop when one is down'] : []),
+    ...(local.length > 0 && local.length < machines.length
+      ? [`the other machines cannot reach a loopback address: ${hostsOf(local)}`]
+      : []),
+    ...(zoneless.length > 0 && zoneless.length < nodes.length
+      ? [`only some nodes have a zone: set \`zone\` in node.yaml of ${hostsOf(zoneless)}`]
+      : []),
   ];
 }
 
