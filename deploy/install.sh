@@ -23,11 +23,15 @@ if [ -n "${DESTDIR:-}" ]; then
   group=$(id -g)
 else
   [ "$(id -u)" = 0 ] || fail 'Run this script as root.'
-  # The services do not see home directories, where version managers install Node.js.
-  env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin cachectl version >/dev/null ||
-    fail 'Install Node.js and cachectl system-wide first: npm install -g ./cachectl-VERSION.tgz'
+  [ -d /run/systemd/system ] || fail 'systemd is not running, so nothing was installed. Run ./start.sh instead.'
+  # The PATH of the services. After a plain `su`, root's own lacks the sbin directories.
+  PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
   group=cachectl
-  id cachectl >/dev/null 2>&1 || useradd --system --user-group --shell /usr/sbin/nologin cachectl
+  getent group cachectl >/dev/null || groupadd --system cachectl
+  id cachectl >/dev/null 2>&1 || useradd --system --gid cachectl --shell /usr/sbin/nologin cachectl
+  # Root could also run an installation that is under /root, or was made with a strict umask.
+  (cd / && runuser -u cachectl -- env -i PATH="$PATH" cachectl version >/dev/null) ||
+    fail 'The user cachectl cannot run cachectl. Install Node.js and cachectl system-wide: umask 022; npm install -g ./cachectl-VERSION.tgz'
 fi
 
 mkdir -p "$units"
@@ -40,3 +44,4 @@ install -m 644 ./*.service "$units"
 [ -z "${DESTDIR:-}" ] || exit 0
 systemctl daemon-reload
 systemctl enable --now cachectl-*.service
+echo "Started. A service that fails is restarted every second, so check the log: journalctl -u 'cachectl-*'"

@@ -19,6 +19,15 @@ test.runIf(hasSystemd).each(units)('systemd takes %s', (unit) => {
   expect({ status, words: String(stderr) }).toEqual({ status: 0, words: '' });
 });
 
+test('at shutdown a proxy stops before the node, and both before the meta peer', () => {
+  const outlivedBy = (role: string) =>
+    /^After=.*/m
+      .exec(readFileSync(join(deploy, `cachectl-${role}.service`), 'utf8'))?.[0]
+      .match(/cachectl-\w+/g);
+  expect(outlivedBy('proxy')).toEqual(['cachectl-meta', 'cachectl-node']);
+  expect(outlivedBy('node')).toEqual(['cachectl-meta']);
+});
+
 test('what the container starts is a command', async () => {
   const text = readFileSync(join(deploy, 'Containerfile'), 'utf8');
   const wordsOf = (name: string) =>
