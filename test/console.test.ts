@@ -195,6 +195,7 @@ describe.skipIf(executable === undefined)('the console', () => {
     await leader.filter({ hasNotText: before ?? '' }).waitFor();
     await page.context().setOffline(true);
     await page.getByRole('alert').getByText('Out of date').waitFor();
+    await page.getByRole('banner').getByText('unknown', { exact: true }).waitFor();
     await page.context().setOffline(false);
     await page.getByRole('alert').waitFor({ state: 'detached' });
     // Chromium itself writes down each answer that is none.

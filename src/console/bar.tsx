@@ -13,26 +13,29 @@ interface Props {
   onRetry(): void;
 }
 
-const HEALTH_MARKS = { healthy: 'well', degraded: 'warn', down: 'bad' } as const satisfies Record<
-  string,
-  MarkKind
->;
+const HEALTH_MARKS = {
+  healthy: 'well',
+  degraded: 'warn',
+  down: 'bad',
+  unknown: 'warn',
+} as const satisfies Record<string, MarkKind>;
 
 export function Bar({ sight, view, leave, onRetry }: Props) {
   const { answers, trouble } = sight;
   const status = answers['v1/status'];
+  const health = trouble === undefined ? status?.health : 'unknown';
   return (
     <header class="bar">
       <button type="button" class="skip" onClick={() => document.querySelector('main')?.focus()}>
         Skip to content
       </button>
       <h1>cachectl</h1>
-      {status !== undefined && (
+      {health !== undefined && (
         <output>
-          <Mark kind={HEALTH_MARKS[status.health]} /> <strong>{status.health}</strong>
+          <Mark kind={HEALTH_MARKS[health]} /> <strong>{health}</strong>
         </output>
       )}
-      {status !== undefined && (
+      {status !== undefined && trouble === undefined && (
         <p class="facts">
           <span>{status.leader === null ? 'no leader' : `${status.leader} leads`}</span>
           <span>epoch {status.epoch}</span>

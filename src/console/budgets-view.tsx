@@ -52,6 +52,7 @@ function Row(objective: ObjectiveView) {
   const { tenant, kind, target, thresholdMs, periodMs, budgetLeft, burnRates, isAlerting } =
     objective;
   const bound = thresholdMs === undefined ? '' : ` within ${thresholdMs} ms`;
+  const current = goodShare(objective);
   const isSpent = budgetLeft <= 0;
   const width = `${Math.max(0, Math.min(100, 100 * budgetLeft))}%`;
   return (
@@ -65,7 +66,7 @@ function Row(objective: ObjectiveView) {
         <Mark kind={isSpent ? 'bad' : isAlerting ? 'warn' : 'well'} />{' '}
         {isSpent ? 'missed' : isAlerting ? 'burning fast' : 'met'}
       </td>
-      <td>{share.format(goodShare(objective))}</td>
+      <td>{current === undefined ? 'no requests' : share.format(current)}</td>
       <td>
         <span class={isSpent || isAlerting ? 'share full' : 'share'}>
           {left.format(budgetLeft)}

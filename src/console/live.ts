@@ -220,9 +220,9 @@ export class Live {
     }
     const objectives = this.#answers['v1/objectives']?.objectives ?? [];
     const shares = objectives.flatMap((one) =>
-      one.kind === 'latency' ? 100 * goodShare(one) : [],
+      one.kind === 'latency' ? (goodShare(one) ?? []) : [],
     );
-    const inTimePercent = shares.length === 0 ? undefined : Math.min(...shares);
+    const inTimePercent = shares.length === 0 ? undefined : 100 * Math.min(...shares);
     this.#history.add(Date.now(), usage, { lagMs, inTimePercent });
   }
 

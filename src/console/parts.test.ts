@@ -7,6 +7,7 @@ import type { Answers } from './api.ts';
 import { pathOf, type CellKind } from './cells.ts';
 import { keysOfChanges } from './changes-stream.ts';
 import { History } from './history.ts';
+import { goodShare } from './objectives.ts';
 import { whyCommand } from './why-command.ts';
 
 test('changed keys are read out of the stream, however it is cut', async () => {
@@ -115,4 +116,10 @@ test('a shell takes the key of the command that is shown as it was typed', () =>
   });
   expect(words).toEqual(expected);
   expect(whyCommand('plain:1', undefined)).toBe('cachectl why plain:1');
+});
+
+test('an objective without requests has no current share, rather than 100%', () => {
+  const objective = { target: 0.99, burnRates: [{ windowMs: 300_000, rate: 0 }] };
+  expect(goodShare(objective)).toBe(1);
+  expect(goodShare({ ...objective, isIdle: true })).toBeUndefined();
 });

@@ -18,6 +18,7 @@ test('objectives are set as a whole, shown with their budgets, and go with their
       periodMs: 30 * 86_400_000,
       budgetLeft: 1,
       isAlerting: false,
+      isIdle: true,
       revision,
     },
   ]);

@@ -10,7 +10,7 @@ import {
   type ObjectivesRecord,
   type Revision,
 } from '../../cluster/index.ts';
-import { WINDOWS_MS } from '../objectives/index.ts';
+import { WINDOWS_MS, type ObjectiveStatus } from '../objectives/index.ts';
 import { settled } from '../change/index.ts';
 import {
   checkRevision,
@@ -89,10 +89,11 @@ function viewsOf(
   });
 }
 
-const UNSPENT = {
+const UNSPENT: ObjectiveStatus = {
   budgetLeft: 1,
   burnRates: WINDOWS_MS.map((windowMs) => ({ windowMs, rate: 0 })),
   isAlerting: false,
+  isIdle: true,
 };
 
 function inWords({ kind, target, thresholdMs, periodMs }: Objective): string {

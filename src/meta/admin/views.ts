@@ -335,6 +335,10 @@ export const objectiveViewSchema = z.strictObject({
     .array(z.strictObject({ windowMs: count, rate: z.number() }))
     .meta({ description: 'Burn rate of the error budget, by window.' }),
   isAlerting: z.boolean(),
+  isIdle: z
+    .literal(true)
+    .optional()
+    .meta({ description: 'No request was counted in the shortest window.' }),
   ...revised,
 });
 

@@ -64,6 +64,10 @@ export class Budget {
     return spanMs === 0 ? 0 : ring.sum(elapsedMs).all / spanMs;
   }
 
+  isIdle(elapsedMs: number): boolean {
+    return this.#windows[0].sum(elapsedMs).all === 0;
+  }
+
   /** 1: nothing is spent; below 0: more than there was. */
   left({ target, periodMs }: Pick<Objective, 'target' | 'periodMs'>, elapsedMs: number): number {
     const sum = this.#days.sum(elapsedMs, periodMs / DAY_MS);

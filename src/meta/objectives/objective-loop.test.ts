@@ -141,8 +141,8 @@ class Scene {
   shown() {
     const statuses = this.loop.statusesOf(this.state, 'shop');
     return OBJECTIVES.map(({ kind }) => {
-      const { budgetLeft, burnRates } = statuses?.get(kind) ?? {};
-      return { budgetLeft, burnRates };
+      const { budgetLeft, burnRates, isIdle = false } = statuses?.get(kind) ?? {};
+      return { budgetLeft, burnRates, isIdle };
     });
   }
 }
@@ -172,15 +172,19 @@ class Model {
 
   shown() {
     return OBJECTIVES.map(({ target, periodMs }, at) => {
-      const rateIn = (buckets: number, bucketMs: number) => {
+      const sumIn = (buckets: number, bucketMs: number) => {
         const first = Math.floor(this.elapsedMs / bucketMs) - buckets;
         const inside = this.events.filter(({ atMs }) => Math.floor(atMs / bucketMs) >= first);
-        const { all, bad } = inside.reduce((sum, { sums }) => plus(sum, sums), NOTHING)[at];
+        return inside.reduce((sum, { sums }) => plus(sum, sums), NOTHING)[at];
+      };
+      const rateIn = (buckets: number, bucketMs: number) => {
+        const { all, bad } = sumIn(buckets, bucketMs);
         return all === 0 ? 0 : bad / all / (1 - target);
       };
       return {
         budgetLeft: 1 - rateIn(periodMs / DAY_MS, DAY_MS),
         burnRates: WINDOWS_MS.map((windowMs) => ({ windowMs, rate: rateIn(12, windowMs / 12) })),
+        isIdle: sumIn(12, WINDOWS_MS[0] / 12).all === 0,
       };
     });
   }

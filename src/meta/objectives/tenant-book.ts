@@ -22,6 +22,8 @@ export interface ObjectiveStatus {
   readonly budgetLeft: number;
   readonly burnRates: readonly BurnRate[];
   readonly isAlerting: boolean;
+  /** Nothing was counted in the shortest window, so its burn rate says nothing. */
+  readonly isIdle?: true;
 }
 
 interface Taken {
@@ -119,7 +121,8 @@ export class TenantBook {
         if (budget === undefined) return [];
         const budgetLeft = budget.left(objective, this.#elapsedMs);
         const burnRates = budget.burnRates(objective, this.#elapsedMs);
-        return [[kind, { budgetLeft, burnRates, isAlerting: alerting.has(kind) }]];
+        const idle = budget.isIdle(this.#elapsedMs) && { isIdle: true as const };
+        return [[kind, { budgetLeft, burnRates, isAlerting: alerting.has(kind), ...idle }]];
       }),
     );
   }
