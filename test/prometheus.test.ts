@@ -164,6 +164,15 @@ const FAULTS: Readonly<
   },
 };
 
+const ALL_NODES_GONE: (typeof FAULTS)[string] = {
+  series: {
+    'cachectl_shards{instance="n1",role="primary"}': '8x9 stale',
+    'cachectl_lease_held{instance="n1"}': '1x9 stale',
+    'cachectl_map_shards{instance="n1"}': '8x9 stale _x10',
+  },
+  summary: '8 shards are not served.',
+};
+
 /** Until the tenth sample all is well. */
 const WELL_SECONDS = 9 * 15;
 
@@ -194,8 +203,16 @@ test('panels have places of their own', () => {
 describe.skipIf(prometheusIsMissing())('Prometheus', () => {
   test('fires each alert by the series that its fault makes, and not before', () => {
     expect(Object.keys(FAULTS)).toEqual(rules.map(({ alert }) => alert));
-    const tests = rules.map(({ alert, labels: own, annotations: { description } }) => {
-      const { series, summary, labels } = FAULTS[alert];
+    const cases = rules.flatMap((rule) => {
+      const more = rule.alert === 'CachectlNotServing' ? [ALL_NODES_GONE] : [];
+      return [FAULTS[rule.alert], ...more].map((fault) => ({ rule, fault }));
+    });
+    const tests = cases.map(({ rule, fault: { series, summary, labels } }) => {
+      const {
+        alert,
+        labels: own,
+        annotations: { description },
+      } = rule;
       const expected = {
         exp_labels: { ...own, ...labels },
         exp_annotations: { summary, description },

@@ -14,9 +14,9 @@ spec:
             summary: There is no meta leader.
             description: Failovers and changes wait. The cache is still serving unless CachectlNotServing fires too. Check which meta peers are down, and that a majority can reach each other.
 
-        # It needs no meta peer, and also counts the shards of nodes that are gone.
+        # It needs no meta peer, and also counts the shards of nodes that are gone, even if all are.
         - alert: CachectlNotServing
-          expr: max(cachectl_map_shards) - (sum(cachectl_shards{role="primary"} and on (instance) cachectl_lease_held == 1) or vector(0)) > 0
+          expr: (max(cachectl_map_shards) or max(last_over_time(cachectl_map_shards[1d]))) - (sum(cachectl_shards{role="primary"} and on (instance) cachectl_lease_held == 1) or vector(0)) > 0
           for: 30s
           labels: { severity: page }
           annotations:
