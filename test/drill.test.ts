@@ -40,7 +40,8 @@ test("a viewer captures each tenant's workload, and no key, value or secret", SL
   const adminToken = 'private-admin-token';
   const shape = { nodes: 2, replicas: 1, metaPeers: 1, adminToken };
   await using cluster = await ClusterProcesses.start(shape);
-  const { port } = await cluster.startProxy();
+  const proxy = await cluster.startProxy();
+  const { port } = proxy;
   const shop = await cluster.ask('tenant.create', { name: 'shop', policy: 'lfu' });
   const blog = await cluster.ask('tenant.create', { name: '2nd_blog' });
   const viewer = await cluster.ask('token.create', { name: 'ci', role: 'viewer' });
@@ -83,12 +84,17 @@ test("a viewer captures each tenant's workload, and no key, value or secret", SL
     stop.abort();
     await traffic;
   }
+  await cluster.kill(proxy);
+  await expect
+    .poll(async () => (await cluster.ask('cluster.status', {})).proxies, { timeout: 120_000 })
+    .toBeUndefined();
   await cluster.kill(cluster.nodes[1]);
   await expect
     .poll(async () => (await cluster.ask('cluster.status', {})).health, { timeout: 120_000 })
     .not.toBe('healthy');
   const { words, service } = await capture();
   expect(words).toMatch(/Warning: The cluster is (degraded|down)/);
+  expect(words).toContain(`Warning: Proxies have stopped in the last hour: ${proxy.name}.`);
   expect(service.cluster.nodes).toBe(2);
 });
 

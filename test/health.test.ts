@@ -39,10 +39,11 @@ async function command(user: string, ...args: readonly string[]) {
 async function cacheState(user: string, ...args: readonly string[]): Promise<unknown> {
   const { exit, out } = await command(user, ...args, '--json', '--timeout', '2s');
   expect(exit).toBe(EXIT.unreachable);
-  return (JSON.parse(out) as { error: { details: { cache?: unknown } } }).error.details.cache;
+  const { error } = JSON.parse(out) as { error: { details: { health: string; cache?: object } } };
+  return { health: error.details.health, ...error.details.cache };
 }
 
-const SERVING = { state: 'serving', shardsServed: 8, shardsTotal: 8 };
+const SERVING = { health: 'degraded', state: 'serving', shardsServed: 8, shardsTotal: 8 };
 
 test('with a leader, all is well', async () => {
   await expect.poll(async () => (await command('regular', 'status')).exit, SOON).toBe(EXIT.ok);
@@ -61,7 +62,8 @@ test('without a quorum the cache is serving, and the remaining peer knows the no
 test('without any peer, the nodes are remembered or given', async () => {
   await cluster.kill(cluster.metas[1]);
   await expect.poll(async () => cacheState('regular', 'doctor'), SOON).toMatchObject(SERVING);
-  const { words } = await command('newcomer', 'status', '--timeout', '500ms');
+  const { out, words } = await command('newcomer', 'status', '--json', '--timeout', '500ms');
+  expect(JSON.parse(out)).toMatchObject({ data: null, error: { details: { health: 'unknown' } } });
   expect(words).toContain('--nodes');
   const nodes = cluster.nodes.map(({ port }) => `127.0.0.1:${port}`).join(',');
   await expect
@@ -74,7 +76,7 @@ test('when a node dies as well, its shards are missed', async () => {
   await expect.poll(async () => get('/readyz'), SOON).toMatch(/^200 degraded: 2 of 8/);
   await expect
     .poll(async () => cacheState('regular', 'status'), SOON)
-    .toMatchObject({ state: 'partial', shardsServed: 6 });
+    .toMatchObject({ health: 'down', state: 'partial', shardsServed: 6 });
 }, 120_000);
 
 test('when the other nodes lose their leases, nothing is served', async () => {
@@ -95,6 +97,8 @@ test('a leader that cannot fence the dead nodes says what to do, and that works'
       .poll(async () => (await command('regular', name)).out, SOON)
       .toMatch(new RegExp(`shards of n1, n2, n3 cannot fail over.*${remedy}`));
   }
+  const { words } = await command('regular', 'rebalance', '--dry-run');
+  expect(words).toContain('the plan ignores nodes that are down: n1, n2, n3');
   for (const node of ['n1', 'n2', 'n3']) await cluster.ask('node.remove', { node, force: true });
   await cluster.untilHealthy();
   await expect.poll(async () => get('/readyz'), SOON).toBe('200 ok\n');

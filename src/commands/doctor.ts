@@ -5,6 +5,7 @@ import { clientSettings, readClientSettings } from './frame/data/data-client.ts'
 import { diagnose, type Check, type Facts } from './frame/diagnostics/diagnosis.ts';
 import { HealthCommand, healthFlags } from './frame/diagnostics/health-command.ts';
 import { probeNode, type Caller } from './frame/diagnostics/node-probe.ts';
+import { stoppedProxies } from './frame/diagnostics/stopped-proxies.ts';
 import { paint } from './frame/output/paint.ts';
 import { flagsOf } from './frame/input/settings.ts';
 import { versionsOf } from './frame/admin/versions.ts';
@@ -15,7 +16,7 @@ const { tenant, secret } = clientSettings;
 export default class Doctor extends HealthCommand {
   static override summary = 'Check the cluster for problems and suggest fixes.';
   static override description =
-    "Exits with 5 if a check fails, and like `status` if no meta leader answers. Reads each node's clock through its client port.";
+    "Exits with 5 if a check fails, and like `status` if no meta leader answers. A check that cannot be made is a warning. Reads each node's clock through its client port.";
   static override examples = [
     '<%= config.bin %> doctor',
     '<%= config.bin %> doctor --context prod',
@@ -64,10 +65,28 @@ export default class Doctor extends HealthCommand {
     const plan = await this.ask(flags, 'rebalance.plan', {});
     const probes = new Map(await probing);
     const peers = await this.withVersions(flags, status.peers);
-    const running = [...peers, ...status.nodes.filter(({ isAlive }) => isAlive)];
+    const members = [...status.nodes, ...(status.proxies ?? [])];
+    const running = [...peers, ...members.filter(({ isAlive }) => isAlive)];
     const versions = versionsOf(running, this.config.version);
     const { replicas } = settings;
-    return { nowMs: Date.now(), status, shards, replicas, tenants, usage, plan, versions, probes };
+    const nowMs = Date.now();
+    const stopped = await stoppedProxies(
+      async (name, input) => this.ask(flags, name, input),
+      status,
+      nowMs,
+    );
+    return {
+      nowMs,
+      status,
+      shards,
+      replicas,
+      tenants,
+      usage,
+      plan,
+      versions,
+      probes,
+      stoppedProxies: stopped,
+    };
   }
 
   /** Undefined: the meta peers are older than this command, and do not tell. */

@@ -1,8 +1,8 @@
 import { Flags } from '@oclif/core';
-import { plural } from '../cluster/few.ts';
+import { few, plural } from '../cluster/few.ts';
 import { CachectlError, EXIT } from '../cluster/errors.ts';
 import { asEpoch } from '../cluster/ids.ts';
-import type { MoveView } from '../meta/admin/index.ts';
+import type { MoveView, Plan } from '../meta/admin/index.ts';
 import { AdminCommand, adminFlags } from './frame/admin/admin-command.ts';
 import { moveReport, planReport } from './frame/admin/admin-views.ts';
 import { confirmOrRefuse, yesFlag } from './frame/input/confirm.ts';
@@ -52,7 +52,7 @@ export default class Rebalance extends AdminCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(Rebalance);
     if (flags['dry-run']) {
-      const plan = await this.ask(flags, 'rebalance.plan', {});
+      const plan = await this.#plan(flags);
       await this.print(planReport(plan));
       if (plan.moves.length > 0) {
         this.say(`This is plan ${plan.plan}. To apply it: cachectl rebalance --plan ${plan.plan}`);
@@ -94,9 +94,20 @@ export default class Rebalance extends AdminCommand {
     }
   }
 
+  /** A plan is also empty if there are no nodes to move shards between. */
+  async #plan(flags: Readonly<Record<string, unknown>>): Promise<Plan> {
+    const plan = await this.ask(flags, 'rebalance.plan', {});
+    if (plan.moves.length > 0) return plan;
+    const { nodes } = await this.ask(flags, 'node.list', {});
+    const down = nodes.filter(({ isAlive }) => !isAlive).map(({ name }) => name);
+    if (nodes.length === 0) this.warn('no node has joined yet, so there is nothing to balance');
+    if (down.length > 0) this.warn(`the plan ignores nodes that are down: ${few(down)}`);
+    return plan;
+  }
+
   /** @returns the plan's id; undefined where nothing is to be moved, which is then said */
   async #planAndAsk(flags: Readonly<Record<string, unknown>> & { yes: boolean }) {
-    const plan = await this.ask(flags, 'rebalance.plan', {});
+    const plan = await this.#plan(flags);
     const report = planReport(plan);
     if (plan.moves.length === 0) {
       await this.print(report);

@@ -95,7 +95,7 @@ const namesWhere = (profiles: readonly Profile[], is: (profile: Profile) => bool
   few(profiles.filter(is).map(({ tenant }) => tenant));
 
 function warningsOf(
-  { status, samples }: Observation,
+  { status, samples, stoppedProxies = [] }: Observation,
   profiles: readonly Profile[],
   candidates: readonly Profile[],
 ): string[] {
@@ -105,8 +105,10 @@ function warningsOf(
   const shape = `${percent(ASSUMED.readShare)} reads of ${formatSize(ASSUMED.valueBytes)} values`;
   return [
     status.health !== 'healthy' &&
-      `The cluster is ${status.health}: see cachectl status. All nodes and meta peers are simulated as up. ` +
-        'A proxy that is down is no longer registered, so check cluster.proxies and the traffic.',
+      `The cluster is ${status.health}: see cachectl status. All nodes and meta peers are simulated as up.`,
+    stoppedProxies.length > 0 &&
+      `Proxies have stopped in the last hour: ${few(stoppedProxies)}. If they are to return, ` +
+        'check cluster.proxies and the traffic.',
     idle !== '' && `No traffic was seen for ${idle}. A light load with ${shape} is assumed.`,
     unsampled !== '' &&
       `Only the rate was measured for ${unsampled}; ${shape} are assumed. Sampling needs nodes ` +

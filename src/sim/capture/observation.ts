@@ -26,6 +26,8 @@ export interface Observation {
     readonly nodes: readonly Member[];
     readonly proxies?: readonly Member[] | undefined;
   };
+  /** The names of proxies that have recently stopped. */
+  readonly stoppedProxies?: readonly string[];
   readonly settings: { readonly shardCount: number; readonly replicas: number };
   readonly live: Pick<LiveState, 'tenants' | 'configs'>;
   /** At least one, evenly spaced. */

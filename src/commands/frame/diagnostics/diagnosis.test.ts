@@ -3,6 +3,7 @@ import {
   asEpoch,
   asRevision,
   asShardId,
+  CachectlError,
   nodeIdOfName,
   tenantSettingsSchema,
 } from '../../../cluster/index.ts';
@@ -97,6 +98,7 @@ const HEALTHY: Facts = {
   plan: { plan: asEpoch(1), moves: [] },
   tenants: [],
   usage: [],
+  stoppedProxies: [],
   versions: new Map([['1.0.0', ['n1', 'n2']]]),
   probes: new Map([...['n1', 'n2'].map((name) => [name, locked] as const)]),
 };
@@ -173,6 +175,56 @@ describe('a diagnosis', () => {
     expect(found({ probes })).toEqual([{ check: 'access', result: 'warning' }]);
     const nodes = [node('n1', { host: '127.0.0.1' })];
     expect(found({ probes, status: { ...HEALTHY.status, nodes } })).toEqual([]);
+  });
+
+  test('takes a refused login as proof that a node is locked, and a failed connection as none', () => {
+    const access = (probe: Error) =>
+      diagnose({ ...HEALTHY, probes: new Map([['n1', probe]]) }).find(
+        ({ check }) => check === 'access',
+      );
+    expect(access(new CachectlError('ERR_CACHECTL_AUTH', 'NOAUTH'))?.result).toBe('ok');
+    expect(access(new Error('cannot connect'))?.finding).toBe('unknown on n1: cannot connect');
+  });
+
+  test('passes no check of the nodes while none is up', () => {
+    const nodes = ['n1', 'n2'].map((name) => node(name, { isAlive: false }));
+    const counts = { total: 1, healthy: 0, degraded: 0, down: 1 };
+    const dead = { ...shard, health: 'down' as const, copies: [{ ...copy, isAlive: false }] };
+    for (const [own, shards] of [
+      [nodes, [dead]],
+      [[], []],
+    ] as const) {
+      const status = { ...HEALTHY.status, nodes: [...own], shards: counts };
+      const checks = diagnose({ ...HEALTHY, status, shards, probes: new Map() });
+      const passed = checks.filter(({ result }) => result === 'ok').map(({ check }) => check);
+      expect(passed).toEqual(['meta peers', 'meta disk', 'proxies', 'versions']);
+    }
+  });
+
+  test('compares no node with nodes that are down, and names those that it has not checked', () => {
+    const findings = (...nodes: NodeView[]) =>
+      diagnose({ ...HEALTHY, status: { ...HEALTHY.status, nodes } })
+        .filter(({ check }) => check === 'network' || check === 'clocks')
+        .map(({ finding }) => finding);
+    const down = node('n3', { isAlive: false });
+    expect(findings(node('n1'), down)).toEqual(Array(2).fill('unknown: only n1 is up'));
+    expect(findings(node('n1'), node('n2'), down)).toEqual(
+      Array(2).fill(expect.stringContaining('(not checked: n3)')),
+    );
+  });
+
+  test('does not call shards without replicas replicated', () => {
+    const checks = diagnose({
+      ...HEALTHY,
+      replicas: 0,
+      shards: [{ ...shard, replicas: [], copies: [] }],
+    });
+    expect(checks.filter(({ result }) => result !== 'ok')).toEqual([]);
+    expect(checks.find(({ check }) => check === 'copies')?.finding).toContain('without replicas');
+  });
+
+  test('warns of proxies that have stopped', () => {
+    expect(found({ stoppedProxies: ['p1'] })).toEqual([{ check: 'proxies', result: 'warning' }]);
   });
 
   test('warns of several versions, and fails where nodes do not reach one', () => {

@@ -1,8 +1,10 @@
 /**
  * What `doctor` makes of what is known of a cluster: a row for each thing that can be wrong.
  *
- * A failure is what users notice, or would at the next fault. A warning is what leads there.
+ * A failure is what users notice, or would at the next fault. A warning is what leads there, or a
+ * check that could not be made: nothing is ok for lack of data.
  */
+import { CachectlError } from '../../../cluster/errors.ts';
 import { few, plural } from '../../../cluster/few.ts';
 import { isLoopback } from '../../../cluster/loopback.ts';
 import type {
@@ -40,6 +42,7 @@ export interface Facts {
   /** Undefined: the meta peers do not tell. */
   readonly usage: readonly TenantLoadView[] | undefined;
   readonly versions: VersionsFound;
+  readonly stoppedProxies: readonly string[];
   /** By name, of the nodes that are up; or why one could not be asked. */
   readonly probes: ReadonlyMap<string, Probe | Error>;
 }
@@ -61,6 +64,7 @@ export function diagnose(facts: Facts): Check[] {
     peers(facts),
     disk(facts),
     nodes(facts),
+    proxies(facts),
     network(facts),
     copies(facts),
     lag(facts),
@@ -91,6 +95,25 @@ const failure = (check: string, finding: string, remedy: string): Check => ({
   finding,
   remedy,
 });
+
+const NO_NODE_UP = 'no node is up';
+const unknown = (check: string, reason: string): Check =>
+  warning(check, `unknown: ${reason}`, 'Fix the failed checks, then run doctor again.');
+
+const upNodes = ({ nodes: all }: ClusterStatus): NodeView[] => all.filter(({ isAlive }) => isAlive);
+
+/** Why the nodes cannot be compared with each other. A cluster of one node needs no comparison. */
+function tooFewUp(status: ClusterStatus): string | undefined {
+  const up = upNodes(status);
+  if (up.length === 0) return NO_NODE_UP;
+  return up.length === 1 && status.nodes.length > 1 ? `only ${up[0].name} is up` : undefined;
+}
+
+/** The finding of a check that has seen only the nodes that are up. */
+function okWhereUp(check: string, finding: string, status: ClusterStatus): Check {
+  const down = status.nodes.filter(({ isAlive }) => !isAlive).map(({ name }) => name);
+  return ok(check, down.length === 0 ? finding : `${finding} (not checked: ${few(down)})`);
+}
 
 function peers({ status }: Facts): Check {
   const check = 'meta peers';
@@ -135,9 +158,23 @@ function nodes({ status }: Facts): Check {
   return failure(check, `down: ${few(down)}`, remedy);
 }
 
-function network({ status: { unreached } }: Facts): Check {
+function proxies({ status, stoppedProxies }: Facts): Check {
+  const check = 'proxies';
+  const up = status.proxies?.filter(({ isAlive }) => isAlive).length ?? 0;
+  if (stoppedProxies.length === 0) return ok(check, up === 0 ? 'none registered' : `${up} up`);
+  const finding = `${up} up; stopped in the last hour: ${few(stoppedProxies)}`;
+  return warning(check, finding, 'Restart them, unless they were replaced or removed on purpose.');
+}
+
+function network({ status }: Facts): Check {
   const check = 'network';
-  if (unreached.length === 0) return ok(check, 'all nodes can reach each other');
+  const { unreached } = status;
+  const reason = tooFewUp(status);
+  if (reason !== undefined) return unknown(check, reason);
+  if (status.nodes.length === 1) return ok(check, 'there is only one node');
+  if (unreached.length === 0) {
+    return okWhereUp(check, 'each node is reachable from other nodes', status);
+  }
   const remedy =
     'Open their replication ports to the other nodes, or start them with a reachable ' +
     '--announce-host.';
@@ -161,7 +198,8 @@ function copies({ status, shards, replicas, tenants }: Facts): Check {
   if (ofAck !== undefined) return failure(check, ofAck.finding, ofAck.remedy);
   const degraded = named('degraded');
   if (degraded.length === 0) {
-    return ok(check, `${shards.length} of ${shards.length} shards are fully replicated`);
+    const state = replicas === 0 ? 'served, without replicas' : 'fully replicated';
+    return ok(check, `${shards.length} of ${shards.length} shards are ${state}`);
   }
   const fit = status.nodes.filter(({ isAlive, state }) => isAlive && state === 'up').length;
   const isFull = shards.some((shard) => shard.copies.some(({ isLacking }) => isLacking));
@@ -176,20 +214,24 @@ function copies({ status, shards, replicas, tenants }: Facts): Check {
   return failure(check, `replicas are missing or out of sync in shards ${few(degraded)}`, remedy);
 }
 
-function lag({ shards }: Facts): Check {
+function lag({ status, shards, replicas }: Facts): Check {
   const check = 'replication lag';
-  let worstMs = 0;
+  let worstMs: number | undefined;
   let where = '';
   for (const shard of shards) {
     for (const copy of shard.copies) {
-      const lagMs = copy.role === 'replica' && copy.isAlive ? (lagOf(copy) ?? 0) : 0;
-      if (lagMs <= worstMs) continue;
+      const lagMs = copy.role === 'replica' && copy.isAlive ? lagOf(copy) : undefined;
+      if (lagMs === undefined || lagMs <= (worstMs ?? -1)) continue;
       worstMs = lagMs;
       where = `${copy.name} in shard ${shard.id}`;
     }
   }
-  if (worstMs === 0) return ok(check, 'none');
-  if (worstMs < LAG_WARNING_MS) return ok(check, `${roughTime(worstMs)} at most`);
+  if (worstMs === undefined) {
+    return replicas === 0 ? ok(check, 'no replicas') : unknown(check, 'no replica reports its lag');
+  }
+  if (worstMs < LAG_WARNING_MS) {
+    return okWhereUp(check, worstMs === 0 ? 'none' : `${roughTime(worstMs)} at most`, status);
+  }
   const remedy =
     'A failover now would lose that much of the recent writes. Check the load and the network ' +
     'of the node, or rebalance the shards: cachectl rebalance';
@@ -201,7 +243,9 @@ function balance({ plan, status }: Facts): Check {
   const check = 'balance';
   const { active } = status.moves;
   if (active > 0) return ok(check, `${plural(active, 'move')} in progress`);
-  if (plan.moves.length === 0) return ok(check, 'the shards are balanced');
+  const { total, down } = status.shards;
+  if (total === 0 || down > 0) return unknown(check, 'not all shards are served');
+  if (plan.moves.length === 0) return okWhereUp(check, 'the shards are balanced', status);
   const finding = `${plural(plan.moves.length, 'move')} would improve the balance`;
   return warning(check, finding, 'Preview them: cachectl rebalance --dry-run');
 }
@@ -214,19 +258,20 @@ interface Quota {
   readonly refuses: boolean;
 }
 
-function quotas({ tenants, usage }: Facts): Check {
+function quotas({ status, tenants, usage }: Facts): Check {
   const check = 'quotas';
   if (usage === undefined) {
     const remedy = 'Upgrade them: see docs/production.md.';
     return warning(check, 'unknown: the meta peers are older than this CLI', remedy);
   }
+  if (upNodes(status).length === 0) return unknown(check, NO_NODE_UP);
   const byName = new Map(usage.map((one) => [one.tenant, one]));
   const near = tenants
     .flatMap((tenant) => quotasOf(tenant, byName.get(tenant.name)))
     .filter(({ part }) => part >= QUOTA_WARNING)
     .toSorted((one, other) => other.part - one.part);
   const [worst] = near;
-  if (worst === undefined) return ok(check, 'no tenant is near a quota');
+  if (worst === undefined) return okWhereUp(check, 'no tenant is near a quota', status);
   const finding = few(near.map(({ tenant, words }) => `${tenant} ${words}`));
   const remedy = `Raise the limit: cachectl tenant update ${worst.tenant}`;
   const isOver = near.some(({ refuses, part }) => refuses && part > 1);
@@ -261,12 +306,14 @@ function quotasOf(tenant: TenantView, usage: TenantLoadView | undefined): Quota[
   ];
 }
 
-function crossSlots({ status: { nodes: all, proxies = [] }, nowMs }: Facts): Check {
+function crossSlots({ status, nowMs }: Facts): Check {
   const check = 'cross-slot';
-  const counts = [...all, ...proxies].flatMap((member) => member.crossSlots ?? []);
+  if (upNodes(status).length === 0) return unknown(check, NO_NODE_UP);
+  const members = [...status.nodes, ...(status.proxies ?? [])];
+  const counts = members.flatMap((member) => member.crossSlots ?? []);
   const advice = crossSlotAdvice(counts, nowMs);
-  if (advice === undefined) return ok(check, 'no CROSSSLOT errors were reported in the last hour');
-  return warning(check, advice.finding, advice.remedy);
+  if (advice !== undefined) return warning(check, advice.finding, advice.remedy);
+  return okWhereUp(check, 'no CROSSSLOT errors were reported in the last hour', status);
 }
 
 function versions({ status, versions: found }: Facts): Check {
@@ -280,15 +327,17 @@ function versions({ status, versions: found }: Facts): Check {
   if (found.size > 1) {
     return warning(check, finding, 'Upgrade the remaining processes one at a time.');
   }
-  return ok(check, found.size === 0 ? 'no running processes' : `all processes run ${finding}`);
+  if (found.size === 0) return unknown(check, 'no process reports its version');
+  return okWhereUp(check, `all processes run ${finding}`, status);
 }
 
-function clocks({ probes }: Facts): Check {
+function clocks({ status, probes }: Facts): Check {
   const check = 'clocks';
+  const reason = tooFewUp(status);
+  if (reason !== undefined) return unknown(check, reason);
   const heard = [...probes].flatMap(([name, probe]) =>
     probe instanceof Error ? [] : [{ name, ...probe }],
   );
-  const unknown = [...probes].filter(([, probe]) => probe instanceof Error);
   const ordered = heard.toSorted((one, other) => one.aheadMs - other.aheadMs);
   const [first] = ordered;
   const last = ordered.at(-1);
@@ -301,23 +350,40 @@ function clocks({ probes }: Facts): Check {
       return (apartMs < CLOCK_FAILURE_MS ? warning : failure)(check, finding, remedy);
     }
   }
-  const [silent] = unknown;
-  if (silent === undefined) return ok(check, 'the node clocks are in sync');
-  const [, reason] = silent;
-  const names = few(unknown.map(([name]) => name));
-  const why = reason instanceof Error ? reason.message.replace(/\.$/, '') : '';
+  const finding =
+    status.nodes.length === 1 ? 'there is only one node' : 'the node clocks are in sync';
+  return unprobed(check, [...probes]) ?? okWhereUp(check, finding, status);
+}
+
+/** The warning for those of the nodes that could not be asked, if there are any. */
+function unprobed(
+  check: string,
+  probes: ReadonlyArray<readonly [name: string, probe: Probe | Error]>,
+): Check | undefined {
+  const failed = probes.flatMap(([name, probe]) => (probe instanceof Error ? { name, probe } : []));
+  if (failed.length === 0) return undefined;
+  const names = few(failed.map(({ name }) => name));
+  const why = failed[0].probe.message.replace(/\.$/, '');
   const remedy = 'Run this from a client machine, with CACHECTL_SECRET if the nodes require it.';
   return warning(check, `unknown on ${names}: ${why}`, remedy);
 }
 
 function access({ status, probes }: Facts): Check {
   const check = 'access';
-  const isOpen = ({ name, host }: NodeView) => {
-    const probe = probes.get(name);
-    return !isLoopback(host) && !(probe instanceof Error) && probe?.isOpen === true;
-  };
-  const open = status.nodes.filter(isOpen).map(({ name }) => name);
-  if (open.length === 0) return ok(check, 'no reachable node allows unauthenticated remote access');
+  if (upNodes(status).length === 0) return unknown(check, NO_NODE_UP);
+  const local = new Set(
+    status.nodes.filter(({ host }) => isLoopback(host)).map(({ name }) => name),
+  );
+  const isLocked = (probe: Probe | Error): boolean =>
+    probe instanceof CachectlError && probe.code === 'ERR_CACHECTL_AUTH';
+  const remote = [...probes].filter(([name, probe]) => !local.has(name) && !isLocked(probe));
+  const open = remote.flatMap(([name, probe]) =>
+    probe instanceof Error || !probe.isOpen ? [] : name,
+  );
+  if (open.length === 0) {
+    const finding = 'no node allows unauthenticated remote access';
+    return unprobed(check, remote) ?? okWhereUp(check, finding, status);
+  }
   const remedy = 'Set a secret for the tenant: cachectl tenant rotate-secret default';
   return warning(
     check,

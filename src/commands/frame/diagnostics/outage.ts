@@ -42,6 +42,14 @@ interface CacheFinding {
   readonly nodes: readonly NodeFinding[];
 }
 
+/** `details.health` of the error. As with a leader, one shard that is not served makes a cluster `down`. */
+const HEALTH = {
+  serving: 'degraded',
+  partial: 'down',
+  'not-serving': 'down',
+  unknown: 'unknown',
+} as const satisfies Record<CacheFinding['state'], string>;
+
 /**
  * The same error, with what the nodes say. Its code stays, and so does the exit code.
  *
@@ -63,9 +71,8 @@ export async function withCacheState(
   if (nodes.length === 0) {
     const advice =
       'To check whether the nodes are still serving, pass their addresses with --nodes.';
-    const more = details === undefined ? {} : { details };
     return new CachectlError(code, message, {
-      ...more,
+      details: { ...details, health: HEALTH.unknown },
       hint: hint === undefined ? advice : `${hint}\n  ${advice}`,
     });
   }
@@ -79,7 +86,7 @@ export async function withCacheState(
   const lines = [message, headline(cache), ...explanations(findings)];
   return new CachectlError(code, lines.join('\n  '), {
     ...(hint === undefined ? {} : { hint }),
-    details: { ...details, cache },
+    details: { ...details, health: HEALTH[cache.state], cache },
   });
 }
 

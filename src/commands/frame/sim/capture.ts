@@ -3,6 +3,7 @@ import { CachectlError, formatDuration } from '../../../cluster/index.ts';
 import { readLiveState, type Ask } from '../../../manifest/index.ts';
 import { clock } from '../../../runtime/node/clock.ts';
 import { captureScenario, TENANTS_MAX, type Sample } from '../../../sim/capture/index.ts';
+import { stoppedProxies } from '../diagnostics/stopped-proxies.ts';
 import { pause } from '../output/pause.ts';
 import { progressBar, withProgress } from '../output/progress.ts';
 import { isTransient } from '../output/repeatedly.ts';
@@ -25,10 +26,14 @@ export async function capture(
   const status = await ask('cluster.status', {});
   for (const name of tenants) await ask('tenant.show', { name });
   const { settings } = await ask('cluster.settings', {});
+  const stopped = await stoppedProxies(ask, status, Date.now());
   const live = await withProgress('reading the cluster', async () => readLiveState(ask));
   const down = new Set(status.nodes.filter(({ isAlive }) => !isAlive).map(({ name }) => name));
   const samples = await sampleFor(durationMs, async () => sample(ask, down), warn);
-  return captureScenario({ status, settings, live, samples, durationMs }, tenants);
+  return captureScenario(
+    { status, stoppedProxies: stopped, settings, live, samples, durationMs },
+    tenants,
+  );
 }
 
 async function sampleFor(
