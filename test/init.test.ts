@@ -16,7 +16,9 @@ import { until } from './conformance/until.ts';
 import { cachectlBin } from './support/cachectl.ts';
 import { redisServerIsMissing } from './support/redis-server.ts';
 
-const page = readFileSync(join(import.meta.dirname, '../docs/production.md'), 'utf8');
+const pages = ['production', 'operations']
+  .map((name) => readFileSync(join(import.meta.dirname, `../docs/${name}.md`), 'utf8'))
+  .join('');
 const home = mkdtempSync(join(tmpdir(), 'cachectl-init-'));
 /** The ports are fixed, so each run has addresses of its own. */
 const network = `127.${1 + ((process.pid >> 8) % 250)}.${process.pid % 256}.`;
@@ -42,9 +44,9 @@ afterAll(async () => {
   rmSync(home, { recursive: true, force: true, maxRetries: 5 });
 });
 
-/** The block of the page that contains this text. */
+/** The first block of the pages that contains this text. */
 const block = (part: string): string =>
-  Array.from(page.matchAll(/^```sh excerpt\n(.*?)^```$/gms), ([, script]) => script)
+  Array.from(pages.matchAll(/^```sh excerpt\n(.*?)^```$/gms), ([, script]) => script)
     .find((script) => script.includes(part))
     ?.replace('4gb', '64mb') ?? 'false';
 
@@ -145,17 +147,12 @@ test('after a restore from a snapshot, the nodes rejoin over TLS with their data
   );
   expect(peers).toHaveLength(3);
   for (const pid of peers) process.kill(Number(pid), 'SIGKILL');
-  const all = [1, 2, 3].map((number) => `m${number}=10.0.0.${number}:7500`).join();
+  const [restore, startMeta] = block('./start.sh meta').split(/^(?=\.\/start)/m);
   for (const number of [1, 2, 3]) {
     const folder = `prod/machines/${network}${number}`;
-    await shell(
-      `mv ${folder}/data old${number}; cachectl meta snapshot restore cluster.snapshot ` +
-        `--name m${number} --peers ${all} --data-dir ${folder}/data`,
-    );
-    const script =
-      'set -a; . ./meta.env; exec cachectl meta start --config meta.yaml --data-dir data';
+    await shell(`cd ${folder}; ${restore}`);
     const cwd = join(home, folder);
-    restored.push(spawn('sh', ['-c', script], { cwd, env, stdio: 'ignore', detached: true }));
+    restored.push(spawn('sh', ['-c', startMeta], { cwd, env, stdio: 'ignore', detached: true }));
   }
   await until('the cluster is healthy', async () => shell('cachectl status'), 90_000);
   const client = new Cluster([{ host: `${network}1`, port: 7400 }], { redisOptions: login() });
@@ -165,7 +162,7 @@ test('after a restore from a snapshot, the nodes rejoin over TLS with their data
 }, 180_000);
 
 test('machines are added without overwriting anything, and only meta peers get the admin token', async () => {
-  const own = () => contents().filter(({ path }) => !/\/data\/|inventory/.test(path));
+  const own = () => contents().filter(({ path }) => !/\/data(\.old)?\/|inventory/.test(path));
   const before = own();
   expect(await shell(block('cachectl init prod --hosts'), 6)).toContain('--add');
   expect(await shell('cachectl init prod --dir other --hosts a --memory 1gb', 6)).toContain(
@@ -184,6 +181,7 @@ test('machines are added without overwriting anything, and only meta peers get t
     [1, 2, 3, 5].map((number) => `prod/machines/${network}${number}/meta.env`),
   );
   expect(withSecret('certs/ca.key')).toEqual([]);
+  expect(await shell('prod/machines/10.0.0.4/start.sh meta', 1)).toContain('no meta.yaml');
 
   for (const number of [4, 5]) start(number);
   await until('the proxy is ready', async () => (await statusOf('4:7680', '/readyz')) === 200);

@@ -1,10 +1,10 @@
-import { Args } from '@oclif/core';
+import { Args, Flags } from '@oclif/core';
 import { CachectlError } from '../../../cluster/errors.ts';
 import type { MetaPeerOptions } from '../../../meta/index.ts';
 import type { StoreAddress } from '../../../meta/external/index.ts';
 import { BaseCommand, outputFlags } from '../../frame/base-command.ts';
 import { metaSettings } from '../../frame/serve/meta-settings.ts';
-import { flagsOf, readSettings } from '../../frame/input/settings.ts';
+import { fileOf, flagsOf, readSettings } from '../../frame/input/settings.ts';
 import { storeNetworkOf } from '../../frame/serve/store-network.ts';
 
 const { name, peers, cluster, 'data-dir': dataDir, store } = metaSettings;
@@ -19,23 +19,29 @@ export default class MetaSnapshotRestore extends BaseCommand {
   static override description =
     'Stop the peers of the old cluster first. Then run this for each new peer, with the same ' +
     'file, the same --peers and an empty directory; or run it once with the --store that all ' +
-    'peers will use. Start the peers with the same flags. Running nodes rejoin with their ' +
+    'peers will use. --config reads these settings from the file of `meta start`. ' +
+    'Start the peers with the same settings. Running nodes rejoin with their ' +
     'data if a new peer has an address of the old ones. The restore is complete once every node ' +
     'has rejoined, restarted or been removed; cachectl status names those that are missing. ' +
     'With a snapshot of feature version 1, stop all nodes before you start any again.';
   static override examples = [
+    '<%= config.bin %> meta snapshot restore FILE --config /etc/cachectl/meta.yaml',
     '<%= config.bin %> meta snapshot restore FILE --name m1 --data-dir m1 --peers m1=…,m2=…',
     '<%= config.bin %> meta snapshot restore FILE --store etcd://127.0.0.1:2379/cachectl',
   ];
   static override args = {
     file: Args.string({ description: 'Snapshot file.', required: true, ignoreStdin: true }),
   };
-  static override flags = { ...flagsOf(settings), ...outputFlags };
+  static override flags = {
+    config: Flags.string({ summary: 'YAML file of settings, as for `meta start`.' }),
+    ...flagsOf(settings),
+    ...outputFlags,
+  };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(MetaSnapshotRestore);
-    const sources = { flags, environment: process.env };
-    const values = readSettings(settings, sources);
+    const file = await fileOf(flags.config, metaSettings);
+    const values = readSettings(settings, { flags, environment: process.env, file });
     const { peers: all, 'data-dir': directory } = values;
     if (values.store !== undefined) {
       const storeNetwork = await storeNetworkOf(values);
@@ -45,9 +51,11 @@ export default class MetaSnapshotRestore extends BaseCommand {
     }
     if (all === undefined || directory === undefined) {
       const missing = all === undefined ? '--peers' : '--data-dir';
-      throw new CachectlError('ERR_CACHECTL_USAGE', `${missing} is missing`, {
-        hint: 'See: cachectl meta snapshot restore --help',
-      });
+      const hint =
+        all === undefined && flags.config !== undefined
+          ? 'A peer that was added later needs no restore: start it with an empty data directory, then run: cachectl meta add'
+          : 'See: cachectl meta snapshot restore --help';
+      throw new CachectlError('ERR_CACHECTL_USAGE', `${missing} is missing`, { hint });
     }
     const own = values.name ?? name.default;
     if (!all.has(own)) {
