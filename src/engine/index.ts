@@ -60,7 +60,7 @@ export {
   type CollectionType,
   type Consumer,
   ExpiringFields,
-  type FieldTable,
+  FieldTable,
   type Group,
   type List,
   type Pending,

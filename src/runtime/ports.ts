@@ -391,10 +391,15 @@ export class OutputBuffer {
   /** Empties the buffer, and gives back memory that one large reply made it take. */
   clear(): void {
     this.length = 0;
+    if (this.bytes.length > this.#capacityKept) this.giveBack();
+  }
+
+  /** Empties the buffer, which has no more memory than at first afterwards. */
+  giveBack(): void {
     const { bytes } = this;
-    if (bytes.length <= this.#capacityKept) return;
+    const isBorrowed = this.#isBorrowed;
     this.release();
-    if (this.#own !== undefined) giveBytes(bytes);
+    if (isBorrowed) giveBytes(bytes);
   }
 
   /** Empties the buffer and leaves the old array to whoever has a view of it. */

@@ -38,6 +38,8 @@ export abstract class Collection {
   octets: Uint8Array = NO_BYTES;
   nameStart = 0;
   nameLength = 0;
+  /** Unique for each part of a walk without a pause: `begin` and `resume` change it. */
+  pass = 0;
   readonly tree: PartTree;
   protected readonly store: CollectionStore;
   protected readonly root: Root;
@@ -177,6 +179,7 @@ export abstract class Collection {
   /** Begins to go through all elements: each `next` finds one. */
   begin(): void {
     this.assertOpen();
+    this.pass = ++this.store.passes;
     this.leafBytes = this.end = 0;
     if (this.tree.count === 0) return;
     this.tree.seekRank(0);
@@ -191,6 +194,7 @@ export abstract class Collection {
   /** Goes on after the element that was found last, when others have had a turn. */
   resume(): void {
     const { end } = this;
+    this.pass = ++this.store.passes;
     this.enter();
     this.end = end;
   }
@@ -203,6 +207,31 @@ export abstract class Collection {
     }
     this.read(this.end);
     return true;
+  }
+
+  /** Like `begin` and `next`, for the leaf that the tree has sought, with hidden elements. */
+  beginLeaf(): void {
+    this.enter();
+  }
+
+  nextInLeaf(): boolean {
+    if (this.end >= this.leafBytes) return false;
+    this.read(this.end);
+    return true;
+  }
+
+  /** How many elements pass a test of the one that was found last. All before one that passes do too. */
+  countPassing(passes: () => boolean): number {
+    const { tree } = this;
+    if (tree.count === 0) return 0;
+    tree.seekLast((leaf) => {
+      tree.leaf = leaf;
+      this.beginLeaf();
+      return this.nextInLeaf() && passes();
+    });
+    let { rank } = tree;
+    for (this.beginLeaf(); this.nextInLeaf() && passes();) rank++;
+    return rank;
   }
 
   /** Finds up to `count` elements one after the other, from this rank on or back; calls `visit` at each. */

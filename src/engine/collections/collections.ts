@@ -7,10 +7,12 @@ import type { Domain } from '../domain.ts';
 import { FLAGS_AT, PART_UNITS_AT } from '../record-sizes.ts';
 import { nextFieldMs } from '../timed-root.ts';
 import { emptyRoot, IS_PARTIAL, TYPE, type Collection, type CollectionType } from './collection.ts';
+import { ElementRun } from './element-run.ts';
 import { ExpiringFields } from './expiring-fields.ts';
 import { FieldTable } from './field-table.ts';
 import { deadlineOf, EDIT, JournalReader, type Journal } from './journal.ts';
 import { List } from './list.ts';
+import { loadFields, loadList, loadSortedSet, putOne } from './loaders.ts';
 import { DEPTH_AT, SECOND_DEPTH_AT, SECOND_TOP_AT, TOP_AT } from './root.ts';
 import { Sequence } from './sequence.ts';
 import { SortedSet } from './sorted-set.ts';
@@ -39,6 +41,10 @@ const ROOTS = Object.values(TYPE).map((type) =>
 /** Each at its own number. */
 const TYPES: ReadonlyArray<CollectionType | undefined> = [undefined, ...Object.values(TYPE)];
 
+/** So many cursors of each type are kept for commands that read several collections. */
+const OTHERS_KEPT = 8;
+const run = new ElementRun();
+
 export class Collections {
   readonly store: CollectionStore;
   hash: ExpiringFields;
@@ -48,6 +54,8 @@ export class Collections {
   stream: Stream;
   readonly #engine: CollectionHost;
   readonly #reader = new JournalReader();
+  #otherSets: FieldTable[] = [];
+  #otherSortedSets: SortedSet[] = [];
 
   constructor(engine: CollectionHost, store: CollectionStore) {
     this.#engine = engine;
@@ -59,13 +67,17 @@ export class Collections {
     this.stream = new Stream(store);
   }
 
-  /** What stands for a set beside others. */
-  anotherSet(): FieldTable {
-    return new FieldTable(this.store, TYPE.set);
+  /** What stands for a set beside others, each of which has its own `place`. */
+  anotherSet(place: number): FieldTable {
+    const set = this.#otherSets[place] ?? new FieldTable(this.store, TYPE.set);
+    if (place < OTHERS_KEPT) this.#otherSets[place] = set;
+    return set;
   }
 
-  anotherSortedSet(): SortedSet {
-    return new SortedSet(this.store);
+  anotherSortedSet(place: number): SortedSet {
+    const set = this.#otherSortedSets[place] ?? new SortedSet(this.store);
+    if (place < OTHERS_KEPT) this.#otherSortedSets[place] = set;
+    return set;
   }
 
   anotherStream(): Stream {
@@ -75,6 +87,8 @@ export class Collections {
   /** Leaves these to who goes on with them in later turns: there are others for those who come meanwhile. */
   giveAway(collections: readonly Collection[]): void {
     const { store } = this;
+    this.#otherSets = [];
+    this.#otherSortedSets = [];
     for (const collection of collections) {
       if (collection === this.hash) this.hash = new ExpiringFields(store);
       else if (collection === this.set) this.set = new FieldTable(store, TYPE.set);
@@ -305,23 +319,38 @@ export class Collections {
   /** Adds to a new collection what was noted of another of its type. */
   fill(collection: Collection, bytes: Uint8Array, length: number): void {
     const reader = this.#reader;
+    const { journal } = this.store;
+    const wasOn = journal.isOn;
+    if (wasOn && bytes[0] === EDIT.begin) journal.out.length = 0;
+    if (wasOn) journal.out.append(bytes, 0, length);
+    journal.isOn = false;
     reader.begin(bytes, 0, length);
-    while (reader.next()) {
-      const { kind, nameStart, nameLength } = reader;
-      if (kind === EDIT.begin) collection.flags = reader.flags;
-      else if (kind === EDIT.put) this.#put(collection, bytes);
-      else if (collection instanceof ExpiringFields) {
-        collection.setDeadline(bytes, nameStart, nameLength, deadlineOf(reader, bytes));
+    try {
+      while (reader.next()) {
+        const { kind, nameStart, nameLength } = reader;
+        if (kind === EDIT.begin) collection.flags = reader.flags;
+        else if (kind === EDIT.put) this.#putRun(collection, bytes);
+        else if (collection instanceof ExpiringFields) {
+          collection.setDeadline(bytes, nameStart, nameLength, deadlineOf(reader, bytes));
+        }
       }
+    } finally {
+      journal.isOn = wasOn;
     }
   }
 
-  /** Adds the element that the reader is at. */
-  #put(collection: Collection, bytes: Uint8Array): void {
-    const { nameStart, nameLength, valueStart, valueLength, bytesLeft } = this.#reader;
-    // A hash's fields take as many bytes in its part as in the journal.
-    if (collection === this.hash) this.hash.prepare(1, nameLength + valueLength + bytesLeft);
-    collection.put(bytes, nameStart, nameLength, bytes, valueStart, valueLength);
+  /** Puts the element that the reader is at, and those that follow it. */
+  #putRun(collection: Collection, bytes: Uint8Array): void {
+    run.read(this.#reader, bytes);
+    if (this.#load(collection)) return;
+    for (let element = 0; element < run.count; element++) putOne(collection, run, element);
+  }
+
+  #load(collection: Collection): boolean {
+    const { store } = this;
+    if (collection instanceof FieldTable) return loadFields(store, collection, run);
+    if (collection instanceof SortedSet) return loadSortedSet(store, collection, run);
+    return collection instanceof List && loadList(store, collection, run);
   }
 
   #apply(
@@ -350,7 +379,7 @@ export class Collections {
       } else if (reader.kind === EDIT.whole) {
         collection.flags &= ~IS_PARTIAL;
       } else if (reader.kind === EDIT.put) {
-        this.#put(collection, bytes);
+        this.#putRun(collection, bytes);
       } else if (reader.kind === EDIT.cut) {
         collection.cut(bytes, reader.nameStart, reader.nameLength);
       } else if (collection instanceof ExpiringFields) {

@@ -11,13 +11,15 @@ import { copyBytes, haveSameBytes, moveBytes, viewOf } from '../../runtime/index
 import { Collection, IS_LARGE, IS_OF_INTEGERS, TYPE } from './collection.ts';
 import { isInteger64 } from './integer.ts';
 import type { Journal } from './journal.ts';
-import { longLength, putLength, SHORT_MAX } from './lengths.ts';
+import { longLength, SHORT_MAX } from './lengths.ts';
+import { MemberWindow } from './member-window.ts';
 import {
   DEADLINE_BYTES,
   HAS_DEADLINE,
   HASH_BYTES,
   LONG_BYTES,
   nameHeadBytes,
+  putNameHead,
   putValueHead,
   tagOf,
   valueHeadBytes,
@@ -26,9 +28,9 @@ import { BY_HASH } from './part-tree.ts';
 import type { CollectionStore } from './store.ts';
 
 /** A part of a large collection is halved above this, unless it has one element. */
-const PART_BYTES_MAX = 1024;
+export const FIELD_PART_BYTES_MAX = 1024;
 /** The same for their number: a search passes over half of them. */
-const PART_ELEMENTS_MAX = 24;
+export const FIELD_PART_ELEMENTS_MAX = 24;
 /** One with so few elements is joined with another if both come to this. */
 const PART_ELEMENTS_FEW = 6;
 const PART_BYTES_JOINED = 768;
@@ -49,6 +51,7 @@ export class FieldTable extends Collection {
   #hash = 0;
   /** Of the elements of the leaf that is being halved. */
   readonly #hashes: number[] = [];
+  #window: MemberWindow | undefined;
 
   constructor(store: CollectionStore, type: typeof TYPE.hash | typeof TYPE.set) {
     super(store, type, BY_HASH);
@@ -61,11 +64,21 @@ export class FieldTable extends Collection {
     return (this.isFound = this.#find(bytes, start, length));
   }
 
+  /** Whether this set has the member that another is at, in a walk from `begin` on. It is not found then. */
+  hasMemberOf(walked: FieldTable): boolean {
+    return (this.#window ??= new MemberWindow(this)).has(walked);
+  }
+
+  /** The tag of the element that was found last. */
+  get tag(): number {
+    return this.octets[this.leafStart + this.at];
+  }
+
   /** Gives an empty collection room for the elements that are about to be put, so that its part is made once. */
   prepare(elements: number, contentBytes: number): void {
     const { tree } = this;
     const bytes = contentBytes + elements * (this.#hasValues ? 3 : 2);
-    if (tree.top === 0) tree.top = this.store.parts.make(0, Math.min(bytes, PART_BYTES_MAX));
+    if (tree.top === 0) tree.top = this.store.parts.make(0, Math.min(bytes, FIELD_PART_BYTES_MAX));
   }
 
   /** Gives an element a value, in a hash, or adds it; true where it is new. */
@@ -114,13 +127,11 @@ export class FieldTable extends Collection {
     else this.#append(packedBytes);
     const { octets } = parts;
     const at = parts.start + this.at;
-    octets[at] = this.#tag;
-    putLength(octets, at + 1, length);
-    if (length > SHORT_MAX) parts.view.setInt32(at + 1 + LONG_BYTES, this.#hash, true);
-    if (this.#hasValues) putValueHead(octets, at + nameHeadBytes(length), valueLength, deadlineMs);
+    const valueHeadAt = putNameHead(octets, at, this.#tag, length, this.#hash);
+    if (this.#hasValues) putValueHead(octets, valueHeadAt, valueLength, deadlineMs);
     copyBytes(bytes, start, octets, at + headBytes, length);
     copyBytes(value, valueStart, octets, at + headBytes + length, valueLength);
-    this.#outgrow(bytes, start, length, valueLength);
+    this.flags = this.flagsWith(this.flags, tree.count, bytes, start, length, valueLength);
     this.halve();
     return !isThere;
   }
@@ -131,7 +142,8 @@ export class FieldTable extends Collection {
     const { parts } = this.store;
     if (tree.top === 0) tree.leaf = tree.top = parts.make(0, packedBytes);
     const used = parts.used(tree.leaf);
-    const isApart = used + packedBytes > PART_BYTES_MAX && tree.depth > 0 && tree.leafCount === 1;
+    const isApart =
+      used + packedBytes > FIELD_PART_BYTES_MAX && tree.depth > 0 && tree.leafCount === 1;
     tree.counted(1);
     if (isApart && this.#addPart(packedBytes)) return;
     this.at = used;
@@ -291,23 +303,36 @@ export class FieldTable extends Collection {
     return false;
   }
 
-  /** Notes what a new element makes of the collection: large, or no more one of integers. */
-  #outgrow(bytes: Uint8Array, start: number, length: number, valueLength: number): void {
+  /** The flags after an element was put, with which there are `count`: large, or no more of integers. */
+  flagsWith(
+    flags: number,
+    count: number,
+    bytes: Uint8Array,
+    start: number,
+    length: number,
+    valueLength: number,
+  ): number {
     const { limits } = this.store;
     if (this.#hasValues) {
       const longest = Math.max(length, valueLength);
-      if (this.tree.count > limits.hashEntriesMax || longest > limits.hashValueBytesMax) {
-        this.flags |= IS_LARGE;
-      }
-      return;
+      const isLarge = count > limits.hashEntriesMax || longest > limits.hashValueBytesMax;
+      return isLarge ? flags | IS_LARGE : flags;
     }
-    if (this.count === 1) this.flags |= IS_OF_INTEGERS;
-    if (!isInteger64(bytes, start, length)) this.flags &= ~IS_OF_INTEGERS;
-    const isOfIntegers = (this.flags & IS_OF_INTEGERS) !== 0;
-    const isLarge = isOfIntegers
-      ? this.count > limits.setIntegersMax
-      : this.count > limits.setEntriesMax || length > limits.setValueBytesMax;
-    if (isLarge) this.flags |= IS_LARGE;
+    const mayBeOfIntegers = count === 1 || (flags & IS_OF_INTEGERS) !== 0;
+    if (mayBeOfIntegers && isInteger64(bytes, start, length)) {
+      return flags | IS_OF_INTEGERS | (count > limits.setIntegersMax ? IS_LARGE : 0);
+    }
+    const isLarge = count > limits.setEntriesMax || length > limits.setValueBytesMax;
+    return (flags & ~IS_OF_INTEGERS) | (isLarge ? IS_LARGE : 0);
+  }
+
+  /** The highest hash of its names; -1 if it has none. */
+  highestHash(): number {
+    let highest = -1;
+    if (this.tree.count === 0) return highest;
+    this.tree.seekRank(this.tree.count - 1);
+    for (this.beginLeaf(); this.nextInLeaf();) highest = Math.max(highest, this.nameHash());
+    return highest;
   }
 
   /** Halves the present leaf of a large collection, and its halves, as long as they are too long. */
@@ -315,7 +340,9 @@ export class FieldTable extends Collection {
     if (!this.isLarge) return;
     const { tree } = this;
     const { parts } = this.store;
-    while (tree.leafCount > (parts.used(tree.leaf) > PART_BYTES_MAX ? 1 : PART_ELEMENTS_MAX)) {
+    while (
+      tree.leafCount > (parts.used(tree.leaf) > FIELD_PART_BYTES_MAX ? 1 : FIELD_PART_ELEMENTS_MAX)
+    ) {
       const middle = this.#middle();
       if (middle === undefined) return;
       const next = parts.make(this.#lengthFrom(middle));

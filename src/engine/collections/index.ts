@@ -7,7 +7,8 @@
  * `root.ts`, `store.ts` and `root-extension.ts`, `field-table.ts` (hashes and sets) with `packed-fields.ts`,
  * `expiring-fields.ts` and `field-times.ts`, `sorted-set.ts` with `packed-scores.ts` and `member-index.ts`, `list.ts` with `sequence.ts`, `streams/`,
  * `snapshots.ts` (how large ones are read in several turns), `journal.ts` (what copies are told), `leftovers.ts` (how large ones are freed), `tree-copy.ts` (how they are
- * copied), and `collections.ts`, which ties them together.
+ * copied), `loaders.ts` with `element-run.ts` (how many elements are stored together), `member-window.ts` (how sets
+ * are compared), and `collections.ts`, which ties them together.
  */
 export {
   IS_LARGE,
@@ -19,7 +20,7 @@ export {
 } from './collection.ts';
 export { Collections } from './collections.ts';
 export { ExpiringFields } from './expiring-fields.ts';
-export type { FieldTable } from './field-table.ts';
+export { FieldTable } from './field-table.ts';
 export type { List } from './list.ts';
 export { SortedSet } from './sorted-set.ts';
 export type { CollectionLimits } from './limits.ts';

@@ -193,10 +193,6 @@ export class JournalReader {
     this.#end = end;
   }
 
-  get bytesLeft(): number {
-    return this.#end - this.#at;
-  }
-
   /** Reads the next; false after the last, or where what follows makes no sense: `isSound` tells. */
   next(): boolean {
     if (this.#at >= this.#end) return false;
@@ -227,6 +223,11 @@ export class JournalReader {
       this.#at = Infinity;
     }
     return this.#at <= this.#end;
+  }
+
+  /** The same if a `PUT` follows; otherwise it stays where it is. */
+  nextIfPut(): boolean {
+    return this.#at < this.#end && this.#bytes[this.#at] === EDIT.put && this.next();
   }
 
   /** Whether all was read, to the last byte. */

@@ -14,7 +14,7 @@ import { Sequence } from './sequence.ts';
 import type { CollectionStore } from './store.ts';
 
 /** A part is cut in two above this, unless it has one element: its record has 2 KiB then. */
-const PART_BYTES_MAX = 2048 - HEADER_BYTES;
+export const LIST_PART_BYTES_MAX = 2048 - HEADER_BYTES;
 /** One that has become so short is joined with another if both come to this. */
 const PART_BYTES_FEW = 512;
 const PART_BYTES_JOINED = 1536;
@@ -53,7 +53,7 @@ export class List extends Sequence {
     const { leaf } = tree;
     const used = parts.used(leaf);
     tree.counted(1);
-    if (isAtEnd && used > 0 && used + bytesAdded > PART_BYTES_MAX) {
+    if (isAtEnd && used > 0 && used + bytesAdded > LIST_PART_BYTES_MAX) {
       this.#addPart(rank === 0, bytes, start, length);
       return;
     }
@@ -61,7 +61,7 @@ export class List extends Sequence {
     const spare = spareFor(count, used + bytesAdded, bytesAdded);
     parts.splice(leaf, at, 0, bytesAdded, isAtEnd ? spare : Math.min(spare, INNER_SPARE_BYTES_MAX));
     pack(parts.octets, parts.start + at, bytes, start, length);
-    if (used + bytesAdded > PART_BYTES_MAX) this.#split();
+    if (used + bytesAdded > LIST_PART_BYTES_MAX) this.#split();
   }
 
   /** Gives an element, which is counted already, a new part before or after the present one, which is full. */
@@ -106,7 +106,7 @@ export class List extends Sequence {
         journal.insert(rank + first + index, bytes, 0, length);
         pack(parts.octets, parts.start + end + index * bytesEach, bytes, 0, length);
       }
-      if (parts.end - parts.start > PART_BYTES_MAX) this.#split();
+      if (parts.end - parts.start > LIST_PART_BYTES_MAX) this.#split();
     }
   }
 
@@ -199,7 +199,7 @@ export class List extends Sequence {
     // A part at an end of the list is about to be emptied or filled again: it is not joined or reallocated.
     const isAtEnd = rank === 0 || rank === tree.count;
     if (used > 0) {
-      const spare = isAtEnd && tree.depth > 0 ? PART_BYTES_MAX : used >>> GROWTH_SHIFT;
+      const spare = isAtEnd && tree.depth > 0 ? LIST_PART_BYTES_MAX : used >>> GROWTH_SHIFT;
       this.store.parts.splice(tree.leaf, from, end - from, 0, spare);
     }
     if (used === 0 || (!isAtEnd && used < PART_BYTES_FEW)) tree.shrunk(PART_BYTES_JOINED);
@@ -237,7 +237,7 @@ export class List extends Sequence {
     const { at } = this;
     parts.splice(tree.leaf, at, this.end - at, packedBytes(length));
     pack(parts.octets, parts.start + at, bytes, start, length);
-    if (parts.used(tree.leaf) > PART_BYTES_MAX) this.#split();
+    if (parts.used(tree.leaf) > LIST_PART_BYTES_MAX) this.#split();
   }
 
   /** Adds an element at the end: that of a whole list which is being described. */
@@ -312,7 +312,13 @@ export function packedBytes(length: number): number {
   return length + 2 * lengthBytes(length);
 }
 
-function pack(to: Uint8Array, at: number, bytes: Uint8Array, start: number, length: number): void {
+export function pack(
+  to: Uint8Array,
+  at: number,
+  bytes: Uint8Array,
+  start: number,
+  length: number,
+): void {
   const dataAt = putLength(to, at, length);
   copyBytes(bytes, start, to, dataAt, length);
   putLengthReversed(to, dataAt + length, length);
@@ -320,6 +326,6 @@ function pack(to: Uint8Array, at: number, bytes: Uint8Array, start: number, leng
 
 /** Room for more elements of `elementBytes`, in a part that uses `used` bytes of a list of `count`. */
 function spareFor(count: number, used: number, elementBytes: number): number {
-  if (count < GROWING_ELEMENTS_MIN || used + elementBytes > PART_BYTES_MAX) return 0;
-  return Math.min(PART_BYTES_MAX - used, (count >>> GROWTH_SHIFT) * elementBytes);
+  if (count < GROWING_ELEMENTS_MIN || used + elementBytes > LIST_PART_BYTES_MAX) return 0;
+  return Math.min(LIST_PART_BYTES_MAX - used, (count >>> GROWTH_SHIFT) * elementBytes);
 }

@@ -27,6 +27,24 @@ export function nameHeadBytes(nameLength: number): number {
   return nameLength <= SHORT_MAX ? 2 : 1 + LONG_BYTES + HASH_BYTES;
 }
 
+/**
+ * @param hash used only for a long name
+ * @returns where it ends
+ */
+export function putNameHead(
+  octets: Uint8Array,
+  at: number,
+  tag: number,
+  nameLength: number,
+  hash: number,
+): number {
+  octets[at] = tag;
+  const end = putLength(octets, at + 1, nameLength);
+  if (nameLength <= SHORT_MAX) return end;
+  viewOf(octets).setInt32(end, hash, true);
+  return end + HASH_BYTES;
+}
+
 /** What the length of a value takes, with the deadline; 0: there is none. */
 export function valueHeadBytes(valueLength: number, deadlineMs: number): number {
   return deadlineMs === 0 ? lengthBytes(valueLength) : LONG_BYTES + DEADLINE_BYTES;

@@ -5,6 +5,11 @@
  */
 import { viewOf } from '../../runtime/index.ts';
 
+/** What a score takes in a large set, and in a journal. */
+export const SCORE_BYTES = 8;
+/** What a member of a large set has before its length: its score and its hash. */
+export const MEMBER_HEAD_BYTES = SCORE_BYTES + 4;
+
 const SHORT = 253;
 const INTEGER = 254;
 const DOUBLE = 255;

@@ -125,6 +125,24 @@ export class PartTree {
     return (((key - least) * POSITIONS) / (end - least)) | 0;
   }
 
+  /** Finds the last leaf that passes a test, or else the first. All leaves before one that passes do too. */
+  seekLast(passes: (leaf: number) => boolean): void {
+    const parts = this.#parts;
+    let part = this.top;
+    for (let level = this.depth; level > 0; level--) {
+      let low = 0;
+      let high = this.#entriesOf(part) - 1;
+      while (low < high) {
+        const middle = (low + high + 1) >>> 1;
+        if (passes(this.#firstLeaf(this.#partOf(part, middle), level))) low = middle;
+        else high = middle - 1;
+      }
+      parts.look(part);
+      part = this.#descend(level, part, low, parts.view, parts.start);
+    }
+    this.leaf = part;
+  }
+
   /** Finds the leaf with the element of this rank, and gives its place there. */
   seekRank(rank: number): number {
     const parts = this.#parts;
@@ -237,6 +255,18 @@ export class PartTree {
     this.#insert(1, this.leaf, leaf, count, key);
   }
 
+  /** Adds a last leaf with `count` new elements, which begin at `key`. */
+  append(leaf: number, count: number, key: number): void {
+    if (this.top === 0) {
+      this.top = leaf;
+      this.count = count;
+      return;
+    }
+    this.seekRank(this.count - 1);
+    this.counted(count);
+    this.insertAfter(leaf, count, key);
+  }
+
   /** The first `count` elements of the present leaf are in a new one now; the others begin at `key`. */
   insertBefore(leaf: number, count: number, key: number): void {
     const { leaf: next, leafCount } = this;
@@ -261,10 +291,14 @@ export class PartTree {
   /** Whether the part of a level's entry, which has the key sought, begins at or before what is sought. */
   #isFrom(top: number, level: number, key: number): boolean {
     const isFrom = this.#isLeafFrom;
-    if (isFrom === undefined) return true;
+    return isFrom === undefined || isFrom(this.#firstLeaf(top, level), key);
+  }
+
+  /** The first leaf at or below the part of a level's entry. */
+  #firstLeaf(top: number, level: number): number {
     let part = top;
     for (let below = level - 1; below > 0; below--) part = this.#partOf(part, 0);
-    return isFrom(part, key);
+    return part;
   }
 
   /** Adds an entry after the present one of a level, whose part `before` has given `count` elements to it. */

@@ -20,15 +20,19 @@ import { Collection, IS_LARGE, TYPE } from './collection.ts';
 import type { Journal } from './journal.ts';
 import { lengthAt, lengthBytes, putLength } from './lengths.ts';
 import { MemberIndex } from './member-index.ts';
-import { putScore, scoreAt, scoreBytes, scoreBytesAt } from './packed-scores.ts';
+import {
+  MEMBER_HEAD_BYTES,
+  putScore,
+  SCORE_BYTES,
+  scoreAt,
+  scoreBytes,
+  scoreBytesAt,
+} from './packed-scores.ts';
 import type { PartTree } from './part-tree.ts';
 import type { CollectionStore } from './store.ts';
 
-const SCORE_BYTES = 8;
-/** What a member of a large set has before its length: its score and its hash. */
-const HEAD_BYTES = SCORE_BYTES + 4;
 /** A part of a large set is cut in two above this, unless it has one member. */
-const PART_BYTES_MAX = 1024;
+export const SORTED_PART_BYTES_MAX = 1024;
 /** One that has become so short is joined with another if both come to this. */
 const PART_BYTES_FEW = 256;
 const PART_BYTES_JOINED = 768;
@@ -51,7 +55,7 @@ type Side = 'before all' | 'in order' | 'after all';
 export class SortedSet extends Collection {
   /** Of the member that was found last. */
   score = 0;
-  readonly #index: MemberIndex;
+  readonly index: MemberIndex;
   /** Where the member begins that comes before the one that was looked for last. */
   #before = 0;
   /** The hash of that one, in a large set. */
@@ -70,19 +74,19 @@ export class SortedSet extends Collection {
         if (this.isLarge) this.#moveInIndex(leaf, at, other);
       },
     });
-    this.#index = new MemberIndex(store.parts);
+    this.index = new MemberIndex(store.parts);
   }
 
   protected override opened(): void {
     const { secondDepth, secondTop } = this.root;
-    const { tree } = this.#index;
+    const { tree } = this.index;
     tree.depth = secondDepth;
     tree.top = secondTop;
     tree.count = secondTop === 0 ? 0 : this.count;
   }
 
   protected override get second(): PartTree {
-    return this.#index.tree;
+    return this.index.tree;
   }
 
   /** Whether there is such a member; if so, it is found, with its score. */
@@ -90,10 +94,21 @@ export class SortedSet extends Collection {
     this.assertOpen();
     const { tree } = this;
     if (!this.isLarge) return tree.count > 0 && this.#findIn(tree.top, bytes, start, length);
-    this.#hash = this.store.hash.of(bytes, start, length);
+    return this.#findHashed(this.store.hash.of(bytes, start, length), bytes, start, length);
+  }
+
+  /** The same for the member that another set has found last. */
+  findMemberOf(other: SortedSet): boolean {
+    const { octets, nameStart, nameLength } = other;
+    if (!this.isLarge || !other.isLarge) return this.find(octets, nameStart, nameLength);
+    return this.#findHashed(other.#foundHash(), octets, nameStart, nameLength);
+  }
+
+  #findHashed(hash: number, bytes: Uint8Array, start: number, length: number): boolean {
+    const { tree, index } = this;
+    this.#hash = hash;
     if (tree.count === 0) return false;
-    const index = this.#index;
-    index.seek(this.#hash);
+    index.seek(hash);
     for (let part = index.next(); part !== 0; part = index.next()) {
       if (this.#findIn(part, bytes, start, length)) return true;
     }
@@ -137,7 +152,7 @@ export class SortedSet extends Collection {
     this.assertEditing();
     if (!this.find(bytes, start, length)) return false;
     this.store.journal.cut(bytes, start, length);
-    if (this.isLarge) this.#index.removeFound();
+    if (this.isLarge) this.index.removeFound();
     this.#takeOut(bytes, start, length);
     return true;
   }
@@ -164,14 +179,14 @@ export class SortedSet extends Collection {
         if (isLarge) this.#hashes[member] = this.#foundHash();
       }
       for (let member = 0; isLarge && member < removed; member++) {
-        this.#index.remove(this.#hashes[member], leaf);
+        this.index.remove(this.#hashes[member], leaf);
       }
       const used = this.leafBytes - (this.end - from);
       tree.counted(-removed);
       // A part at an end is about to be emptied or filled again, as in a queue: it is not joined or reallocated.
       const isAtEnd = tree.depth > 0 && (rank === 0 || rank === tree.count);
       if (used > 0)
-        store.parts.splice(leaf, from, this.end - from, 0, isAtEnd ? PART_BYTES_MAX : 0);
+        store.parts.splice(leaf, from, this.end - from, 0, isAtEnd ? SORTED_PART_BYTES_MAX : 0);
       if (used === 0 || (!isAtEnd && used < PART_BYTES_FEW)) tree.shrunk(PART_BYTES_JOINED);
       left -= removed;
     }
@@ -229,7 +244,7 @@ export class SortedSet extends Collection {
     const { octets, leafStart, isLarge } = this;
     let at = leafStart | 0;
     for (; left > 0; left--) {
-      at = (at + (isLarge ? HEAD_BYTES : scoreBytesAt(octets, at))) | 0;
+      at = (at + (isLarge ? MEMBER_HEAD_BYTES : scoreBytesAt(octets, at))) | 0;
       const length = lengthAt(octets, at);
       at = (at + lengthBytes(length) + length) | 0;
     }
@@ -251,7 +266,7 @@ export class SortedSet extends Collection {
       for (this.begin(); this.next();) visit();
       return 0;
     }
-    const { tree } = this.#index;
+    const { tree } = this.index;
     tree.seekKey(cursor);
     let seen = 0;
     const visitEntry = (hash: number, part: number, before: number): void => {
@@ -260,7 +275,7 @@ export class SortedSet extends Collection {
     };
     for (;;) {
       const end = tree.keyEnd;
-      const next = this.#index.visitFrom(cursor, count - seen, visitEntry) ?? end;
+      const next = this.index.visitFrom(cursor, count - seen, visitEntry) ?? end;
       if (next === Infinity) return 0;
       if (seen >= count) return next;
       tree.step(1);
@@ -272,7 +287,7 @@ export class SortedSet extends Collection {
     let at = this.leafStart + from;
     if (this.isLarge) {
       this.score = viewOf(octets).getFloat64(at, true);
-      at += HEAD_BYTES;
+      at += MEMBER_HEAD_BYTES;
     } else {
       this.score = scoreAt(octets, at);
       at += scoreBytesAt(octets, at);
@@ -337,7 +352,7 @@ export class SortedSet extends Collection {
     const leafEnd = (leafStart + this.leafBytes) | 0;
     let before = leafStart | 0;
     for (let at = before; at < leafEnd;) {
-      const lengthStart = (at + (isLarge ? HEAD_BYTES : scoreBytesAt(octets, at))) | 0;
+      const lengthStart = (at + (isLarge ? MEMBER_HEAD_BYTES : scoreBytesAt(octets, at))) | 0;
       const nameLength = lengthAt(octets, lengthStart);
       const end = (lengthStart + lengthBytes(nameLength) + nameLength) | 0;
       const mayBe = isLarge
@@ -418,7 +433,7 @@ export class SortedSet extends Collection {
   #insert(bytes: Uint8Array, start: number, length: number, score: number, from: number): void {
     const { tree, store, isLarge } = this;
     const { limits, parts } = store;
-    const headBytes = isLarge ? HEAD_BYTES : scoreBytes(score);
+    const headBytes = isLarge ? MEMBER_HEAD_BYTES : scoreBytes(score);
     const packedBytes = headBytes + lengthBytes(length) + length;
     const isFirst = tree.top === 0;
     if (isFirst) tree.leaf = tree.top = parts.make(0, packedBytes);
@@ -428,7 +443,7 @@ export class SortedSet extends Collection {
     const used = this.leafBytes + packedBytes;
     // Scores are often times: the last part is filled up.
     const isHighest = at === this.leafBytes && tree.depth > 0 && tree.keyEnd === Infinity;
-    const spare = isHighest ? Math.max(0, PART_BYTES_MAX - used) : SPARE_BYTES;
+    const spare = isHighest ? Math.max(0, SORTED_PART_BYTES_MAX - used) : SPARE_BYTES;
     parts.splice(tree.leaf, at, 0, packedBytes, isLarge ? spare : 0);
     const { octets } = parts;
     this.#putScore(octets, parts.start + at, score);
@@ -436,10 +451,10 @@ export class SortedSet extends Collection {
     copyBytes(bytes, start, octets, nameAt, length);
     if (isLarge) {
       parts.view.setInt32(parts.start + at + SCORE_BYTES, this.#hash, true);
-      if (from !== 0) this.#index.move(this.#hash, from, tree.leaf);
-      else if (isFirst) this.#index.add(this.#hash, tree.leaf);
-      else this.#index.addSought(tree.leaf);
-      if (used > PART_BYTES_MAX) this.#split(tree.rank, isHighest);
+      if (from !== 0) this.index.move(this.#hash, from, tree.leaf);
+      else if (isFirst) this.index.add(this.#hash, tree.leaf);
+      else this.index.addSought(tree.leaf);
+      if (used > SORTED_PART_BYTES_MAX) this.#split(tree.rank, isHighest);
     } else if (this.count > limits.sortedSetEntriesMax || length > limits.sortedSetValueBytesMax) {
       this.#becomeLarge();
       this.#split(0, false);
@@ -461,7 +476,7 @@ export class SortedSet extends Collection {
       }
     };
     readAll(() => (scoresBytes += scoreBytesAt(packed, this.at)));
-    const bytes = packed.length - scoresBytes + this.count * HEAD_BYTES;
+    const bytes = packed.length - scoresBytes + this.count * MEMBER_HEAD_BYTES;
     parts.splice(tree.leaf, 0, packed.length, bytes);
     const { octets } = parts;
     let at = parts.start;
@@ -469,13 +484,13 @@ export class SortedSet extends Collection {
       const { score, nameStart, nameLength } = this;
       viewOf(octets).setFloat64(at, score, true);
       viewOf(octets).setInt32(at + SCORE_BYTES, store.hash.of(packed, nameStart, nameLength), true);
-      at = putLength(octets, at + HEAD_BYTES, nameLength);
+      at = putLength(octets, at + MEMBER_HEAD_BYTES, nameLength);
       copyBytes(packed, nameStart, octets, at, nameLength);
       at += nameLength;
     });
     this.flags |= IS_LARGE;
     const count = this.#noteHashes(tree.leaf, 0);
-    for (let member = 0; member < count; member++) this.#index.add(this.#hashes[member], tree.leaf);
+    for (let member = 0; member < count; member++) this.index.add(this.#hashes[member], tree.leaf);
   }
 
   /** Where in the present leaf what is sought belongs. */
@@ -498,8 +513,8 @@ export class SortedSet extends Collection {
     let at = leafStart | 0;
     let count = 0;
     for (; at < leafEnd && view.getFloat64(at, true) < score; count++) {
-      const length = lengthAt(octets, (at + HEAD_BYTES) | 0);
-      at = (at + HEAD_BYTES + lengthBytes(length) + length) | 0;
+      const length = lengthAt(octets, (at + MEMBER_HEAD_BYTES) | 0);
+      at = (at + MEMBER_HEAD_BYTES + lengthBytes(length) + length) | 0;
     }
     this.end = at - leafStart;
     return count;
@@ -516,7 +531,7 @@ export class SortedSet extends Collection {
     tree.seekRank(rank);
     const { leaf, leafCount } = tree;
     const used = parts.used(leaf);
-    if (used <= PART_BYTES_MAX || leafCount < 2) return;
+    if (used <= SORTED_PART_BYTES_MAX || leafCount < 2) return;
     const keptBytes = isHighest ? used : used * (tree.keyEnd === Infinity ? KEPT_SHARE_LAST : 0.5);
     let kept = 0;
     this.enter();
@@ -531,15 +546,15 @@ export class SortedSet extends Collection {
     parts.move(leaf, cut, next, 0, used - cut);
     this.#moveInIndex(next, 0, leaf);
     tree.insertAfter(next, leafCount - kept, score);
-    if (used - cut > PART_BYTES_MAX) this.#split(rank + kept, false);
-    if (cut > PART_BYTES_MAX) this.#split(rank, false);
+    if (used - cut > SORTED_PART_BYTES_MAX) this.#split(rank + kept, false);
+    if (cut > SORTED_PART_BYTES_MAX) this.#split(rank, false);
   }
 
   /** The members of a leaf from `at` on were in another part. */
   #moveInIndex(leaf: number, at: number, other: number): void {
     const count = this.#noteHashes(leaf, at);
     for (let member = 0; member < count; member++) {
-      this.#index.replace(this.#hashes[member], other, leaf);
+      this.index.replace(this.#hashes[member], other, leaf);
     }
   }
 

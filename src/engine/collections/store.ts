@@ -29,6 +29,8 @@ export class CollectionStore {
   readonly limits: CollectionLimits = { ...COLLECTION_LIMITS };
   /** The record of the collection that is being edited: the cleaner may move it. 0: none. */
   editedRef = 0;
+  /** See `Collection.pass`. */
+  passes = 0;
   readonly records: RecordObserver | undefined;
 
   constructor(

@@ -54,7 +54,7 @@ class Block {
 
 export class LongReply {
   /** What comes next is written here. */
-  readonly out = OutputBuffer.borrowing(0);
+  readonly out = OutputBuffer.borrowing(0, 2 * PART_BYTES);
   /** What comes first, such as the number of elements: to be written at any time. */
   readonly head = new OutputBuffer(32);
   /** The error that it is instead. */
@@ -67,10 +67,11 @@ export class LongReply {
     this.out.reserve(2 * PART_BYTES);
   }
 
-  /** Makes it as new, once it has ended and nobody can write to it any more. */
+  /** Makes it as new, once nobody can write to it any more. */
   reset(): void {
+    this.#empty();
     this.failure = undefined;
-    this.#bytesBefore = this.head.length = this.out.length = 0;
+    this.#bytesBefore = this.head.length = 0;
     this.out.reserve(2 * PART_BYTES);
   }
 
@@ -100,7 +101,7 @@ export class LongReply {
     const block = this.#blocks.at(0);
     if (block === undefined) {
       to.append(this.out.bytes, 0, this.out.length);
-      this.end();
+      this.#empty();
       return true;
     }
     if (!block.moveTo(to)) {
@@ -110,8 +111,13 @@ export class LongReply {
     return false;
   }
 
-  /** Nobody wants what is left of it. */
+  /** Nobody wants what is left of it, and it is not used again. */
   end(): void {
+    this.#empty();
+    this.out.giveBack();
+  }
+
+  #empty(): void {
     while (this.#blocks.length > 0) this.#blocks.pop()?.end();
     this.out.clear();
   }

@@ -17,7 +17,7 @@ export class Maker {
   /** Whether no more is to come. */
   isWhole = false;
   /** Has the pieces, one after the other, until all of them are taken. */
-  readonly journal = new Journal(OutputBuffer.borrowing(0));
+  readonly journal = new Journal(OutputBuffer.borrowing(0, BORROWED_BYTES));
   /** Where each piece begins, and the last one ends. */
   #bounds = [0];
   #taken = 0;
@@ -27,10 +27,12 @@ export class Maker {
     this.journal.out.reserve(BORROWED_BYTES);
   }
 
-  /** Makes it as new, after `end`. */
+  /** Makes it as new. */
   reset(): void {
+    this.#forgetPieces();
     this.elements = this.bytes = 0;
     this.isWhole = false;
+    this.journal.out.clear();
     this.journal.out.reserve(BORROWED_BYTES);
     this.reply.reset();
   }
@@ -74,16 +76,19 @@ export class Maker {
     if (this.hasPieces) return;
     out.bytes.copyWithin(0, end, out.length);
     out.length -= end;
-    this.#bounds = [0];
-    this.#taken = 0;
+    this.#forgetPieces();
   }
 
   /** Gives back its memory. */
   end(): void {
+    this.#forgetPieces();
+    this.journal.out.giveBack();
+    this.reply.end();
+  }
+
+  #forgetPieces(): void {
     this.#bounds = [0];
     this.#taken = 0;
-    this.journal.out.clear();
-    this.reply.end();
   }
 
   #uncutBytes(): number {

@@ -25,7 +25,7 @@ import { ERRORS } from './errors.ts';
 import { KeyHolds } from './key-holds.ts';
 import type { LongReply } from './long-reply.ts';
 import { Maker } from './maker.ts';
-import { WorkInSteps, type Work } from './work-in-steps.ts';
+import { atOnce, WorkInSteps, type Work } from './work-in-steps.ts';
 
 /** The most that is stored in the command's own turn. */
 const AT_ONCE_BYTES = 32 * 1024;
@@ -50,6 +50,8 @@ export interface Plan {
   readonly deadlineMs?: number;
   /** Whether the work is done in one turn, since it reads more than `reads`. */
   readonly isAtOnce?: boolean;
+  /** Whether the work is known to take less than a step. */
+  readonly isBrief?: boolean;
   /** Whether it is what is left of the collection that is there. */
   readonly isChange?: boolean;
   make(maker: Maker): Work;
@@ -99,8 +101,15 @@ export class StoresInSteps {
       if (isStored || call.failed) return;
     }
     const maker = this.#spareMaker ?? new Maker();
-    this.#spareMaker?.reset();
     this.#spareMaker = undefined;
+    if (plan.isBrief === true) {
+      atOnce(plan.make(maker));
+      maker.cut();
+      if (maker.reply.failure !== undefined) call.fail(maker.reply.failure);
+      else if (storeAtOnce(maker)) writeReply(call, maker);
+      this.#keep(maker);
+      return;
+    }
     const canHide = this.#beginHiddenKey(call, plan.key);
     const work = new WorkInSteps(this.#node, plan.reads, (reply, self) =>
       this.#make(session, plan, maker, self, reply),
@@ -112,8 +121,13 @@ export class StoresInSteps {
       return;
     }
     if (work.failure === undefined && storeAtOnce(maker)) writeReply(call, maker);
-    maker.end();
-    if (!work.isLong) this.#spareMaker = maker;
+    if (work.isLong) maker.end();
+    else this.#keep(maker);
+  }
+
+  #keep(maker: Maker): void {
+    maker.reset();
+    this.#spareMaker = maker;
   }
 
   /** Whether the client's command has begun to store in an earlier turn. */
@@ -135,7 +149,7 @@ export class StoresInSteps {
   /** Ends where all is made, or it is to be given up, or to begin anew. */
   *#make(session: Session, plan: Plan, maker: Maker, work: WorkInSteps, reply: LongReply): Work {
     yield* this.#makeAll(session, plan, maker, work, reply);
-    reply.end();
+    if (work.isLong) reply.end();
     const making = this.#makings.get(session);
     if (making === undefined) return;
     making.isOver = true;

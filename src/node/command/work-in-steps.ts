@@ -100,7 +100,8 @@ export class WorkInSteps implements LongCommand {
 
   replyMore(out: OutputBuffer): boolean {
     const isLast = this.#reply.more(out);
-    if (isLast && !this.isLong) spareReply = this.#reply;
+    if (isLast && this.isLong) this.#reply.end();
+    else if (isLast) spareReply = this.#reply;
     return isLast;
   }
 

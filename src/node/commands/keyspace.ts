@@ -86,7 +86,9 @@ export class KeyCollector implements LongCommand {
   }
 
   replyMore(out: OutputBuffer): boolean {
-    return this.#reply.more(out);
+    const isLast = this.#reply.more(out);
+    if (isLast) this.#reply.end();
+    return isLast;
   }
 
   end(): void {

@@ -33,22 +33,9 @@ export function ranksOfMembers(set: SortedSet, { least, most }: MemberRange): Ra
 /** How many members come before a bound; with `isAfter`, also if they are the very one. */
 function rankOfBound(set: SortedSet, bound: MemberBound, isAfter: boolean): number {
   if (bound.kind !== 'member') return bound.kind === 'before all' ? 0 : set.count;
-  let low = 0;
-  let high = set.count;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    set.seek(middle);
-    const { octets, nameStart, nameLength } = set;
-    const order = compareBytes(
-      octets,
-      nameStart,
-      nameLength,
-      bound.bytes,
-      bound.start,
-      bound.length,
-    );
-    if (order < 0 || (isAfter && order === 0)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  const { bytes, start, length } = bound;
+  return set.countPassing(() => {
+    const order = compareBytes(set.octets, set.nameStart, set.nameLength, bytes, start, length);
+    return order < 0 || (isAfter && order === 0);
+  });
 }

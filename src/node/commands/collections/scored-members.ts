@@ -1,7 +1,7 @@
 /** Members with scores that a command has put together, beside the engine. */
 import type { Collection } from '../../../engine/index.ts';
 import { writeBulk } from '../../../resp/index.ts';
-import { compareBytes, invariant, OutputBuffer, viewOf, withView } from '../../../runtime/index.ts';
+import { compareBytes, OutputBuffer, viewOf, withView } from '../../../runtime/index.ts';
 import { placesInOrder } from '../../command/sort-in-steps.ts';
 import type { Maker } from '../../command/maker.ts';
 import type { Work } from '../../command/work-in-steps.ts';
@@ -16,38 +16,37 @@ const SCORE = withView(new Uint8Array(8));
  * would bring the collector of garbage.
  */
 const CHUNK_SHIFT = 12;
-const CHUNK_MASK = 2 ** CHUNK_SHIFT - 1;
+const CHUNK_MEMBERS = 2 ** CHUNK_SHIFT;
+const CHUNK_MASK = CHUNK_MEMBERS - 1;
 
 class Chunk {
-  readonly names: OutputBuffer;
+  readonly names = new OutputBuffer(CHUNK_MEMBERS * NAME_BYTES_EXPECTED);
   /** Where each name begins, and the last one ends. */
-  readonly bounds: Int32Array;
-  readonly scores: Float64Array;
-
-  constructor(members: number) {
-    const buffer = new ArrayBuffer(members * 12 + 4);
-    this.names = new OutputBuffer(members * NAME_BYTES_EXPECTED);
-    this.scores = new Float64Array(buffer, 0, members);
-    this.bounds = new Int32Array(buffer, members * 8);
-  }
+  readonly bounds = new Int32Array(CHUNK_MEMBERS + 1);
+  readonly scores = new Float64Array(CHUNK_MEMBERS);
 }
+
+/** The first chunk of the last command that came to its end. */
+let spareChunk: Chunk | undefined;
 
 export class ScoredMembers {
   count = 0;
-  readonly #countMax: number;
   readonly #chunks: Chunk[] = [];
 
-  /** @param countMax how many are added at most */
-  constructor(countMax: number) {
-    this.#countMax = countMax;
+  /** They are not used any more. */
+  end(): void {
+    const first = this.#chunks.at(0);
+    first?.names.clear();
+    spareChunk = first ?? spareChunk;
   }
 
   /** Adds the member that was found last, with this score. */
   add({ octets, nameStart, nameLength }: Collection, score: number): void {
-    const left = this.#countMax - this.count;
-    invariant(left > 0, 'no more members are added than expected');
     const at = this.count++ & CHUNK_MASK;
-    if (at === 0) this.#chunks.push(new Chunk(Math.min(left, 2 ** CHUNK_SHIFT)));
+    if (at === 0) {
+      this.#chunks.push(spareChunk ?? new Chunk());
+      spareChunk = undefined;
+    }
     const { names, bounds, scores } = this.#chunks[this.#chunks.length - 1];
     names.append(octets, nameStart, nameStart + nameLength);
     bounds[at + 1] = names.length;
@@ -68,13 +67,15 @@ export class ScoredMembers {
     writeBulk(out, names.bytes, bounds[at], bounds[at + 1]);
   }
 
-  /** Has them stored as a sorted set. */
+  /** Has them stored as a sorted set, which is fastest in order. */
   *giveTo(maker: Maker): Work {
-    for (let index = 0; index < this.count; index++) {
+    const places = yield* this.inOrder();
+    for (let given = 0; given < this.count; given++) {
+      const index = places[given];
       const { names, bounds, scores } = this.#chunks[index >> CHUNK_SHIFT];
       const at = index & CHUNK_MASK;
       putScored(maker, names.bytes, bounds[at], bounds[at + 1] - bounds[at], scores[at]);
-      if (index % TOGETHER === TOGETHER - 1) yield;
+      if (given % TOGETHER === TOGETHER - 1) yield;
     }
   }
 

@@ -1,5 +1,5 @@
 /** What several sets have in common, together, or one of them alone. */
-import { TYPE, type FieldTable, type SortedSet } from '../../../engine/index.ts';
+import { FieldTable, TYPE, type SortedSet } from '../../../engine/index.ts';
 import { writeInteger, writeSetHeader, type RespVersion } from '../../../resp/index.ts';
 import { latin1, type Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
@@ -25,7 +25,9 @@ function openAll(call: Call, first: number, end: number): Array<FieldTable | und
   const sources = new Sources<FieldTable>();
   for (let key = first; key < end; key++) {
     const isThere = open(call, key, set);
-    sets.push(isThere ? sources.open(set.ref, () => collections.anotherSet()) : undefined);
+    sets.push(
+      isThere ? sources.open(set.ref, (place) => collections.anotherSet(place)) : undefined,
+    );
   }
   return sets;
 }
@@ -36,11 +38,11 @@ function* combine(operation: Operation, sets: Sets, visit: (set: FieldTable) => 
   if (operation === 'inter' && sets.includes(undefined)) return;
   if (operation === 'diff' && sets[0] === undefined) return;
   // The fewer there are to look for, the better.
-  if (operation === 'inter') there.sort((one, other) => one.count - other.count);
+  if (operation === 'inter') putSmallestFirst(there);
   const others = there.slice(1);
   const isWanted: Test =
     operation === 'inter'
-      ? (set) => others.every((other) => hasMemberOf(other, set))
+      ? (set) => isInAll(others, set)
       : operation === 'diff'
         ? yield* isInNone(there[0], others)
         : isNew(there);
@@ -56,14 +58,39 @@ function* combine(operation: Operation, sets: Sets, visit: (set: FieldTable) => 
   }
 }
 
+export function putSmallestFirst(sets: Array<FieldTable | SortedSet>): void {
+  for (let at = 1; at < sets.length; at++) {
+    if (sets[at].count < sets[0].count) [sets[0], sets[at]] = [sets[at], sets[0]];
+  }
+}
+
 /** About the member of a set that was found last. */
 type Test = (set: FieldTable | SortedSet) => boolean;
 
-function hasMemberOf(
-  set: FieldTable | SortedSet,
-  { octets, nameStart, nameLength }: FieldTable | SortedSet,
+/** Whether a set has the member that a walk is at. A sorted set then has its score. */
+export function hasMemberOf(set: FieldTable | SortedSet, walked: FieldTable | SortedSet): boolean {
+  if (set instanceof FieldTable) {
+    if (walked instanceof FieldTable) return set.hasMemberOf(walked);
+  } else if (!(walked instanceof FieldTable)) {
+    return set.findMemberOf(walked);
+  }
+  return set.find(walked.octets, walked.nameStart, walked.nameLength);
+}
+
+export function isInAll(
+  sets: ReadonlyArray<FieldTable | SortedSet>,
+  walked: FieldTable | SortedSet,
 ): boolean {
-  return set.find(octets, nameStart, nameLength);
+  for (let at = 0; at < sets.length; at++) if (!hasMemberOf(sets[at], walked)) return false;
+  return true;
+}
+
+export function isInAny(
+  sets: ReadonlyArray<FieldTable | SortedSet>,
+  walked: FieldTable | SortedSet,
+): boolean {
+  for (let at = 0; at < sets.length; at++) if (hasMemberOf(sets[at], walked)) return true;
+  return false;
 }
 
 function nameOf({ octets, nameStart, nameLength }: FieldTable | SortedSet): string {
@@ -92,7 +119,7 @@ export function* isInNone(
 ): Generator<undefined, Test> {
   const total = others.reduce((sum, { bytes }) => sum + bytes, 0);
   if (others.length <= SETS_SEARCHED || first.bytes * others.length <= total) {
-    return (set) => !others.some((other) => hasMemberOf(other, set));
+    return (set) => !isInAny(others, set);
   }
   const common = new Set<string>();
   for (const other of others) {

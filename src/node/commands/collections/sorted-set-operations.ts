@@ -15,7 +15,14 @@ import { WrongTypeError } from '../../command/wrong-type.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { countedKeys } from './counted-keys.ts';
 import { ScoredMembers } from './scored-members.ts';
-import { isInNone, thereIn } from './set-operations.ts';
+import {
+  hasMemberOf,
+  isInAll,
+  isInAny,
+  isInNone,
+  putSmallestFirst,
+  thereIn,
+} from './set-operations.ts';
 import { eachOf } from './walks.ts';
 import { storeWhole } from './whole.ts';
 import { parseScore } from './scores.ts';
@@ -36,8 +43,8 @@ function openSource(call: Call, index: number, sources: Sources<Source>): Source
   const { arena, collections } = call.engine;
   const type = arena.isCollection(ref) ? collections.typeOf(ref) : undefined;
   if (type !== TYPE.set && type !== TYPE.sortedSet) throw new WrongTypeError();
-  return sources.open(ref, () =>
-    type === TYPE.set ? collections.anotherSet() : collections.anotherSortedSet(),
+  return sources.open(ref, (place) =>
+    type === TYPE.set ? collections.anotherSet(place) : collections.anotherSortedSet(place),
   );
 }
 
@@ -99,7 +106,7 @@ function* combine(
   sources: ReadonlyArray<Source | undefined>,
   options: Options,
 ): Generator<undefined, ScoredMembers> {
-  const members = new ScoredMembers(sources.reduce((sum, source) => sum + (source?.count ?? 0), 0));
+  const members = new ScoredMembers();
   const weighted = sources.map((source, at) => ({ source, weight: options.weights[at] }));
   if (operation === 'union') {
     const there = weighted.filter((each): each is Weighted => each.source !== undefined);
@@ -122,8 +129,7 @@ function* combine(
     return members;
   }
   const addCommon = (): void => {
-    const { octets, nameStart, nameLength } = first;
-    if (!there.every((source) => source.find(octets, nameStart, nameLength))) return;
+    if (!isInAll(there, first)) return;
     let score = finite(weight * scoreOf(first));
     for (const { source = first, weight: factor } of others) {
       score = aggregated(score, finite(factor * scoreOf(source)), options);
@@ -144,18 +150,19 @@ function* unite(members: ScoredMembers, sources: readonly Weighted[], options: O
     yield* uniteMany(members, sources, options);
     return;
   }
-  for (const [at, { source, weight }] of sources.entries()) {
-    const [before, after] = [sources.slice(0, at), sources.slice(at + 1)];
+  const before: Source[] = [];
+  for (const { source, weight } of sources) {
+    const after = sources.slice(before.length + 1);
     yield* eachOf(source, () => {
-      const { octets, nameStart, nameLength } = source;
-      if (before.some((other) => other.source.find(octets, nameStart, nameLength))) return;
+      if (isInAny(before, source)) return;
       let score = finite(weight * scoreOf(source));
       for (const other of after) {
-        if (!other.source.find(octets, nameStart, nameLength)) continue;
+        if (!hasMemberOf(other.source, source)) continue;
         score = aggregated(score, finite(other.weight * scoreOf(other.source)), options);
       }
       members.add(source, score);
     });
+    before.push(source);
   }
 }
 
@@ -230,6 +237,7 @@ function* writeAll({ out }: LongReply, found: Combined, version: RespVersion): W
     members.writeName(out, place);
     if (hasScores) writeDouble(out, members.scoreAt(place), version);
   }
+  members.end();
 }
 
 function store(call: Call, node: NodeParts, operation: Operation): void {
@@ -248,6 +256,7 @@ function* putAll(maker: Maker, found: Combined): Work {
   const members = yield* found.members;
   writeInteger(maker.reply.out, members.count);
   yield* members.giveTo(maker);
+  members.end();
 }
 
 function zintercard(call: Call, node: NodeParts): void {
@@ -280,10 +289,11 @@ function* writeCount(
 ): Work {
   let count = 0;
   if (!sources.includes(undefined)) {
-    const [first, ...others] = thereIn(sources).toSorted((one, other) => one.count - other.count);
+    const there = thereIn(sources);
+    putSmallestFirst(there);
+    const [first, ...others] = there;
     const countCommon = (): boolean => {
-      const { octets, nameStart, nameLength } = first;
-      if (others.every((other) => other.find(octets, nameStart, nameLength))) count++;
+      if (isInAll(others, first)) count++;
       return count < limit;
     };
     yield* eachOf(first, countCommon, others.length + 1);

@@ -10,11 +10,13 @@ export const SETS_SEARCHED = 4;
  */
 export class Sources<Of extends Collection> {
   readonly #byRef = new Map<number, Of[]>();
+  #count = 0;
 
-  open(ref: number, make: () => Of): Of {
+  /** @param make gives a cursor that differs from those of all other places */
+  open(ref: number, make: (place: number) => Of): Of {
     const cursors = this.#byRef.get(ref) ?? [];
     if (cursors.length > SETS_SEARCHED) return cursors[SETS_SEARCHED];
-    const cursor = make();
+    const cursor = make(this.#count++);
     cursor.open(ref);
     this.#byRef.set(ref, [...cursors, cursor]);
     return cursor;

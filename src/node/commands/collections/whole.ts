@@ -189,6 +189,8 @@ export function renameCollection(call: Call, node: NodeParts): boolean {
 
 /** Elements of a dump that are stored between two pauses. */
 const RESTORED_TOGETHER = 128;
+/** Such a dump takes microseconds, and a few milliseconds if it is compressed as far as possible. */
+const BRIEF_DUMP_BYTES = 1024;
 /** Up to this many names are compared with each other, which is faster than a set of them. */
 const COMPARED_MAX = 32;
 const TYPES: Readonly<Record<CollectionName, CollectionType>> = {
@@ -227,6 +229,7 @@ export function restoreCollection(
     type: TYPES[type],
     reads: [],
     deadlineMs,
+    isBrief: call.length(3) <= BRIEF_DUMP_BYTES,
     make: (maker) => putDump(maker, call),
   });
 }
@@ -244,16 +247,23 @@ function* putDump(maker: Maker, call: Call): Work {
     const { type } = restored;
     const step = PARTS_OF_ELEMENTS[type];
     const names = parts.count > COMPARED_MAX * step ? new Set<string>() : undefined;
-    for (let at = 0; at < parts.count && reply.failure === undefined; at += step) {
+    const isReversed = type === 'sorted set' && isDescending(parts);
+    for (let done = 0; done < parts.count && reply.failure === undefined; done += step) {
+      const at = isReversed ? parts.count - step - done : done;
       const isSound =
-        (type === 'list' || isNew(parts, at, step, names)) && putElement(maker, type, parts, at);
+        (type === 'list' || isNew(parts, done, step, names)) && putElement(maker, type, parts, at);
       if (!isSound) reply.failure = BAD_FORMAT;
-      if ((at / step) % RESTORED_TOGETHER === RESTORED_TOGETHER - 1) yield;
+      if ((done / step) % RESTORED_TOGETHER === RESTORED_TOGETHER - 1) yield;
     }
     if (reply.failure === undefined) writeSimpleString(reply.out, 'OK');
   }
   parts.clear();
   spareParts = parts;
+}
+
+/** Redis writes a large sorted set from its highest score down, and it is stored fastest the other way. */
+function isDescending(parts: Parts): boolean {
+  return parts.hasBinaryScores && parts.binaryScoreAt(1) > parts.binaryScoreAt(parts.count - 1);
 }
 
 /** Whether no earlier element has this name. */

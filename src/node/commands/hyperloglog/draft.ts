@@ -4,7 +4,7 @@
  * The same registers have many sparse encodings. Runs are split and joined by the rules of Redis, so the
  * same commands give the same bytes.
  */
-import { copyBytes } from '../../../runtime/index.ts';
+import { copyBytes, viewOf } from '../../../runtime/index.ts';
 import {
   DENSE,
   DENSE_BYTES,
@@ -64,8 +64,12 @@ export class Draft {
 
   /** @param registers one in each byte, none lower than the draft's */
   raiseAll(registers: Uint8Array): void {
-    for (let index = 0; index < REGISTERS && !this.#isDense; index++) {
-      if (registers[index] > 0) this.raise(index, registers[index]);
+    const words = viewOf(registers);
+    for (let index = 0; index < REGISTERS; index++) {
+      // Most registers of a sparse one are empty, and are skipped four at a time.
+      if ((index & 3) === 0 && words.getInt32(index, true) === 0) index += 3;
+      else if (this.#isDense) break;
+      else if (registers[index] > 0) this.raise(index, registers[index]);
     }
     if (this.#isDense) this.setDense(registers);
   }

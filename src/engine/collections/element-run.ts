@@ -1,0 +1,102 @@
+/** Consecutive `PUT`s of a journal as a table, so that they can be stored together. See `loaders.ts`. */
+import { haveSameBytes } from '../../runtime/index.ts';
+import type { KeyHash } from '../hash.ts';
+import type { JournalReader } from './journal.ts';
+import { tagOf } from './packed-fields.ts';
+
+const COUNT_MAX = 4096;
+/** Up to this many hashes are sorted by insertion, and more by their bytes. */
+const INSERTED_MAX = 48;
+const BYTE_VALUES = 256;
+
+export class ElementRun {
+  bytes: Uint8Array = new Uint8Array(0);
+  count = 0;
+  /** By element. Its value follows its name. */
+  readonly starts = new Int32Array(COUNT_MAX);
+  readonly nameLengths = new Int32Array(COUNT_MAX);
+  readonly valueLengths = new Int32Array(COUNT_MAX);
+  /** By element, after `sortByHash`. */
+  readonly hashes = new Uint32Array(COUNT_MAX);
+  /** The elements in the order in which they came, or after `sortByHash` in that order. */
+  readonly order = new Int32Array(COUNT_MAX);
+  /** By element, for a loader's own use. */
+  readonly notes = new Int32Array(COUNT_MAX);
+  readonly #byByte = new Int32Array(BYTE_VALUES);
+
+  /** Reads the `PUT` that the reader is at, and those that follow. */
+  read(reader: JournalReader, bytes: Uint8Array): void {
+    let count = 0;
+    do {
+      this.starts[count] = reader.nameStart;
+      this.nameLengths[count] = reader.nameLength;
+      this.valueLengths[count] = reader.valueLength;
+      this.order[count] = count;
+    } while (++count < COUNT_MAX && reader.nextIfPut());
+    this.bytes = bytes;
+    this.count = count;
+  }
+
+  /** Overwrites `notes`. */
+  hasEqualNames(): boolean {
+    const { bytes, starts, nameLengths, count, notes: earlier } = this;
+    const lastOfTag = this.#byByte;
+    for (let element = 0; element < count; element++) {
+      this.hashes[element] = tagOf(bytes, starts[element], nameLengths[element]);
+      lastOfTag[this.hashes[element]] = -1;
+    }
+    for (let element = 0; element < count; element++) {
+      const tag = this.hashes[element];
+      const length = nameLengths[element];
+      for (let other = lastOfTag[tag]; other !== -1; other = earlier[other]) {
+        if (nameLengths[other] !== length) continue;
+        if (haveSameBytes(bytes, starts[element], bytes, starts[other], length)) return true;
+      }
+      earlier[element] = lastOfTag[tag];
+      lastOfTag[tag] = element;
+    }
+    return false;
+  }
+
+  /** Returns whether all hashes differ. Overwrites `notes`. */
+  sortByHash(hash: KeyHash): boolean {
+    const { bytes, starts, nameLengths, count, hashes, order, notes } = this;
+    for (let element = 0; element < count; element++) {
+      hashes[element] = hash.of(bytes, starts[element], nameLengths[element]);
+    }
+    if (count <= INSERTED_MAX) {
+      this.#sortByInsertion();
+    } else {
+      for (let shift = 0; shift < 32; shift += 16) {
+        this.#sortByByte(order, notes, shift);
+        this.#sortByByte(notes, order, shift + 8);
+      }
+    }
+    for (let at = 1; at < count; at++) {
+      if (hashes[order[at]] === hashes[order[at - 1]]) return false;
+    }
+    return true;
+  }
+
+  #sortByInsertion(): void {
+    const { count, hashes, order } = this;
+    for (let element = 1; element < count; element++) {
+      let at = element;
+      for (; at > 0 && hashes[order[at - 1]] > hashes[element]; at--) order[at] = order[at - 1];
+      order[at] = element;
+    }
+  }
+
+  /** One pass of a radix sort. */
+  #sortByByte(from: Int32Array, to: Int32Array, shift: number): void {
+    const { count, hashes } = this;
+    const places = this.#byByte.fill(0);
+    for (let element = 0; element < count; element++) places[(hashes[element] >>> shift) & 0xff]++;
+    for (let byte = 0, place = 0; byte < BYTE_VALUES; byte++) {
+      const size = places[byte];
+      places[byte] = place;
+      place += size;
+    }
+    for (let at = 0; at < count; at++) to[places[(hashes[from[at]] >>> shift) & 0xff]++] = from[at];
+  }
+}
