@@ -2,7 +2,7 @@
  * The 64-bit checksum at the end of what `DUMP` gives: polynomial 0xad93d23594c935a9, bits reflected,
  * as Redis has it. Of "123456789" it is e9c6d914c4b8d9ca.
  */
-import { viewOf } from '../runtime/index.ts';
+import { carriedView, viewOf } from '../runtime/index.ts';
 
 const POLYNOMIAL_REFLECTED = 0x95ac_9329_ac4b_c9b5n;
 
@@ -35,6 +35,8 @@ function sumOf(table: Int32Array, word: number, first: number): number {
 
 /** The low and the high half of the running checksum. */
 const sum = new Int32Array(2);
+/** Converts between the halves and a big integer. */
+const whole = new DataView(new ArrayBuffer(8));
 
 function add(view: DataView, start: number, end: number): void {
   let low = sum[0];
@@ -61,10 +63,13 @@ function add(view: DataView, start: number, end: number): void {
  * @param before that of the bytes which came before them
  */
 export function crc64(bytes: Uint8Array, start: number, end: number, before = 0n): bigint {
-  sum[0] = Number(BigInt.asIntN(32, before));
-  sum[1] = Number(BigInt.asIntN(32, before >> 32n));
-  add(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), start, end);
-  return (BigInt(sum[1] >>> 0) << 32n) | BigInt(sum[0] >>> 0);
+  whole.setBigUint64(0, before, true);
+  sum[0] = whole.getInt32(0, true);
+  sum[1] = whole.getInt32(4, true);
+  add(carriedView(bytes) ?? new DataView(bytes.buffer, bytes.byteOffset, bytes.length), start, end);
+  whole.setInt32(0, sum[0], true);
+  whole.setInt32(4, sum[1], true);
+  return whole.getBigUint64(0, true);
 }
 
 /** Whether the eight bytes after `bytes[start, end)` are its checksum. */

@@ -70,14 +70,18 @@ export class RdbWriter {
       out.bytes[out.length++] = length;
       return;
     }
-    const view = Buffer.from(out.bytes.buffer, out.bytes.byteOffset, out.bytes.length);
-    if (length < 2 ** 14) out.length = view.writeUInt16BE(LENGTH_14 | length, out.length);
-    else if (length < 2 ** 32) {
-      view[out.length] = LENGTH_32;
-      out.length = view.writeUInt32BE(length, out.length + 1);
+    const view = viewOf(out.bytes);
+    if (length < 2 ** 14) {
+      view.setUint16(out.length, LENGTH_14 | length);
+      out.length += 2;
+    } else if (length < 2 ** 32) {
+      view.setUint8(out.length, LENGTH_32);
+      view.setUint32(out.length + 1, length);
+      out.length += 5;
     } else {
-      view[out.length] = LENGTH_64;
-      out.length = view.writeBigUInt64BE(BigInt(length), out.length + 1);
+      view.setUint8(out.length, LENGTH_64);
+      view.setBigUint64(out.length + 1, BigInt(length));
+      out.length += LENGTH_BYTES_MAX;
     }
   }
 
@@ -126,9 +130,10 @@ export class RdbWriter {
   }
 
   double(value: number): void {
-    const bytes = Buffer.alloc(8);
-    bytes.writeDoubleLE(value);
-    this.#out.append(bytes);
+    const out = this.#out;
+    out.reserve(8);
+    viewOf(out.bytes).setFloat64(out.length, value, true);
+    out.length += 8;
   }
 }
 
@@ -163,13 +168,13 @@ export class DumpWriter extends RdbWriter {
 
   /** Writes what every dump ends with. */
   finish(): void {
-    const footer = Buffer.alloc(FOOTER_BYTES);
-    footer.writeUInt16LE(this.#version);
     const out = this.#out;
-    out.append(footer, 0, VERSION_BYTES);
+    out.reserve(FOOTER_BYTES);
+    viewOf(out.bytes).setUint16(out.length, this.#version, true);
+    out.length += VERSION_BYTES;
     this.pause();
-    footer.writeBigUInt64LE(this.#sum);
-    out.append(footer, 0, FOOTER_BYTES - VERSION_BYTES);
+    viewOf(out.bytes).setBigUint64(out.length, this.#sum, true);
+    out.length += FOOTER_BYTES - VERSION_BYTES;
     this.bytes += FOOTER_BYTES - VERSION_BYTES;
   }
 
@@ -265,9 +270,14 @@ export function readDump(
   return { kind: reader.isTooLong ? 'too long' : 'unknown' };
 }
 
-/** Dumps the string `bytes[start, end)`. */
-export function dumpString(bytes: Uint8Array, start: number, end: number): Buffer {
-  const writer = new DumpWriter('string');
+/** Dumps the string `bytes[start, end)`, into `out` if that is given. It must be empty. */
+export function dumpString(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  out?: OutputBuffer,
+): Buffer {
+  const writer = new DumpWriter('string', out);
   writer.string(bytes, start, end);
   return writer.end();
 }

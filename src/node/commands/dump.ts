@@ -1,6 +1,7 @@
 /** `DUMP` and `RESTORE`: a value in the format of Redis, to be kept elsewhere or moved. */
 import { collectionIn, dumpString, readDump } from '../../rdb/index.ts';
 import { writeBulk } from '../../resp/index.ts';
+import { OutputBuffer } from '../../runtime/index.ts';
 import type { Call } from '../command/call.ts';
 import { replyDump, restoreCollection, whyNotRestored } from './collections/whole.ts';
 import { restoreStream } from './streams/dumps.ts';
@@ -10,6 +11,7 @@ import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 const FREQUENCY_MAX = 255;
 const OPTIONS = ['replace', 'absttl', 'idletime', 'freq'] as const;
+const dumped = OutputBuffer.borrowing(1024);
 
 function dump(call: Call, node: NodeParts): void {
   const ref = call.read(1);
@@ -23,7 +25,9 @@ function dump(call: Call, node: NodeParts): void {
     return;
   }
   const start = arena.valueStart(ref);
-  writeBulk(call.out, dumpString(arena.octets(ref), start, start + arena.valueLength(ref)));
+  dumped.length = 0;
+  writeBulk(call.out, dumpString(arena.octets(ref), start, start + arena.valueLength(ref), dumped));
+  dumped.clear();
 }
 
 interface RestoreOptions {

@@ -61,11 +61,14 @@ export function parseExtended(text: string): Extended | undefined {
   return isOutOfRange ? undefined : value;
 }
 
+const POWERS_OF_TEN = Array.from({ length: 32 }, (_, power) => 10n ** BigInt(power));
+const powerOfTen = (power: number): bigint => POWERS_OF_TEN.at(power) ?? 10n ** BigInt(power);
+
 function fromDecimal(digits: bigint, power: number, digitCount: number): Extended {
   if (power + digitCount > DECIMAL_EXPONENT_MAX) return INFINITY;
   if (power < DECIMAL_EXPONENT_MIN) return round(0n, 0, false);
-  if (power >= 0) return round(digits * 10n ** BigInt(power), 0, false);
-  const divisor = 10n ** BigInt(-power);
+  if (power >= 0) return round(digits * powerOfTen(power), 0, false);
+  const divisor = powerOfTen(-power);
   const shift = Math.max(0, MANTISSA_BITS + 2 + bitLength(divisor) - bitLength(digits));
   const scaled = digits << BigInt(shift);
   return round(scaled / divisor, -shift, scaled % divisor !== 0n);
@@ -107,7 +110,9 @@ export function formatExtended(value: Extended): string {
     .toString()
     .padStart(FRACTION_DIGITS + 1, '0');
   const point = digits.length - FRACTION_DIGITS;
-  const fraction = digits.slice(point).replace(/0+$/, '');
+  let end = digits.length;
+  while (end > point && digits[end - 1] === '0') end--;
+  const fraction = digits.slice(point, end);
   const text = fraction === '' ? digits.slice(0, point) : `${digits.slice(0, point)}.${fraction}`;
   return units < 0n ? `-${text}` : text;
 }
@@ -146,6 +151,13 @@ function abs(value: bigint): bigint {
 
 function bitLength(value: bigint): number {
   if (value === 0n) return 0;
+  const near = Math.abs(Number(value));
+  if (near < 2 ** 53)
+    return near < 2 ** 32 ? 32 - Math.clz32(near) : 64 - Math.clz32(near / 2 ** 32);
+  if (near < Infinity) {
+    const shift = Math.floor(Math.log2(near)) - 8;
+    return shift + 32 - Math.clz32(Number(abs(value) >> BigInt(shift)));
+  }
   const digits = abs(value).toString(16);
   return digits.length * 4 + 28 - Math.clz32(Number.parseInt(digits[0], 16));
 }

@@ -38,8 +38,11 @@ export class Draft {
   /** What replaces a run: at most two long runs and a value. */
   readonly #runs = new Uint8Array(5);
   #runsBytes = 0;
+  /** Where a run begins, and its first register. A search for a register beyond that run starts there. */
+  #knownAt = HEADER_BYTES;
+  #knownFirst = 0;
 
-  get #isDense(): boolean {
+  #isDense(): boolean {
     return this.bytes[ENCODING_AT] === DENSE;
   }
 
@@ -47,12 +50,14 @@ export class Draft {
     this.isCorrupt = length > BYTES_MAX;
     this.length = Math.min(length, BYTES_MAX);
     copyBytes(source, start, this.bytes, 0, this.length);
+    this.#knownAt = HEADER_BYTES;
+    this.#knownFirst = 0;
   }
 
   /** Returns whether the register was lower. */
   raise(index: number, rank: number): boolean {
     if (this.isCorrupt) return false;
-    if (!this.#isDense) {
+    if (!this.#isDense()) {
       const isRaised = rank > SPARSE_RANK_MAX ? undefined : this.#raiseSparse(index, rank);
       if (isRaised !== undefined) return isRaised;
       const registers = new Uint8Array(REGISTERS);
@@ -68,10 +73,10 @@ export class Draft {
     for (let index = 0; index < REGISTERS; index++) {
       // Most registers of a sparse one are empty, and are skipped four at a time.
       if ((index & 3) === 0 && words.getInt32(index, true) === 0) index += 3;
-      else if (this.#isDense) break;
+      else if (this.#isDense()) break;
       else if (registers[index] > 0) this.raise(index, registers[index]);
     }
-    if (this.#isDense) this.setDense(registers);
+    if (this.#isDense()) this.setDense(registers);
   }
 
   /** @param registers one in each byte */
@@ -79,27 +84,32 @@ export class Draft {
     const { bytes } = this;
     this.length = DENSE_BYTES;
     bytes[ENCODING_AT] = DENSE;
-    for (let index = 0, at = HEADER_BYTES; index < REGISTERS; index += 4) {
-      const low = registers[index] | (registers[index + 1] << 6);
-      const four = low | (registers[index + 2] << 12) | (registers[index + 3] << 18);
-      bytes[at++] = four;
-      bytes[at++] = four >> 8;
-      bytes[at++] = four >> 16;
+    const [from, to] = [viewOf(registers), viewOf(bytes)];
+    // Each word has three bytes of registers, and a fourth that the next overwrites.
+    for (let index = 0, at = HEADER_BYTES; index < REGISTERS; index += 4, at += 3) {
+      const four = from.getInt32(index, true);
+      const low = (four & 0x3f) | ((four >>> 2) & 0xfc0);
+      to.setInt32(at, low | ((four >>> 4) & 0x3_f000) | ((four >>> 6) & 0xfc_0000), true);
     }
   }
 
   /** Undefined: the value would become too long, and is unchanged. */
   #raiseSparse(index: number, rank: number): boolean | undefined {
     const { bytes, length } = this;
-    let at = HEADER_BYTES;
+    const resumes = this.#knownFirst + runLength(bytes, this.#knownAt) <= index;
+    let at = resumes ? this.#knownAt : HEADER_BYTES;
     let previous = at;
+    let previousFirst = resumes ? this.#knownFirst : 0;
     /** The first register after the run at `at`. */
-    let next = runLength(bytes, at);
+    let next = previousFirst + runLength(bytes, at);
     while (at < length && next <= index) {
       previous = at;
+      previousFirst = next - runLength(bytes, at);
       at += runBytes(bytes[at]);
       next += runLength(bytes, at);
     }
+    this.#knownAt = previous;
+    this.#knownFirst = previousFirst;
     const end = at + runBytes(bytes[at]);
     this.isCorrupt = !(end <= length);
     const value = runValue(bytes[at]);
