@@ -160,7 +160,8 @@ export class PendingReads {
   }
 }
 
-function keyOfCommand(command: SessionCommand): string {
+/** The same for all attempts to propose a command. */
+export function keyOfCommand(command: SessionCommand): string {
   return command.kind === 'open' ? `open ${command.nonce}` : `${command.session} ${command.serial}`;
 }
 

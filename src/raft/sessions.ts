@@ -91,7 +91,7 @@ export function encodeCommand(command: SessionCommand): Uint8Array {
 }
 
 /** @throws {InvariantError} on bytes that `encodeCommand` does not make. */
-function decodeCommand(bytes: Uint8Array): SessionCommand {
+export function decodeCommand(bytes: Uint8Array): SessionCommand {
   const reader = new ByteReader(bytes);
   const kind = reader.uint8();
   if (kind === OPEN) return { kind: 'open', nonce: reader.uint53() };

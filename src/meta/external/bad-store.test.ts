@@ -63,6 +63,20 @@ test.each([1, 2, 3])('a leader stays while metadata change all the time (seed %i
   expect(world.leader.raftStatus().term).toBe(term);
 });
 
+test('a long commit to a slow store is written once, and does not hold up those that follow', () => {
+  const { world } = served();
+  world.etcdPace.delayMsMax = 60;
+  const nowMs = (): number => world.simulation.queue.nowUs / 1000;
+  const timeOf = (changes: typeof commit.changes): number => {
+    const startMs = nowMs();
+    expect(world.commit({ compares: [], changes }).kind).toBe('committed');
+    return nowMs() - startMs;
+  };
+  // Longer than the time after which a proposal is repeated.
+  expect(timeOf([put('test/long', 'x'.repeat(1_500_000))])).toBeGreaterThan(1000);
+  expect(timeOf(commit.changes)).toBeLessThan(300);
+});
+
 test.each([
   ['before', false],
   ['after', true],

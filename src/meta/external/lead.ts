@@ -6,6 +6,8 @@
  */
 import { encodeConfiguration, initialConfiguration } from '../../raft/configuration.ts';
 import type { Index, PeerId, Term } from '../../raft/index.ts';
+import { keyOfCommand } from '../../raft/peer-requests.ts';
+import { decodeCommand } from '../../raft/sessions.ts';
 import { waitFor, type Steps } from '../../raft/steps.ts';
 import type { Address } from '../../runtime/index.ts';
 import { SIGN_MS } from './canvass.ts';
@@ -42,6 +44,8 @@ export class Lead {
   readonly #writer: LogWriter;
   readonly #snapshots: SnapshotWriter;
   readonly #looks: Rounds<Look>;
+  /** Who waits for each command that is not written yet. */
+  readonly #unwritten = new Map<string, Array<(outcome: AppendOutcome) => void>>();
   /** When the last look began that has shown that this peer leads. */
   #seenAtUs: number;
   /** What the last one took. */
@@ -104,8 +108,19 @@ export class Lead {
     return nowUsOf(this.#host) - this.#seenAtUs < patienceUs;
   }
 
+  /**
+   * A command that is proposed again shares the write of the earlier attempt. Otherwise one that takes
+   * longer than an attempt would fill the queue with its copies, ahead of any failover.
+   */
   append(command: Uint8Array, done: (outcome: AppendOutcome) => void): void {
-    this.#writer.append([{ kind: 'data', bytes: command }], done);
+    const key = keyOfCommand(decodeCommand(command));
+    const waiting = this.#unwritten.get(key) ?? [];
+    if (waiting.push(done) > 1) return;
+    this.#unwritten.set(key, waiting);
+    this.#writer.append([{ kind: 'data', bytes: command }], (outcome) => {
+      this.#unwritten.delete(key);
+      for (const tell of waiting) tell(outcome);
+    });
   }
 
   takeSnapshot(): void {
