@@ -3,8 +3,8 @@
  *
  * - A change is answered once all live nodes have it, so the client can call its functions anywhere.
  *   A node that does not confirm within `CONFIRM_MS` is not waited for.
- * - Tenants take turns, with one change at a time and a pause that grows with its size. So no tenant can
- *   keep the leader from its heartbeats.
+ * - Tenants take turns, with one change at a time and a pause that grows with its size, and with the time
+ *   that its commit took. So no tenant can keep the leader from its heartbeats, or fill a slow store's queue.
  */
 import {
   bytesOfLibraries,
@@ -43,6 +43,10 @@ const CONFIRM_POLL_MS = 5;
 /** What may be written to the store, and sent to all nodes together. */
 const STORED_BYTES_PER_MS = 2 * 1024;
 const SENT_BYTES_PER_MS = 32 * 1024;
+/** Changes keep the store busy for a third of the time at most. */
+const PAUSE_PER_COMMIT = 2;
+/** One that took longer has waited for an outage to end. */
+const COMMIT_MS_MAX = 5000;
 const WAITING_MAX = 256;
 
 const answered = (isStored: boolean): RpcOutcome => ({
@@ -123,17 +127,20 @@ export class FunctionChanges {
     change.restsOn(key, METADATA_KEYS.tenant(record.tenant));
     if (record.libraries.length === 0) change.delete(key);
     else change.put(key, record);
+    const begunAtUs = runtime.clock.monotonicUs();
+    let commitMs = 0;
     const finish = (outcome: RpcOutcome): void => {
       this.#answer(waiting, outcome);
       const sentBytes = record.bytes * state.nodes.size;
       const pauseMs = record.bytes / STORED_BYTES_PER_MS + sentBytes / SENT_BYTES_PER_MS;
-      runtime.timers.after(pauseMs, () => {
+      runtime.timers.after(Math.max(pauseMs, PAUSE_PER_COMMIT * commitMs), () => {
         this.#isBusy = false;
         this.#goOn();
       });
     };
     this.#isBusy = true;
     this.#commits.commit(change, (outcome) => {
+      commitMs = Math.min(COMMIT_MS_MAX, (runtime.clock.monotonicUs() - begunAtUs) / 1000);
       if (outcome === 'committed') this.#whenConfirmed(() => finish(answered(true)));
       else if (outcome === 'conflict') finish(answered(false));
       else finish(failed('ERR_CACHECTL_TIMEOUT', 'no quorum of meta peers confirmed the change'));

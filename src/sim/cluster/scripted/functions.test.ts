@@ -1,0 +1,71 @@
+/** Function libraries while the meta peer is down or slow, and after a restore. */
+import { expect, test } from 'vitest';
+import { NODES, ScriptedCluster } from './test-support.ts';
+
+const NOT_FOUND = 'ERR Function not found';
+
+const loading = (name: string, result: number): string[] => [
+  ...['FUNCTION', 'LOAD', 'REPLACE'],
+  `#!lua name=${name}\nredis.register_function('${name}', function() return ${result} end)`,
+];
+
+class Run extends ScriptedCluster {
+  ask(host: string, request: readonly string[]): string {
+    const client = this.connect(host);
+    client.send(request);
+    this.until(() => client.replies.length > 0);
+    return client.replies[0];
+  }
+
+  /** The distinct results of a function on all nodes and the proxy. */
+  results(name: string, hosts = [...NODES, 'x1']): string[] {
+    return [...new Set(hosts.map((host) => this.ask(host, ['FCALL', name, '0'])))];
+  }
+}
+
+test('without a meta leader functions run, and a node that joins later gets them', () => {
+  const run = new Run({ metaPeers: ['m1'] });
+  run.ask('x1', loading('f', 1));
+  run.process('m1').kill();
+  expect(run.ask('x1', loading('f', 2))).toMatch(/^ERR the meta leader did not confirm/);
+  // As an application does at its start.
+  expect(run.ask('x1', loading('f', 1))).toBe('f');
+  expect(run.results('f')).toEqual(['1']);
+  run.process('m1').start();
+  run.addNode('n4');
+  run.run(4000);
+  expect(run.results('f', [...NODES, 'n4', 'x1'])).toEqual(['1']);
+});
+
+test('running nodes return to the libraries of a restored snapshot', () => {
+  const run = new Run({ metaPeers: ['m1'] });
+  run.ask('x1', loading('f', 1));
+  const snapshot = run.snapshot();
+  run.ask('x1', loading('f', 2));
+  run.ask('x1', loading('g', 2));
+  run.restore(snapshot);
+  run.run(10_000);
+  expect([run.results('f'), run.results('g')]).toEqual([['1'], [NOT_FOUND]]);
+  expect(run.ask('n1', loading('g', 3))).toBe('g');
+  expect(run.results('g')).toEqual(['3']);
+});
+
+test('a tenant that keeps changing its libraries leaves a slow store mostly to others', () => {
+  const syncMs = 100;
+  let syncs = 0;
+  let isSlow = false;
+  const run = new Run({
+    metaPeers: ['m1'],
+    decideDisk: (_process, { kind }) => {
+      const isSlowSync = isSlow && kind === 'sync';
+      syncs += Number(isSlowSync);
+      return { delayUs: isSlowSync ? syncMs * 1000 : 100 };
+    },
+  });
+  isSlow = true;
+  const client = run.connect('x1');
+  client.send(...Array.from({ length: 12 }, (_, at) => loading('f', at)));
+  const tookMs = run.until(() => client.replies.length === 12);
+  expect(new Set(client.replies)).toEqual(new Set(['f']));
+  expect(syncs * syncMs).toBeLessThan(tookMs / 2);
+});
