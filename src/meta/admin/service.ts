@@ -362,7 +362,10 @@ export class AdminService {
     const peers = this.#host.peers();
     const answered = peers.filter(({ isReachable }) => isReachable).map(({ name }) => name);
     const silent = peers.filter(({ isReachable }) => !isReachable).map(({ name }) => name);
-    const words = `no majority of the meta peers answered, and ${what}: ${namesOr(answered)} answered, ${namesOr(silent)} did not`;
+    const words =
+      silent.length === 0 && maybeApplied
+        ? `${what}, although all meta peers answered: it may still be applied`
+        : `no majority of the meta peers answered, and ${what}: ${namesOr(answered)} answered, ${namesOr(silent)} did not`;
     return new CachectlError('ERR_CACHECTL_NO_QUORUM', words, {
       details: { answered, silent, maybeApplied },
     });
