@@ -4,7 +4,7 @@ import { bytesOf, itemsOf } from './link.ts';
 import type { Server } from './server.ts';
 
 export function libraryName(code: Buffer): string {
-  return /^#!.*?\bname=(\S+)/.exec(code.toString('latin1', 0, 1024))?.[1] ?? '';
+  return /^#!.*?\bname=(\S+)/i.exec(code.toString('latin1', 0, 1024))?.[1] ?? '';
 }
 
 /** None for a server without functions; the error if it does not let them be listed. */
