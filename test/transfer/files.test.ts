@@ -108,6 +108,9 @@ describe.skipIf(redisServerIsMissing())('files', () => {
       ['SPOP', 'set:5'],
       ['XADD', 'stream:50', '*', 'event', 1],
       ['XREADGROUP', 'GROUP', 'workers', 'second', 'STREAMS', 'stream:50', '>'],
+      ['XADD', 'stream:50', '*', 'event', 2],
+      ['XAUTOCLAIM', 'stream:50', 'workers', 'third', 0, 0],
+      ['XADD', 'stream:50', '*', 'event', 3],
       ['EVAL', "redis.call('INCR', 'a') redis.call('SELECT', 2) redis.call('INCR', 'b')", 0],
       ['MULTI'],
       ['SET', 'renewed', 1, 'PX', 1],
@@ -117,6 +120,9 @@ describe.skipIf(redisServerIsMissing())('files', () => {
     const contents = await contentsOf(redis.port);
     expect(await run(['import', home], at(node))).toMatchObject({ exit: 0 });
     expect(await contentsOf(node.port)).toEqual(contents);
+    using copy = clientOf(node.port);
+    const [groups, copied] = [client, copy].map(async (it) => it.xinfo('GROUPS', 'stream:50'));
+    expect(await copied).toEqual(await groups);
 
     await client.save();
     expect(() => openInput(home, new DisposableStack())).toThrow('both an AOF and an RDB file');

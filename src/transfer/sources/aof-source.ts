@@ -11,6 +11,7 @@ import { Link, type Server } from '../servers/index.ts';
 import { ServerWriter } from '../sinks/index.ts';
 import { keyText, NO_DATABASE, Tally } from '../tally.ts';
 import { aofCommands, isAofStart } from './aof-commands.ts';
+import { requestFor } from './aof-streams.ts';
 import { RdbSource, type NamedFile } from './rdb-source.ts';
 import { startScratchNode } from './scratch-node.ts';
 import { ServerSource } from './server-source.ts';
@@ -92,7 +93,7 @@ async function replay(
   for (let batch: Buffer[][] = []; ;) {
     const { done, value } = commands.next();
     if (!done) {
-      encodeRequest(link.out, value);
+      encodeRequest(link.out, requestFor(value));
       if (batch.push(value) < BATCH_COMMANDS && link.out.length < BATCH_BYTES) continue;
     }
     const replies = batch.length === 0 ? [] : await link.exchange(batch.length);

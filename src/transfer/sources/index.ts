@@ -2,7 +2,7 @@
  * What keys are read from.
  *
  * Reading order: `rdb-source.ts`, `server-source.ts` with `source-guard.ts`, and `aof-source.ts` with
- * `aof-commands.ts` and `scratch-node.ts`.
+ * `aof-commands.ts`, `aof-streams.ts` and `scratch-node.ts`.
  */
 export { openFiles } from './aof-source.ts';
 export type { NamedFile } from './rdb-source.ts';

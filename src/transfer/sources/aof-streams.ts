@@ -1,0 +1,26 @@
+/**
+ * Redis 7.0 logs `XREADGROUP` as one `XCLAIM … LASTID` for each entry. That moves the group on, but does
+ * not count the entry as read, so a literal replay leaves `entries-read` and the lag of the group wrong.
+ */
+
+/** `XCLAIM key group consumer 0 id TIME ms RETRYCOUNT count FORCE JUSTID LASTID id` */
+const CLAIM = { length: 14, id: 5, lastId: 13 } as const;
+
+/** A real claim of the entry that was delivered last looks the same, but does not move the group. */
+const READ_AND_CLAIM = `
+local key, name, consumer, id = KEYS[1], ARGV[1], ARGV[2], ARGV[4]
+for _, group in ipairs(redis.pcall('XINFO', 'GROUPS', key)) do
+  if group[2] == name and group[8] ~= id then
+    redis.call('XREADGROUP', 'GROUP', name, consumer, 'COUNT', 1, 'NOACK', 'STREAMS', key, '>')
+  end
+end
+return redis.pcall('XCLAIM', key, unpack(ARGV))`;
+
+/** The request that has the effect which the logged command stands for. */
+export function requestFor(command: readonly Buffer[]): ReadonlyArray<Buffer | string> {
+  const mayBeRead =
+    command.length === CLAIM.length &&
+    command[0].toString('latin1') === 'XCLAIM' &&
+    command[CLAIM.id].equals(command[CLAIM.lastId]);
+  return mayBeRead ? ['EVAL', READ_AND_CLAIM, '1', ...command.slice(1)] : command;
+}
