@@ -1,6 +1,6 @@
 /** Warm restarts of real processes. src/sim/warm-restart has the crashes and the disk faults. */
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -158,6 +158,29 @@ describe('a standalone node', () => {
     await stop(started);
     started = await node.start('--memory', '12mb');
     expect(await stop(started)).toMatch(/dropped \d+ saved keys: they do not fit in --memory/);
+  });
+
+  test('takes another number of processes, unless keys or libraries would be lost', async () => {
+    await using node = new Node();
+    const part = join(node.directory, 'processes', 'p1');
+    mkdirSync(part, { recursive: true });
+    {
+      // As after `kill -9` of a parent, whose processes are still saving.
+      const place = ['--listen', `127.0.0.1:${await freePort()}`, '--data-dir', part];
+      await using orphan = startCachectl(['node', 'start', ...place, '--warm-restart']);
+      await orphan.line(/ serves /);
+      expect(await node.refuse()).toContain('another process is using it');
+      await stop(orphan);
+    }
+    mkdirSync(join(node.directory, 'processes', 'p2'));
+    const started = await node.start();
+    await node.ask(
+      'FUNCTION',
+      'LOAD',
+      "#!lua name=f\nredis.register_function('f', function() end)",
+    );
+    expect(await stop(started)).toContain('the saved data is not used: it has no keys');
+    expect(await node.refuse('--processes', '2')).toContain('saved with --processes 1');
   });
 
   test('with several processes keeps its data, and takes a new policy', async () => {

@@ -59,6 +59,8 @@ export type { NodeParts } from './node-parts.ts';
 export {
   DATA_FILE,
   DOWNTIME_MS_DEFAULT,
+  summarizeDataFile,
+  type SavedSummary,
   type WarmRestartOptions,
   type WarmRestartRules,
 } from './persistence/index.ts';

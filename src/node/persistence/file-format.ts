@@ -29,7 +29,7 @@ const headSchema = z.object({
   memoryBytes: count,
   /** The keys of each database, including those that had expired and so were not saved. */
   spaces: z.array(z.object({ space: z.int(), keys: count })),
-  /** A standalone node's. Those of a cluster are in its metadata. */
+  /** Of the tenant `default`. Only a standalone node loads them: a cluster has them in its metadata. */
   libraries: functionLibrariesSchema.readonly().default([]),
   /** Absent if a standalone node saved the file. */
   cluster: savedShardsSchema.extend({ unevictableBytes: count }).optional(),

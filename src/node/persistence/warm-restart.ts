@@ -40,7 +40,7 @@ const SHORT_RUN_MS = 10_000;
 type WarmNode = StandaloneNode & Pick<NodeParts, 'runtime' | 'cluster' | 'changes' | 'functions'>;
 type Finished = (error: CachectlError | undefined) => void;
 
-const STANDALONE_TENANT = 0;
+const DEFAULT_TENANT_NUMBER = 0;
 const LOG_LEVELS = { save: 'info', 'save-failed': 'error', load: 'info', drop: 'warn' } as const;
 
 export class WarmRestart {
@@ -145,7 +145,7 @@ export class WarmRestart {
         return;
       }
       if (error === undefined) {
-        this.#node.functions.replace(STANDALONE_TENANT, head.libraries);
+        this.#node.functions.replace(DEFAULT_TENANT_NUMBER, head.libraries);
         this.#loaded(head, loaded, new Map([['they do not fit in --memory', dropped]]));
       } else this.#discarded(keysOf(head), error.message);
       this.#removeFile(done);
@@ -226,7 +226,7 @@ export class WarmRestart {
     }
     const { spaces, cluster: shards } = contents;
     const { memoryBytes } = engine;
-    const libraries = cluster === undefined ? functions.librariesOf(STANDALONE_TENANT) : [];
+    const libraries = functions.librariesOf(DEFAULT_TENANT_NUMBER);
     const head: Head = { stoppedAtMs, memoryBytes, spaces, libraries, cluster: shards };
     const saver = new RecordSaver(contents);
     const payloads = function* (): Generator<Uint8Array> {
