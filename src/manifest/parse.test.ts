@@ -37,6 +37,7 @@ test('a BOM, CRLF, several documents and anchors give the same manifest', () => 
   for (const text of [
     '\uFEFFversion: 1\r\ntenants:\r\n  a: { max-qps: 1, ack: replica }\r\n  b:\r\n    max-qps: 2\r\n    ack: replica\r\n',
     '---\nversion: 1\ntenants: { a: { max-qps: 1, ack: replica } }\n---\n# nothing\n---\nversion: 1\ntenants: { b: { max-qps: 2, ack: replica } }\n---\n',
+    '\uFEFFversion: 1\ntenants: { a: { max-qps: 1, ack: replica } }\n---\n\uFEFFversion: 1\ntenants: { b: { max-qps: 2, ack: replica } }\n',
     'version: 1\ntenants:\n  a: &base { max-qps: 1, ack: replica }\n  b: { max-qps: 2, <<: *base }\n',
     '{"kind":"Manifest","data":{"version":1,"tenants":{"a":{"max-qps":1,"ack":"replica"},"b":{"max-qps":2,"ack":"replica"}}}}',
   ]) {

@@ -25,7 +25,9 @@ export function readDocuments(file: string, text: string, problems: Problems): S
   const placeAt = (offset: number): Place => ({ file, line: lineCounter.linePos(offset).line });
   // Pretty errors would quote the source, in which somebody may have put a secret.
   const options = { lineCounter, uniqueKeys: false, prettyErrors: false };
-  return [...parseAllDocuments(text, options)].flatMap(({ contents, errors, warnings }) => {
+  // Concatenated files have a BOM before each document.
+  const source = text.replaceAll(/^\uFEFF/gm, '');
+  return [...parseAllDocuments(source, options)].flatMap(({ contents, errors, warnings }) => {
     const [error] = [...errors, ...warnings];
     if (error !== undefined) {
       problems.add(placeAt(error.pos[0]), [], error.message);
