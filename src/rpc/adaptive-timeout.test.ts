@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import { Echo, Outcomes, RpcWorld } from './test-support.ts';
 
 /** A client that has been served. */
-function served() {
+function served({ handshakeMs = 0, token }: { handshakeMs?: number; token?: string } = {}) {
   const world = new RpcWorld();
-  const server = world.serve('m1', new Echo());
-  const client = world.client(['m1']);
+  const server = world.serve('m1', new Echo(), { token }, handshakeMs);
+  const client = world.client(['m1'], { token });
   const ask = (): Outcomes => {
     const outcomes = new Outcomes();
     client.call('a', 1, 10_000, outcomes.take);
@@ -41,7 +41,7 @@ function served() {
     }
   };
   expect(outlasts(0)).toBe(true);
-  return { world, outlasts, slowServer, holdUpClient };
+  return { world, server, ask, outlasts, slowServer, holdUpClient };
 }
 
 describe('a client', () => {
@@ -62,6 +62,26 @@ describe('a client', () => {
     holdUpClient();
     slowServer();
     expect([outlasts(1800), outlasts(3500)]).toEqual([true, false]);
+  });
+
+  test('connects to a server that needs two turns on the CPU for a handshake, where both are late', () => {
+    const { world, server, ask, slowServer, holdUpClient } = served({
+      handshakeMs: 10,
+      token: 'secret',
+    });
+    holdUpClient();
+    slowServer();
+    server.kill();
+    server.start();
+    world.run(1);
+    const outcomes = ask();
+    for (let turn = 0; turn < 4; turn++) {
+      server.pause();
+      world.run(700);
+      server.resume();
+      world.run(5);
+    }
+    expect(outcomes.last?.ok).toBe(true);
   });
 
   test('is as before once both have been on time for a while', () => {

@@ -34,11 +34,23 @@ export class RpcWorld {
     return process;
   }
 
-  /** A server on `name:7500` with `handler`. */
-  serve(name: string, handler: RpcHandler, options: RpcServerOptions = {}): SimProcess {
+  /**
+   * A server on `name:7500` with `handler`.
+   *
+   * @param handshakeMs until a new connection is read, as with the round trip of a TLS handshake
+   */
+  serve(
+    name: string,
+    handler: RpcHandler,
+    options: RpcServerOptions = {},
+    handshakeMs = 0,
+  ): SimProcess {
     return this.add(name, (runtime) => {
       const server = new RpcServer(runtime, handler, options);
-      listen(runtime, name, (connection) => server.accept(connection));
+      listen(runtime, name, (connection) => {
+        if (handshakeMs === 0) server.accept(connection);
+        else runtime.timers.after(handshakeMs, () => server.accept(connection));
+      });
     });
   }
 

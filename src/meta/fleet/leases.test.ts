@@ -94,6 +94,16 @@ describe('a node', () => {
     expectDeathAt(calm, longAfterUs, longAfterUs + HELD_US);
   });
 
+  test('is given more time if it was late before it announced a script', () => {
+    const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
+    leases.registered(node, 'one', 0);
+    leases.heard(heartbeat('one'), 0);
+    for (let us = 0; us < 600_000; us += LOOK_US) leases.look(us);
+    leases.busy({ id: node, forMs: 10_000 }, 600_000);
+    leases.heard(heartbeat('one'), 600_000);
+    expectDeathAt(leases, 600_000, 600_000 + HELD_US + 3 * 350_000);
+  });
+
   /** A new leader of two nodes, which has heard the other one at once. */
   function elected(atUs: number, heldUpMs = 0): Leases {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, atUs);

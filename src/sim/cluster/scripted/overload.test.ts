@@ -8,6 +8,8 @@ import { META_PEERS, NODES, ScriptedCluster, type ScriptedOptions } from './test
 type Stall = readonly [names: readonly string[] | 'leader', atMs: number, forMs: number];
 
 const ALL = [...META_PEERS, ...NODES];
+/** With the proxy, whose heartbeats would show the leader's stall as lag of the nodes. */
+const MEMBERS = [...NODES, 'x1'];
 const KEYS = ['a', 'b', 'c'];
 const PACE_MS = 100;
 const SETTLE_MS = 1500;
@@ -65,6 +67,17 @@ function contention(seed: number, longestMs: number, forMs: number): Stall[] {
   });
 }
 
+/** The processes run for 5 ms in each period. */
+function periodic(
+  names: readonly string[],
+  fromMs: number,
+  toMs: number,
+  periodMs: number,
+): Stall[] {
+  const length = Math.floor((toMs - fromMs) / periodMs);
+  return Array.from({ length }, (_, at): Stall => [names, fromMs + at * periodMs, periodMs - 5]);
+}
+
 describe('no call fails and no node is declared dead', () => {
   test.each([1, 2, 3, 4])('under contention (%i)', (seed) => {
     expect(harmOf(contention(seed, 2000, 15_000), { seed })).toEqual([]);
@@ -91,9 +104,34 @@ describe('no call fails and no node is declared dead', () => {
   test('when the nodes stall as the only meta peer resumes', () => {
     const stalls: Stall[] = [
       [['m1'], 300, 2000],
-      [NODES, 2200, 1000],
+      [NODES, 2200, 2000],
     ];
     expect(harmOf(stalls, { metaPeers: ['m1'] })).toEqual([]);
+  });
+
+  test('when the whole machine stalls, and the nodes resume long after the leader', () => {
+    const stalls: Stall[] = [
+      [['m1'], 300, 2000],
+      [MEMBERS, 100, 3600],
+    ];
+    expect(harmOf(stalls, { metaPeers: ['m1'] })).toEqual([]);
+  });
+
+  test('when the whole machine stalls for longer than any timeout', () => {
+    const stalls: Stall[] = [
+      [['m1'], 300, 12_000],
+      [MEMBERS, 200, 12_300],
+    ];
+    expect(harmOf(stalls, { metaPeers: ['m1'] })).toEqual([]);
+  });
+
+  test('when the leader answers ever later, and there are no witnesses', () => {
+    const stalls = [
+      ...periodic(['m1'], 100, 3300, 400),
+      ...periodic(['m1'], 3300, 15_000, 700),
+      ...periodic(NODES, 250, 15_000, 130),
+    ];
+    expect(harmOf(stalls, { metaPeers: ['m1'], meta: { featureVersion: 1 } })).toEqual([]);
   });
 });
 
