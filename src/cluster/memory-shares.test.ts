@@ -20,7 +20,11 @@ describe('shares of memory', () => {
   it('have nobody evict while the tenant as a whole is inside its quota', () => {
     const written = fc.array(fc.nat(LIMIT), { minLength: 9, maxLength: 9 });
     fc.assert(
-      fc.property(holdings, written, fc.boolean(), (nodes, writes, isSettled) => {
+      fc.property(holdings, written, written, fc.boolean(), (drawn, writes, coming, isSettled) => {
+        const nodes = drawn.map((one) => ({
+          ...one,
+          comingBytes: isSettled ? 0 : coming[one.node],
+        }));
         fc.pre(heldBy(nodes) <= 0.9 * LIMIT);
         const shares = divideMemory(LIMIT, nodes, isSettled);
         const room = 0.95 * LIMIT - heldBy(nodes);

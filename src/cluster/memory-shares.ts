@@ -21,7 +21,10 @@ export interface Holding<Id> {
   readonly node: Id;
   /** Bytes of the shards that it leads. */
   readonly heldBytes: number;
-  /** What may be added by shards that it has just come to lead, or is about to, and has not counted. */
+  /**
+   * The most that may be added by shards that it has just come to lead, or is about to, and has not counted.
+   * They also hold keys of other tenants, so this takes no room from other nodes.
+   */
   readonly comingBytes: number;
   /** The shards that it leads. */
   readonly shards: number;
@@ -37,11 +40,10 @@ export function divideMemory<Id>(
   isSettled: boolean,
 ): ReadonlyMap<Id, number> {
   const held = sumOf(holdings, ({ heldBytes }) => heldBytes);
-  const coming = sumOf(holdings, ({ comingBytes }) => comingBytes);
   const led = sumOf(holdings, ({ shards }) => shards);
   const partOf = ({ shards }: Holding<Id>): number =>
     led === 0 ? 1 / holdings.length : shards / led;
-  const free = Math.max(0, limitBytes - held - coming);
+  const free = Math.max(0, limitBytes - held);
   const forAnyone = Math.max(0, free - limitBytes * LAST_PART);
   const isOver = isSettled && held > limitBytes;
   const kept = isOver ? Math.max(limitBytes / held, 1 - TAKEN_BACK_MAX) : 1;

@@ -23,6 +23,8 @@ export type RemovalListener = (
  * read. A value that is replaced by one of the same size is the same record.
  */
 export interface RecordObserver {
+  /** Bytes of the records that other nodes decide about, whether or not they are marked as copies yet. */
+  readonly copyBytes?: number;
   added(domain: Domain, ref: number): void;
   removed(domain: Domain, ref: number): void;
   /** A collection has taken so many bytes more, or less. */

@@ -35,7 +35,7 @@ import { Housekeeping, type HousekeepingState } from './housekeeping.ts';
 import { KeyIndex } from './key-index.ts';
 import { LimitEviction } from './limit-eviction.ts';
 import { checkLimit, MemoryBudget, segmentBytesFor, spaceFor } from './memory-budget.ts';
-import { reportMemory, type MemoryReport } from './memory-report.ts';
+import { payloadOf, reportMemory, type MemoryReport } from './memory-report.ts';
 import { PolicyChanges } from './policy-changes.ts';
 import type { PolicyName } from './policy/index.ts';
 import { randomRecord } from './random-record.ts';
@@ -119,7 +119,7 @@ export class Engine {
       }),
       this.readyMemory,
     ]);
-    this.#budget = new MemoryBudget(options.memoryBytes, this.arena, this.tables, this.#domains);
+    this.#budget = new MemoryBudget(options, this.arena, this.tables, this.#domains);
     this.room = new Room({
       engine: this,
       arena: this.arena,
@@ -423,6 +423,10 @@ export class Engine {
   }
 
   /** The share of the memory that this node's own records may take where there are copies, too. */
+  get ownShare(): number {
+    return this.#budget.ownShare;
+  }
+
   set ownShare(share: number) {
     this.#budget.ownShare = share;
     this.#budget.refresh();
@@ -590,10 +594,4 @@ export class Engine {
     invariant(domain !== undefined, 'a live record belongs to a domain');
     return domain;
   }
-}
-
-/** What a record holds beside its header. */
-function payloadOf(arena: Arena, ref: number): number {
-  const partBytes = arena.isCollection(ref) ? arena.partBytes(ref) : 0;
-  return arena.keyLength(ref) + arena.valueLength(ref) + partBytes;
 }

@@ -5,6 +5,7 @@
 import { invariant } from '../runtime/index.ts';
 import type { Arena } from './arena.ts';
 import type { Domain } from './domain.ts';
+import type { EngineOptions, RecordObserver } from './engine-options.ts';
 import { Headroom, headroomBytesOf } from './headroom.ts';
 import type { TableMemory } from './table-memory.ts';
 
@@ -63,6 +64,7 @@ export class MemoryBudget {
   readonly headroom = new Headroom();
   readonly #arena: Arena;
   readonly #tables: TableMemory;
+  readonly #records: RecordObserver | undefined;
   readonly #domains: ReadonlyArray<Domain | undefined>;
   /** By domain: what its tables held, and wanted to hold more, when last looked at. */
   readonly #tableBytesOf: number[] = [];
@@ -74,11 +76,12 @@ export class MemoryBudget {
   #slackShare = SLACK_SHARE_MIN;
 
   constructor(
-    memoryBytes: number,
+    { memoryBytes, records }: Pick<EngineOptions, 'memoryBytes' | 'records'>,
     arena: Arena,
     tables: TableMemory,
     domains: ReadonlyArray<Domain | undefined>,
   ) {
+    this.#records = records;
     this.memoryBytes = memoryBytes;
     this.#arena = arena;
     this.#tables = tables;
@@ -116,20 +119,30 @@ export class MemoryBudget {
   /** What the records may come to that this node decides about. */
   get ownBytesMax(): number {
     const { liveBytesMax } = this;
-    return Math.min(liveBytesMax * this.ownShare, liveBytesMax - this.#arena.bytesOfCopies);
+    return Math.min(liveBytesMax * this.ownShare, liveBytesMax - this.#copyBytes());
+  }
+
+  /**
+   * What this node cannot evict. After a change of primaries, the marks of records follow over seconds: those
+   * of a shard that it has handed over count at once, and those of one that it has taken until they are unmarked.
+   */
+  #copyBytes(): number {
+    const records = this.#records;
+    const { bytesOfCopies } = this.#arena;
+    return records === undefined ? bytesOfCopies : Math.max(bytesOfCopies, records.copyBytes ?? 0);
   }
 
   /** Whether `bytes` more of live records would be too many. */
   isFullFor(bytes: number, isCopy: boolean): boolean {
-    const { bytesLive, bytesOfCopies } = this.#arena;
+    const { bytesLive } = this.#arena;
     if (bytesLive + bytes > this.liveBytesMax) return true;
-    return !isCopy && bytesLive - bytesOfCopies + bytes > this.liveBytesMax * this.ownShare;
+    return !isCopy && bytesLive - this.#copyBytes() + bytes > this.liveBytesMax * this.ownShare;
   }
 
   /** See `Headroom.leftBytes`. */
   headroomLeftBytes(share: number): number {
-    const { bytesLive, bytesOfCopies } = this.#arena;
-    return this.headroom.leftBytes(bytesLive - bytesOfCopies, this.ownBytesMax, share);
+    const { bytesLive } = this.#arena;
+    return this.headroom.leftBytes(bytesLive - this.#copyBytes(), this.ownBytesMax, share);
   }
 
   /** The domain of this number is no more. */

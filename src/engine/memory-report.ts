@@ -57,3 +57,9 @@ export function reportMemory(
     overheadBytesPerItem: items === 0 ? 0 : (usedBytes - payloadBytes) / items,
   };
 }
+
+/** What a record holds beside its header. */
+export function payloadOf(arena: Arena, ref: number): number {
+  const partBytes = arena.isCollection(ref) ? arena.partBytes(ref) : 0;
+  return arena.keyLength(ref) + arena.valueLength(ref) + partBytes;
+}

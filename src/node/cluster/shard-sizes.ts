@@ -21,6 +21,8 @@ interface Sizes {
 }
 
 export class ShardSizes implements RecordObserver {
+  /** Of all records in shards that the node does not lead. */
+  copyBytes = 0;
   #arena: Engine['arena'] | undefined;
   /** Undefined until there is a map: before, nothing can be stored. */
   #shardBySlot: Int16Array | undefined;
@@ -60,6 +62,7 @@ export class ShardSizes implements RecordObserver {
         const bytes = own?.bytes[shard] ?? 0;
         own?.domain?.account.addCopyBytes(isNow ? -bytes : bytes);
       }
+      this.copyBytes += isNow ? -this.bytes(shard) : this.bytes(shard);
     }
     return hasTaken;
   }
@@ -110,7 +113,7 @@ export class ShardSizes implements RecordObserver {
       this.#total.items[shard] -= sizes.items[shard];
       this.#total.bytes[shard] -= sizes.bytes[shard];
       this.#total.elementBytes[shard] -= sizes.elementBytes[shard];
-      if (!this.#isLed[shard]) domain.account.addCopyBytes(-sizes.bytes[shard]);
+      if (!this.#isLed[shard]) this.#addCopyBytes(domain, -sizes.bytes[shard]);
     }
     this.#byDomain[domain.id] = undefined;
   }
@@ -141,7 +144,12 @@ export class ShardSizes implements RecordObserver {
     total.bytes[shard] += bytes;
     own.elementBytes[shard] += elementBytes;
     total.elementBytes[shard] += elementBytes;
-    if (!this.#isLed[shard]) domain.account.addCopyBytes(bytes);
+    if (!this.#isLed[shard]) this.#addCopyBytes(domain, bytes);
+  }
+
+  #addCopyBytes({ account }: Domain, bytes: number): void {
+    account.addCopyBytes(bytes);
+    this.copyBytes += bytes;
   }
 }
 
