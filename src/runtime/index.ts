@@ -21,4 +21,4 @@ export {
 } from './bytes.ts';
 export { Queue } from './queue.ts';
 export { SharedOutput } from './shared-output.ts';
-export { giveBytes, takeAtLeast, takeBytes } from './spare-bytes.ts';
+export { giveBytes, POOLED_BYTES_MIN, takeAtLeast, takeBytes } from './spare-bytes.ts';

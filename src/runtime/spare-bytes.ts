@@ -8,6 +8,7 @@ import { withView } from './bytes.ts';
 /** Arrays from here on are kept, as powers of two. */
 const SHIFT_MIN = 12;
 const SHIFT_MAX = 22;
+export const POOLED_BYTES_MIN = 2 ** SHIFT_MIN;
 export const POOLED_BYTES_MAX = 2 ** SHIFT_MAX;
 /** How many of each size are kept, or more of small ones. */
 const KEPT_MIN = 2;

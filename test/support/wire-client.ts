@@ -17,6 +17,7 @@ export class WireClient implements AsyncDisposable {
   isClosed = false;
   readonly #socket: Socket;
   #unread: Buffer = Buffer.alloc(0);
+  readonly #progress: Progress = { end: 0, left: 1 };
   #store = Buffer.allocUnsafeSlow(0);
   #replies: Buffer[] = [];
   #wanted = 0;
@@ -117,34 +118,40 @@ export class WireClient implements AsyncDisposable {
   #take(bytes: Buffer): void {
     this.#unread = this.#unread.length === 0 ? bytes : this.#appended(bytes);
     let start = 0;
-    for (let end = replyEnd(this.#unread, 0); end !== -1; end = replyEnd(this.#unread, start)) {
+    while (advance(this.#unread, this.#progress)) {
+      const { end } = this.#progress;
       const reply = Buffer.from(this.#unread.subarray(start, end));
       if (reply[0] === PUSH) this.pushes.push(reply);
       else this.#replies.push(reply);
       start = end;
+      this.#progress.left = 1;
     }
+    this.#progress.end -= start;
     this.#unread = this.#unread.subarray(start);
     if (this.#replies.length >= this.#wanted) this.#wake();
   }
 }
 
-/** Where the reply that begins at `start` ends, or -1 where its end has not come. */
-function replyEnd(bytes: Buffer, start: number): number {
-  const lineEnd = bytes.indexOf('\r\n', start);
-  if (lineEnd === -1) return -1;
-  const type = String.fromCharCode(bytes[start]);
-  const count = Number(bytes.subarray(start + 1, lineEnd).toString('latin1'));
-  let end = lineEnd + 2;
-  if ('$!='.includes(type)) {
-    if (count < 0) return end;
-    return end + count + 2 <= bytes.length ? end + count + 2 : -1;
+/** How far a reply was read, and how many of its values are to come. */
+interface Progress {
+  end: number;
+  left: number;
+}
+
+/** Reads on; returns whether the reply is complete. */
+function advance(bytes: Buffer, progress: Progress): boolean {
+  for (; progress.left > 0; progress.left--) {
+    const lineEnd = bytes.indexOf('\r\n', progress.end);
+    if (lineEnd === -1) return false;
+    const type = String.fromCharCode(bytes[progress.end]);
+    const count = Number(bytes.toString('latin1', progress.end + 1, lineEnd));
+    const end = lineEnd + 2 + ('$!='.includes(type) && count >= 0 ? count + 2 : 0);
+    if (end > bytes.length) return false;
+    progress.end = end;
+    if ('*%~>|'.includes(type) && count > 0)
+      progress.left += '%|'.includes(type) ? count * 2 : count;
   }
-  if (!'*%~>|'.includes(type)) return end;
-  for (let left = '%|'.includes(type) ? count * 2 : count; left > 0; left--) {
-    end = replyEnd(bytes, end);
-    if (end === -1) return -1;
-  }
-  return end;
+  return true;
 }
 
 /** The elements of an array, set, map or push, as the bytes they are. */
@@ -152,9 +159,10 @@ export function elementsOf(reply: Buffer): Buffer[] {
   const elements: Buffer[] = [];
   let start = reply.indexOf('\r\n') + 2;
   while (start < reply.length) {
-    const end = replyEnd(reply, start);
-    elements.push(reply.subarray(start, end));
-    start = end;
+    const progress = { end: start, left: 1 };
+    if (!advance(reply, progress)) throw new Error('the reply is cut off');
+    elements.push(reply.subarray(start, progress.end));
+    start = progress.end;
   }
   return elements;
 }

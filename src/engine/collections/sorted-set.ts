@@ -18,7 +18,7 @@ import {
 } from '../../runtime/index.ts';
 import { Collection, IS_LARGE, TYPE } from './collection.ts';
 import type { Journal } from './journal.ts';
-import { lengthAt, lengthBytes, putLength } from './lengths.ts';
+import { lengthAt, lengthBytes, putLength, SHORT_MAX } from './lengths.ts';
 import { MemberIndex } from './member-index.ts';
 import {
   MEMBER_HEAD_BYTES,
@@ -352,6 +352,12 @@ export class SortedSet extends Collection {
     const leafEnd = (leafStart + this.leafBytes) | 0;
     let before = leafStart | 0;
     for (let at = before; at < leafEnd;) {
+      const shortLength = isLarge ? octets[(at + MEMBER_HEAD_BYTES) | 0] : SHORT_MAX + 1;
+      if (shortLength <= SHORT_MAX && view.getInt32((at + SCORE_BYTES) | 0, true) !== hash) {
+        before = at;
+        at = (at + MEMBER_HEAD_BYTES + 1 + shortLength) | 0;
+        continue;
+      }
       const lengthStart = (at + (isLarge ? MEMBER_HEAD_BYTES : scoreBytesAt(octets, at))) | 0;
       const nameLength = lengthAt(octets, lengthStart);
       const end = (lengthStart + lengthBytes(nameLength) + nameLength) | 0;

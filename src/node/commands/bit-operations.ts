@@ -1,6 +1,6 @@
 /** `BITOP`: values as rows of bits, combined into another one. */
 import { writeInteger } from '../../resp/index.ts';
-import { copyBytes, giveBytes, takeAtLeast } from '../../runtime/index.ts';
+import { copyBytes, giveBytes, POOLED_BYTES_MIN, takeAtLeast } from '../../runtime/index.ts';
 import type { Call } from '../command/call.ts';
 import { ERRORS } from '../command/errors.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
@@ -101,7 +101,7 @@ function bitop(call: Call, node: NodeParts): void {
   const { arena } = call.engine;
   const sources = sourcesOf(call);
   const length = sources.reduce((most, ref) => Math.max(most, ref && arena.valueLength(ref)), 0);
-  const result = takeAtLeast(length);
+  const result = takeAtLeast(Math.max(length, POOLED_BYTES_MIN));
   const work = new WorkInSteps(node, [], () => combine(call, operation, sources, result, length));
   work.isAtOnce = true;
   node.longCommands.start(call, work);
