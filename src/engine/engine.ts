@@ -423,10 +423,6 @@ export class Engine {
   }
 
   /** The share of the memory that this node's own records may take where there are copies, too. */
-  get ownShare(): number {
-    return this.#budget.ownShare;
-  }
-
   set ownShare(share: number) {
     this.#budget.ownShare = share;
     this.#budget.refresh();

@@ -188,6 +188,15 @@ export const DIFFERENCES: readonly MeantDifference[] = [
       /^\$9\r\n(hashtable|quicklist)\r\n$/.test(redis) && ours === '$8\r\nlistpack\r\n',
   },
   {
+    commands: ['lpos'],
+    redis: 'The lowest 64-bit integer is accepted as `RANK`.',
+    ours: 'It is out of range.',
+    reason: 'As in Redis 8.8.',
+    example: [['LPOS', 'missing', 'a', 'RANK', '-9223372036854775808']],
+    covers: (_, ours, request) =>
+      request.includes('-9223372036854775808') && ours.startsWith('-ERR value is out of range'),
+  },
+  {
     commands: ['zrank', 'zrevrank'],
     redis: '`WITHSCORE` is unknown.',
     ours: '`WITHSCORE` adds the score to the rank.',

@@ -67,8 +67,7 @@ export class QuotaJudge {
   }
 
   /** A node has taken a step. */
-  stepped({ name }: SimProcess, node: JudgedNode): void {
-    const { cluster, stats } = node;
+  stepped({ name }: SimProcess, { cluster, engine, stats }: JudgedNode): void {
     for (const tenant of cluster?.tenants.all() ?? []) {
       if (tenant.connections >= tenant.connectionsMax) this.#lookAtCrowd(tenant);
       if (stats.evicted === 0 && tenant.refused === 0) continue;
@@ -76,7 +75,8 @@ export class QuotaJudge {
       const before = this.#seen.get(tenant) ?? { evicted: 0, refused: 0 };
       if (now.evicted === before.evicted && now.refused === before.refused) continue;
       this.#seen.set(tenant, now);
-      if (now.evicted > before.evicted && !isFull(node)) this.#checkEviction(name, tenant);
+      const isNodeFull = engine.usedBytes > NODE_FULL * engine.memoryBytes;
+      if (now.evicted > before.evicted && !isNodeFull) this.#checkEviction(name, tenant);
       if (now.refused > before.refused) this.#checkRefusal(name, tenant);
     }
   }
@@ -113,14 +113,6 @@ export class QuotaJudge {
       if (state !== undefined) yield state;
     }
   }
-}
-
-/** As a whole, or in the part that it has for the shards it leads: the rest is kept for copies. */
-function isFull({ cluster, engine }: JudgedNode): boolean {
-  let ownBytes = 0;
-  for (const { account } of cluster?.tenants.all() ?? []) ownBytes += account.ownBytes;
-  const { usedBytes, memoryBytes, ownShare } = engine;
-  return usedBytes > NODE_FULL * memoryBytes || ownBytes > NODE_FULL * memoryBytes * ownShare;
 }
 
 function evictedOf({ namespaces }: TenantState): number {

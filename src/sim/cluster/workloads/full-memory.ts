@@ -58,8 +58,8 @@ return 1`;
 
 export const fullMemory: WorkloadKind = {
   settings: () => ({ policy: 'noeviction', maxMemoryBytes: QUOTA_BYTES }),
-  // The quota, its headroom, and the buffer of a full sync.
-  memoryBytes: 6 * QUOTA_BYTES,
+  // Its one shard must hold the quota and its headroom, and a node divides its memory among up to eight.
+  memoryBytes: 9 * QUOTA_BYTES,
   draw: (scenario, draws) => (draws.chance([1, 10]) ? scenario : undefined),
   create: (host) => new FullMemory(host),
 };
