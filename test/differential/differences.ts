@@ -188,6 +188,18 @@ export const DIFFERENCES: readonly MeantDifference[] = [
       /^\$9\r\n(hashtable|quicklist)\r\n$/.test(redis) && ours === '$8\r\nlistpack\r\n',
   },
   {
+    commands: ['hscan'],
+    redis: '`NOVALUES` is a syntax error.',
+    ours: '`NOVALUES` returns only the fields.',
+    reason: 'As in Redis 7.4.',
+    example: [
+      ['HSET', 'scanned', 'field', 'value'],
+      ['HSCAN', 'scanned', '0', 'NOVALUES'],
+    ],
+    covers: (redis, _, request) =>
+      redis === SYNTAX_ERROR && request.some((word) => word.toUpperCase() === 'NOVALUES'),
+  },
+  {
     commands: ['lpos'],
     redis: 'The lowest 64-bit integer is accepted as `RANK`.',
     ours: 'It is out of range.',

@@ -37,7 +37,7 @@ const SIGNATURES = Object.entries(FUNCTIONS).flatMap(([library, names]) =>
 
 const NUMBERS = [
   ...['0', '1', '2', '3', '-1', '-2', '0.5', '-0.5', '1.5', '10', '255', '256', '1e3', '-0'],
-  ...['0/0', '1/0', '-1/0', '1e300', '-1e300', '1e-300', '1e17', '0.1', '1/3', '2^31-1', '2^31'],
+  ...['0/0', '1/0', '-1/0', '1e300', '-1e300', '1e-300', '1e16', '0.1', '1/3', '2^31-1', '2^31'],
   ...['-2^31', '2^32', '2^32+1', '2^53', '-2^53', '2^63', '-2^63', '2^64', '1700000000000'],
 ];
 const quoted = (...texts: readonly string[]): readonly string[] => texts.map((text) => `"${text}"`);
@@ -171,7 +171,7 @@ export interface ScriptOfCalls {
 }
 
 const ENDLESS =
-  /^(string\.rep, .*(2\^31-1|1e17|last|2\^63|"text")|table\.insert, .*(2\^31|last)|load, )/;
+  /^(string\.rep, .*(2\^31-1|1e16|last|2\^63|"text")|table\.insert, .*(2\^31|last)|load, )/;
 
 export const scriptsOfCalls: fc.Arbitrary<ScriptOfCalls> = fc
   .array(call, { minLength: 1, maxLength: 4 })

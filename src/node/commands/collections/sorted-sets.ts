@@ -51,7 +51,9 @@ function zadd(call: Call, node: NodeParts): void {
 }
 
 function zincrby(call: Call, node: NodeParts): void {
-  add(call, node, OPTION.incr, 2);
+  // Redis parses it as a `ZADD`, so an option in place of the increment is a syntax error.
+  if (optionIn(call, 2) === 0) add(call, node, OPTION.incr, 2);
+  else call.fail(ERRORS.syntax);
 }
 
 const NOT_A_NUMBER = 'ERR resulting score is not a number (NaN)';
