@@ -80,7 +80,7 @@ export class PromotionLoop implements ControllerLoop {
   #lastId = 0;
   /** By this leader's clock. */
   readonly #lostSinceUs = new Map<ShardId, number>();
-  /** Since when each node has lived, of those that are asked; from when the first shard was lost, at most. */
+  /** Since when each node has been heard, of those that are asked; from when the first shard was lost, at most. */
   readonly #livingSinceUs = new Map<NodeId, number>();
 
   constructor(times: LeaseTimes, rules: ControllerRules) {
@@ -94,7 +94,11 @@ export class PromotionLoop implements ControllerLoop {
     keepTime(this.#lostSinceUs, new Set(lost.map(({ id }) => id)), time.nowUs);
     const asked = lost.flatMap(({ replicas, learners }) => [...replicas, ...learners]);
     const living = new Set(asked.filter((node) => !fleet.isDown(node)));
-    keepTime(this.#livingSinceUs, living, time.nowUs);
+    // A silent node is inside a long script, or will be declared dead. Its time to answer has not begun.
+    const heard = [...living].filter(
+      (node) => (fleet.heardAgoMs(node) ?? Infinity) <= heldMs(this.#times),
+    );
+    keepTime(this.#livingSinceUs, new Set(heard), time.nowUs);
     if (lost.length === 0) {
       this.#seal = undefined;
       return NO_STEP;

@@ -63,6 +63,24 @@ test('a hard limit of minutes outlasts the idle timeout of the connection to the
   expect([client.replies, cluster.shardOf(KEY).epoch]).toEqual([['done'], epoch]);
 });
 
+test('a shard whose primary dies waits for its replica, however long that is busy', () => {
+  const cluster = new ScriptedCluster({ nodes: ['n1', 'n2', 'n3', 'n4'] });
+  for (const node of cluster.nodes.values()) node.settings.scriptHardMsMax = 30_000;
+  const replica = cluster.nodeOf(KEY, 'replica');
+  const own = [...'abcdefgh'].find((key) => cluster.nodeOf(key) === replica) ?? '';
+  const client = cluster.connect('x1');
+  client.send(['SET', KEY, 'kept']);
+  cluster.run(500);
+  cluster.connect(replica).send(scriptOf(own, 20_000));
+  cluster.run(500);
+  cluster.process(cluster.nodeOf(KEY)).kill();
+  cluster.untilFailover(KEY);
+  cluster.run(1000);
+  client.send(['GET', KEY]);
+  cluster.run(20_000);
+  expect(client.replies).toEqual(['OK', 'kept']);
+});
+
 describe('a node that has said that it is busy', () => {
   function busyFor(ms: number) {
     const cluster = new ScriptedCluster();
