@@ -65,6 +65,7 @@ Lua scripts return the same results and errors as in Redis, with the differences
 - A transaction or script is also refused if its estimated size would use more than half of the headroom.
 - A script that exhausts the headroom is stopped with \`OOM\`, and its writes so far remain.
 - Commands that need no memory can be queued after \`MULTI\`, as in Redis 8.8. Redis 7.0 refuses them.
+- A proxy queues every command, and \`EXEC\` then fails with \`EXECABORT\`.
 - A write to an existing string that needs no more memory, such as \`INCR\`, succeeds on a full node.
 
 **Guardrails** check each command of a script when it is called, so one can [refuse a command](tenants.md#guardrails) after the script has written. **The writes so far remain.**

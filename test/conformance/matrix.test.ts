@@ -32,11 +32,14 @@ interface Row {
 const RATE_QUOTAS = [{ maxQps: 10 }, { maxBandwidthBytes: 64 * 1024 }];
 const MEMORY = ['--memory', '2gb'];
 const ALL_ROUTES = ['direct', 'forwarded', 'proxy'] as const;
+/** Each process gets a sixth, which must hold the largest value. */
+const BUFFERS = ['--max-input', '1gb', '--max-unread', '1gb'];
+const processes = async () => startStandalone(3, ...MEMORY, ...BUFFERS);
 const cluster = async () => startCluster(...MEMORY);
 const production = async () => startProduction(...MEMORY);
 const ROWS: readonly Row[] = [
   { name: 'standalone', start: async () => startStandalone(1, ...MEMORY), routes: ['direct'] },
-  { name: 'three processes', start: async () => startStandalone(3, ...MEMORY), routes: ['proxy'] },
+  { name: 'three processes', start: processes, routes: ['proxy'] },
   { name: 'cluster', start: cluster, routes: ['direct', 'forwarded'], hasTenants: true },
   { name: 'switching', start: cluster, routes: ['proxy'], hasTenants: true, isSwitching: true },
   { name: 'production', start: production, routes: ALL_ROUTES, hasTenants: true },

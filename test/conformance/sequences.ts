@@ -163,7 +163,10 @@ class Run implements AsyncDisposable {
     const mayHaveMoved = this.#sides.deployment.isSwitching && twin.hasWatched;
     const isAborted = words[0] === 'EXEC' && mayHaveMoved && /^(\*-1|_)/.test(ours);
     const redis = await this.#askRedis(twin, isAborted ? ['DISCARD'] : words);
-    if (!isAborted)
+    // A proxy does not know that memory is full: the transaction is refused at `EXEC`.
+    const isRefusedLater =
+      this.#route === 'proxy' && ours === '+QUEUED\r\n' && redis.startsWith('-OOM');
+    if (!isAborted && !isRefusedLater)
       assert.equal(
         comparable(ours),
         comparable(redis),

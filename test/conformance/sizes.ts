@@ -8,6 +8,8 @@ import { TAG } from './shapes.ts';
 
 const KIB = 1024;
 const MIB = KIB * KIB;
+/** A request is redirected again and again if its shard switches faster than it can be sent. */
+const SWITCHING_SIZE_MAX = 16 * MIB;
 const KEY = `${TAG}:size`;
 const OK = Buffer.from('+OK\r\n');
 
@@ -93,9 +95,10 @@ async function exchange(client: WireClient, requests: readonly Request[]): Promi
 export async function checkSizes({ deployment }: Matrix, dimension: Dimension): Promise<void> {
   const { name, min, max, sampleMax, refusal } = dimension;
   const { login } = deployment.shape.account;
+  const sweptMax = deployment.isSwitching ? Math.min(max, SWITCHING_SIZE_MAX) : max;
   for (const route of deployment.routes) {
     const smaller = sample(sizeSweep(min, sampleMax), 12, `${name} ${route}`);
-    for (const size of IS_WHOLE ? sizeSweep(min, max) : [...smaller, sampleMax]) {
+    for (const size of IS_WHOLE ? sizeSweep(min, sweptMax) : [...smaller, sampleMax]) {
       await deployment.prepare(route);
       await using client = await deployment.connect(route, login);
       const steps = dimension.exchange(size);

@@ -67,7 +67,7 @@ test('a shard whose primary dies waits for its replica, however long that is bus
   const cluster = new ScriptedCluster({ nodes: ['n1', 'n2', 'n3', 'n4'] });
   for (const node of cluster.nodes.values()) node.settings.scriptHardMsMax = 30_000;
   const replica = cluster.nodeOf(KEY, 'replica');
-  const own = [...'abcdefgh'].find((key) => cluster.nodeOf(key) === replica) ?? '';
+  const own = ['a', 'b', 'c'].find((key) => cluster.nodeOf(key) === replica) ?? '';
   const client = cluster.connect('x1');
   client.send(['SET', KEY, 'kept']);
   cluster.run(500);
