@@ -220,18 +220,9 @@ export class ClusterSubject implements Subject {
     const { replicas, tracking } = this.#scenario.options;
     // Clients that track keys must be told of changes by each node.
     const isSpare = nodes.length > replicas + 1 && tracking === undefined;
-    const drawn = draws.chance([1, 4]) && isSpare ? draws.pick(nodes) : undefined;
-    const gone = drawn === undefined || this.#isOnlyWitness(drawn) ? undefined : drawn;
+    const gone = draws.chance([1, 4]) && isSpare ? draws.pick(nodes) : undefined;
     const isLate = (process: SimProcess): boolean => isNode(process.name) && process.life === 0;
     return usable.filter((process) => process !== spared && process !== gone && !isLate(process));
-  }
-
-  /** Nobody could fence it: its shards would wait for an operator, as docs/one-primary.md says. */
-  #isOnlyWitness(process: SimProcess): boolean {
-    const id = nodeIdOfName(process.name);
-    return [...this.#running.values()]
-      .flatMap(({ peer }) => [peer?.state.witnesses.current, peer?.state.witnesses.previous])
-      .some((set) => set?.members.length === 1 && set.members[0].id === id);
   }
 
   healed(core: readonly SimProcess[]): void {

@@ -86,6 +86,9 @@ export class WitnessLoop implements ControllerLoop {
     );
     if (previous !== undefined) return haveCurrent ? { current } : undefined;
     if (!haveCurrent || live.length === 0) return undefined;
+    // Nobody can fence an only witness, so a short partition must not leave one.
+    if (live.length === 1 && current.members.some(({ id }) => fleet.mayComeBack(id)))
+      return undefined;
     const members = chooseWitnesses(
       live.map(({ record }) => record),
       current,

@@ -1,6 +1,7 @@
 /** What ends serving on the promises of witnesses. */
 import { expect, test } from 'vitest';
-import { META_PEERS, ScriptedCluster } from './test-support.ts';
+import { GONE_AFTER_MS } from '../../../cluster/index.ts';
+import { META_PEERS, NODES, ScriptedCluster } from './test-support.ts';
 
 const servingIn = ({ nodes }: ScriptedCluster): string[] =>
   [...nodes]
@@ -33,4 +34,25 @@ test('with three witnesses, the death of one stops the others until the leader r
   for (const name of META_PEERS) cluster.process(name).start();
   cluster.run(3000);
   expect(servingIn(cluster)).toEqual(expect.arrayContaining(['n1', 'n2']));
+});
+
+test('the only node that a short partition spares is still replaced if it dies then', () => {
+  const cluster = new ScriptedCluster();
+  const spared = cluster.nodeOf('key');
+  const heals = NODES.filter((name) => name !== spared).map((name) =>
+    cluster.cutOff(name, [...META_PEERS, spared]),
+  );
+  cluster.run(4000);
+  cluster.process(spared).kill();
+  for (const heal of heals) heal();
+  expect(cluster.untilFailover('key')).toBeLessThan(20_000);
+});
+
+test('the last of two nodes comes to serve without a leader', () => {
+  const cluster = new ScriptedCluster({ nodes: ['n1', 'n2'] });
+  cluster.process('n2').kill();
+  cluster.run(GONE_AFTER_MS + 3000);
+  for (const name of META_PEERS) cluster.process(name).losePower('drop');
+  cluster.run(5000);
+  expect(servingIn(cluster)).toContain('n1');
 });
