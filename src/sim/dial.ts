@@ -22,6 +22,8 @@ export class Dial implements ConnectAttempt {
   #pending: SimEvent | undefined;
   /** There already, while the dialling process has not been told yet. */
   #connected: Endpoint | undefined;
+  /** The outcome may already be waiting for a process that is paused or busy. */
+  #isCancelled = false;
 
   constructor(
     network: SimNetwork,
@@ -51,9 +53,10 @@ export class Dial implements ConnectAttempt {
   }
 
   cancel(): void {
-    if (this.#pending?.run === undefined) return;
-    this.#pending.run = undefined;
+    this.#isCancelled = true;
+    if (this.#pending !== undefined) this.#pending.run = undefined;
     this.#connected?.destroy();
+    this.#connected = undefined;
   }
 
   #knock(link: Link, connection: number, waitUs: number): void {
@@ -92,14 +95,16 @@ export class Dial implements ConnectAttempt {
     this.#connected = connected;
     this.#pending = this.#process.schedule(answerUs, 'connected', () => {
       this.#connected = undefined;
-      this.#handler.onConnect(connected);
+      if (!this.#isCancelled) this.#handler.onConnect(connected);
     });
   }
 
   #fail(delayUs: number, code: string): void {
     const { host, port } = this.#remote;
     const error = new SystemError(code, `connect ${code} ${host}:${port}`);
-    this.#pending = this.#process.schedule(delayUs, 'refused', () => this.#handler.onError(error));
+    this.#pending = this.#process.schedule(delayUs, 'refused', () => {
+      if (!this.#isCancelled) this.#handler.onError(error);
+    });
   }
 
   /** In the network's time: a process that is paused does not hold it up. */

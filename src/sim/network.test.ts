@@ -347,6 +347,18 @@ describe('a process that ends', () => {
   });
 });
 
+test.each([true, false])('a dial can be cancelled while its outcome waits (open: %s)', (isOpen) => {
+  const { a, b, dial, errors, run } = makePair();
+  if (!isOpen) b.kill();
+  const dialled = dial();
+  a.pause();
+  run(10);
+  dialled.cancel();
+  a.resume();
+  run(10);
+  expect([dialled.side, errors]).toEqual([undefined, []]);
+});
+
 test('a dial that was cancelled calls nobody', () => {
   for (const afterUs of [0, 50, 120, 190]) {
     const { simulation, dial, accepted, errors, run } = makePair();
