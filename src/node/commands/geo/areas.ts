@@ -67,7 +67,7 @@ class Axis {
   /** The center's cell, or a neighbour. The map wraps around. */
   cell(level: number, step: number): number {
     const own = cellOf(this.#center, this.#max, level);
-    return step === 0 ? own : (own + step) & (2 ** level - 1);
+    return step === 0 ? own : (own + step) & ((1 << level) - 1);
   }
 
   exceedsNeighbours(level: number): boolean {
@@ -105,11 +105,12 @@ export function scoreRangesOf(center: Position, shape: Shape): Array<readonly [n
   const rows = new Axis(latitude, height, LATITUDE_MAX);
   let level = levelFor(shape, latitude);
   if (level > 1 && (columns.exceedsNeighbours(level) || rows.exceedsNeighbours(level))) level--;
-  const cells = new Set<number>();
+  const side = 1 << (LEVEL_MAX - level);
+  const ranges: Array<readonly [number, number]> = [];
   for (const [east, north] of CELLS) {
     if (columns.avoids(level, east) || rows.avoids(level, north)) continue;
-    cells.add(interleave(columns.cell(level, east), rows.cell(level, north)));
+    const least = interleave(columns.cell(level, east), rows.cell(level, north)) * side * side;
+    if (!ranges.some((range) => range[0] === least)) ranges.push([least, least + side * side]);
   }
-  const scores = 4 ** (LEVEL_MAX - level);
-  return Array.from(cells, (cell) => [cell * scores, (cell + 1) * scores]);
+  return ranges;
 }

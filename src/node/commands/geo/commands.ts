@@ -53,11 +53,12 @@ function geoadd(call: Call, node: NodeParts): void {
 function positionsIn(call: Call, end = call.count): Array<Position | undefined> {
   const { sortedSet: set } = call.engine.collections;
   const isThere = open(call, 1, set);
-  return Array.from({ length: end - 2 }, (_, index) =>
-    isThere && set.find(call.bytes, call.starts[index + 2], call.length(index + 2))
-      ? positionOf(set.score)
-      : undefined,
-  );
+  const positions: Array<Position | undefined> = [];
+  for (let at = 2; at < end; at++) {
+    const isFound = isThere && set.find(call.bytes, call.starts[at], call.length(at));
+    positions.push(isFound ? positionOf(set.score) : undefined);
+  }
+  return positions;
 }
 
 function geopos(call: Call): void {

@@ -40,18 +40,18 @@ function gather(value: number): number {
 }
 
 export function interleave(column: number, row: number): number {
-  const mask = 2 ** HALF_BITS - 1;
+  const mask = (1 << HALF_BITS) - 1;
   const high = spread(column >>> HALF_BITS) * 2 + spread(row >>> HALF_BITS);
   return high * HALF + (spread(column & mask) * 2 + spread(row & mask));
 }
 
 /** The column or row of a coordinate from `-max` to `max`, among `2 ** level`. */
 export const cellOf = (degrees: number, max: number, level: number): number =>
-  Math.floor(((degrees + max) / (2 * max)) * 2 ** level);
+  Math.floor(((degrees + max) / (2 * max)) * (1 << level));
 
 /** Where that column or row begins. */
 export const edgeOf = (cell: number, max: number, level: number): number =>
-  -max + (cell / 2 ** level) * (2 * max);
+  -max + (cell / (1 << level)) * (2 * max);
 
 export function scoreOf({ longitude, latitude }: Position, latitudeMax = LATITUDE_MAX): number {
   return interleave(
@@ -61,7 +61,7 @@ export function scoreOf({ longitude, latitude }: Position, latitudeMax = LATITUD
 }
 
 function middleOf(high: number, low: number, max: number): number {
-  const cell = gather(high) * 2 ** HALF_BITS + gather(low);
+  const cell = (gather(high) << HALF_BITS) + gather(low);
   return Math.min(max, (edgeOf(cell, max, LEVEL_MAX) + edgeOf(cell + 1, max, LEVEL_MAX)) / 2);
 }
 
@@ -79,8 +79,8 @@ export function positionOf(score: number): Position {
 export function geohashOf(position: Position): string {
   const bits = scoreOf(position, 90);
   let text = '';
-  for (let shift = 2 * LEVEL_MAX - 5; shift > 0; shift -= 5) {
-    text += ALPHABET[Math.floor(bits / 2 ** shift) % 32];
+  for (let unit = (HALF * HALF) / 32; unit > 1; unit /= 32) {
+    text += ALPHABET[Math.floor(bits / unit) & 31];
   }
   return `${text}0`;
 }

@@ -61,8 +61,13 @@ class QueryReader {
     this.#form = form;
     this.#set = set;
     this.#query = {
-      ...{ center: undefined, shape: undefined, flags: new Set(), order: 0, count: Infinity },
-      ...{ destination: sourceOf(form) - 1, storesDistances: false },
+      center: undefined,
+      shape: undefined,
+      flags: new Set(),
+      order: 0,
+      count: Infinity,
+      destination: sourceOf(form) - 1,
+      storesDistances: false,
     };
   }
 

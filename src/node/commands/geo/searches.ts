@@ -52,6 +52,7 @@ function* search(
   const distances: number[] = [];
   const wanted = flags.has('any') ? count : Infinity;
   for (const { first, end } of candidates) {
+    if (first === end) continue;
     let rank = first;
     const walk = eachFrom(set, first, end - first, 1, () => {
       const meters = metersWithin(center, shape, positionOf(set.score));
