@@ -45,7 +45,7 @@ export interface ScriptsHost {
   readonly scripts: { isRunning: boolean };
   readonly steps: Steps;
   readonly databases: Pick<Databases, 'of'>;
-  /** Undefined: the node stands alone. */
+  /** Undefined: the node is standalone. */
   readonly cluster:
     | {
         readonly isOpen: boolean;
@@ -97,7 +97,7 @@ export class NodeHost implements ScriptHost {
     steps.stopped(call, 'script-memory');
   }
 
-  /** Carries out the function that is between the error handler and its arguments, as one step. */
+  /** Executes the function that is between the error handler and its arguments, as one step. */
   run(
     call: Call,
     { script, mayWrite, slot }: ScriptCall,

@@ -1,5 +1,5 @@
 /**
- * Carries out `cluster stop`: tells the nodes to stop, and ends the wait for those that do not come back.
+ * Executes `cluster stop`: tells the nodes to stop, and ends the wait for those that do not come back.
  *
  * While a node has a stop order, its shards are not given up and no replicas are made. That only keeps
  * the saved data useful. Whether it is safe to use is decided in `admission.ts`.
