@@ -1,5 +1,7 @@
 /** One node of a cluster: what it answers while leases, maps, freezes, tenants and quotas change. */
 import { scryptSync } from 'node:crypto';
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import type { Tenant } from '../src/cluster/index.ts';
 import {
@@ -355,6 +357,32 @@ describe('tenants', () => {
     expect(String(await other.ask('GET', HERE))).toBe('-NOAUTH Authentication required.\r\n');
     await one.ask('RESET');
     expect(String(await other.ask(...auth('shop', 'any')))).toBe('+OK\r\n');
+  });
+
+  describe.each(['max-clients', 'quota'])('reconnect at once when %s is reached', (limit) => {
+    it.each([
+      ['QUIT', 'QUIT\r\n'],
+      ['a protocol error', '*1\r\n?\r\n'],
+      ['an unfinished request', '*1\r\n'],
+    ])('after %s', async (_, last) => {
+      await using bed = await Bed.open();
+      await bed.tenants(tenantOf('shop', 7, limit === 'quota' ? { maxConnections: 1 } : {}));
+      if (limit === 'max-clients') bed.node.settings.clientsMax = 2;
+      bed.node.settings.requestTimeoutMs = 1;
+      using sockets = new DisposableStack();
+      for (let round = 0; round < 3; round++) {
+        // It keeps its side open, so the node's socket lingers.
+        const socket = connect({ ...bed.node.address, allowHalfOpen: true });
+        sockets.defer(() => void socket.destroy());
+        socket.write('AUTH shop any\r\n');
+        expect(String(await once(socket, 'data'))).toBe('+OK\r\n');
+        expect(bed.node.sessions.size).toBeLessThanOrEqual(bed.node.settings.clientsMax);
+        await using beyond = await bed.connect();
+        expect(String(await beyond.ask(...auth('shop', 'any')))).toMatch(/QUOTA|max number|closed/);
+        socket.write(last);
+        await once(socket, 'end');
+      }
+    });
   });
 
   it('keep to their quota of memory, and to a share of it once that is told', async () => {

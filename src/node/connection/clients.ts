@@ -22,6 +22,8 @@ export interface ClientsHost extends SessionHost {
       'connections' | 'connectionsBeyondMax' | 'disconnectedSlow' | 'rejectedConnections'
     >;
   readonly sessions: Map<number, Session>;
+  readonly cluster: SessionHost['cluster'] &
+    ({ readonly entrance: { releasePlace(session: Session): void } } | undefined);
   /** Puts a new client where it belongs; or says why it is not let in. */
   admit(session: Session): string | undefined;
   /** A client is gone: whoever keeps something for it lets go. */
@@ -33,6 +35,8 @@ export class Clients {
   /** Replies to clients that get no session. */
   readonly #out = new OutputBuffer(4096);
   readonly #turnedAway = new TurnedAway();
+  /** Oldest first; see `lingers`. */
+  readonly #lingering = new Set<Session>();
   /** A proxy starts elsewhere, so that ids are unique among all proxies. */
   nextId = 1;
 
@@ -43,11 +47,17 @@ export class Clients {
   /** A client has come. */
   accept(connection: Connection, { isToReplica }: Pick<Session, 'isToReplica'>): void {
     const node = this.#node;
-    if (node.sessions.size >= node.settings.clientsMax) {
+    if (node.sessions.size - this.#lingering.size >= node.settings.clientsMax) {
       node.stats.connectionsBeyondMax++;
       this.#out.append(MAX_CLIENTS_REPLY);
       this.#turnAway(connection);
       return;
+    }
+    if (node.sessions.size >= node.settings.clientsMax) {
+      // The limit also bounds the open files.
+      const [oldest] = this.#lingering;
+      oldest.destroy();
+      oldest.onClose(undefined);
     }
     const session = new Session(node, this.nextId++, connection, isToReplica);
     const refusal = node.admit(session);
@@ -67,10 +77,20 @@ export class Clients {
     this.#turnedAway.add(connection, this.#out);
   }
 
+  /**
+   * The node has sent everything and closed its side. The client may reconnect before the socket is
+   * gone, so this connection stops counting against the connection limits now.
+   */
+  lingers(session: Session): void {
+    this.#lingering.add(session);
+    this.#node.cluster?.entrance.releasePlace(session);
+  }
+
   /** A client is gone. */
   left(session: Session, error: SystemError | undefined): void {
     const node = this.#node;
     node.sessions.delete(session.id);
+    this.#lingering.delete(session);
     node.forget(session);
     if (error !== undefined) {
       node.runtime.log.write('debug', `client ${session.id} lost: ${error.message}`);

@@ -68,6 +68,7 @@ export interface SessionHost extends OutputHost {
   readonly clients: {
     endSlow(session: Session): void;
     endFailed(session: Session, error: unknown): void;
+    lingers(session: Session): void;
     left(session: Session, error: SystemError | undefined): void;
   };
   readonly longCommands: { drained(session: Session): void; settled(session: Session): void };
@@ -275,7 +276,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
     // Replies under way are still sent; a half-closed client gets no more of the node than that.
     this.sendParked();
     if (this.#isWaiting() || this.connection.bytesQueued > 0) this.closeAfterReply = true;
-    else this.connection.close();
+    else this.#hangUp();
   }
 
   /** Finishes the request in progress and executes no other. Returns how many were read. */
@@ -396,7 +397,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
 
   protected override repliesSent(): void {
     if (this.blocked !== undefined) this.resume('order');
-    else if (this.closeAfterReply) this.connection.close();
+    else if (this.closeAfterReply) this.#hangUp();
     else this.#goOn();
     this.#endIfDone();
   }
@@ -431,7 +432,12 @@ export class Session extends SessionOutput implements ConnectionHandler {
     this.#stopWaitingForKey();
     if (this.isWriting()) return;
     this.sendParked();
+    this.#hangUp();
+  }
+
+  #hangUp(): void {
     this.connection.close();
+    if (!this.closed && this.connection.bytesQueued === 0) this.#node.clients.lingers(this);
   }
 
   /** Ends the use of a piece of input, and accounts for what is kept of it. */
@@ -494,7 +500,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
     this.endWriting();
     if (!this.closeAfterReply) return;
     this.sendParked();
-    if (!this.#isWaiting()) this.connection.close();
+    if (!this.#isWaiting()) this.#hangUp();
   }
 
   #executeAgain({ block: { request }, retry }: Blocked): void {

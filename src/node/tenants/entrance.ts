@@ -387,11 +387,17 @@ export class Entrance {
   }
 
   leave(session: Session): void {
+    this.releasePlace(session);
+    session.namespace = undefined;
+  }
+
+  /** Stops counting the connection against its tenant's quota. */
+  releasePlace(session: Session): void {
     if (session.namespace === undefined) return;
     this.#host.tenants.wake(session.namespace.tenant, this.#host.nowUs());
     if (session.hasPlace && !session.origin.isShared) session.namespace.tenant.connections--;
     invariant(session.namespace.tenant.connections >= 0, 'a connection is counted once');
-    session.namespace = undefined;
+    session.hasPlace = session.origin.isShared;
   }
 
   /** The node has learnt of the tenants for the first time. */
