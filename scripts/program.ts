@@ -29,10 +29,12 @@ export async function buildProgram(folder: string): Promise<void> {
   await buildConsole();
   rmSync(folder, { recursive: true, force: true });
   const { build } = await import('vite');
+  const { optimizeRequestPath } = await import('./optimize/index.ts');
   await build({
     root: sources,
     configFile: false,
     logLevel: 'warn',
+    plugins: [optimizeRequestPath(sources)],
     // Its WebAssembly is a file that is read.
     ssr: { noExternal: true, external: ['wasmoon-lua5.1'] },
     build: {

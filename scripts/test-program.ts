@@ -13,7 +13,12 @@ const stamp = join(installed, 'built');
 
 function isStale(): boolean {
   const builtAtMs = statSync(stamp, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const made = ['bin/*.js', 'src/**/*.{ts,tsx,css,html,svg}', 'scripts/*.ts', 'package*.json'];
+  const made = [
+    'bin/*.js',
+    'src/**/*.{ts,tsx,css,html,svg}',
+    'scripts/{,optimize/}*.ts',
+    'package*.json',
+  ];
   return globSync(made, { cwd: root }).some(
     (path) => statSync(join(root, path)).mtimeMs > builtAtMs,
   );

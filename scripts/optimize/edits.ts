@@ -1,0 +1,27 @@
+/** Replacing parts of a program's text by their positions in its syntax tree. */
+import { parseSync, type Program } from 'oxc-parser';
+
+export interface Edit {
+  readonly start: number;
+  readonly end: number;
+  readonly text: string;
+}
+
+export function parse(code: string): Program {
+  const { program, errors } = parseSync('module.js', code, { sourceType: 'module' });
+  if (errors.length > 0) throw new Error(errors[0].message);
+  return program;
+}
+
+/** An edit inside another is ignored. */
+export function edited(code: string, edits: readonly Edit[]): string {
+  const ordered = edits.toSorted((one, other) => one.start - other.start || other.end - one.end);
+  let result = '';
+  let at = 0;
+  for (const { start, end, text } of ordered) {
+    if (start < at) continue;
+    result += code.slice(at, start) + text;
+    at = end;
+  }
+  return result + code.slice(at);
+}
