@@ -484,7 +484,7 @@ export class Arena {
     const word = ((ref & this.#mask) << 1) + 5;
     if ((words[word] | (words[word + 1] & MAY_EXPIRE_MASK)) === 0) return false;
     if (this.hasDeadline(ref) && this.deadline(ref) <= nowMs) return true;
-    return this.isCollection(ref) && lastFieldMs(this, ref) <= nowMs;
+    return (words[word + 1] & COLLECTION) !== 0 && lastFieldMs(this, ref) <= nowMs;
   }
 
   setDeadline(ref: number, deadline: number): void {

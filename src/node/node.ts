@@ -350,7 +350,7 @@ export class CacheNode implements NodeParts {
   /** Carries out one request. */
   execute(session: Session, request: RequestArguments): void {
     const call = (this.#call ??= new Call(this, session));
-    call.session = session;
+    if (call.session !== session) call.session = session;
     call.domain = session.domain;
     call.version = session.version;
     call.load(request);
@@ -440,12 +440,14 @@ export class CacheNode implements NodeParts {
   took(command: Command, durationUs: number, request: () => SlowRequest): void {
     command.timings.add(durationUs);
     command.timedUs += durationUs;
-    const { flags } = command.spec;
     const { latencyThresholdMs, slowlogUs, slowlogLength } = this.settings;
     if (latencyThresholdMs > 0) {
-      this.latency.add(flags.includes('fast') ? 'fast-command' : 'command', durationUs);
+      this.latency.add(
+        command.spec.flags.includes('fast') ? 'fast-command' : 'command',
+        durationUs,
+      );
     }
-    if (slowlogUs >= 0 && durationUs >= slowlogUs && !flags.includes('skip_slowlog')) {
+    if (slowlogUs >= 0 && durationUs >= slowlogUs && !command.spec.flags.includes('skip_slowlog')) {
       this.slowLog.add(request(), durationUs, slowlogLength);
     }
   }

@@ -14,7 +14,7 @@
  * - The client's side: `request-encoder.ts`, `reply.ts` and `reply-types.ts` (what replies are),
  *   `reply-parser.ts` with `reply-scalars.ts`, and `reply-skimmer.ts` for load generators.
  *
- * Beside them: `integer.ts`.
+ * Beside them: `integer.ts` and `short-header.ts`.
  */
 
 export {

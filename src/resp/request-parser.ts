@@ -14,7 +14,8 @@
  * commands; the rest follows the observed behaviour of redis-server 7.0.
  */
 
-import { CR, DOLLAR, LF, STAR, TLS_HANDSHAKE, ZERO } from './characters.ts';
+import { viewOf } from '../runtime/index.ts';
+import { CR, DOLLAR, LF, STAR, TLS_HANDSHAKE } from './characters.ts';
 import { doubled, InlineSplitter } from './inline.ts';
 import { looksLikeHttp } from './http.ts';
 import { parseInteger } from './integer.ts';
@@ -26,6 +27,7 @@ import {
   UNAUTHENTICATED_ARGUMENT_BYTES_MAX,
   UNAUTHENTICATED_ARGUMENT_COUNT_MAX,
 } from './limits.ts';
+import { LINE_END, numberOf, shortHeaderAt, sizeOf } from './short-header.ts';
 
 /** The range ends inside a request, or is empty. */
 export const INCOMPLETE = 0;
@@ -171,13 +173,38 @@ export class RequestParser {
    */
   parse(bytes: Uint8Array, start: number, end: number): ParseCode {
     if (this.#phase !== FRESH) return this.#resume(bytes, start, end);
-    if (end - start >= 4 && bytes[start] === STAR && bytes[start + 2] === CR) {
-      const count = bytes[start + 1] - ZERO;
-      if (count >= 1 && count <= 9 && bytes[start + 3] === LF) {
-        return this.#arguments(bytes, start, end, start + 4, 0, count);
-      }
+    const view = viewOf(bytes);
+    const first = shortHeaderAt(view, start, end, STAR);
+    const total = numberOf(first);
+    if (total < 1 || total > this.#argumentCountMax) return this.#firstLine(bytes, start, end);
+    // Complete, ordinary arguments are read here. `#arguments` continues at the first other one.
+    const { starts, ends } = this;
+    const fitting = Math.min(total, starts.length) | 0;
+    const endMax = Math.min(end, start + this.#requestBytesMax) | 0;
+    const lengthMax = this.#argumentBytesMax;
+    let position = (start + sizeOf(first)) | 0;
+    let index = 0;
+    for (; index < fitting; index++) {
+      const header = shortHeaderAt(view, position, endMax, DOLLAR);
+      const length = numberOf(header);
+      const contentStart = (position + sizeOf(header)) | 0;
+      if (length < 0 || length > lengthMax || length > ((endMax - contentStart - 2) | 0)) break;
+      const contentEnd = (contentStart + length) | 0;
+      if (view.getUint16(contentEnd, true) !== LINE_END) break;
+      starts[index] = contentStart;
+      ends[index] = contentEnd;
+      position = (contentEnd + 2) | 0;
     }
-    return this.#firstLine(bytes, start, end);
+    if (index < total) return this.#arguments(bytes, start, end, position, index, total);
+    return this.#found(bytes, total, position);
+  }
+
+  #found(bytes: Uint8Array, total: number, position: number): ParseCode {
+    this.argumentCount = total;
+    // Storing a reference costs a write barrier.
+    if (this.argumentBytes !== bytes) this.argumentBytes = bytes;
+    this.position = position;
+    return REQUEST;
   }
 
   #resume(bytes: Uint8Array, start: number, end: number): ParseCode {
@@ -205,12 +232,7 @@ export class RequestParser {
     }
   }
 
-  /**
-   * Arguments from number `index`, which begins at `position`, to the last.
-   *
-   * Lengths of one to three digits, which nearly all have, are read here: a call for each costs
-   * a fifth of the whole.
-   */
+  /** Arguments from number `index`, which begins at `position`, to the last. */
   #arguments(
     bytes: Uint8Array,
     start: number,
@@ -224,27 +246,10 @@ export class RequestParser {
     let starts = this.starts;
     let ends = this.ends;
     for (; index < total; index++) {
-      let length = REFUSED;
-      let contentStart = position + 4;
-      if (end - position >= 6 && bytes[position] === DOLLAR) {
-        let digit = bytes[position + 1] - ZERO;
-        let next = bytes[position + 2];
-        if (digit >= 0 && digit <= 9) {
-          length = digit;
-          if (next !== CR && digit !== 0) {
-            digit = next - ZERO;
-            next = bytes[++contentStart - 2];
-            length = digit >= 0 && digit <= 9 ? length * 10 + digit : REFUSED;
-            if (next !== CR && length >= 0) {
-              digit = next - ZERO;
-              next = bytes[++contentStart - 2];
-              length = digit >= 0 && digit <= 9 ? length * 10 + digit : REFUSED;
-            }
-          }
-          if (next !== CR || bytes[contentStart - 1] !== LF) length = REFUSED;
-        }
-      }
-      if (length < 0) {
+      const header = shortHeaderAt(viewOf(bytes), position, end, DOLLAR);
+      let length = numberOf(header);
+      let contentStart = position + sizeOf(header);
+      if (length < 0 || length > lengthMax) {
         length = this.#bulkHeader(bytes, start, end, position);
         if (length === PARTIAL) {
           return this.#wait(start, position, index, total, end + 1 - start);
@@ -276,11 +281,8 @@ export class RequestParser {
       ends[index] = contentEnd;
       position = contentEnd + 2;
     }
-    this.argumentCount = total;
-    this.argumentBytes = bytes;
-    this.position = position;
     if (this.#phase !== FRESH) this.#startAfresh();
-    return REQUEST;
+    return this.#found(bytes, total, position);
   }
 
   /** Reads a first line in any form: empty requests are passed over, as Redis does. */

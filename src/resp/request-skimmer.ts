@@ -4,10 +4,12 @@
  *
  * What it says is a guess: that a request is as it should be is for its parser to find out.
  */
-import { CR, DOLLAR, STAR, ZERO } from './characters.ts';
+import { viewOf } from '../runtime/index.ts';
+import { DOLLAR, STAR } from './characters.ts';
+import { NO_HEADER, numberOf, shortHeaderAt, sizeOf } from './short-header.ts';
 
-/** An argument's header and line end, at least. */
-const ARGUMENT_BYTES_MIN = 6;
+/** Skimming a longer request costs more than fetching its first key. */
+const ARGUMENTS_MAX = 99;
 
 export class RequestSkimmer {
   /** After `next`: the second argument, which is the key of most commands; -1 where there is none. */
@@ -21,32 +23,22 @@ export class RequestSkimmer {
    *   that clients of a program do not send
    */
   next(bytes: Uint8Array, at: number, end: number): number {
-    if (end - at < 4 || bytes[at] !== STAR) return -1;
-    let count = bytes[at + 1] - ZERO;
-    let position = at + 4;
-    if (bytes[at + 2] !== CR) {
-      if (bytes[at + 3] !== CR || position === end) return -1;
-      count = count * 10 + bytes[at + 2] - ZERO;
-      position++;
-    }
+    const view = viewOf(bytes);
+    const first = shortHeaderAt(view, at, end, STAR);
+    const count = numberOf(first);
+    if (count < 0 || count > ARGUMENTS_MAX) return -1;
+    let position = (at + sizeOf(first)) | 0;
     this.keyStart = -1;
     for (let index = 0; index < count; index++) {
-      if (end - position < ARGUMENT_BYTES_MIN || bytes[position] !== DOLLAR) return -1;
-      let length = bytes[position + 1] - ZERO;
-      position += 2;
-      while (bytes[position] !== CR) {
-        length = length * 10 + bytes[position] - ZERO;
-        position++;
-        if (position === end || length > end) return -1;
-      }
-      position += 2;
-      if (length < 0 || position + length + 2 > end) return -1;
+      const header = shortHeaderAt(view, position, end, DOLLAR);
+      if (header === NO_HEADER) return -1;
+      position = (position + sizeOf(header)) | 0;
       if (index === 1) {
         this.keyStart = position;
-        this.keyLength = length;
+        this.keyLength = numberOf(header);
       }
-      position += length + 2;
+      position = (position + numberOf(header) + 2) | 0;
     }
-    return position;
+    return position > end ? -1 : position;
   }
 }

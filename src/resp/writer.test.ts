@@ -207,3 +207,16 @@ test('an encoded request is read as what it was', () => {
     { numRuns: 200 * EFFORT },
   );
 });
+
+test('every group of four digits is written right, in each position', () => {
+  const values = [1, -1, 10_001, 100_000_000, -900_000_000_001].flatMap((factor) =>
+    Array.from({ length: 10_002 }, (_, group) => group * factor + 0),
+  );
+  const out = new OutputBuffer(1);
+  for (const value of values) {
+    writeInteger(out, value);
+    writeDouble(out, value, 2);
+  }
+  const expected = values.map(String).map((text) => `:${text}\r\n$${text.length}\r\n${text}\r\n`);
+  expect(Buffer.from(out.view()).equals(Buffer.from(expected.join('')))).toBe(true);
+});

@@ -8,9 +8,16 @@
  * Reference: "Redis serialization protocol specification"; for RESP2, `addReply*` as observed.
  */
 
-import { carriedView, copyBytes, invariant, viewOf, type OutputBuffer } from '../runtime/index.ts';
+import {
+  carriedView,
+  copyBytes,
+  invariant,
+  withView,
+  type OutputBuffer,
+} from '../runtime/index.ts';
 import { CR, LF, MINUS, SPACE, ZERO } from './characters.ts';
 import * as type from './reply-types.ts';
+import { LINE_END } from './short-header.ts';
 
 export type RespVersion = 2 | 3;
 
@@ -18,10 +25,9 @@ export type RespVersion = 2 | 3;
 const HEADER_BYTES_MAX = 20;
 /** The longest that one UTF-16 code unit takes. */
 const UTF8_BYTES_MAX = 3;
-/** As a little-endian number. */
-const LINE_END = CR | (LF << 8);
 const WORD_BYTES = 8;
-const BILLION = 1_000_000_000;
+/** Digits are written four at a time. */
+const GROUP = 10_000;
 /** Whole numbers up to here are written with all their digits. */
 const WHOLE_MAX = 2 ** 62;
 
@@ -31,10 +37,10 @@ const TEXT_LOOP_MAX = 24;
 const encoder = new TextEncoder();
 
 /** Text of medium length is encoded here first, which tells its length in bytes as well. */
-const scratch = new Uint8Array(4096);
+const scratch = withView(new Uint8Array(4096));
 
 /** Text as bytes, with a type that needs none of Node's, since clients see it. */
-const bytesOf = (text: string): Uint8Array => encoder.encode(text);
+const bytesOf = (text: string): Uint8Array => withView(encoder.encode(text));
 
 /** Replies that are always the same, ready to send. */
 export const REPLIES = Object.freeze({
@@ -92,56 +98,31 @@ export function writeBulk(
 ): void {
   const length = end - start;
   out.reserve(HEADER_BYTES_MAX + length + 2);
-  const target = out.bytes;
-  const to = viewOf(target);
-  const at = putBulkHeader(to, target, out.length, length);
+  const to = out.words;
+  const at = putHeader(to, out.length, type.BULK_STRING, length);
   const from = carriedView(bytes);
-  if (length <= WORD_BYTES * 2 && from !== undefined && start + WORD_BYTES * 2 <= bytes.length) {
+  if (length <= WORD_BYTES * 2 && from !== undefined && start + WORD_BYTES * 2 <= from.byteLength) {
     // Two words whatever the length: what is copied beyond it is within the reserve, and is never sent.
     to.setBigInt64(at, from.getBigInt64(start, true), true);
     to.setBigInt64(at + WORD_BYTES, from.getBigInt64(start + WORD_BYTES, true), true);
   } else {
-    copyBytes(bytes, start, target, at, length);
+    copyBytes(bytes, start, out.bytes, at, length);
   }
   to.setUint16(at + length, LINE_END, true);
   out.length = at + length + 2;
 }
 
-/** Elements of collections are mostly short: four bytes of their header are stored at once. */
-function putBulkHeader(view: DataView, target: Uint8Array, at: number, length: number): number {
-  if (length >= 100) return putHeader(target, at, type.BULK_STRING, length);
-  const tens = ((length | 0) / 10) | 0;
-  const last = (LINE_END << 16) | ((ZERO + length - tens * 10) << 8);
-  if (tens === 0) {
-    view.setInt32(at, last | type.BULK_STRING, true);
-    return at + 4;
-  }
-  view.setUint8(at, type.BULK_STRING);
-  view.setInt32(at + 1, last | (ZERO + tens), true);
-  return at + 5;
-}
-
 /** Begins a string of so many bytes: they follow, and a line's end. */
 export function writeBulkHeader(out: OutputBuffer, length: number): void {
-  out.reserve(HEADER_BYTES_MAX);
-  out.length = putHeader(out.bytes, out.length, type.BULK_STRING, length);
+  writeHeader(out, type.BULK_STRING, length);
 }
 
 /** A safe integer, as a string. */
 export function writeBulkInteger(out: OutputBuffer, value: number): void {
   out.reserve(2 * HEADER_BYTES_MAX);
-  const target = out.bytes;
-  const view = viewOf(target);
-  if (value < 0 || value >= BILLION) {
-    const length = digitCount(Math.abs(value)) + (value < 0 ? 1 : 0);
-    const at = putBulkHeader(view, target, out.length, length);
-    out.length = putLineEnd(target, putInteger(target, at, value));
-    return;
-  }
-  const length = digitCount(value | 0);
-  const end = putDigits(target, putBulkHeader(view, target, out.length, length), value | 0, length);
-  view.setUint16(end, LINE_END, true);
-  out.length = end + 2;
+  const view = out.words;
+  const length = digitCount(Math.abs(value)) + (value < 0 ? 1 : 0);
+  out.length = putIntegerLine(view, putHeader(view, out.length, type.BULK_STRING, length), value);
 }
 
 /** Copies of `pieces`, as one string. */
@@ -149,7 +130,7 @@ export function writeBulkPieces(out: OutputBuffer, pieces: readonly Uint8Array[]
   const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
   out.reserve(HEADER_BYTES_MAX + length + 2);
   const target = out.bytes;
-  let at = putHeader(target, out.length, type.BULK_STRING, length);
+  let at = putHeader(out.words, out.length, type.BULK_STRING, length);
   for (const piece of pieces) {
     copyBytes(piece, 0, target, at, piece.length);
     at += piece.length;
@@ -240,7 +221,7 @@ export function writeVerbatim(
 
 function writeHeader(out: OutputBuffer, firstByte: number, value: number): void {
   out.reserve(HEADER_BYTES_MAX);
-  out.length = putHeader(out.bytes, out.length, firstByte, value);
+  out.length = putHeader(out.words, out.length, firstByte, value);
 }
 
 function writeLine(out: OutputBuffer, firstByte: number, text: string): void {
@@ -259,7 +240,7 @@ function writeLine(out: OutputBuffer, firstByte: number, text: string): void {
 function writeTextBlock(out: OutputBuffer, firstByte: number, text: string): void {
   if (text.length <= TEXT_LOOP_MAX) {
     out.reserve(HEADER_BYTES_MAX + text.length + 2);
-    const at = putHeader(out.bytes, out.length, firstByte, text.length);
+    const at = putHeader(out.words, out.length, firstByte, text.length);
     if (putAscii(out.bytes, at, text)) {
       out.length = putLineEnd(out.bytes, at + text.length);
       return;
@@ -268,15 +249,19 @@ function writeTextBlock(out: OutputBuffer, firstByte: number, text: string): voi
   const isEncoded = text.length * UTF8_BYTES_MAX <= scratch.length;
   const length = isEncoded ? encoder.encodeInto(text, scratch).written : Buffer.byteLength(text);
   out.reserve(HEADER_BYTES_MAX + length + 2);
-  const at = putHeader(out.bytes, out.length, firstByte, length);
+  const at = putHeader(out.words, out.length, firstByte, length);
   if (isEncoded) copyBytes(scratch, 0, out.bytes, at, length);
   else encoder.encodeInto(text, out.bytes.subarray(at));
   out.length = putLineEnd(out.bytes, at + length);
 }
 
-function putHeader(target: Uint8Array, at: number, firstByte: number, value: number): number {
-  target[at] = firstByte;
-  return putLineEnd(target, putInteger(target, at + 1, value));
+function putHeader(view: DataView, at: number, firstByte: number, value: number): number {
+  if ((value & 0xf) === value && value < 10) {
+    view.setInt32(at, (LINE_END << 16) | ((ZERO + value) << 8) | firstByte, true);
+    return at + 4;
+  }
+  view.setUint8(at, firstByte);
+  return putIntegerLine(view, at + 1, value);
 }
 
 function putLineEnd(target: Uint8Array, at: number): number {
@@ -285,40 +270,42 @@ function putLineEnd(target: Uint8Array, at: number): number {
   return at + 2;
 }
 
-/** Writes a safe integer's digits at `at`; returns the position after them. */
-function putInteger(target: Uint8Array, at: number, value: number): number {
-  if ((value | 0) !== value) return putLargeInteger(target, at, value);
-  if (value < 0) {
-    target[at++] = MINUS;
-    value = -value;
-  }
-  if (value < 10) {
-    target[at] = ZERO + value;
-    return at + 1;
-  }
-  return putDigits(target, at, value, digitCount(value));
+/** Writes a safe integer and a line end; returns the position after them. */
+function putIntegerLine(view: DataView, at: number, value: number): number {
+  const end =
+    (value & 0x3fff) === value && value < GROUP
+      ? putGroup(view, at, value)
+      : putGroups(view, at, value);
+  view.setUint16(end, LINE_END, true);
+  return end + 2;
 }
 
-function putLargeInteger(target: Uint8Array, at: number, value: number): number {
+/** Up to four digits. Four bytes are stored in any case. */
+function putGroup(view: DataView, at: number, value: number): number {
+  const zeros = value < 100 ? (value < 10 ? 3 : 2) : value < 1000 ? 1 : 0;
+  view.setInt32(at, fourDigits(value | 0) >> (zeros << 3), true);
+  return at + 4 - zeros;
+}
+
+function putGroups(view: DataView, at: number, value: number): number {
   invariant(Number.isSafeInteger(value), 'an integer reply is exact');
-  if (value < 0) target[at++] = MINUS;
-  const magnitude = Math.abs(value);
-  const high = Math.floor(magnitude / BILLION);
-  const end = putDigits(target, at, high, digitCount(high));
-  return putDigits(target, end, magnitude - high * BILLION, 9);
+  if (value < 0) {
+    view.setUint8(at, MINUS);
+    return putGroups(view, at + 1, -value);
+  }
+  if (value < GROUP) return putGroup(view, at, value);
+  const high = Math.floor(value / GROUP);
+  const end = high < GROUP ? putGroup(view, at, high) : putGroups(view, at, high);
+  view.setInt32(end, fourDigits((value - high * GROUP) | 0), true);
+  return end + 4;
 }
 
-/** Writes the last `count` digits of `value`, at most 2^31. */
-function putDigits(target: Uint8Array, at: number, value: number, count: number): number {
-  const end = at + count;
-  // Seen to be a 32-bit integer, it is divided by a multiplication.
-  let rest = value >>> 0;
-  for (let index = end - 1; index >= at; index--) {
-    const higher = (rest / 10) >>> 0;
-    target[index] = ZERO + rest - higher * 10;
-    rest = higher;
-  }
-  return end;
+/** The digits of a number below `GROUP`, as a little-endian word. Both halves are divided by ten at once. */
+function fourDigits(value: number): number {
+  const hundreds = Math.imul(value, 5243) >> 19;
+  const pairs = hundreds | ((value - Math.imul(hundreds, 100)) << 16);
+  const tens = (Math.imul(pairs, 103) >> 10) & 0x000f_000f;
+  return tens | ((pairs - Math.imul(tens, 10)) << 8) | 0x3030_3030;
 }
 
 function digitCount(value: number): number {

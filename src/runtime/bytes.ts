@@ -28,8 +28,12 @@ export function withView<Bytes extends Uint8Array>(bytes: Bytes): Bytes {
 
 /** The view that an array carries; from now on, where it had none. */
 export function viewOf(bytes: Uint8Array): DataView {
-  const viewed: ViewedBytes = bytes;
-  return (viewed.view ??= new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
+  // Short enough for V8 to inline it everywhere.
+  return (bytes as ViewedBytes).view ?? addView(bytes);
+}
+
+function addView(bytes: ViewedBytes): DataView {
+  return (bytes.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
 }
 
 /** The view that an array carries; undefined where it has none. */
@@ -46,14 +50,25 @@ export function copyBytes(
   targetStart: number,
   count: number,
 ): void {
-  if (count >= 8 && count <= WORDS_BYTES_MAX) {
-    const { view: from }: ViewedBytes = source;
-    const { view: to }: ViewedBytes = target;
-    if (from !== undefined && to !== undefined) {
-      copyWords(from, sourceStart, to, targetStart, count);
-      return;
-    }
+  const { view: from }: ViewedBytes = source;
+  const { view: to }: ViewedBytes = target;
+  if (count < 4 || count > WORDS_BYTES_MAX || from === undefined || to === undefined) {
+    copyWithoutViews(source, sourceStart, target, targetStart, count);
+  } else if (count < 8) {
+    to.setInt32(targetStart, from.getInt32(sourceStart, true), true);
+    to.setInt32(targetStart + count - 4, from.getInt32(sourceStart + count - 4, true), true);
+  } else {
+    copyWords(from, sourceStart, to, targetStart, count);
   }
+}
+
+function copyWithoutViews(
+  source: Uint8Array,
+  sourceStart: number,
+  target: Uint8Array,
+  targetStart: number,
+  count: number,
+): void {
   if (count <= LOOP_BYTES_MAX) {
     for (let i = 0; i < count; i++) target[targetStart + i] = source[sourceStart + i];
   } else {

@@ -5,7 +5,7 @@
  * above the seam cannot tell them apart. Everything is callback-based and single-threaded: a
  * callback is never called before the call that takes it has returned, and never two at a time.
  */
-import { copyBytes, withView } from './bytes.ts';
+import { copyBytes, viewOf } from './bytes.ts';
 import { giveBytes, POOLED_BYTES_MAX, takeAtLeast } from './spare-bytes.ts';
 
 /** Time, in whole microseconds. Reads are free of side effects. */
@@ -321,6 +321,9 @@ export function newBytes(length: number): Uint8Array<ArrayBuffer> {
  */
 export class OutputBuffer {
   bytes: Uint8Array<ArrayBuffer>;
+  /** A view of `bytes`, and its length. Both are quicker to read here than from the array. */
+  words: DataView;
+  #capacity: number;
   length = 0;
   /** See `SharedOutput`. */
   readonly isShared: boolean = false;
@@ -334,7 +337,9 @@ export class OutputBuffer {
   constructor(capacity = 64 * 1024, capacityKept = capacity * 4) {
     this.#capacityInitial = capacity;
     this.#capacityKept = capacityKept;
-    this.bytes = withView(newBytes(capacity));
+    this.bytes = newBytes(capacity);
+    this.words = viewOf(this.bytes);
+    this.#capacity = this.bytes.length;
   }
 
   /**
@@ -349,12 +354,11 @@ export class OutputBuffer {
 
   /** Makes room for `count` more bytes after `length`; afterwards read `bytes` anew. */
   reserve(count: number): void {
-    const needed = this.length + count;
-    if (needed <= this.bytes.length) return;
-    this.#grow(needed);
+    if (this.length + count > this.#capacity) this.#grow(count);
   }
 
-  #grow(needed: number): void {
+  #grow(count: number): void {
+    const needed = this.length + count;
     // With room for what ends a large value: else all of it would be copied again for two bytes.
     const wanted = Math.max(needed + this.#capacityInitial, this.bytes.length * 2);
     const grown = this.#own === undefined ? new Uint8Array(wanted) : takeAtLeast(wanted);
@@ -391,7 +395,7 @@ export class OutputBuffer {
   /** Empties the buffer, and gives back memory that one large reply made it take. */
   clear(): void {
     this.length = 0;
-    if (this.bytes.length > this.#capacityKept) this.giveBack();
+    if (this.#capacity > this.#capacityKept) this.giveBack();
   }
 
   /** Empties the buffer, which has no more memory than at first afterwards. */
@@ -412,7 +416,9 @@ export class OutputBuffer {
   }
 
   #replace(bytes: Uint8Array<ArrayBuffer>): void {
-    this.bytes = withView(bytes);
+    this.bytes = bytes;
+    this.words = viewOf(bytes);
+    this.#capacity = bytes.length;
     this.#views = [];
   }
 }

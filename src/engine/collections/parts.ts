@@ -24,6 +24,7 @@ const NO_BYTES = withView(new Uint8Array(0));
 
 /** Where the newer link is in a record. */
 const USED_AT = 8;
+const CACHE_LINE_BYTES = 64;
 
 /** Sizes up to here are multiples of the first, above of a sixteenth, and never of more than the last. */
 const SIZE_STEP_MIN = 16;
@@ -90,6 +91,23 @@ export class Parts {
   /** Sets `octets`, `view`, `start` and `end` to the bytes that the part uses. */
   look(part: number): void {
     if (this.watcher === undefined || !this.#lookEarlier(part)) this.#lookAt(this.#refOf(part));
+  }
+
+  /**
+   * Fetches the start of a part from memory at once. A search would wait for one cache line after another,
+   * because each element says where the next begins.
+   */
+  prefetch(part: number, bytes: number): void {
+    // In a snapshot the part may have been freed.
+    if (this.watcher !== undefined) return;
+    const arena = this.#arena;
+    const ref = this.#refOf(part);
+    const octets = arena.octets(ref);
+    const record = (arena.keyStart(ref) - HEADER_BYTES) | 0;
+    const end = Math.min(record + bytes, octets.length) | 0;
+    let sum = 0;
+    for (let at = record; at < end; at = (at + CACHE_LINE_BYTES) | 0) sum ^= octets[at];
+    arena.warmth = sum;
   }
 
   #lookAt(ref: number): void {

@@ -110,6 +110,7 @@ export class SortedSet extends Collection {
     if (tree.count === 0) return false;
     index.seek(hash);
     for (let part = index.next(); part !== 0; part = index.next()) {
+      if (tree.depth > 1) this.store.parts.prefetch(part, PART_BYTES_JOINED);
       if (this.#findIn(part, bytes, start, length)) return true;
     }
     return false;
@@ -444,6 +445,7 @@ export class SortedSet extends Collection {
     const isFirst = tree.top === 0;
     if (isFirst) tree.leaf = tree.top = parts.make(0, packedBytes);
     else this.#seekMember(bytes, start, length, score);
+    if (tree.depth > 1) parts.prefetch(tree.leaf, PART_BYTES_JOINED);
     tree.counted(1);
     const at = this.#placeOf(score);
     const used = this.leafBytes + packedBytes;

@@ -12,6 +12,8 @@ const HALVINGS_KEPT = 64;
 export class AgingClock {
   nowSeconds = 0;
   #halvings = 0;
+  /** When the latest halving was. */
+  #halvedSeconds = -Infinity;
   /** By number of the halving, modulo their length: the clock just after it. */
   readonly #moments = new Float64Array(HALVINGS_KEPT);
 
@@ -24,12 +26,17 @@ export class AgingClock {
 
   halve(): void {
     this.#halvings++;
+    this.#halvedSeconds = this.nowSeconds;
     this.#moments[this.#halvings % HALVINGS_KEPT] = this.nowSeconds + this.#halvings;
   }
 
   /** How many halvings came after the stamp, as far as `max`. */
   halvingsSince(stamp: number, max: number): number {
     const age = this.#ageOf(stamp);
+    return age <= this.nowSeconds - this.#halvedSeconds ? 0 : this.#halvingsWithin(age, max);
+  }
+
+  #halvingsWithin(age: number, max: number): number {
     const known = Math.min(max, this.#halvings, HALVINGS_KEPT);
     let count = 0;
     while (count < known && age > this.#ageOfHalving(count)) count++;

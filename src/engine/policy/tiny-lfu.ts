@@ -125,7 +125,7 @@ export class TinyLfuPolicy implements EvictionPolicy {
     this.#countRequest(ref, hash);
     this.#stamp(ref, this.frequency(ref) + 1);
     if (this.#insertsSinceVictim < INSERTS_WITHOUT_PRESSURE) this.#promote(ref);
-    this.#fillWindow();
+    if (this.#filledAtShare !== this.#window.share) this.#fillWindow();
   }
 
   #promote(ref: number): void {
@@ -261,7 +261,6 @@ export class TinyLfuPolicy implements EvictionPolicy {
 
   #fillWindow(): void {
     const { share } = this.#window;
-    if (this.#filledAtShare === share) return;
     for (let moves = 0; moves < MOVES_MAX; moves++) {
       const ref = this.#queues.oldest(PROBATION);
       const bytes = ref === 0 ? Infinity : this.#bytes[WINDOW] + this.#links.recordBytes(ref);

@@ -1,8 +1,17 @@
 /** All commands by name, found without making a string of the name in the request. */
-import { invariant } from '../../runtime/index.ts';
+import { invariant, viewOf } from '../../runtime/index.ts';
 import type { Command } from './command.ts';
 
 const UPPER_TO_LOWER = 0x20;
+const SPELLINGS_BITS = 8;
+
+/** A name of three to eight bytes as a client has spelled it: its first and last bytes, which may overlap. */
+interface Spelling {
+  readonly first: number;
+  readonly last: number;
+  readonly length: number;
+  readonly command: Command | undefined;
+}
 
 export class CommandTable {
   readonly commands: readonly Command[];
@@ -10,6 +19,13 @@ export class CommandTable {
   readonly #slots: Array<Command | undefined>;
   readonly #names: Uint8Array[];
   readonly #mask: number;
+  /** A cache, which compares two words instead of each letter. */
+  readonly #spellings = Array<Spelling>(1 << SPELLINGS_BITS).fill({
+    first: 0,
+    last: 0,
+    length: 0,
+    command: undefined,
+  });
 
   constructor(commands: readonly Command[]) {
     this.commands = commands;
@@ -38,6 +54,21 @@ export class CommandTable {
 
   /** The command named by `bytes[start, end)`, in whatever case. */
   find(bytes: Uint8Array, start: number, end: number): Command | undefined {
+    const length = end - start;
+    if (length < 3 || length > 8) return this.#search(bytes, start, end);
+    const view = viewOf(bytes);
+    const first = length === 3 ? view.getUint16(start, true) : view.getInt32(start, true);
+    const last = length === 3 ? view.getUint8(end - 1) : view.getInt32(end - 4, true);
+    const place = Math.imul(first ^ (last << 3), 0x9e37_79b1) >>> (32 - SPELLINGS_BITS);
+    const known = this.#spellings[place];
+    if (known.first === first && known.last === last && known.length === length)
+      return known.command;
+    const command = this.#search(bytes, start, end);
+    this.#spellings[place] = { first, last, length, command };
+    return command;
+  }
+
+  #search(bytes: Uint8Array, start: number, end: number): Command | undefined {
     let slot = hashName(bytes, start, end) & this.#mask;
     for (;;) {
       const command = this.#slots[slot];

@@ -21,9 +21,11 @@ export class Arguments {
   count = 0;
 
   load(request: RequestArguments): this {
-    this.bytes = request.argumentBytes;
-    this.starts = request.starts;
-    this.ends = request.ends;
+    const { argumentBytes, starts, ends } = request;
+    // They are the same throughout a pipeline, and storing a reference costs a write barrier.
+    if (this.bytes !== argumentBytes) this.bytes = argumentBytes;
+    if (this.starts !== starts) this.starts = starts;
+    if (this.ends !== ends) this.ends = ends;
     this.count = request.argumentCount;
     return this;
   }

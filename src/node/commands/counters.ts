@@ -1,5 +1,6 @@
 /** Values that are numbers. */
 import { writeBigInteger, writeBulk, writeInteger } from '../../resp/index.ts';
+import { withView } from '../../runtime/index.ts';
 import { latin1, type Call } from '../command/call.ts';
 import { ERRORS } from '../command/errors.ts';
 import {
@@ -22,7 +23,7 @@ import type { NodeCommand } from '../node-parts.ts';
 const group = 'string';
 
 /** Where new values are written out, one at a time. */
-const digits = new Uint8Array(INT64_DIGITS_MAX);
+const digits = withView(new Uint8Array(INT64_DIGITS_MAX));
 
 /** Adds `sign` times the number in argument 2 to the value. */
 function addArgument(call: Call, sign: 1 | -1): void {

@@ -14,14 +14,23 @@ export const LATENCY_PERCENTILES = [50, 99, 99.9] as const;
 /** The buckets of all that have counted nothing, as most commands of a node never do. */
 const NOTHING = new Float64Array(BUCKETS_PER_OCTAVE * OCTAVES);
 
+const bucketOf = (durationUs: number): number =>
+  Math.ceil(Math.log2(Math.max(durationUs, BASE_US) / BASE_US) * BUCKETS_PER_OCTAVE);
+
+/** A logarithm is a noticeable part of a command that takes less than this. */
+const SHORT_US = 64;
+const SHORT_BUCKETS = Uint8Array.from({ length: SHORT_US }, (_, durationUs) =>
+  bucketOf(durationUs),
+);
+
 export class LatencyHistogram {
   count = 0;
   #buckets = NOTHING;
 
   /** @param times how often it took so long */
   add(durationUs: number, times = 1): void {
-    const octaves = Math.log2(Math.max(durationUs, BASE_US) / BASE_US);
-    const bucket = Math.ceil(octaves * BUCKETS_PER_OCTAVE);
+    const short = durationUs & (SHORT_US - 1);
+    const bucket = short === durationUs ? SHORT_BUCKETS[short] : bucketOf(durationUs);
     if (this.#buckets === NOTHING) this.#buckets = new Float64Array(NOTHING.length);
     this.#buckets[Math.min(bucket, this.#buckets.length - 1)] += times;
     this.count += times;
