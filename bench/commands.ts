@@ -4,9 +4,9 @@
  *     npm run bench -- commands [--server PATH] [--replica] [--sizes 10,1000,100000] [--only REGEX]
  *
  * A collection has that many elements, and a string ten times as many bytes. One client sends a cycle of
- * requests (`support/command-cycles.ts`) in pipelines, of which the first two thirds are the warm-up. With
- * `--replica` both sides have one, its time is added, and only writes are measured. A row is marked where
- * it costs more than three times as much as in Redis.
+ * requests (`support/command-cycles.ts`) in pipelines, to both servers in turn. The first two thirds are
+ * the warm-up. With `--replica` both sides have one, its time is added, and only writes are measured.
+ * A row is marked where it costs more than three times as much as in Redis.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -64,8 +64,7 @@ for (const cycle of CYCLES.filter((each) => only.test(each))) {
   const cells: string[] = [];
   let isSlow = false;
   for (const size of sizes) {
-    const oursUs = await cpuUsOf(sides[0], cycle, size);
-    const ratio = oursUs / (await cpuUsOf(sides[1], cycle, size));
+    const { oursUs, ratio } = await compare(cycle, size);
     if (!Number.isNaN(ratio)) ratios.push(ratio);
     isSlow ||= ratio > RATIO_MAX;
     cells.push(Number.isNaN(ratio) ? 'error' : `${oursUs.toFixed(1)} (${ratio.toFixed(1)}×)`);
@@ -78,29 +77,42 @@ console.log(
     `${ratios.filter((ratio) => ratio > RATIO_MAX).length} of ${ratios.length} above ${RATIO_MAX}×`,
 );
 
-/** NaN where the server answers with an error. */
-async function cpuUsOf({ client, pids }: Side, cycle: string, size: number): Promise<number> {
-  await client.exchange(fillOf(cycle, size));
+/** NaN where a server answers with an error. */
+async function compare(cycle: string, size: number): Promise<{ oursUs: number; ratio: number }> {
   const requests = requestsOf(cycle, size);
-  if ((await client.exchange(requests)).some((reply) => reply[0] === 0x2d)) return NaN;
+  for (const { client } of sides) {
+    await client.exchange(fillOf(cycle, size));
+    const replies = await client.exchange(requests);
+    if (replies.some((reply) => reply[0] === 0x2d)) return { oursUs: NaN, ratio: NaN };
+  }
   const out = new OutputBuffer();
-  const untilNs = cpuNsOf(pids) + budgetUs * 1000;
-  const costs: number[] = [];
-  for (let batch = 0, tookUs = 0, cycles = 0, round = 0; cycles < CYCLES_MAX; round++) {
+  const rounds: Array<{ oursUs: number; ratio: number }> = [];
+  for (let batch = 0, tookUs = 0, totalUs = 0, cycles = 0; cycles < CYCLES_MAX; cycles += batch) {
+    if (totalUs > budgetUs && rounds.length >= ROUNDS_MIN) break;
     const wanted =
       tookUs < budgetUs * BATCH_SHARE ? Math.min(BATCH_CYCLES_MAX, batch * 4 + 1) : batch;
     for (; batch < wanted; batch++) for (const request of requests) encodeRequest(out, request);
-    const beforeNs = cpuNsOf(pids);
-    if (beforeNs > untilNs && round >= ROUNDS_MIN) break;
-    await client.exchangeBytes(out.view(), batch * requests.length);
-    if (flags.replica) await client.ask('WAIT', '1', '10000');
-    // The kernel accounts for the time of a running thread only now and then.
-    await sleep(1);
-    tookUs = (cpuNsOf(pids) - beforeNs) / 1000;
-    costs.push(tookUs / batch);
-    cycles += batch;
+    const oursUs = await cpuUsOf(sides[0], out, batch * requests.length);
+    const theirsUs = await cpuUsOf(sides[1], out, batch * requests.length);
+    rounds.push({ oursUs: oursUs / batch, ratio: oursUs / theirsUs });
+    tookUs = Math.max(oursUs, theirsUs);
+    totalUs += tookUs;
   }
-  return median(costs.slice(Math.floor(costs.length * WARM_UP_SHARE)));
+  const warm = rounds.slice(Math.floor(rounds.length * WARM_UP_SHARE));
+  return { oursUs: median(warm.map((it) => it.oursUs)), ratio: median(warm.map((it) => it.ratio)) };
+}
+
+async function cpuUsOf(
+  { client, pids }: Side,
+  batch: OutputBuffer,
+  replies: number,
+): Promise<number> {
+  const beforeNs = cpuNsOf(pids);
+  await client.exchangeBytes(batch.view(), replies);
+  if (flags.replica) await client.ask('WAIT', '1', '10000');
+  // The kernel accounts for the time of a running thread only now and then.
+  await sleep(1);
+  return (cpuNsOf(pids) - beforeNs) / 1000;
 }
 
 /** Of the main threads. */

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpus, release } from 'node:os';
 import { join } from 'node:path';
+import { installed, setup as buildPackage } from '../../scripts/test-program.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { Fleet, type Workload } from '../../src/load/index.ts';
@@ -11,7 +12,6 @@ import { freePort } from '../../test/support/redis-server.ts';
 export const SERVER_CORE = 0;
 export const CLIENT_CORE = 1;
 
-const CHECKOUT = join(import.meta.dirname, '..', '..');
 /** Of servers that were built between two releases. */
 const DEVELOPMENT_VERSION = '255.255.255';
 const READY_ATTEMPTS = 1000;
@@ -26,9 +26,10 @@ export interface Contender {
   stop(): Promise<void>;
 }
 
-/** A node on the core of the servers, from this checkout. */
-export function startNode(name: string, ...flags: readonly string[]): Promise<Contender> {
-  return startNodeOf(CHECKOUT, name, ...flags);
+/** A node on the core of the servers, from the built package. */
+export async function startNode(name: string, ...flags: readonly string[]): Promise<Contender> {
+  await buildPackage();
+  return startNodeOf(installed, name, ...flags);
 }
 
 /** The same from another checkout. */
@@ -44,7 +45,7 @@ export function startNodeOf(
 }
 
 export function cachectlCommand(...args: readonly string[]): readonly string[] {
-  return [process.execPath, join(CHECKOUT, 'bin/cachectl.js'), ...args];
+  return [process.execPath, join(import.meta.dirname, '../../bin/cachectl.js'), ...args];
 }
 
 /**
