@@ -16,6 +16,7 @@
  *   long strings.
  */
 export { LUA_TYPE, type LuaHeap } from './heap.ts';
+export * as wasm from './instructions.ts';
 export { STACK_SLOTS_MAX, type LuaMachine } from './machine.ts';
 export { NUMBER_BYTES_MAX, putInteger } from './numbers.ts';
 export { Sandbox, type LuaLibrary } from './sandbox.ts';

@@ -20,6 +20,13 @@ function signed(value: number): Code {
   return isLast ? [value & 0x7f] : [(value & 0x7f) | 0x80, ...signed(value >> 7)];
 }
 
+/** What a module begins with. */
+export const PREAMBLE: Code = [0, 97, 115, 109, 1, 0, 0, 0];
+export const sized = (code: Code): Code => unsigned(code.length).concat(code);
+export const list = (items: readonly Code[]): Code => unsigned(items.length).concat(...items);
+export const section = (id: number, items: readonly Code[]): Code =>
+  [id].concat(sized(list(items)));
+
 export const int = (value: number): Code => [0x41, ...signed(value)];
 export const double = (value: number): Code => [
   0x44,
@@ -63,6 +70,9 @@ export const add = binary(0x6a);
 export const subtract = binary(0x6b);
 export const bitAnd = binary(0x71);
 export const not = (value: Code): Code => [...value, 0x45];
+/** The number of set bits. */
+export const onesIn = (value: Code): Code => [...value, 0x69];
+export const onesInLong = (value: Code): Code => [...value, 0x7b, 0xa7];
 
 const choose = (condition: Code, then: Code, otherwise: Code): Code => [
   ...[...condition, 0x04, I32],

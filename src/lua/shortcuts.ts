@@ -17,13 +17,17 @@ import {
   isDoubleBelow,
   isEqual,
   isUnequal,
+  list,
   load,
   loadByte,
   loadDouble,
   local,
   not,
+  PREAMBLE,
   returns,
+  section,
   setLocal,
+  sized,
   subtract,
   unsigned,
   when,
@@ -94,9 +98,6 @@ export function addShortcuts(lua: LuaExports, shortcuts: readonly Shortcut[]): n
   return first;
 }
 
-const sized = (code: Code): Code => unsigned(code.length).concat(code);
-const list = (items: readonly Code[]): Code => unsigned(items.length).concat(...items);
-
 function moduleOf(shortcuts: readonly Shortcut[], first: number): Buffer {
   const [E, M, T] = Buffer.from('emt');
   const imports = [
@@ -104,9 +105,8 @@ function moduleOf(shortcuts: readonly Shortcut[], first: number): Buffer {
     [1, E, 1, M, 2, 0, 0],
   ];
   const elements = [0, ...int(first), END, ...list(shortcuts.map((_, at) => unsigned(at)))];
-  const section = (id: number, items: readonly Code[]): Code => [id].concat(sized(list(items)));
   return Buffer.from(
-    [0, 97, 115, 109, 1, 0, 0, 0].concat(
+    PREAMBLE.concat(
       section(1, [[0x60, 1, I32, 1, I32]]),
       section(2, imports),
       section(

@@ -235,3 +235,15 @@ function applyTo(copy: string[], change: Change, model: readonly string[]): void
     copy.splice(rank, change.do === 'replace' ? 1 : 0, model[rank]);
   }
 }
+
+it('counts its leaves at each depth', () => {
+  const pair = new Pair();
+  const { list } = pair.engine.collections;
+  // Two such elements never share a leaf.
+  for (let count = 1; count <= 200; count++) {
+    pair.change({ do: 'insert', at: count, length: 1500 });
+    list.open(pair.ref);
+    strictEqual(list.tree.leaves, count);
+  }
+  expect(list.tree.depth).toBe(2);
+});

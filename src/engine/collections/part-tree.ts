@@ -236,6 +236,18 @@ export class PartTree {
     return Infinity;
   }
 
+  get leaves(): number {
+    return this.count === 0 ? 0 : this.#leavesBelow(this.top, this.depth);
+  }
+
+  #leavesBelow(part: number, level: number): number {
+    if (level <= 1) return level === 0 ? 1 : this.#entriesOf(part);
+    return partsIn(this.#parts, part).reduce(
+      (sum, node) => sum + this.#leavesBelow(node, level - 1),
+      0,
+    );
+  }
+
   /** How many elements are in the present leaf. */
   get leafCount(): number {
     return this.depth === 0 ? this.count : this.#leafCount;

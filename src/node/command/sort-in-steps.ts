@@ -9,8 +9,16 @@ const COMPARED_TOGETHER = 256;
 /** A run takes this many, on average. */
 const COMPARED_A_RUN = 64;
 
-/** Gives the places from 0 to `count`, less one, in the order that `compare` says of two of them. */
-export function* placesInOrder(count: number, compare: Compare): Generator<undefined, Int32Array> {
+/**
+ * Gives the places from 0 to `count`, less one, in the order that `compare` says of two of them.
+ *
+ * @param wanted only this many of the first are returned, and no merge goes further
+ */
+export function* placesInOrder(
+  count: number,
+  compare: Compare,
+  wanted = count,
+): Generator<undefined, Int32Array> {
   let places = new Int32Array(count);
   let compared = 0;
   let isInOrder = true;
@@ -19,7 +27,7 @@ export function* placesInOrder(count: number, compare: Compare): Generator<undef
     sortRun(places, at, Math.min(at + RUN, count), compare);
     isInOrder &&= at === 0 || compare(places[at - 1], places[at]) <= 0;
   }
-  if (isInOrder) return places;
+  if (isInOrder) return wanted < count ? places.subarray(0, wanted) : places;
   let merged = new Int32Array(count);
   for (let width = RUN; width < count; width *= 2) {
     for (let at = 0; at < count; at += width * 2) {
@@ -27,7 +35,7 @@ export function* placesInOrder(count: number, compare: Compare): Generator<undef
       const end = Math.min(at + width * 2, count);
       let left = at;
       let right = middle;
-      for (let to = at; to < end; to++) {
+      for (let to = at; to < end && to - at < wanted; to++) {
         const isLeft =
           right === end || (left < middle && compare(places[left], places[right]) <= 0);
         merged[to] = isLeft ? places[left++] : places[right++];
@@ -36,7 +44,7 @@ export function* placesInOrder(count: number, compare: Compare): Generator<undef
     }
     [places, merged] = [merged, places];
   }
-  return places;
+  return places.subarray(0, wanted);
 }
 
 /** Fills `places[start, end)` with those numbers, in order. */

@@ -34,3 +34,14 @@ test('skips a run of empty or full bytes up to the first other one', () => {
     }),
   );
 });
+
+test.each([0, 0xff])('finds the first byte other than %i at the edges of long blocks', (byte) => {
+  for (let edge = 4096; edge < 40_000; edge += 4096) {
+    for (let at = edge; at < edge + 6; at++) {
+      const bytes = new Uint8Array(60_000).fill(byte);
+      expect(skipBytes(bytes, 3, at, byte)).toBe(at);
+      expect(skipBytes(bytes.fill(1, at, at + 1), 3, bytes.length, byte)).toBe(at);
+      expect(skipBytes(bytes.fill(1, at), at, bytes.length, byte)).toBe(at);
+    }
+  }
+});

@@ -4,6 +4,7 @@ import { bitKernels, BLOCK_BYTES } from './bit-kernels.ts';
 
 /** Less than this is not worth a copy. */
 const KERNEL_BYTES_MIN = 64;
+const COMPARED_BYTES = 8 * 1024;
 
 /** The number of set bits in a 32-bit integer. */
 export function onesIn(word: number): number {
@@ -32,6 +33,12 @@ export function skipBytes(bytes: Uint8Array, start: number, end: number, byte: n
   const view = viewOf(bytes);
   const word = byte === 0 ? 0n : -1n;
   let at = start | 0;
+  // A range that equals itself shifted by one byte has one value throughout.
+  while (at + COMPARED_BYTES < end && bytes[at] === byte) {
+    const next = at + COMPARED_BYTES;
+    if (Buffer.compare(bytes.subarray(at, next), bytes.subarray(at + 1, next + 1)) !== 0) break;
+    at = next;
+  }
   while (
     at + 16 <= end &&
     view.getBigInt64(at, true) === word &&

@@ -22,14 +22,15 @@
  *   `streams/read-counters.ts`, `streams/pending.ts`, `streams/claims.ts`, `streams/info.ts` and
  *   `streams/dumps.ts` with `streams/dump-writing.ts`.
  * - HyperLogLog: `hyperloglog/registers.ts` with `hyperloglog/murmur.ts`, `hyperloglog/encodings.ts`,
- *   `hyperloglog/draft.ts` and `hyperloglog/commands.ts`.
+ *   `hyperloglog/kernels.ts`, `hyperloglog/draft.ts` and `hyperloglog/commands.ts`.
  * - Geospatial indexes: `geo/geohash.ts`, `geo/areas.ts`, `geo/notation.ts`, `geo/queries.ts`,
  *   `geo/searches.ts` and `geo/commands.ts`.
  * - What only proxies send: `for-proxies.ts`.
  * - What `SET` and its kin are asked for beside a key and a value: `options/deadline.ts`,
  *   `options/value-conditions.ts` and `options/value-options.ts`; `options/key-options.ts` has those that
  *   decide a request's keys.
- * - Functions of bytes that know no node: `algorithms/xxh3.ts` (digests),
+ * - Functions of bytes that know no node: `algorithms/kernels.ts` (SIMD loops),
+ *   `algorithms/xxh3.ts` with `algorithms/xxh3-stripes.ts` (digests),
  *   `algorithms/extended-precision.ts` (`INCRBYFLOAT`),
  *   `algorithms/common-subsequence.ts` (`LCS`), `algorithms/syntax.ts` (`COMMAND DOCS`) and
  *   `algorithms/sparkline.ts` (`LATENCY GRAPH`).

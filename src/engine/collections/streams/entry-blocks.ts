@@ -134,12 +134,7 @@ export abstract class EntryBlocks extends Sequence {
 
   /** How many blocks it has. */
   get blocks(): number {
-    const { tree } = this;
-    if (this.count === 0) return 0;
-    let blocks = 1;
-    tree.seekRank(0);
-    while (tree.step(1)) blocks++;
-    return blocks;
+    return this.tree.leaves;
   }
 
   /** Writes the id of the entry that was found last. */

@@ -2,10 +2,13 @@
  * XXH3 with 64 bits and without a seed: the digest by which newer Redis commands compare values.
  *
  * The libraries that have it are compiled to WebAssembly and need a promise to begin with, which the
- * cores have no use for. V8 compiles big integers that are truncated at each step to 64-bit instructions.
+ * cores have no use for.
  *
  * Reference: "xxHash fast digest algorithm", section XXH3.
  */
+import { viewOf } from '../../../runtime/index.ts';
+import { sumsOfStripes } from './xxh3-stripes.ts';
+
 const SECRET = Buffer.from(
   'b8fe6c3923a44bbe7c01812cf721ad1cded46de9839097db7240a4a4b7b3671fcb79e64eccc0e578825ad07dccff7221' +
     'b8084674f743248ee03590e6813a264c3c2852bb91c300cb88d0658b1b532ea371644897a20df94e3819ef46a9deacd8' +
@@ -13,7 +16,7 @@ const SECRET = Buffer.from(
     '170ddd51b7f0da49d316552629d4689e2b16be587d47a1fc8ff8b8d17ad031ce45cb3a8f95160428afd7fbcabb4b407e',
   'hex',
 );
-const secret = (at: number): bigint => SECRET.readBigUInt64LE(at);
+const secret = (at: number): bigint => viewOf(SECRET).getBigUint64(at, true);
 
 const P32 = [0x9e3779b1n, 0x85ebca77n, 0xc2b2ae3dn] as const;
 const P64 = [
@@ -22,10 +25,6 @@ const P64 = [
 ] as const;
 const MIX = 0x9fb21c651e98df25n;
 const LAST_MIX = 0x165667919e3779f9n;
-
-const STRIPE = 64;
-const STRIPES_A_BLOCK = 16;
-const LANES = 8;
 
 const u64 = (value: bigint): bigint => BigInt.asUintN(64, value);
 const rotated = (value: bigint, bits: bigint): bigint =>
@@ -56,8 +55,8 @@ export function xxh3(bytes: Uint8Array, start = 0, end = bytes.length): string {
 function hashOf(input: Buffer): bigint {
   const { length } = input;
   if (length > 240) return hashLong(input);
-  if (length > 128) return hashMedium(input);
-  if (length > 16) return hashPairs(input);
+  if (length > 128) return hashMedium(viewOf(input), length);
+  if (length > 16) return hashPairs(viewOf(input), length);
   if (length > 8) {
     const low = input.readBigUInt64LE(0) ^ secret(24) ^ secret(32);
     const high = input.readBigUInt64LE(length - 8) ^ secret(40) ^ secret(48);
@@ -80,16 +79,15 @@ function hashOf(input: Buffer): bigint {
   return finishShort(BigInt(combined) ^ BigInt(flip));
 }
 
-function pairOf(input: Buffer, at: number, secretAt: number): bigint {
+function pairOf(input: DataView, at: number, secretAt: number): bigint {
   return folded(
-    input.readBigUInt64LE(at) ^ secret(secretAt),
-    input.readBigUInt64LE(at + 8) ^ secret(secretAt + 8),
+    input.getBigUint64(at, true) ^ secret(secretAt),
+    input.getBigUint64(at + 8, true) ^ secret(secretAt + 8),
   );
 }
 
 /** 17 to 128 bytes: from both ends to the middle. */
-function hashPairs(input: Buffer): bigint {
-  const { length } = input;
+function hashPairs(input: DataView, length: number): bigint {
   let hash = BigInt(length) * P64[0];
   for (let pair = (length - 1) >> 5; pair >= 0; pair--) {
     hash += pairOf(input, pair * 16, pair * 32);
@@ -99,8 +97,7 @@ function hashPairs(input: Buffer): bigint {
 }
 
 /** 129 to 240 bytes. */
-function hashMedium(input: Buffer): bigint {
-  const { length } = input;
+function hashMedium(input: DataView, length: number): bigint {
   let hash = BigInt(length) * P64[0];
   for (let part = 0; part < 8; part++) hash += pairOf(input, part * 16, part * 16);
   hash = finish(hash);
@@ -108,44 +105,13 @@ function hashMedium(input: Buffer): bigint {
   return finish(hash + pairOf(input, length - 16, 119));
 }
 
-const FIRST_SUMS = [P32[2], P64[0], P64[1], P64[2], P64[3], P32[1], P64[4], P32[0]];
-const sums = new BigUint64Array(LANES);
-const secretView = new DataView(SECRET.buffer, SECRET.byteOffset, SECRET.length);
+const FIRST_SUMS = new Uint8Array(
+  BigUint64Array.of(P32[2], P64[0], P64[1], P64[2], P64[3], P32[1], P64[4], P32[0]).buffer,
+);
 
 function hashLong(input: Buffer): bigint {
-  const { length } = input;
-  const view = new DataView(input.buffer, input.byteOffset, length);
-  sums.set(FIRST_SUMS);
-  const stripes = Math.floor((length - 1) / STRIPE);
-  for (let stripe = 0; stripe < stripes; stripe += STRIPES_A_BLOCK) {
-    const count = Math.min(STRIPES_A_BLOCK, stripes - stripe);
-    addStripes(view, stripe * STRIPE, 0, count);
-    if (count === STRIPES_A_BLOCK) scramble();
-  }
-  addStripes(view, length - STRIPE, 121, 1);
-  let hash = BigInt(length) * P64[0];
-  for (let lane = 0; lane < LANES; lane += 2) {
-    hash += folded(sums[lane] ^ secret(11 + lane * 8), sums[lane + 1] ^ secret(19 + lane * 8));
-  }
+  const sums = sumsOfStripes(input, FIRST_SUMS, SECRET);
+  let hash = BigInt(input.length) * P64[0];
+  for (let at = 0; at < FIRST_SUMS.length; at += 16) hash += pairOf(sums, at, 11 + at);
   return finish(hash);
-}
-
-function addStripes(view: DataView, at: number, secretAt: number, count: number): void {
-  for (let word = 0; word < count * LANES; word++) {
-    const lane = word & 7;
-    const data = view.getBigUint64(at + word * 8, true);
-    const key = secretView.getBigUint64(secretAt + ((word >>> 3) + lane) * 8, true);
-    const keyed = BigInt.asUintN(64, data ^ key);
-    sums[lane ^ 1] = BigInt.asUintN(64, sums[lane ^ 1] + data);
-    const product = BigInt.asUintN(32, keyed) * BigInt.asUintN(32, keyed >> 32n);
-    sums[lane] = BigInt.asUintN(64, sums[lane] + product);
-  }
-}
-
-function scramble(): void {
-  for (let lane = 0; lane < LANES; lane++) {
-    const sum = sums[lane];
-    const key = secretView.getBigUint64(128 + lane * 8, true);
-    sums[lane] = BigInt.asUintN(64, (sum ^ (sum >> 47n) ^ key) * 0x9e3779b1n);
-  }
 }

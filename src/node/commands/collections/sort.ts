@@ -17,7 +17,7 @@ import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
 import { WrongTypeError } from '../../command/wrong-type.ts';
 import { destinationOfSort } from '../options/key-options.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
-import { parseDouble } from './scores.ts';
+import { doubleOf, parseDouble } from './scores.ts';
 import { eachOf } from './walks.ts';
 import { storeWhole } from './whole.ts';
 
@@ -178,9 +178,13 @@ function weigh(
 ): Weighed | undefined {
   const weight = by === undefined ? element : lookUp(keys, by, element);
   if (isByText) return { element, number: 0, text: weight ?? EMPTY };
-  const text = weight?.toString('latin1') ?? '0';
-  const number = text === '' ? 0 : parseDouble(text.replace(/^\s+/, ''));
+  const number = weight === undefined || weight.length === 0 ? 0 : numberIn(weight);
   return Number.isNaN(number) ? undefined : { element, number, text: EMPTY };
+}
+
+function numberIn(weight: Buffer): number {
+  const number = doubleOf(weight, 0, weight.length);
+  return Number.isNaN(number) ? parseDouble(weight.toString('latin1').trimStart()) : number;
 }
 
 /** Undefined where they cannot be put in order. */
@@ -194,7 +198,7 @@ function* sortedElements(
   if (collection === undefined) return [];
   const elements = yield* elementsOf(collection);
   const isSet = collection.type === TYPE.set;
-  const { isDescending, storeAt } = options;
+  const { isDescending, storeAt, offset, limit } = options;
   let { by, isByText } = options;
   let isUnsorted = by !== undefined && !by.includes(STAR);
   // A set lies in no order that replicas would share, or a script could rely on.
@@ -214,7 +218,7 @@ function* sortedElements(
   }
   onWeighed();
   const sign = isDescending ? -1 : 1;
-  const places = yield* placesInOrder(weighed.length, (at, otherAt) => {
+  const compareAt = (at: number, otherAt: number): number => {
     const one = weighed[at];
     const other = weighed[otherAt];
     return (
@@ -223,7 +227,10 @@ function* sortedElements(
         compare(one.text, other.text) ||
         compare(one.element, other.element))
     );
-  });
+  };
+  const wanted = limit < 0 ? undefined : Math.max(0, offset) + limit;
+  const places = yield* placesInOrder(weighed.length, compareAt, wanted);
+  elements.length = places.length;
   for (let at = 0; at < places.length; at++) {
     elements[at] = weighed[places[at]].element;
     if (at % TOGETHER === TOGETHER - 1) yield;

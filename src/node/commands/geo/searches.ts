@@ -66,7 +66,7 @@ function* search(
   }
   const compare = (one: number, other: number): number =>
     order * (distances[one] - distances[other]);
-  const places = order === 0 ? undefined : yield* placesInOrder(ranks.length, compare);
+  const places = order === 0 ? undefined : yield* placesInOrder(ranks.length, compare, count);
   const results = Math.min(count, ranks.length);
   begin(results);
   for (let result = 0, bytes = 0; result < results; result++) {

@@ -18,6 +18,7 @@ import {
   runValue,
   VALUE_RUN,
 } from './encodings.ts';
+import { putPacked } from './kernels.ts';
 import { REGISTERS } from './registers.ts';
 
 /** Redis' `hll-sparse-max-bytes`: a value that would grow beyond it becomes dense. */
@@ -84,13 +85,7 @@ export class Draft {
     const { bytes } = this;
     this.length = DENSE_BYTES;
     bytes[ENCODING_AT] = DENSE;
-    const [from, to] = [viewOf(registers), viewOf(bytes)];
-    // Each word has three bytes of registers, and a fourth that the next overwrites.
-    for (let index = 0, at = HEADER_BYTES; index < REGISTERS; index += 4, at += 3) {
-      const four = from.getInt32(index, true);
-      const low = (four & 0x3f) | ((four >>> 2) & 0xfc0);
-      to.setInt32(at, low | ((four >>> 4) & 0x3_f000) | ((four >>> 6) & 0xfc_0000), true);
-    }
+    putPacked(registers, bytes, HEADER_BYTES);
   }
 
   /** Undefined: the value would become too long, and is unchanged. */

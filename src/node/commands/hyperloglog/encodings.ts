@@ -9,7 +9,7 @@
  *     01nnnnnn nnnnnnnn    n + 1 empty registers
  *     1vvvvvnn             n + 1 registers of the value v + 1
  */
-import { viewOf } from '../../../runtime/index.ts';
+import { mergePacked } from './kernels.ts';
 import { REGISTERS } from './registers.ts';
 
 export const HEADER_BYTES = 16;
@@ -97,7 +97,7 @@ export function mergeInto(
   let at = start + HEADER_BYTES;
   let index = 0;
   if (bytes[start + ENCODING_AT] === DENSE) {
-    mergeDense(viewOf(registers), viewOf(bytes), at);
+    mergePacked(registers, bytes, at);
     return true;
   }
   for (; at < end && index < REGISTERS; at += runBytes(bytes[at])) {
@@ -109,20 +109,4 @@ export function mergeInto(
     index = next;
   }
   return at === end && index === REGISTERS;
-}
-
-const TOP_BITS = 0x8080_8080 | 0;
-
-/** Four registers at a time, each in a byte of a word. Their three bytes are read with the one before. */
-function mergeDense(registers: DataView, dense: DataView, start: number): void {
-  for (let index = 0, at = (start - 1) | 0; index < REGISTERS; index += 4, at = (at + 3) | 0) {
-    const packed = dense.getInt32(at, true);
-    const low = ((packed >>> 8) & 0x3f) | ((packed >>> 6) & 0x3f00);
-    const four = low | ((packed >>> 4) & 0x3f_0000) | ((packed >>> 2) & 0x3f00_0000);
-    const before = registers.getInt32(index, true);
-    // A byte keeps its top bit where the new register is not lower.
-    const areHigher = ((four | TOP_BITS) - before) & TOP_BITS;
-    const mask = (areHigher - (areHigher >>> 7)) | 0;
-    registers.setInt32(index, (four & mask) | (before & ~mask), true);
-  }
 }

@@ -3,6 +3,7 @@
  *
  * Reference: Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches", 2017.
  */
+import { countRanks } from './kernels.ts';
 import { murmur64 } from './murmur.ts';
 
 const INDEX_BITS = 14;
@@ -33,16 +34,7 @@ const histogram = new Int32Array(RANKS);
 
 /** @param registers one in each byte */
 export function estimate(registers: Uint8Array): number {
-  histogram.fill(0);
-  // Most registers of a small HyperLogLog are empty, and are skipped four at a time.
-  const words = new Int32Array(registers.buffer, registers.byteOffset, REGISTERS / 4);
-  let empty = 0;
-  for (let index = 0; index < words.length; index++) {
-    const four = words[index];
-    if (four === 0) empty += 4;
-    else for (let shift = 0; shift < 32; shift += 8) histogram[(four >> shift) & 0xff]++;
-  }
-  histogram[0] += empty;
+  countRanks(registers, histogram);
   let sum = REGISTERS * tau(1 - histogram[RANK_BITS + 1] / REGISTERS);
   for (let rank = RANK_BITS; rank >= 1; rank--) sum = (sum + histogram[rank]) / 2;
   sum += REGISTERS * sigma(histogram[0] / REGISTERS);
