@@ -54,8 +54,8 @@ const thrifty = simulates ? process.env : { MALLOC_ARENA_MAX: '1', ...process.en
  * objects two thirds of the time that it takes with helpers.
  */
 const servingFlags = servesClients ? ['--single-threaded-gc'] : [];
-// A request passes through many small functions, of which V8 would inline only a third.
-if (servesClients) servingFlags.push('--max-inlined-bytecode-size-cumulative=2500');
+// A request passes through many small functions, more than V8 inlines by default.
+if (servesClients) servingFlags.push('--max-inlined-bytecode-size-cumulative=2000');
 /**
  * A simulated cluster is over within a second: most of its objects end before they are copied even once.
  * Its large buffers alone would have all garbage collected as often, where they do not count as part of

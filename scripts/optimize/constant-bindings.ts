@@ -86,7 +86,7 @@ class Chunk {
       const source = chunkAt(statement.source.value);
       for (const specifier of statement.specifiers) {
         if (source === undefined || specifier.type !== 'ImportSpecifier') continue;
-        const [local, imported] = [specifier.local, specifier.imported].map(nameOf);
+        const [local, imported] = [specifier.local.name, nameOf(specifier.imported)];
         if (!source.#constantExports.has(imported)) continue;
         this.#hoisted.push(`const ${local} = ${local}$import;`);
         this.#replace(specifier, `${imported} as ${local}$import`);

@@ -29,7 +29,7 @@ export function withPlainFields(code: string): string {
     ClassExpression: enter,
     'ClassDeclaration:exit': leave,
     'ClassExpression:exit': leave,
-    BinaryExpression({ left }) {
+    BinaryExpression({ left }: { left: PropertyKey }) {
       if (left.type === 'PrivateIdentifier') throw new Error(`'#${left.name} in' is not supported`);
     },
     PrivateIdentifier({ name, start, end }) {

@@ -118,7 +118,7 @@ export class Arena {
       Number.isInteger(this.#shift) && this.#shift >= 9 && this.#shift <= 21,
       'a segment is a power of two from 4 KiB to 16 MiB',
     );
-    this.#mask = 2 ** this.#shift - 1;
+    this.#mask = (1 << this.#shift) - 1; // V8 would store the result of `**` as a double.
     this.deadlines = new DeadlineIndex(this.#shift);
     this.segmentsMax = UNITS_MAX >>> this.#shift;
     this.#holes = new Uint32Array((segmentBytes >>> 5) + 1);

@@ -24,9 +24,9 @@ const spare: Array<Array<Uint8Array<ArrayBuffer>>> = [];
  */
 export function takeBytes(lengthMin: number, lengthMax: number): Uint8Array<ArrayBuffer> {
   const shift = 31 - Math.clz32(lengthMax);
-  const isPooled = shift >= SHIFT_MIN && shift <= SHIFT_MAX && 2 ** shift >= lengthMin;
+  const isPooled = shift >= SHIFT_MIN && shift <= SHIFT_MAX && 1 << shift >= lengthMin;
   if (!isPooled) return allocate(lengthMax);
-  return spare[shift]?.pop() ?? allocate(2 ** shift);
+  return spare[shift]?.pop() ?? allocate(1 << shift);
 }
 
 /** An array of `length` bytes or more: a pooled one, if there is such a size. */
@@ -47,7 +47,7 @@ function allocate(length: number): Uint8Array<ArrayBuffer> {
 export function giveBytes(bytes: Uint8Array<ArrayBuffer>): void {
   const shift = 31 - Math.clz32(bytes.length);
   if (shift < SHIFT_MIN) return;
-  const kept = shift > SHIFT_MAX || bytes.length !== 2 ** shift ? undefined : (spare[shift] ??= []);
+  const kept = shift > SHIFT_MAX || bytes.length !== 1 << shift ? undefined : (spare[shift] ??= []);
   if (kept !== undefined && kept.length < Math.max(KEPT_MIN, KEPT_BYTES >> shift)) kept.push(bytes);
   else if (CAN_FREE) bytes.buffer.transfer(0);
 }

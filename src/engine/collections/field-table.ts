@@ -279,7 +279,6 @@ export class FieldTable extends Collection {
     if (tree.depth > 0 || length > SHORT_MAX) {
       this.#hash = this.store.hash.of(bytes, start, length);
       tree.seekHash(this.#hash);
-      if (tree.depth > 1) this.store.parts.prefetch(tree.leaf, FIELD_PART_BYTES_MAX / 2);
     } else {
       tree.leaf = tree.top;
     }

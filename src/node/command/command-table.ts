@@ -20,18 +20,18 @@ export class CommandTable {
   readonly #names: Uint8Array[];
   readonly #mask: number;
   /** A cache, which compares two words instead of each letter. */
-  readonly #spellings = Array<Spelling>(1 << SPELLINGS_BITS).fill({
+  readonly #spellings = Array.from({ length: 1 << SPELLINGS_BITS }, (): Spelling => ({
     first: 0,
     last: 0,
     length: 0,
     command: undefined,
-  });
+  }));
 
   constructor(commands: readonly Command[]) {
     this.commands = commands;
     this.#byName = new Map(this.commands.map((command) => [command.spec.name, command]));
     invariant(this.#byName.size === commands.length, 'each command is in the table once');
-    const size = 2 ** Math.ceil(Math.log2(commands.length * 4));
+    const size = 1 << Math.ceil(Math.log2(commands.length * 4));
     this.#mask = size - 1;
     this.#slots = Array.from({ length: size }, () => undefined);
     const none = new Uint8Array(0);

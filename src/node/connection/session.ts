@@ -38,7 +38,7 @@ import type { Turn } from './turn.ts';
 import type { Watched } from '../watching/watched.ts';
 
 /** Replies are sent when this much has gathered, and at the end of the event loop's turn. */
-const SEND_BYTES = 64 * 1024;
+const SEND_BYTES = 256 * 1024;
 
 /** A client that waits for a command may send this much ahead; reading on shows when it leaves. */
 const CARRIED_BYTES_MAX = 64 * 1024;

@@ -48,7 +48,7 @@ export class KeyCounters<Key> {
   constructor(metric: Metric, countersMax: number, random: () => number) {
     this.#metric = metric;
     this.#random = random;
-    this.#sets = 2 ** Math.max(0, Math.ceil(Math.log2(countersMax / WAYS)));
+    this.#sets = 1 << Math.max(0, Math.ceil(Math.log2(countersMax / WAYS)));
     this.#ids = new Int32Array(this.#sets * WAYS).fill(NOBODY);
     this.#ranks = new Float64Array(this.#ids.length);
     this.#counters = Array.from({ length: this.#ids.length }, () => undefined);

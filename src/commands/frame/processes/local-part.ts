@@ -46,7 +46,7 @@ const WORDS_MAX = 4000;
 
 /** `bin/cachectl.js` starts a node anew for these, and can't where there is a channel. */
 const LEAN = {
-  flags: ['--single-threaded-gc', '--max-inlined-bytecode-size-cumulative=2500'],
+  flags: ['--single-threaded-gc', '--max-inlined-bytecode-size-cumulative=2000'],
   environment: { MALLOC_ARENA_MAX: '1' },
 } as const;
 
