@@ -28,8 +28,11 @@ describe('CLIENT PAUSE', () => {
     await using running = await startCacheNode();
     await using admin = await WireClient.to(running.port);
     await using clients = new AsyncDisposableStack();
-    await admin.ask('SET', 'k', 'v', 'PX', '20');
-    await admin.ask('CLIENT', 'PAUSE', '60000', 'WRITE');
+    // In one batch, so that the key cannot expire before the pause.
+    await admin.exchange([
+      ['SET', 'k', 'v', 'PX', '20'],
+      ['CLIENT', 'PAUSE', '60000', 'WRITE'],
+    ]);
     let answered = 0;
     const held = [
       [['PUBLISH', 'a', 'm']],
