@@ -9,13 +9,13 @@ import type { TenantState } from './tenant-state.ts';
 const POLL_MS = 50;
 /** A heartbeat, the handover of shares from other nodes, and a margin. */
 const WAIT_MS = 2500;
-/** A tenant counts as being at its quota for this long after a refusal. */
+/** A tenant counts as being at its quota for this long after a refusal, unless it has fewer connections here. */
 const AT_QUOTA_US = 5_000_000;
 
 export class ConnectionWaits {
   readonly #timers: Runtime['timers'];
   readonly #nowUs: () => number;
-  readonly #refusedAtUs = new WeakMap<TenantState, number>();
+  readonly #refusals = new WeakMap<TenantState, { atUs: number; connections: number }>();
 
   constructor(timers: Runtime['timers'], nowUs: () => number) {
     this.#timers = timers;
@@ -33,7 +33,7 @@ export class ConnectionWaits {
     { retry, refuse }: { retry(waitedMs: number): void; refuse(): void },
   ): void {
     if (waitedMs >= WAIT_MS || this.#isAtQuota(tenant)) {
-      this.#refusedAtUs.set(tenant, this.#nowUs());
+      this.#refusals.set(tenant, { atUs: this.#nowUs(), connections: tenant.connections });
       tenant.countRefusal('connections', this.#nowUs());
       refuse();
       return;
@@ -47,6 +47,8 @@ export class ConnectionWaits {
   #isAtQuota(tenant: TenantState): boolean {
     const { connections, record } = tenant;
     if (connections >= (record.maxConnections ?? Infinity)) return true;
-    return this.#nowUs() < (this.#refusedAtUs.get(tenant) ?? -Infinity) + AT_QUOTA_US;
+    const last = this.#refusals.get(tenant);
+    if (last === undefined || connections < last.connections) return false;
+    return this.#nowUs() < last.atUs + AT_QUOTA_US;
   }
 }

@@ -188,6 +188,19 @@ describe('a quota of connections', () => {
     }
   });
 
+  test('admits a full pool again soon after a refusal, once the old one is closed', () => {
+    const world = new QuotaWorld(1, { maxConnections: 4 });
+    for (const gapMs of [100, 1000, 2000, 3000, 0]) {
+      const pool = world.connect('p1', 4);
+      world.run(3000);
+      const beyond = world.connect('p1', 1);
+      world.run(100);
+      expect([count(pool, '+OK'), count(beyond, '-QUOTA')]).toEqual([4, 1]);
+      for (const client of [...pool, ...beyond]) client.connection?.close();
+      world.run(gapMs);
+    }
+  });
+
   test('is never exceeded, and its refusals are reported for a minute', () => {
     const world = new QuotaWorld(2, { maxConnections: 40 });
     const clients = world.members.flatMap((member) => world.connect(member, 20));
