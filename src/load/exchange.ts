@@ -37,7 +37,7 @@ export function exchange(
       fail('ERR_CACHECTL_TIMEOUT', `no answer within ${timeoutMs} ms`),
     );
     const attempt = runtime.network.connect(target.address, {
-      onError: (error) => fail('ERR_CACHECTL_CONNECT', `cannot connect: ${error.code}`),
+      onError: (error) => fail('ERR_CACHECTL_CONNECT', `cannot connect: ${error.reason}`),
       onConnect: (connected) => {
         connection = connected;
         connected.start({
