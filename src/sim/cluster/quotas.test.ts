@@ -193,6 +193,8 @@ describe('a quota of connections', () => {
     for (const gapMs of [100, 1000, 2000, 3000, 0]) {
       const pool = world.connect('p1', 4);
       world.run(3000);
+      // After traffic, the share of the proxy shrinks when the pool closes.
+      pool[0].send(1, 'MGET', ...'a b c d e f'.split(' '));
       const beyond = world.connect('p1', 1);
       world.run(100);
       expect([count(pool, '+OK'), count(beyond, '-QUOTA')]).toEqual([4, 1]);
