@@ -11,6 +11,8 @@ export interface QueuedRequest extends RequestArguments {
   readonly command: Command;
   /** The slot of its keys, in a cluster. */
   readonly slot: number;
+  /** Whether it or a later command of its transaction may write. */
+  readonly hasWritesLeft?: boolean;
 }
 
 /** Estimates the memory that a command adds. */
@@ -35,11 +37,16 @@ export const NO_SLOT = -1;
 export class Transaction implements QueuedRequest {
   /** A request was refused: `EXEC` is, too. */
   isBroken = false;
+  /** The error of a quota that broke it. Its commands are then refused without using the quota. */
+  quotaRefusal: string | undefined;
+  hasWritesLeft = false;
   /** The first that was refused because there is no such command. */
   unknownCommand: string | undefined;
   /** The slot of all keys so far. */
   commonSlot = NO_SLOT;
   isAcrossSlots = false;
+  /** How many of its commands count against a quota. */
+  operations = 0;
   /** One of its commands that has keys, which writes if any does. */
   typical: Command | undefined;
   /** Whether any of its commands writes or publishes. */
@@ -61,6 +68,7 @@ export class Transaction implements QueuedRequest {
   #places = new Int32Array(ARGUMENTS_INITIAL * 2);
   #arguments = 0;
   #at: Queued | undefined;
+  #lastWrite = -1;
   readonly #isInCluster: boolean;
   readonly #growthOf: GrowthOf;
 
@@ -133,6 +141,7 @@ export class Transaction implements QueuedRequest {
       this.#places[(first + index) * 2 + 1] = ends[index] - starts[index];
     }
     out.length += length;
+    if (command.isWrite) this.#lastWrite = this.#requests.length;
     this.#requests.push({ command, slot, first, count });
     this.#note(command, slotOf(call, command));
     const growthBytes = this.#growthOf(call, command);
@@ -142,6 +151,7 @@ export class Transaction implements QueuedRequest {
   }
 
   #note(command: Command, slot: number): void {
+    if (command.isOperation) this.operations++;
     this.isHeard ||= command.isHeard;
     this.deniesOom ||= command.deniesOom;
     this.leavesNothing &&= command.leavesNothing;
@@ -160,6 +170,7 @@ export class Transaction implements QueuedRequest {
     const request = this.#requests[index];
     const { first, count } = request;
     this.#at = request;
+    this.hasWritesLeft = index <= this.#lastWrite;
     if (count > this.starts.length) {
       this.starts = new Int32Array(count * 2);
       this.ends = new Int32Array(count * 2);
@@ -174,11 +185,12 @@ export class Transaction implements QueuedRequest {
   /** Forgets everything but its memory. */
   clear(): void {
     this.isBroken = this.isAcrossSlots = this.isHeard = this.deniesOom = false;
-    this.growthBytes = this.growthBytesMax = 0;
+    this.growthBytes = this.growthBytesMax = this.operations = 0;
     this.leavesNothing = true;
     this.isOnKeys = true;
     this.commonSlot = NO_SLOT;
-    this.unknownCommand = undefined;
+    this.#lastWrite = -1;
+    this.unknownCommand = this.quotaRefusal = undefined;
     this.typical = this.#at = undefined;
     this.#out.length = this.#requests.length = this.#arguments = 0;
   }

@@ -64,3 +64,36 @@ test('a burst is carried out, of a tenant that is far below its quota otherwise'
   }
   expect(count(world, /\$-1\r\n/g)).toBe((5 * QUOTA) / 2);
 });
+
+/** Sends `size` commands at a time, at this part of the quota, and returns how many batches that were. */
+function sendBatches(world: NodeWorld, size: number, load: number, isTransaction: boolean): number {
+  const everyMs = Math.round((1000 * size) / (QUOTA * load));
+  const batches = Math.floor((2000 * SECONDS) / everyMs);
+  for (let batch = 0; batch < batches; batch++) {
+    if (isTransaction) world.ask('MULTI');
+    for (let request = 0; request < size; request++) world.ask('GET', 'key');
+    if (isTransaction) world.ask('EXEC');
+    world.run(everyMs);
+  }
+  return batches;
+}
+
+const SIZES = [QUOTA / 10, QUOTA / 5];
+
+test.each(SIZES)('steady batches of %i pass just below the quota', (size) => {
+  for (const isTransaction of [false, true]) {
+    const world = limited();
+    const batches = sendBatches(world, size, 0.95, isTransaction);
+    expect(count(world, /\$-1\r\n/g)).toBe(batches * size);
+  }
+});
+
+test.each(SIZES)('transactions of %i above the quota still get most of it', (size) => {
+  const world = limited();
+  sendBatches(world, size, 1.3, true);
+  expect(count(world, /-EXECABORT/g)).toBeGreaterThan(0);
+  const executed = count(world, /\$-1\r\n/g) / (QUOTA * 2 * SECONDS);
+  // At least every second one fits.
+  expect(executed).toBeGreaterThanOrEqual(1.3 / 2);
+  expect(executed).toBeLessThanOrEqual(1.05);
+});

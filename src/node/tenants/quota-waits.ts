@@ -15,9 +15,16 @@ const WAIT_MS_MAX = 1000;
 
 /** Refuses the call if its tenant is over a quota. */
 export function refusesForQuota(call: Call, tenant: TenantState, nowUs: number): boolean {
-  const refusal = tenant.refusal(nowUs);
-  if (refusal === undefined) return false;
   const { session, out } = call;
+  const { transaction } = session;
+  const refusal = transaction?.quotaRefusal ?? tenant.refusal(nowUs);
+  if (refusal === undefined) return false;
+  if (transaction?.quotaRefusal !== undefined) {
+    tenant.refused++;
+  } else if (transaction !== undefined) {
+    transaction.quotaRefusal = refusal;
+    tenant.discarded(transaction.operations, nowUs);
+  }
   const replyStart = out.length;
   call.fail(refusal);
   const requestBytes = bytesOf(call);

@@ -15,7 +15,7 @@ import { NO_KEY_COUNTS, sumKeyCounts, type KeyCounts } from './key-counts.ts';
 import { QuotaRefusals } from './quota-refusals.ts';
 import type { ServiceCounter } from './service-counter.ts';
 import type { NamespaceState } from './tenants.ts';
-import { TokenBucket } from './token-bucket.ts';
+import { BATCH_SECONDS, TokenBucket } from './token-bucket.ts';
 
 /** This many refusals cost a node about a hundredth of its processor, whatever the quota. */
 const REFUSALS_PER_SECOND_MIN = 1000;
@@ -204,7 +204,8 @@ export class TenantState {
       const equal = quota / nodes;
       const own = Math.max(given ?? equal, this.#isShareOfBefore ? equal : 0);
       const rate = this.#isSettling ? quota : own;
-      const lent = Math.min(equal, Math.max(rate * LENT_SECONDS, equal * LENT_MIN));
+      const forBursts = Math.min(equal, Math.max(rate * LENT_SECONDS, equal * LENT_MIN));
+      const lent = Math.max(forBursts, own * BATCH_SECONDS);
       if (bucket === undefined) return new TokenBucket(rate, nowUs, lent);
       bucket.setRate(rate, nowUs, lent);
       return bucket;
@@ -261,6 +262,15 @@ export class TenantState {
     this.refused++;
     this.countRefusal('operations', nowUs);
     return `QUOTA ops retry-after-ms=${operations.waitMs()}`;
+  }
+
+  /**
+   * A refusal has broken a transaction of so many operations. They will not be executed, so they count as
+   * refusals: otherwise transactions above the quota would use it up, and none would complete.
+   */
+  discarded(operations: number, nowUs: number): void {
+    this.#operationsAllowed?.giveBack(operations);
+    this.#refusals.charge(operations, nowUs);
   }
 
   countRefusal(quota: keyof QuotaRefusalCounts, nowUs: number): void {

@@ -10,6 +10,11 @@
 /** What a bucket holds beside one and its reserve: so much of a second's worth. */
 const BURST_SECONDS = 0.05;
 /**
+ * So much of the reserve is back as soon as the loan is repaid. Steady batches of up to this and
+ * `BURST_SECONDS` pass at the full rate; larger ones pay twice, and pass at about half of it.
+ */
+export const BATCH_SECONDS = 0.15;
+/**
  * The part of what comes in that pays back while there is demand: a second's worth in four seconds.
  */
 const PAID_BACK = 0.25;
@@ -61,6 +66,14 @@ export class TokenBucket {
     return true;
   }
 
+  /** Returns what `take` gave and was not used, as far as the bucket and its reserve hold it. */
+  giveBack(count: number): void {
+    const repaid = Math.min(count, this.#borrowed);
+    this.#borrowed -= repaid;
+    this.#reserve = Math.min(this.#reserveMax, this.#reserve + repaid);
+    this.#tokens = Math.min(this.#capacity, this.#tokens + count - repaid);
+  }
+
   /** Takes `count` that have passed already: the bucket may come to owe. */
   charge(count: number, nowUs: number): void {
     if (nowUs !== this.#filledAtUs) this.#fill(nowUs);
@@ -99,7 +112,8 @@ export class TokenBucket {
     this.#tokens = this.#capacity;
     const more = Math.min(this.#borrowed, unused);
     this.#borrowed -= more;
-    this.#reserve = Math.min(this.#reserveMax, this.#reserve + unused - more);
+    const least = this.#borrowed > 0 ? 0 : this.#ratePerSecond * BATCH_SECONDS;
+    this.#reserve = Math.min(this.#reserveMax, Math.max(least, this.#reserve + unused - more));
   }
 }
 
