@@ -71,7 +71,7 @@ Lua scripts return the same results and errors as in Redis, with the differences
 - A proxy queues every command, and \`EXEC\` then fails with \`EXECABORT\`.
 - A write to an existing string that needs no more memory, such as \`INCR\`, succeeds on a full node.
 
-**Guardrails** check each command of a script when it is called, so one can [refuse a command](tenants.md#guardrails) after the script has written. **The writes so far remain.**
+**Guardrails** check each command of a script when it is called, so one can [refuse a command](tenants.md#guardrails) after the script has written. **The writes so far remain.** A transaction is checked when its commands are queued, and a violation discards it. During \`EXEC\`, guardrails refuse only a read after the last write, and a command such as \`APPEND\` that would grow a string past \`max-value-size\`. The other commands are executed.
 
 Every stop after a write is [reported](durability.md#data-loss-events).
 

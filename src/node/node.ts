@@ -15,7 +15,7 @@ import {
 import { Engine, type Domain } from '../engine/index.ts';
 import type { RequestLimits } from '../resp/index.ts';
 import { OutputBuffer, type Address, type Runtime } from '../runtime/index.ts';
-import { Admission, reviewRights, WAYS, type Way } from './admission/index.ts';
+import { Admission, reviewRights, wayOf, wayOfQueued, WAYS, type Way } from './admission/index.ts';
 import { Cluster, ShardSizes } from './cluster/index.ts';
 import {
   Call,
@@ -379,7 +379,7 @@ export class CacheNode implements NodeParts {
     call.slot = slot;
     call.domain = call.session.domain;
     call.failed = false;
-    const way = this.scripts.isRunning ? WAYS.script : WAYS.transaction;
+    const way = this.scripts.isRunning ? WAYS.script : wayOfQueued(request);
     if (!this.admission.admit(call, command, way)) return;
     this.#run(call, command);
     if (command.hasKeys && !command.isScript) this.cluster?.usedInStep(call.session, slot);
@@ -589,9 +589,4 @@ export class CacheNode implements NodeParts {
     this.hotKeys.tick();
     this.cluster?.tick();
   }
-}
-
-function wayOf({ retry }: Session): Way {
-  if (retry === undefined) return WAYS.direct;
-  return retry.isAdmitted ? WAYS.resumed : WAYS.retried;
 }

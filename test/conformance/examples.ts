@@ -80,6 +80,7 @@ function requiredWords({ spec, fullName }: Command): string[] {
   if (fullName.startsWith('sort')) syntax += ' ALPHA';
   if (spec.destinationOf !== undefined) syntax += ' STORE destination';
   if (/^(pfadd|geopos|geohash)$/.test(fullName)) syntax += ' element';
+  if (/^.rand(member|field)$/.test(fullName)) syntax += ' 3';
   if (fullName === 'pfmerge') syntax += ' source';
   if (fullName.endsWith('scan') && spec.keys) syntax += ' COUNT 10';
   if (spec.counted !== undefined) syntax += ' key';

@@ -7,4 +7,4 @@
  */
 export { Admission } from './admission.ts';
 export { reviewRights } from './review.ts';
-export { WAYS, type Way } from './ways.ts';
+export { wayOf, wayOfQueued, WAYS, type Way } from './ways.ts';

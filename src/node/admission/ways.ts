@@ -5,6 +5,9 @@
  * A way never decides which rights apply. It says only what has been done for the request already, so
  * that nothing is counted twice, and whether the request can still wait or go elsewhere.
  */
+import type { QueuedRequest } from '../command/transaction.ts';
+import type { Session } from '../connection/session.ts';
+
 export interface Way {
   /** As `ACL LOG` names it. */
   readonly context: 'toplevel' | 'multi' | 'lua';
@@ -16,6 +19,8 @@ export interface Way {
   readonly isInStep: boolean;
   /** Whether guardrails have seen it before. */
   readonly wasGuarded: boolean;
+  /** Whether guardrails check it again, because the data or the rules may have changed since. */
+  readonly isRechecked: boolean;
   /** Whether it takes from its tenant's quota. A script and its commands are one operation. */
   readonly isCharged: boolean;
 }
@@ -26,12 +31,14 @@ const direct: Way = {
   isRouted: true,
   isInStep: false,
   wasGuarded: false,
+  isRechecked: true,
   isCharged: true,
 };
 const retried: Way = { ...direct, isNew: false };
 const resumed: Way = { ...retried, wasGuarded: true, isCharged: false };
 const woken: Way = { ...resumed, isRouted: false };
 const transaction: Way = { ...woken, context: 'multi', isInStep: true };
+const committed: Way = { ...transaction, isRechecked: false };
 const script: Way = { ...transaction, context: 'lua', wasGuarded: false };
 
 export const WAYS = Object.freeze({
@@ -43,8 +50,18 @@ export const WAYS = Object.freeze({
   resumed,
   /** A blocking command whose key has just been written at this node. */
   woken,
-  /** A queued command, during `EXEC`. */
+  /** A queued command during `EXEC`, after the transaction's last write. */
   transaction,
+  /** The same up to that write. A refusal would cut it in half, or delete what was not read. */
+  committed,
   /** From `redis.call`. */
   script,
 });
+
+export function wayOf({ retry }: Session): Way {
+  if (retry === undefined) return WAYS.direct;
+  return retry.isAdmitted ? WAYS.resumed : WAYS.retried;
+}
+
+export const wayOfQueued = ({ hasWritesLeft }: QueuedRequest): Way =>
+  hasWritesLeft === true ? WAYS.committed : WAYS.transaction;

@@ -305,3 +305,29 @@ test('a namespace has its own rules in the place of those of its tenant', () => 
   world.run(2);
   expect(reply(world, 'SET', 'k', LONG)).toBe('+OK\r\n');
 });
+
+describe('a list that outgrows max-scan during its transaction', () => {
+  const GROWS = [['MULTI'], ['RPUSH', 'jobs', 'a', 'b', 'c'], ['LRANGE', 'jobs', '0', '-1']];
+
+  test('is read if a write follows, which could delete it', () => {
+    const world = worldWith({ 'max-scan': '2' });
+    const answers = together(world, [...GROWS, ['DEL', 'jobs'], ['EXEC']]);
+    expect(answers).toContain('*3\r\n$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n:1\r\n');
+  });
+
+  test('is not read after the last write', () => {
+    const world = worldWith({ 'max-scan': '2' });
+    expect(together(world, [...GROWS, ['EXEC']])).toContain(':3\r\n-GUARD max-scan');
+  });
+});
+
+test.each([
+  ['2', false],
+  ['3', true],
+  ['-2', false],
+  ['-3', true],
+])('max-scan of 2 counts SRANDMEMBER with a count of %s', (count, isRefused) => {
+  const world = worldWith({ 'max-scan': '2' });
+  reply(world, 'SADD', 'set', 'a', 'b', 'c');
+  expect(reply(world, 'SRANDMEMBER', 'set', count).startsWith('-GUARD')).toBe(isRefused);
+});

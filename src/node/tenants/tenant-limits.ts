@@ -45,9 +45,7 @@ export class TenantLimits {
   /** The guardrails on a single request. */
   allowsRequest(call: Call, command: Command, { requests }: NamespaceRules, way: Way): boolean {
     if (requests === undefined) return true;
-    // The data or the rules may have changed since. A transaction's writes are not cut in half for that.
-    if (way.wasGuarded)
-      return (way.isInStep && command.isWrite) || requests.stillAllows(call, command);
+    if (way.wasGuarded) return !way.isRechecked || requests.stillAllows(call, command);
     // A proxy has no data, and does not see the commands of a script.
     const wasSeen = call.session.origin.isPrechecked && !way.isInStep;
     if (!wasSeen) return requests.allows(call, command);

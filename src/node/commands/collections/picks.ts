@@ -6,6 +6,7 @@ import type { Call } from '../../command/call.ts';
 import { INT64_MAX, parseInt64 } from '../../command/numbers.ts';
 import type { LongCommand } from '../../command/long-commands.ts';
 import { ERRORS } from '../../command/errors.ts';
+import { openToMeasure } from '../../command/scan-size.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { editExisting, finish, open, removeWhole } from './access.ts';
 import { ofHash } from './hashes.ts';
@@ -214,6 +215,13 @@ function parsePickCount(call: Call, hasMore: boolean): number {
   return NaN;
 }
 
+/** A negative count repeats elements, so the collection's size does not bound it. */
+function sizeOfPick(call: Call, collection: Collection): number {
+  if (call.count < 3 || !openToMeasure(call, 1, collection)) return 0;
+  const count = parsePickCount(call, false);
+  return count < 0 ? -count : Math.min(count, collection.count);
+}
+
 function hrandfield(call: Call, node: NodeParts): void {
   const { hash } = call.engine.collections;
   if (call.count === 2) {
@@ -387,6 +395,7 @@ export const PICK_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N members returned',
     syntax: 'key [count [WITHSCORES]]',
     maySlow: true,
+    scans: (call) => sizeOfPick(call, call.engine.collections.sortedSet),
     run: zrandmember,
   }),
   ofSet({
@@ -400,6 +409,7 @@ export const PICK_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N members returned',
     syntax: 'key [count]',
     maySlow: true,
+    scans: (call) => sizeOfPick(call, call.engine.collections.set),
     run: srandmember,
   }),
   ofSet({
@@ -425,6 +435,7 @@ export const PICK_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N fields returned',
     syntax: 'key [count [WITHVALUES]]',
     maySlow: true,
+    scans: (call) => sizeOfPick(call, call.engine.collections.hash),
     run: hrandfield,
   }),
 ];
