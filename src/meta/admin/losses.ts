@@ -4,6 +4,7 @@ import {
   lossInWords,
   lossRecordSchema,
   METADATA_KEYS,
+  plural,
   receiptSchema,
   type Receipt,
 } from '../../cluster/index.ts';
@@ -35,9 +36,12 @@ export function* lossWarnings(context: Reading): Generator<string> {
   if (costly.length === 0) return;
   const writes = costly.reduce((sum, { writesAtRisk }) => sum + writesAtRisk, 0);
   const empty = costly.filter(({ isEmpty }) => isEmpty === true).length;
-  const begun = empty === 0 ? '' : `, and ${empty} shards restarted empty`;
+  const losses = [
+    ...(writes > 0 ? [`may have lost ${plural(writes, 'acknowledged write')}`] : []),
+    ...(empty > 0 ? [`restarted ${plural(empty, 'shard')} empty, losing all keys there`] : []),
+  ];
   const time = timeSince(Math.min(...costly.map(({ atMs }) => atMs)), nowMs);
-  yield `failovers in the last ${time} may have lost ${writes} acknowledged writes${begun}. See: cachectl receipt list --since 1h`;
+  yield `failovers in the last ${time} ${losses.join(', and ')}. See: cachectl receipt list --since 1h`;
 }
 
 /** Failovers of the last hour that may have lost data. */

@@ -211,3 +211,22 @@ describe('a node of another release', () => {
     expect(world.call('cluster.status', {}).warnings.join()).toContain(passedOver[0]);
   });
 });
+
+test('a node that restarts with the only copy of a shard leaves a receipt and a warning', () => {
+  const { world, stubs } = worldOf({ a: {}, b: {} });
+  stubs[0].positions = [at(0, 7)];
+  stubs[0].stored = { bytes: 5000, items: 50 };
+  world.placeShards([
+    { primary: a, replicas: [] },
+    { primary: b, replicas: [] },
+  ]);
+  world.run(1000);
+  const { bootId } = stubs[0];
+  stubs[0].process.kill();
+  stubs[0].process.start();
+  world.until('a is back', () => world.leader.state.nodes.get(a)?.bootId !== bootId);
+  expect(world.call('receipt.list', {}).receipts).toMatchObject([
+    { shard: 0, oldPrimary: a, newPrimary: a, isEmpty: true, writesAtRisk: 50 },
+  ]);
+  expect(world.call('cluster.status', {}).warnings.join()).toContain('restarted 1 shard empty');
+});

@@ -472,7 +472,8 @@ export class Controller {
 
   #admissionView(): AdmissionView {
     const wallMs = Math.floor(this.#host.runtime.clock.wallUs() / 1000);
-    return { fleet: this.fleet, rules: this.#options.rules, wallMs };
+    const { rules, times } = this.#options;
+    return { fleet: this.fleet, rules, times, wallMs };
   }
 
   #feedOf(session: RpcSession, { id, bootId }: HeartbeatCall): NodeFeed {

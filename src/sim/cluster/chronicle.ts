@@ -164,7 +164,8 @@ function handoversOf(
     const entry = view.get(METADATA_KEYS.receipt(at, id));
     if (entry === undefined) continue;
     const receipt = receiptSchema.parse(JSON.parse(entry.value));
-    const { kind, oldPrimary, isEmpty, msAtRisk } = receipt;
+    const { oldPrimary, newPrimary, isEmpty, msAtRisk } = receipt;
+    const kind = oldPrimary === newPrimary ? 'renewed' : receipt.kind;
     const bound = isEmpty === true || msAtRisk === null ? {} : { msAtRisk };
     handovers.push({ epoch: asEpoch(at), kind, oldPrimary, ...bound });
   }

@@ -285,6 +285,10 @@ export function planReport(plan: Plan): Report {
   };
 }
 
+/** Without a report of the old primary, the keys of an emptied shard were not counted. */
+const writesAtRisk = ({ isEmpty, writesAtRisk: count }: ReceiptView): string | number =>
+  isEmpty === true && count === 0 ? 'all' : count;
+
 function timeAtRisk({ isEmpty, msAtRisk }: ReceiptView): string | undefined {
   if (isEmpty === true) return 'all';
   if (msAtRisk === null) return 'unknown';
@@ -312,7 +316,7 @@ export function receiptReport(receipts: readonly ReceiptView[]): Report {
       rows: receipts.map((receipt) => [
         ...[receipt.epoch, receipt.shard, receipt.kind],
         ...[receipt.oldPrimaryName ?? undefined, receipt.newPrimaryName ?? undefined],
-        ...[when(receipt.atMs), receipt.writesAtRisk],
+        ...[when(receipt.atMs), writesAtRisk(receipt)],
         receipt.bytesAtRisk === 0 ? undefined : roughSize(receipt.bytesAtRisk),
         timeAtRisk(receipt),
         ...[receipt.offsetOld, receipt.offsetNew],
@@ -339,7 +343,7 @@ export function peerReport(peers: readonly VersionedPeer[]): Report {
       ],
       rows: peers.map((peer) => [
         ...[peer.name, peer.address, peer.role, peer.isVoter ? 'yes' : 'no'],
-        ...[peer.isReachable ? 'up' : 'silent', peer.behind],
+        ...[peer.isReachable ? 'up' : 'unreachable', peer.behind],
         peer.heardAgoMs === null ? undefined : `${roughTime(peer.heardAgoMs)} ago`,
         peer.version,
       ]),

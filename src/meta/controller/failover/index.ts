@@ -6,4 +6,5 @@
  */
 export { candidatesFor } from './candidates.ts';
 export { PromotionLoop } from './promotion.ts';
+export { emptyStart, receiptOf, RECEIPTS_PER_COMMIT } from './receipt.ts';
 export { TrimLoop } from './trim-receipts.ts';

@@ -22,7 +22,6 @@ import {
   heldMs,
   GONE_AFTER_MS,
   asEpoch,
-  LAG_UNKNOWN_MS,
   METADATA_KEYS,
   type Ack,
   type Epoch,
@@ -35,7 +34,7 @@ import {
 } from '../../../cluster/index.ts';
 import { invariant } from '../../../runtime/index.ts';
 import { type ClusterState, type Fleet, keepTime } from '../../fleet/index.ts';
-import { receiptOf, type Promotion } from './receipt.ts';
+import { emptyStart, receiptOf, RECEIPTS_PER_COMMIT, type Promotion } from './receipt.ts';
 import {
   Change,
   type ControllerLoop,
@@ -53,8 +52,6 @@ const ANSWER_US = 150_000;
 const REPEAT_SEAL_US = 500_000;
 /** A shard without a copy that lives begins empty after this. */
 const LOST_US = GONE_AFTER_MS * 1000;
-/** Shards of one commit: each takes about a kilobyte of the megabytes that one may have. */
-const PROMOTIONS_MAX = 2000;
 
 /** What is known of a shard that is to have another primary. */
 interface Asked {
@@ -109,7 +106,7 @@ export class PromotionLoop implements ControllerLoop {
     }
     const promotions = this.#choose(fleet, lost, seal, time.nowUs);
     if (promotions.length > 0) {
-      return { commit: this.#promote(fleet, promotions.slice(0, PROMOTIONS_MAX), time) };
+      return { commit: this.#promote(fleet, promotions.slice(0, RECEIPTS_PER_COMMIT), time) };
     }
     return this.#wait(fleet, lost, seal, time.nowUs);
   }
@@ -236,9 +233,7 @@ export class PromotionLoop implements ControllerLoop {
     const isAwaited = shard.primary !== null || candidates.some((node) => fleet.isLive(node));
     if (isAwaited && nowUs < sinceUs + LOST_US) return undefined;
     const to = emptiest.take(shard);
-    return to === undefined
-      ? undefined
-      : { shard, to, epoch: asEpoch(0), offset: 0, lagMs: LAG_UNKNOWN_MS, isEmpty: true };
+    return to === undefined ? undefined : emptyStart(shard, to);
   }
 
   #promote(fleet: Fleet, promotions: readonly Promotion[], { wallMs }: LoopTime): Change {
@@ -272,7 +267,7 @@ export class PromotionLoop implements ControllerLoop {
       change.event({
         operation: 'shard.failover',
         subject: `shard ${id}`,
-        words: `from ${fleet.nameOf(primary)} to ${fleet.nameOf(to)}${isEmpty ? ', which begins empty' : ''}`,
+        words: `from ${fleet.nameOf(primary)} to ${fleet.nameOf(to)}${isEmpty ? ', which starts empty' : ''}`,
       });
     }
     return change;

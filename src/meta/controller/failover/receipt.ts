@@ -5,6 +5,7 @@
  * heartbeat nobody has counted. For how long it may have done so is a bound.
  */
 import {
+  asEpoch,
   grantedMs,
   heldMs,
   LAG_UNKNOWN_MS,
@@ -28,6 +29,14 @@ export interface Promotion {
   readonly lagMs: number;
   /** It has nothing, and no other has more. */
   readonly isEmpty: boolean;
+}
+
+/** Receipts in one commit: with its shard, each takes about a kilobyte of the megabytes allowed. */
+export const RECEIPTS_PER_COMMIT = 2000;
+
+/** A node takes a shard of which no copy is left. */
+export function emptyStart(shard: Shard, to: NodeId): Promotion {
+  return { shard, to, epoch: asEpoch(0), offset: 0, lagMs: LAG_UNKNOWN_MS, isEmpty: true };
 }
 
 /** @param times after a lease the old primary acknowledged nothing more */

@@ -5,7 +5,7 @@
  * one boot is in at a time: another is refused while the lease of the last may be held, and until
  * its shards have gone to replicas, as long as any was not declared dead. Then it is a node that
  * has lost its memory: it holds no copy of anything. Its shards wait for replicas that were declared dead
- * and may come back with theirs. A boot that was declared dead and comes back has its memory, and goes on;
+ * and may come back with theirs; the others start empty, each with a receipt. A boot that was declared dead and comes back has its memory, and goes on;
  * its shards begin a new epoch, since replicas that were asked for their positions take nothing of the
  * old one any more.
  *
@@ -20,6 +20,7 @@ import {
   hasFeature,
   plural,
   nodeIdOfName,
+  type LeaseTimes,
   type NodeFacts,
   type NodeId,
   type NodeRecord,
@@ -28,13 +29,14 @@ import {
   type ShardChange,
 } from '../../../cluster/index.ts';
 import type { ClusterState, Fleet } from '../../fleet/index.ts';
-import { candidatesFor } from '../failover/index.ts';
+import { candidatesFor, emptyStart, receiptOf, RECEIPTS_PER_COMMIT } from '../failover/index.ts';
 import type { Change } from '../../change/index.ts';
 import type { ControllerRules } from '../../rules.ts';
 
 export interface AdmissionView {
   readonly fleet: Fleet;
   readonly rules: ControllerRules;
+  readonly times: LeaseTimes;
   readonly wallMs: number;
 }
 
@@ -43,7 +45,7 @@ export interface AdmissionView {
  * @returns why it is refused
  */
 export function admit(
-  { fleet, rules, wallMs }: AdmissionView,
+  { fleet, rules, times, wallMs }: AdmissionView,
   facts: NodeFacts,
   change: Change,
   saved?: SavedShards,
@@ -85,8 +87,14 @@ export function admit(
     const mayHaveIt = (node: NodeId): boolean => !fleet.isDown(node) || fleet.mayComeBack(node);
     const unreplicated = lost.filter((shard) => !hasCopy(shard, (node) => !fleet.isDown(node)));
     const resumed = new Set(resumable(state, unreplicated, saved));
-    const awaiting = lost.filter((shard) => !resumed.has(shard) && hasCopy(shard, mayHaveIt));
-    replace(change, state, record, facts, { awaiting: new Set(awaiting), resumed });
+    const awaiting = new Set(lost.filter((it) => !resumed.has(it) && hasCopy(it, mayHaveIt)));
+    replace(change, state, record, facts, { awaiting, resumed });
+    const emptied = lost.filter((shard) => !resumed.has(shard) && !awaiting.has(shard));
+    const at = { epoch: asEpoch(state.map.epoch + 1), atMs: wallMs };
+    for (const shard of emptied.slice(0, RECEIPTS_PER_COMMIT)) {
+      const receipt = receiptOf(fleet, emptyStart(shard, id), at, times);
+      change.put(METADATA_KEYS.receipt(at.epoch, shard.id), receipt);
+    }
     return undefined;
   }
   const words = `shards of '${name}', such as ${waiting.id}, are failing over to their replicas`;
