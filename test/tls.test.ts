@@ -13,6 +13,7 @@ import { testFiles, type TestFiles } from '../src/runtime/node/tls/test-support.
 import { connect } from '../src/sdk/connect.ts';
 import { startCachectl } from './support/cachectl.ts';
 import { ClusterProcesses } from './support/cluster-processes.ts';
+import { run as command } from './support/control-plane.ts';
 import { glideOrNothing } from './support/glide.ts';
 import { redisPyIsMissing, runPython } from './support/python.ts';
 import { redisServerIsMissing } from './support/redis-server.ts';
@@ -121,6 +122,20 @@ it('a command without a CA is told to pass --tls-ca, with or without a token', a
     expect(words).toContain('the server requires TLS, and --tls-ca is not set');
     expect(words).not.toContain('CACHECTL_ADMIN_TOKEN');
   }
+});
+
+it('status and doctor reach nodes whose client ports are plaintext', async () => {
+  const tls = ['--tls-cert', files.cert, '--tls-key', files.key, '--tls-ca', files.ca];
+  const shape = { nodes: 2, replicas: 0, metaPeers: 1, metaFlags: tls, nodeFlags: tls };
+  await using plain = await ClusterProcesses.start(shape);
+  const ask = async (...args: string[]) => {
+    const flags = ['--meta', plain.meta, '--tls-ca', files.ca, '--timeout', '2s', '--json'];
+    return (await command([...args, ...flags])).out;
+  };
+  await expect.poll(async () => ask('doctor')).toMatch(/"clocks?",\s*"\w+": "ok"/);
+  await plain.kill(plain.metas[0]);
+  const nodes = plain.nodes.map((node) => `${host}:${node.port}`).join(',');
+  await expect.poll(async () => ask('status', '--nodes', nodes)).toContain('cache is serving');
 });
 
 it('certificates are renewed under load, and no call fails', async () => {

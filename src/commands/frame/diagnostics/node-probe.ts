@@ -3,7 +3,12 @@ import { CachectlError } from '../../../cluster/errors.ts';
 import { exchange, readInfo } from '../../../load/exchange.ts';
 import { type Reply, ReplyError } from '../../../resp/index.ts';
 import { clock } from '../../../runtime/node/clock.ts';
-import { clientAddressOf, clientRuntimeFor, type ListedNode } from '../data/node-access.ts';
+import {
+  clientAddressOf,
+  clientRuntimeFor,
+  overEitherTransport,
+  type ListedNode,
+} from '../data/node-access.ts';
 
 export interface Caller {
   readonly tenant: string | undefined;
@@ -53,7 +58,8 @@ export async function probeNode(node: ListedNode, caller: Caller): Promise<Probe
     return { aheadMs: theirsMs - (sentMs + heardMs) / 2, tookMs: heardMs - sentMs };
   };
   try {
-    return { isOpen: true, ...(await ask({ ...caller, secret: undefined })) };
+    const anonymously = (tlsCa: string | undefined) => ask({ ...caller, secret: undefined, tlsCa });
+    return { isOpen: true, ...(await overEitherTransport(node, caller.tlsCa, anonymously)) };
   } catch (error) {
     const isLocked = error instanceof CachectlError && error.code === 'ERR_CACHECTL_AUTH';
     if (!isLocked || caller.secret === undefined) throw error;

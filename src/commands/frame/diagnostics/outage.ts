@@ -10,7 +10,12 @@ import { RpcClient, type RpcOutcome } from '../../../rpc/index.ts';
 import type { Address, ClientRuntime } from '../../../runtime/index.ts';
 import type { ClusterTarget } from '../admin/cluster-target.ts';
 import { networkTo } from '../admin/target-network.ts';
-import { clientAddressOf, clientRuntimeFor } from '../data/node-access.ts';
+import {
+  clientAddressOf,
+  clientRuntimeFor,
+  overEitherTransport,
+  type ListedNode,
+} from '../data/node-access.ts';
 import { address } from '../input/kinds.ts';
 import { rememberedNodes } from './known-nodes.ts';
 
@@ -77,10 +82,9 @@ export async function withCacheState(
     });
   }
   const findings = await Promise.all(
-    nodes.map(async (node) => {
-      const place = clientAddressOf(node, target.tlsCa);
-      return findingOf(node.name, await askHealth(runtime, place, clusterId, answerMs));
-    }),
+    nodes.map(async (node) =>
+      findingOf(node.name, await askHealth(node, target, clusterId, answerMs)),
+    ),
   );
   const cache = summarize(findings);
   const lines = [message, headline(cache), ...explanations(findings)];
@@ -124,13 +128,16 @@ async function askPeers(
 
 /** @returns its health, or why that is unknown */
 async function askHealth(
-  runtime: ClientRuntime,
-  place: Address,
+  node: ListedNode,
+  target: ClusterTarget,
   clusterId: string,
   answerMs: number,
 ): Promise<ServingHealth | string> {
   try {
-    const [reply] = await exchange(runtime, { address: place }, [[HEALTH_COMMAND]], answerMs);
+    const [reply] = await overEitherTransport(node, target.tlsCa, async (tlsCa) => {
+      const place = { address: clientAddressOf(node, tlsCa) };
+      return exchange(await clientRuntimeFor(tlsCa), place, [[HEALTH_COMMAND]], answerMs);
+    });
     const health = parseHealth(replyText(reply) ?? '');
     if (health === undefined) return 'it does not report its health, as with older releases';
     const isForeign = clusterId !== '' && ![clusterId, ''].includes(health.clusterId);

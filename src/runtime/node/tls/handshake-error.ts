@@ -9,6 +9,8 @@ export function isInPlainText({ code = '' }: NodeJS.ErrnoException): boolean {
   return IN_PLAIN_TEXT.test(code);
 }
 
+export const NOT_TLS = 'the server does not speak TLS at this port';
+
 export function handshakeError(error: NodeJS.ErrnoException): SystemError {
   const { code = 'EIO', message } = error;
   const words = wordsOf(code, message);
@@ -16,7 +18,7 @@ export function handshakeError(error: NodeJS.ErrnoException): SystemError {
 }
 
 function wordsOf(code: string, message: string): string | undefined {
-  if (IN_PLAIN_TEXT.test(code)) return 'the server does not speak TLS at this port';
+  if (IN_PLAIN_TEXT.test(code)) return NOT_TLS;
   if (OF_UNKNOWN_AUTHORITY.test(code)) {
     return 'the server certificate was issued by an unknown CA';
   }
