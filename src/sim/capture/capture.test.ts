@@ -139,7 +139,7 @@ describe('a manifest', () => {
 
   test('is refused with a memory quota below the usage, and warns of one too small to scale', () => {
     expect(() => apply({ shop: { 'max-memory': '8gb' } })).toThrow(
-      /shop to 8gb, but it uses about/,
+      /\.yaml:\d+: sets the max-memory of shop to 8gb, but it uses about/,
     );
     const example = { ...LARGE, tenants: { ...LARGE.tenants, small: { rate: 50, keys: 100 } } };
     expect(apply({ small: { 'max-memory': '8mb' } }, example).warnings).toEqual([

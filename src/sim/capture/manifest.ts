@@ -57,7 +57,9 @@ export function applyManifest(
     if (usedBytes > USED_TOLERANCE * (parseSize(quota ?? '') ?? Infinity)) {
       const used = formatSize(Math.round(usedBytes / MIB) * MIB);
       const problem = `sets the max-memory of ${name} to ${quota}, but it uses about ${used}`;
-      source.fail(['manifest'], `${problem}; cachectl apply refuses a limit below the usage`);
+      const { file, line } = manifest.placeOf(['tenants', name, 'max-memory']);
+      const words = `${problem}; cachectl apply refuses a limit below the usage`;
+      throw new ScenarioFileError(`${file}:${line}`, undefined, '', words);
     }
     const own = { ...scale, calls, dataBytes: dataOf(service, name) };
     tenants[name] = tenantSettings(spec, own);

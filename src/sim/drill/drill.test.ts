@@ -41,6 +41,14 @@ test('a single proxy in a lost zone is named as the cause', SLOW, async () => {
   expect(rows).toMatchObject([{ isStillDown: true, remedy: 'a second proxy in another zone' }]);
 });
 
+test('a single proxy and a single meta peer are named together', SLOW, async () => {
+  const { rows } = await drill('zone-lost', {
+    cluster: { proxies: 1, peers: 1, shards: 3 },
+    traffic: { shop: { ...shop, via: 'proxies', rate: '20/s', keys: 20 } },
+  });
+  expect(rows).toMatchObject([{ remedy: 'a second proxy in another zone and 3 meta peers' }]);
+});
+
 test('rejections name a rate quota that the traffic exceeds by itself', SLOW, async () => {
   const { rows } = await drill('cold-start', { tenants: { shop: { maxQps: 20 } } });
   expect(rows[0].findings).toEqual([expect.stringContaining('exceeds max-qps even without')]);

@@ -56,6 +56,7 @@ function clusterRemedies({ name, service }: Trouble): Array<Remedy | false> {
       change('cachectl upgrade finalize', { featureVersion: FEATURE_VERSION }),
     isZone && !tellsZones && change('--zone on every node', { tellsZones: true }),
     isZone && peers < 3 && change('3 meta peers', { peers: 3 }),
+    peers < 3 && secondProxy('a second proxy in another zone and 3 meta peers', { peers: 3 }),
     hasFewZones && change('3 zones', three),
     !isControlPlane &&
       replicas < 2 &&
