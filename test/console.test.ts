@@ -162,7 +162,7 @@ describe.skipIf(executable === undefined)('the console', () => {
     await page.getByRole('row', { name: /^alice viewer the cluster \d{4}-/ }).waitFor();
     await page.getByRole('button', { name: 'Delete the token alice' }).click();
     await page.getByRole('button', { name: 'Delete alice' }).click();
-    await page.getByText('All processes share one token').waitFor();
+    await page.getByText('No tokens have been created').waitFor();
   });
 
   test('drains a node by its plan', async () => {

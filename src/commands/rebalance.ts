@@ -102,6 +102,11 @@ export default class Rebalance extends AdminCommand {
     const down = nodes.filter(({ isAlive }) => !isAlive).map(({ name }) => name);
     if (nodes.length === 0) this.warn('no node has joined yet, so there is nothing to balance');
     if (down.length > 0) this.warn(`the plan ignores nodes that are down: ${few(down)}`);
+    const { moves } = await this.ask(flags, 'move.list', {});
+    if (moves.length > 0) {
+      const running = plural(moves.length, 'move');
+      this.warn(`the plan assumes that the ${running} in progress will finish: check again then`);
+    }
     return plan;
   }
 

@@ -19,7 +19,9 @@ export function TokensCard({ sight: { answers, absent } }: { readonly sight: Sig
         </button>
       </div>
       {tokens.length === 0 ? (
-        <p class="quiet">All processes share one token with full access.</p>
+        <p class="quiet">
+          No tokens have been created. Those in the meta peers' settings are not listed.
+        </p>
       ) : (
         <div class="scroll">
           <table>

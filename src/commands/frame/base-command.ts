@@ -37,6 +37,13 @@ export abstract class BaseCommand extends Command {
     await writeOutput(text);
   }
 
+  /** Prints a report with a new secret, which cannot be read again. */
+  protected async printSecret(report: Report, note: string): Promise<void> {
+    await this.print(report);
+    if (this.#format() === 'name') this.warn('-o name omits the new secret, which is not stored');
+    else this.say(note);
+  }
+
   /** Prints one of several reports that follow each other. */
   protected async printNext(report: Report): Promise<void> {
     this.#stream ??= new ReportStream(this.#format());

@@ -46,7 +46,10 @@ export default class MetaMigrate extends AdminCommand {
       if (peers.filter(({ isReachable }) => isReachable).length === count) break;
     }
     await this.print(peerReport(await this.withVersions(flags, peers)));
-    const settings = address === undefined ? '--data-dir, and without --store,' : 'this --store';
+    const settings =
+      address === undefined
+        ? '--data-dir, and without --store,'
+        : 'this --store, and without --peers,';
     this.say(`\nThe metadata is now in ${place}. Start the peers with ${settings} from now on.`);
   }
 }

@@ -23,13 +23,11 @@ export default class TenantCreate extends AdminCommand {
     const isAsked = canPrompt() && Object.keys(settingsOf(flags)).length === 0;
     const settings = settingsOf(isAsked ? await askForSettings(flags) : flags);
     const done = await this.ask(flags, 'tenant.create', { name, ...settings });
-    await this.print({
-      kind: 'TenantCreated',
-      data: done,
-      view: `name    ${name}\nsecret  ${done.secret}`,
-      names: [name],
-    });
-    this.say(`\nThe secret is shown once. Clients log in with: AUTH ${name} SECRET`);
+    const view = `name    ${name}\nsecret  ${done.secret}`;
+    await this.printSecret(
+      { kind: 'TenantCreated', data: done, view, names: [name] },
+      `\nThe secret is shown once. Clients log in with: AUTH ${name} SECRET`,
+    );
   }
 }
 

@@ -32,12 +32,14 @@ export default class TenantRotateSecret extends AdminCommand {
     const overlap = overlapMs === 0 ? {} : { overlapMs };
     const input = { name, ...overlap, ...guardOf(flags) };
     const done = await this.ask(flags, 'tenant.rotate-secret', input);
-    await this.print({
-      kind: 'TenantSecret',
-      data: done,
-      view: done.secret,
-      names: [name],
-    });
-    this.say('The secret is shown once.');
+    await this.printSecret(
+      {
+        kind: 'TenantSecret',
+        data: done,
+        view: done.secret,
+        names: [name],
+      },
+      'The secret is shown once.',
+    );
   }
 }

@@ -35,13 +35,8 @@ export default class TokenCreate extends AdminCommand {
       ...(tenant === undefined ? {} : { tenant }),
       ...(lifetimeMs === undefined ? {} : { lifetimeMs }),
     });
-    await this.print({
-      kind: 'TokenCreated',
-      data: done,
-      view: done.secret,
-      names: [args.name],
-    });
-    this.say(
+    await this.printSecret(
+      { kind: 'TokenCreated', data: done, view: done.secret, names: [args.name] },
       role === 'join'
         ? 'The token is shown once. Nodes and proxies read it from CACHECTL_META_TOKEN.'
         : 'The token is shown once. Commands read it from CACHECTL_ADMIN_TOKEN.',

@@ -29,12 +29,14 @@ export default class UserCreate extends AdminCommand {
     const { tenant, name } = done.user;
     const login = tenant === 'default' ? name : `${tenant}:${name}`;
     const secret = done.secret === null ? '' : `\nsecret  ${done.secret}`;
-    await this.print({
-      kind: 'UserCreated',
-      data: done,
-      view: `name    ${login}\nrules   ${done.user.rules}${secret}`,
-      names: [name],
-    });
-    this.say(`\nThe secret is shown once. Clients log in with: AUTH ${login} SECRET`);
+    const view = `name    ${login}\nrules   ${done.user.rules}${secret}`;
+    const report = { kind: 'UserCreated', data: done, view, names: [name] };
+    const usage = `Clients log in with: AUTH ${login} SECRET`;
+    if (done.secret !== null) {
+      await this.printSecret(report, `\nThe secret is shown once. ${usage}`);
+      return;
+    }
+    await this.print(report);
+    this.say(`\n${usage}`);
   }
 }

@@ -30,7 +30,9 @@ export default class UserRotateSecret extends AdminCommand {
     }
     const input = { ...args, overlapMs, ...guardOf(flags) };
     const done = await this.ask(flags, 'user.rotate-secret', input);
-    await this.print({ kind: 'UserSecret', data: done, view: done.secret, names: [args.name] });
-    this.say('The secret is shown once.');
+    await this.printSecret(
+      { kind: 'UserSecret', data: done, view: done.secret, names: [args.name] },
+      'The secret is shown once.',
+    );
   }
 }

@@ -67,3 +67,12 @@ test('a user of an earlier release loses the dangerous commands that were added 
   expect(PUSHES.access.parse(pushed()).users).toContainEqual({ ...user, rules });
   expect(world.call('user.show', { tenant, name: 'old' }).user.rules).toBe(rules);
 });
+
+test.each([
+  ['nopass +get', /^on nopass .*\+get/],
+  ['off >hunter2 +get', /^off (?!.*(hunter2|nopass)).*\+get/],
+])("the audit log shows how a user of '%s' can log in", (rules, words) => {
+  stored(rules, []);
+  const [event] = world.call('event.list', { operation: 'user.create', limit: 1 }).events;
+  expect(event.words).toMatch(words);
+});

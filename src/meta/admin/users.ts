@@ -92,7 +92,7 @@ export const userWrites = {
       createdAtMs: nowMs,
     };
     draft.put(key, user);
-    note(context, 'user.create', user, user.rules);
+    note(context, 'user.create', user, accessOf(user));
     return (revision) => ({ user: userView(user, revision), secret: isMade ? secret : null });
   },
   'user.update': (context, { tenant, name, rules: text, ifRevision }) => {
@@ -107,7 +107,7 @@ export const userWrites = {
       ...loginAfter(rules, before),
     };
     context.draft.put(METADATA_KEYS.user(tenant, name), user);
-    note(context, 'user.update', user, user.rules);
+    note(context, 'user.update', user, accessOf(user));
     return (revision) => ({ user: userView(user, revision) });
   },
   'user.rotate-secret': (context, input) => {
@@ -207,6 +207,11 @@ function readGuarded(
   const found = readUser(draft, tenant, name);
   checkRevision(`user '${tenant}:${name}'`, found, ifRevision);
   return found;
+}
+
+/** As in `ACL LIST`, without the secrets. */
+function accessOf({ isOn, isOpen, rules }: User): string {
+  return [isOn ? 'on' : 'off', ...(isOpen === true ? ['nopass'] : []), rules].join(' ');
 }
 
 function note(context: Writing, operation: string, { tenant, name }: User, words: string): void {

@@ -202,7 +202,7 @@ export class Lead {
       troubles.clear('silence');
       if (tookUs < SLOW_US) troubles.clear('slowness');
       else {
-        const words = `the store at ${options.store.place} took ${Math.round(tookUs / 1000)} ms for a read: nodes stop serving if reads take longer than half a second`;
+        const words = `the store at ${options.store.place} took ${Math.round(tookUs / 1000)} ms for a read: if reads take longer than half a second, the leader cannot renew leases or fail over`;
         troubles.set('slowness', words);
       }
       this.#lookUs = tookUs;

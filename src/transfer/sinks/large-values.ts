@@ -123,7 +123,9 @@ class PiecewiseValue {
 
   async #requireLength(command: string, expected: number): Promise<void> {
     if ((await this.send(command)) === expected) return;
-    throw new Refusal('the value has duplicate elements, or was evicted or modified on the target');
+    throw new Refusal(
+      'elements are missing: the target has no room for them, another client changed the key, or the value has duplicates',
+    );
   }
 
   #batch(): Batch {

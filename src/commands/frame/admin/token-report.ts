@@ -8,7 +8,7 @@ export function tokenReport(tokens: readonly AdminTokenView[]): Report {
     kind: 'TokenList',
     data: tokens,
     view: {
-      columns: ['name', 'id', 'role', 'tenant', 'created', 'ends'].map((title) => ({ title })),
+      columns: ['name', 'id', 'role', 'tenant', 'created', 'expires'].map((title) => ({ title })),
       rows: tokens.map(({ name, id, role, tenant, createdAtMs, endsAtMs }) => [
         name,
         id,

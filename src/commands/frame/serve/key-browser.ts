@@ -134,8 +134,10 @@ export class NodeKeyBrowser implements KeyBrowser {
     const runtime = await clientRuntimeFor(tlsCa);
     const [verdict, ...replies] = await exchange(runtime, target, all, TIMEOUT_MS);
     // Not 401, which would sign the user out of the console.
-    if (verdict instanceof ReplyError)
-      throw new CachectlError('ERR_CACHECTL_FORBIDDEN', verdict.text);
+    if (verdict instanceof ReplyError) {
+      const hint = 'Log in with the secret of the tenant, or of one of its users.';
+      throw new CachectlError('ERR_CACHECTL_FORBIDDEN', verdict.text.replace(/\.$/, ''), { hint });
+    }
     return replies;
   }
 

@@ -72,6 +72,7 @@ export function newMachines(order: MachineOrder, existing: readonly Machine[]): 
       throw new CachectlError(
         'ERR_CACHECTL_EXISTS',
         `${host} is already a machine of this cluster`,
+        { hint: '--add only adds machines. Give the new process a host of its own.' },
       );
     }
     const nameOf = (role: ProcessRole): string | undefined => {
