@@ -37,6 +37,8 @@ const PART_BYTES_JOINED = 768;
 const PART_ELEMENTS_JOINED = 18;
 /** Room that a part of a large collection gets for later elements. */
 const SPARE_BYTES = 32;
+/** About what a search reads of a leaf with short elements. */
+const PREFETCHED_BYTES = 384;
 const HASHES = 2 ** 32;
 
 export class FieldTable extends Collection {
@@ -279,6 +281,7 @@ export class FieldTable extends Collection {
     if (tree.depth > 0 || length > SHORT_MAX) {
       this.#hash = this.store.hash.of(bytes, start, length);
       tree.seekHash(this.#hash);
+      if (tree.depth > 1) this.store.parts.prefetch(tree.leaf, PREFETCHED_BYTES);
     } else {
       tree.leaf = tree.top;
     }
