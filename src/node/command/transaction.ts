@@ -45,8 +45,8 @@ export class Transaction implements QueuedRequest {
   /** The slot of all keys so far. */
   commonSlot = NO_SLOT;
   isAcrossSlots = false;
-  /** How many of its commands count against a quota. */
-  operations = 0;
+  /** Whether a quota has admitted one of its commands. */
+  hasOperations = false;
   /** One of its commands that has keys, which writes if any does. */
   typical: Command | undefined;
   /** Whether any of its commands writes or publishes. */
@@ -151,7 +151,7 @@ export class Transaction implements QueuedRequest {
   }
 
   #note(command: Command, slot: number): void {
-    if (command.isOperation) this.operations++;
+    this.hasOperations ||= command.isOperation;
     this.isHeard ||= command.isHeard;
     this.deniesOom ||= command.deniesOom;
     this.leavesNothing &&= command.leavesNothing;
@@ -185,7 +185,8 @@ export class Transaction implements QueuedRequest {
   /** Forgets everything but its memory. */
   clear(): void {
     this.isBroken = this.isAcrossSlots = this.isHeard = this.deniesOom = false;
-    this.growthBytes = this.growthBytesMax = this.operations = 0;
+    this.hasOperations = false;
+    this.growthBytes = this.growthBytesMax = 0;
     this.leavesNothing = true;
     this.isOnKeys = true;
     this.commonSlot = NO_SLOT;

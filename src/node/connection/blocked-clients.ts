@@ -32,7 +32,7 @@ export type BlockReason =
   | 'steps'
   /** Its reply is ready, and is sent at the end of the turn. */
   | 'reply'
-  /** It was refused by a quota, and is not read for a while. */
+  /** It is over a quota, and is not read for a while. */
   | 'quota'
   /** Its secret is being verified. */
   | 'login'

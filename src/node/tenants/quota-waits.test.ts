@@ -88,12 +88,24 @@ test.each(SIZES)('steady batches of %i pass just below the quota', (size) => {
   }
 });
 
-test.each(SIZES)('transactions of %i above the quota still get most of it', (size) => {
+test.each(SIZES)('transactions of %i above the quota get most of it, and no more', (size) => {
   const world = limited();
   sendBatches(world, size, 1.3, true);
-  expect(count(world, /-EXECABORT/g)).toBeGreaterThan(0);
   const executed = count(world, /\$-1\r\n/g) / (QUOTA * 2 * SECONDS);
-  // At least every second one fits.
-  expect(executed).toBeGreaterThanOrEqual(1.3 / 2);
+  expect(executed).toBeGreaterThanOrEqual(0.75);
   expect(executed).toBeLessThanOrEqual(1.05);
+});
+
+test.each([
+  ['operations', { maxQps: 2 * QUOTA }, 3 * QUOTA, 'v'],
+  ['bandwidth', { maxBandwidthBytes: 2 * BANDWIDTH }, 192, 'v'.repeat(VALUE_BYTES)],
+])("a transaction of three seconds' %s is slowed down, and completes", (_, quotas, size, value) => {
+  const world = limited(quotas);
+  world.ask('MULTI');
+  for (let request = 0; request < size; request++) world.ask('SET', 'key', value);
+  world.ask('EXEC');
+  world.run(1500);
+  expect(count(world, /\+QUEUED/g)).toBeLessThan(size);
+  world.run(3000);
+  expect(count(world, /\+OK/g)).toBe(1 + size);
 });

@@ -81,7 +81,7 @@ export class TenantLimits {
     if (call.session.origin.isShared) return true;
     const { nowUs, tenants } = this.#host;
     if (!tenant.isActive) tenants.wake(tenant, nowUs);
-    if (!refusesForQuota(call, tenant, nowUs)) return true;
+    if (!refusesForQuota(call, tenant, this.#host)) return true;
     tenant.byFamily.refused[command.family]++;
     return false;
   }

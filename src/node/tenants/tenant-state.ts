@@ -264,13 +264,14 @@ export class TenantState {
     return `QUOTA ops retry-after-ms=${operations.waitMs()}`;
   }
 
-  /**
-   * A refusal has broken a transaction of so many operations. They will not be executed, so they count as
-   * refusals: otherwise transactions above the quota would use it up, and none would complete.
-   */
-  discarded(operations: number, nowUs: number): void {
-    this.#operationsAllowed?.giveBack(operations);
-    this.#refusals.charge(operations, nowUs);
+  /** Takes an operation that is not refused. The quota may come to owe it. */
+  charge(nowUs: number): void {
+    this.#operationsAllowed?.charge(1, nowUs);
+  }
+
+  /** How long until both rate quotas are out of debt. */
+  debtMs(nowUs: number): number {
+    return Math.max(debtMs(this.#operationsAllowed, nowUs), debtMs(this.#bytesAllowed, nowUs));
   }
 
   countRefusal(quota: keyof QuotaRefusalCounts, nowUs: number): void {
@@ -304,7 +305,7 @@ export class TenantState {
 
   /** Told as demand, so that the node keeps a share to pay it back with. */
   #owedOperations(): number {
-    return Math.ceil(this.#operationsAllowed?.borrowed ?? 0);
+    return Math.ceil(this.#operationsAllowed?.owed ?? 0);
   }
 
   /** @param keysOf how many keys of a domain clients see here */
@@ -340,6 +341,6 @@ export class TenantState {
   }
 }
 
-function debtMs(bucket: TokenBucket, nowUs: number): number {
-  return bucket.isInDebt(nowUs) ? bucket.waitMs() : 0;
+function debtMs(bucket: TokenBucket | undefined, nowUs: number): number {
+  return bucket?.isInDebt(nowUs) === true ? bucket.waitMs() : 0;
 }

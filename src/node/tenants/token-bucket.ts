@@ -41,9 +41,9 @@ export class TokenBucket {
     return this.#ratePerSecond;
   }
 
-  /** What has been taken out of the reserve, and not been paid back. */
-  get borrowed(): number {
-    return this.#borrowed;
+  /** What has been taken out of the reserve or charged beyond it, and not been paid back. */
+  get owed(): number {
+    return this.#borrowed + Math.max(0, -this.#tokens);
   }
 
   /** What has gathered by now stays, as far as the new rate and reserve let it. */
@@ -64,14 +64,6 @@ export class TokenBucket {
     if (this.#tokens < 1) return false;
     this.#tokens -= 1;
     return true;
-  }
-
-  /** Returns what `take` gave and was not used, as far as the bucket and its reserve hold it. */
-  giveBack(count: number): void {
-    const repaid = Math.min(count, this.#borrowed);
-    this.#borrowed -= repaid;
-    this.#reserve = Math.min(this.#reserveMax, this.#reserve + repaid);
-    this.#tokens = Math.min(this.#capacity, this.#tokens + count - repaid);
   }
 
   /** Takes `count` that have passed already: the bucket may come to owe. */
