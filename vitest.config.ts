@@ -16,6 +16,8 @@ const shared = {
   maxWorkers: 3,
   // A process for each file would spend a third of the time on loading the same modules.
   isolate: false,
+  // Node.js loads the sources itself. Vite's loader makes each import a getter, which slows hot loops.
+  experimental: { viteModuleRunner: false, nodeLoader: false },
   globalSetup,
   setupFiles,
   ...patience,
