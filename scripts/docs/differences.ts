@@ -20,7 +20,8 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 
 ## Not supported
 
-- [Persistence](durability.md#persistence) and replication to or from Redis; use [import and export](migration.md). \`REPLICAOF\` accepts only \`NO ONE\`; use \`cachectl failover\` to change a primary.
+- Crash-safe [persistence](durability.md#persistence). Data is saved only at a clean stop, for a [warm restart](warm-restarts.md).
+- Replication to or from Redis; use [import and export](migration.md). \`REPLICAOF\` accepts only \`NO ONE\`; use \`cachectl failover\` to change a primary.
 - Modules, and the test commands \`PFDEBUG\` and \`PFSELFTEST\`.
 - \`SWAPDB\` in a cluster or with several processes.
 - Transactions across hash slots in a cluster, except in a [one-shard namespace](proxy.md#one-shard-namespaces). A proxy can [split those that only set and delete keys](proxy.md#split-batches).
@@ -36,7 +37,8 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - Keys are limited to 64 KiB, and values to 64 MiB by default. \`proto-max-bulk-len\` raises the latter to at most 512 MiB, or 256 MiB in a cluster.
 - \`XREADGROUP\` returns at most 1,000 entries per stream, and about 10,000 in total.
 - In a cluster, outside transactions and scripts, \`SORT\` with \`BY\` or \`GET\` patterns, \`BITOP\`, \`PFCOUNT\` and \`PFMERGE\` are refused after 250 ms of CPU time. \`XAUTOCLAIM\` returns after 100 ms regardless of \`COUNT\`, \`XCLAIM\` accepts 10,000 IDs, and \`XACK\` 50,000.
-- In a cluster, \`MOVE\` accepts collections of up to 8 MiB. \`SWAPDB\` fails the transactions of all clients that watch a key in either database.
+- In a cluster, \`MOVE\` accepts collections of up to 8 MiB.
+- \`SWAPDB\` fails the transactions of all clients that watch a key in either database.
 - HyperLogLogs have the same bytes as in Redis, with \`hll-sparse-max-bytes\` fixed at 3000. \`PFCOUNT\` does not count as a change for \`WATCH\` and tracking.
 - Distances stored by \`STOREDIST\` can differ from those of Redis in their last digits.
 - \`HSCAN\`, \`SSCAN\` and \`ZSCAN\` restart after a failover, so they can repeat elements but skip none. Their cursors exceed 32 bits.
