@@ -53,7 +53,7 @@ async function statusInWords(
     `cluster ${status.clusterId}: ${health}`,
     ...status.problems.map((problem) => `  ! ${problem}`),
     '',
-    `meta     ${reachable} of ${plural(peers.length, 'peer')}, ${status.leader ?? 'nobody'} ` +
+    `meta     ${reachable} of ${plural(peers.length, 'peer')}, ${status.leader ?? 'no peer'} ` +
       `leads, revision ${status.revision}`,
     `nodes    ${alive} of ${status.nodes.length} up, ${used} in use, ${status.opsPerSecond} ops/s`,
     ...(proxies.length === 0

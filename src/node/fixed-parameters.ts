@@ -74,7 +74,7 @@ export const FIXED_PARAMETERS: readonly FixedParameter[] = [
     'replica-priority': '100',
     'slave-priority': '100',
   }),
-  ...group('there is no persistence', {
+  ...group('there are no snapshots and no AOF', {
     save: '',
     appendonly: 'no',
     appendfsync: 'no',

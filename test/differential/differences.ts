@@ -141,7 +141,7 @@ export const DIFFERENCES: readonly MeantDifference[] = [
     commands: ['save', 'bgsave', 'bgrewriteaof'],
     redis: 'They save the data to disk.',
     ours: 'They are refused.',
-    reason: 'There is no persistence; replicas protect the data.',
+    reason: 'There are no snapshots. Use replicas, a warm restart or `cachectl export`.',
     example: [['SAVE']],
     covers: (_redis, ours) => ours.includes('persistence is not supported'),
   },

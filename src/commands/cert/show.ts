@@ -24,7 +24,9 @@ export default class CertShow extends BaseCommand {
       kind: 'CertificateList',
       data: described,
       view: {
-        columns: ['file', 'what', 'name', 'for', 'until', 'problem'].map((title) => ({ title })),
+        columns: ['file', 'type', 'name', 'hosts', 'expires', 'problem'].map((title) => ({
+          title,
+        })),
         rows: described.map(({ file, what, name, hosts, until, problem }) => [
           file,
           what,

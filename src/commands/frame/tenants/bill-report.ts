@@ -38,7 +38,7 @@ export function billReport(days: readonly TenantDayView[], isDaily: boolean): Re
         { title: 'from' },
         { title: 'to' },
         { title: 'operations', align: right },
-        { title: 'processor', align: right },
+        { title: 'cpu', align: right },
         { title: 'memory', align: right },
         { title: 'traffic', align: right },
       ],
