@@ -29,9 +29,10 @@ Quotas apply to the whole cluster.
 
 The meta leader divides each quota among the nodes and proxies by demand, and raises a share within about half a second. \`tenant show\` and \`doctor\` report the refusals of the last minute.
 
+- **An operation** is one command that reads, writes or publishes, or a \`PING\`, however many keys it has. A script is one operation, and a transaction one per command.
 - **Overshoot.** A tenant gets at most 105% of a rate over any ten seconds, and about twice the rate in a single second. This excludes the 3 seconds after a node takes over shards, and time without a meta leader.
 - **Sudden load.** One idle node or proxy accepts a jump of about 2.5 times the quota divided by the number of nodes and proxies. A larger jump is partly refused until its share is raised.
-- **Batches.** Steady pipelines of up to a fifth of a second's share pass at the full rate, and larger ones at about half of it. A transaction is refused only at its first command; the others are read as fast as the quota allows.
+- **Batches.** What all connections to a node or proxy send at the same moment is one burst. Steady bursts of up to a fifth of a second's share pass at the full rate, and those of up to half a second's at about half of it. Of larger ones, a part is refused. A transaction is refused only at its first command; the others are read as fast as the quota allows.
 - **Connections** never exceed the quota. A login that finds its node's share used up waits up to 2.5 seconds for a larger one; a client that does not log in is refused at its first data command.
 
 ## Isolation

@@ -32,6 +32,8 @@ const INTRODUCED_IN = Object.freeze({
   shardTransactions: 2,
   /** Nodes report their `CROSSSLOT` errors by namespace and command. */
   crossSlotCounts: 2,
+  /** Nodes report the connections that wait for a larger share of a quota. */
+  wantedConnections: 2,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

@@ -90,7 +90,8 @@ export const GUARDRAILS = Object.freeze({
     count({ min: 1, max: 1_000_000_000 }),
     'Rejects commands that would scan more keys or elements than this: `KEYS`, reads of whole ' +
       'collections such as `HGETALL` and `SORT`, ranges by rank, score, lexical order or ' +
-      'stream id (also `ZRANGESTORE`), random picks by their count, and `SCAN` by its `COUNT`.',
+      'stream id (also `ZRANGESTORE`), random picks by their count, and `SCAN` by its `COUNT`. ' +
+      'Pops and the commands of stream consumers, such as `XREAD`, are exempt, so that a backlog can be drained.',
   ),
   'denied-commands': rule(commandNames, 'Rejects these commands.'),
   'max-new-connections': rule(

@@ -90,6 +90,8 @@ export const tenantUsageSchema = z.strictObject({
   /** Operations a second that were asked for, those refused and what bursts still owe included. */
   demandPerSecond: count,
   connections: count,
+  /** More that wait for a share or were just refused. Absent without a quota, or at feature version 1. */
+  connectionsWanted: count.optional(),
   bandwidthPerSecond: count,
   hits: count,
   misses: count,

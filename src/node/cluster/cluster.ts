@@ -427,7 +427,7 @@ export class Cluster implements MetaLinkHandler {
 
   report(): NodeReport {
     this.#busyNotice.heartbeatSent(this.#node.runtime.clock.monotonicUs());
-    const report = { ...this.#report.next(), ...this.#node.functions.report };
+    const report = { ...this.#report.next(this.featureVersion), ...this.#node.functions.report };
     if (this.#node.warmRestart?.isLoading === true) return { ...report, isLoading: true };
     const isRefusing = !this.isOpenNow() && this.leaseDueMs() === 0;
     return isRefusing ? { ...report, hasNoLease: true } : report;

@@ -33,14 +33,14 @@ export class HeartbeatReport {
     this.#processor = new ProcessorTimes(tenants.active, node.processFacts);
   }
 
-  next(): NodeReport {
+  next(featureVersion: number): NodeReport {
     const { clock, node, states, tenants } = this.#parts;
     const nowUs = clock.monotonicUs();
     this.#processor.look(nowUs);
     const unreached = states.replication.unreached();
     return {
       shards: this.#shards.next(nowUs),
-      ...this.#usage.next(nowUs),
+      ...this.#usage.next(nowUs, featureVersion),
       evictableBytes: evictableBytesOf(tenants.domains()),
       ...memoryOf(node),
       measures: this.#measures.next(nowUs),

@@ -3,7 +3,13 @@
  * something, so that a new leader knows all of them after a while. What it costs does not follow the
  * number of tenants.
  */
-import { IDLE_TENANTS_TOLD, type QuotaShare, type TenantUsage } from '../../cluster/index.ts';
+import {
+  FEATURE_VERSION,
+  hasFeature,
+  IDLE_TENANTS_TOLD,
+  type QuotaShare,
+  type TenantUsage,
+} from '../../cluster/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import type { TenantState } from '../tenants/tenant-state.ts';
 import type { Tenants } from '../tenants/tenants.ts';
@@ -29,7 +35,7 @@ export class UsageReports {
   }
 
   /** To be called about every quarter of a second. */
-  next(nowUs: number): UsageReport {
+  next(nowUs: number, featureVersion = FEATURE_VERSION): UsageReport {
     const { active } = this.#tenants;
     const tenants: TenantUsage[] = [];
     const quotaShares: QuotaShare[] = [];
@@ -37,7 +43,10 @@ export class UsageReports {
     const tell = (tenant: TenantState): TenantUsage => {
       told.add(tenant);
       const usage = tenant.usage(this.#keysOf);
-      tenants.push(usage);
+      const { connectionsWanted, record } = tenant;
+      const tellsWanted =
+        record.maxConnections !== undefined && hasFeature(featureVersion, 'wantedConnections');
+      tenants.push(tellsWanted ? { ...usage, connectionsWanted } : usage);
       if (tenant.share !== undefined) quotaShares.push(tenant.share);
       return usage;
     };
@@ -46,7 +55,8 @@ export class UsageReports {
       const usage = tell(tenant);
       active.delete(tenant);
       // Its last report says that it is still.
-      tenant.isActive = usage.demandPerSecond > 0 || usage.bandwidthPerSecond > 0;
+      tenant.isActive =
+        usage.demandPerSecond + usage.bandwidthPerSecond + tenant.connectionsWanted > 0;
       if (tenant.isActive) active.add(tenant);
     }
     for (let looked = 0; looked < IDLE_TENANTS_TOLD; looked++) {

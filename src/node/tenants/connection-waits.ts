@@ -38,7 +38,9 @@ export class ConnectionWaits {
       refuse();
       return;
     }
+    tenant.loginsWaiting++;
     this.#timers.after(POLL_MS, () => {
+      tenant.loginsWaiting--;
       if (tenant.connections < tenant.connectionsMax) retry(waitedMs + POLL_MS);
       else this.wait(tenant, waitedMs + POLL_MS, { retry, refuse });
     });

@@ -228,6 +228,8 @@ export class Entrance {
       if (problem === QUOTA_CONNECTIONS && tenant !== undefined) {
         const retry = (totalMs: number): void =>
           session.closed ? done(problem) : this.authenticate(session, user, secret, done, totalMs);
+        // The leader divides only the quotas of tenants that some node reports.
+        tenants.wake(tenant, this.#host.nowUs());
         this.#waits.wait(tenant, waitedMs, { retry, refuse: () => done(problem) });
         return;
       }

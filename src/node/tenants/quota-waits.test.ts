@@ -78,19 +78,20 @@ function sendBatches(world: NodeWorld, size: number, load: number, isTransaction
   return batches;
 }
 
-const SIZES = [QUOTA / 10, QUOTA / 5];
+/** The largest burst that passes at the full rate. */
+const BURST = QUOTA / 5;
 
-test.each(SIZES)('steady batches of %i pass just below the quota', (size) => {
+test('steady batches pass just below the quota', () => {
   for (const isTransaction of [false, true]) {
     const world = limited();
-    const batches = sendBatches(world, size, 0.95, isTransaction);
-    expect(count(world, /\$-1\r\n/g)).toBe(batches * size);
+    const batches = sendBatches(world, BURST, 0.95, isTransaction);
+    expect(count(world, /\$-1\r\n/g)).toBe(batches * BURST);
   }
 });
 
-test.each(SIZES)('transactions of %i above the quota get most of it, and no more', (size) => {
+test('transactions above the quota get most of it, and no more', () => {
   const world = limited();
-  sendBatches(world, size, 1.3, true);
+  sendBatches(world, BURST, 1.3, true);
   const executed = count(world, /\$-1\r\n/g) / (QUOTA * 2 * SECONDS);
   expect(executed).toBeGreaterThanOrEqual(0.75);
   expect(executed).toBeLessThanOrEqual(1.05);

@@ -15,7 +15,7 @@ import { NO_KEY_COUNTS, sumKeyCounts, type KeyCounts } from './key-counts.ts';
 import { QuotaRefusals } from './quota-refusals.ts';
 import type { ServiceCounter } from './service-counter.ts';
 import type { NamespaceState } from './tenants.ts';
-import { BATCH_SECONDS, TokenBucket } from './token-bucket.ts';
+import { TokenBucket } from './token-bucket.ts';
 
 /** This many refusals cost a node about a hundredth of its processor, whatever the quota. */
 const REFUSALS_PER_SECOND_MIN = 1000;
@@ -33,6 +33,8 @@ const LENT_SECONDS = 4;
  * yet.
  */
 const LENT_MIN = 0.4;
+/** A node that has most of the quota lends this much of its share, even beyond its equal part. */
+const LENT_SECONDS_MIN = 0.45;
 
 /** Operations carried out, those of them that ended with an error, and those over a quota. */
 export interface FamilyCounts {
@@ -47,6 +49,8 @@ export function familyCounts(families: number = COMMAND_GROUPS.length): FamilyCo
 }
 
 const NOTHING_DONE = familyCounts(0);
+/** A refused connection counts as demand for this long, so that its retry finds a larger share. */
+const REFUSED_WANTED_US = 5_000_000;
 /** How long a client waits that was refused for want of priority. */
 const SHED_WAIT_MS = 250;
 
@@ -78,6 +82,11 @@ export class TenantState {
   /** Whether its rates are followed: since it did something, until it has been still for a while. */
   isActive = false;
   connectionsMax = Infinity;
+  /** Logins that wait for a larger share of its connection quota. */
+  loginsWaiting = 0;
+  /** Connections refused in the current series, and when that ends unless another is refused. */
+  #connectionsRefused = 0;
+  #refusalsEndUs = 0;
   readonly accessLog = new AccessLog();
   /** What all of its namespaces hold together, and may. */
   readonly account: DomainAccount;
@@ -205,7 +214,7 @@ export class TenantState {
       const own = Math.max(given ?? equal, this.#isShareOfBefore ? equal : 0);
       const rate = this.#isSettling ? quota : own;
       const forBursts = Math.min(equal, Math.max(rate * LENT_SECONDS, equal * LENT_MIN));
-      const lent = Math.max(forBursts, own * BATCH_SECONDS);
+      const lent = Math.max(forBursts, own * LENT_SECONDS_MIN);
       if (bucket === undefined) return new TokenBucket(rate, nowUs, lent);
       bucket.setRate(rate, nowUs, lent);
       return bucket;
@@ -276,6 +285,14 @@ export class TenantState {
 
   countRefusal(quota: keyof QuotaRefusalCounts, nowUs: number): void {
     (this.quotaRefusals ??= new QuotaRefusals()).count(quota, nowUs);
+    if (quota !== 'connections') return;
+    this.#connectionsRefused++;
+    this.#refusalsEndUs = nowUs + REFUSED_WANTED_US;
+  }
+
+  /** How many more connections its clients ask for than this node's share allows. */
+  get connectionsWanted(): number {
+    return this.loginsWaiting + this.#connectionsRefused;
   }
 
   /**
@@ -297,6 +314,7 @@ export class TenantState {
 
   /** To be called about every quarter of a second while it is active. */
   sample(nowUs: number): void {
+    if (nowUs >= this.#refusalsEndUs) this.#connectionsRefused = 0;
     this.#operationsRate.sample(this.operations, nowUs);
     this.#demandRate.sample(this.operations + this.refused, nowUs);
     this.#bytesRate.sample(this.bytesMoved, nowUs);

@@ -13,7 +13,7 @@ const BURST_SECONDS = 0.05;
  * So much of the reserve is back as soon as the loan is repaid. Steady batches of up to this and
  * `BURST_SECONDS` pass at the full rate; larger ones pay twice, and pass at about half of it.
  */
-export const BATCH_SECONDS = 0.15;
+const BATCH_SECONDS = 0.15;
 /**
  * The part of what comes in that pays back while there is demand: a second's worth in four seconds.
  */

@@ -171,6 +171,15 @@ describe.each(RATES)('a quota of %s', (quota, quotas) => {
   });
 });
 
+test('steady bursts of 0.3 seconds of the quota pass through one proxy at half the rate', () => {
+  const world = new QuotaWorld(2, { maxQps: QPS });
+  world.prepareReaders();
+  world.read(6, { p1: 0.5 }, 600);
+  const before = world.served;
+  world.read(6, { p1: 0.5 }, 600);
+  expect(world.served - before).toBe(3 * QPS);
+});
+
 describe('a quota of connections', () => {
   const count = (clients: readonly Client[], reply: string): number =>
     clients.reduce((sum, client) => sum + client.count(reply), 0);
@@ -185,6 +194,28 @@ describe('a quota of connections', () => {
       const clients = world.connect(member, burst);
       world.run(3000);
       expect(count(clients, '+OK'), member).toBe(burst);
+    }
+  });
+
+  test.each([
+    [20, 14],
+    [20, 20],
+    [100, 90],
+    [200, 190],
+  ])('of %i follows a pool of %i from one idle proxy to another', (maxConnections, size) => {
+    const world = new QuotaWorld(2, { maxConnections });
+    for (const [proxy, idleMs] of [
+      ['p1', 500],
+      ['p2', 10_000],
+      ['p1', 0],
+      ['p2', 0],
+    ] as const) {
+      const pool = world.connect(proxy, size);
+      world.run(3000);
+      expect(count(pool, '+OK'), proxy).toBe(size);
+      world.run(2000);
+      for (const client of pool) client.connection?.close();
+      world.run(idleMs);
     }
   });
 

@@ -53,7 +53,10 @@ export const KINDS: Readonly<Record<Kind, KindRules>> = {
   },
   connections: {
     limitOf: ({ maxConnections }) => maxConnections,
-    demandOf: ({ connections }, share) => demandByUse(connections, share),
+    demandOf: ({ connections, connectionsWanted }, share) =>
+      connectionsWanted === undefined
+        ? demandByUse(connections, share)
+        : connections + connectionsWanted,
     headroom: 1,
     isHeld: true,
   },

@@ -118,6 +118,7 @@ export class QuotaLoop implements ControllerLoop {
         total += demand;
         isShort ||= isOutgrown(shares?.get(node) ?? limit / nodes.size, demand);
       }
+      if (KINDS[kind].isHeld && wantsConnections(usages)) return true;
       return isShort && total < SPARE_BELOW * limit;
     });
   }
@@ -173,7 +174,7 @@ export class QuotaLoop implements ControllerLoop {
       const isActive = [...byNode.values()].some(
         ({ demandPerSecond, bandwidthPerSecond }) => demandPerSecond + bandwidthPerSecond > 0,
       );
-      if (isActive) yield [name, byNode];
+      if (isActive || wantsConnections(byNode)) yield [name, byNode];
       else idle.push([name, byNode]);
     }
     if (this.#idleNext >= idle.length) this.#idleNext = 0;
@@ -208,6 +209,9 @@ export class QuotaLoop implements ControllerLoop {
     return divided.shares;
   }
 }
+
+const wantsConnections = (usages: Usages): boolean =>
+  [...usages.values()].some(({ connectionsWanted = 0 }) => connectionsWanted > 0);
 
 /** Use of the tenants that are used anywhere: by tenant, by node. */
 function usagesOf(heartbeats: readonly HeartbeatCall[]): ReadonlyMap<string, Usages> {
