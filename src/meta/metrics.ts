@@ -129,6 +129,11 @@ export const META_METRICS: readonly Row[] = [
     'Acknowledged writes that failovers may have lost.',
     ({ peer }) => peer.state.writesAtRisk,
   ),
+  counter(
+    'shards_emptied_total',
+    'Shards that restarted empty because no copy was left.',
+    ({ peer }) => peer.state.shardsEmptied,
+  ),
   gauge(
     'loss_items',
     'Keys or published messages lost unexpectedly in the latest incident.',

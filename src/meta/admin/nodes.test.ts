@@ -228,5 +228,6 @@ test('a node that restarts with the only copy of a shard leaves a receipt and a 
   expect(world.call('receipt.list', {}).receipts).toMatchObject([
     { shard: 0, oldPrimary: a, newPrimary: a, isEmpty: true, writesAtRisk: 50 },
   ]);
+  expect(world.leader.state.shardsEmptied).toBe(1);
   expect(world.call('cluster.status', {}).warnings.join()).toContain('restarted 1 shard empty');
 });

@@ -141,6 +141,7 @@ export class ClusterState {
   readonly #revisions = new Map<string, Revision>();
   readonly #receiptKeys = new Set<string>();
   #writesAtRisk = 0;
+  #shardsEmptied = 0;
   readonly #shards = new Table<Shard, ShardId>(shardSchema, ({ id }) => id);
   readonly #nodes = new Table<NodeRecord, NodeId>(nodeRecordSchema, ({ id }) => id);
   readonly #stops = new Table<StopOrder, NodeId>(stopOrderSchema, ({ id }) => id);
@@ -381,6 +382,11 @@ export class ClusterState {
     return this.#writesAtRisk;
   }
 
+  /** How many of those receipts are of a shard that restarted empty. */
+  get shardsEmptied(): number {
+    return this.#shardsEmptied;
+  }
+
   /** Keys of the receipts, which are not read here. */
   get receiptKeys(): ReadonlySet<string> {
     return this.#receiptKeys;
@@ -454,7 +460,9 @@ export class ClusterState {
       this.#counters = read(countersSchema, key, value);
     } else if (key.startsWith(METADATA_KEYS.receipts)) {
       this.#receiptKeys.add(key);
-      this.#writesAtRisk += receiptSchema.safeParse(JSON.parse(value)).data?.writesAtRisk ?? 0;
+      const receipt = receiptSchema.safeParse(JSON.parse(value)).data;
+      this.#writesAtRisk += receipt?.writesAtRisk ?? 0;
+      if (receipt?.isEmpty === true) this.#shardsEmptied++;
     }
   }
 
