@@ -189,7 +189,9 @@ class Run<Options, Op extends ScenarioOperation> {
       const message = `${convergeMs} ms after healing ${core.length} processes: ${missing}`;
       throw new OracleViolation('convergence', message);
     }
-    yield* this.#runFor(subject.settle(), () => false);
+    const settleMs = subject.settle();
+    // Without a wait, the checks see the state that had converged, and no later event of the same instant.
+    if (settleMs > 0) yield* this.#runFor(settleMs, () => false);
     subject.finalChecks();
   }
 
