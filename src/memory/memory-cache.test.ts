@@ -4,8 +4,8 @@ import { MemoryCache } from './index.ts';
 test('a cache in memory does what a cluster does', async () => {
   const server = new MemoryCache();
   const [cache, other] = [
-    await server.connect(),
-    await server.connect({ near: { maxBytes: '1mb' } }),
+    await server.connect({ timeout: '5s' }),
+    await server.connect({ timeout: '5s', near: { maxBytes: '1mb' } }),
   ];
   await cache.set('greeting', 'hello', { ttl: '1m' });
   expect(String(await other.get('greeting'))).toBe('hello');

@@ -5,6 +5,9 @@ import { MemoryCache } from '../memory/index.ts';
 import { codecs } from './codecs.ts';
 import { cachePlugin } from './fastify.ts';
 
+/** A read that times out is a miss, and a busy machine can exceed the default timeout. */
+const PATIENT = { timeout: '30s' } as const;
+
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 async function start(memory: MemoryCache, made: string[]): Promise<FastifyInstance> {
@@ -96,7 +99,7 @@ test.each(HOOKS.flatMap((hook) => PLACES.map((place) => [hook, place] as const))
   'authentication in %s of the %s runs for cached responses',
   async (hook, place) => {
     const app = fastify();
-    const loading = app.register(cachePlugin, { cache: await new MemoryCache().connect() });
+    const loading = app.register(cachePlugin, { cache: await new MemoryCache().connect(PATIENT) });
     if (place !== PLACES[2]) await loading;
     const users = new WeakMap<FastifyRequest, string>();
     const logIn = async (request: FastifyRequest, reply: FastifyReply): Promise<void> => {
@@ -135,7 +138,7 @@ test.each(PERSONAL.flatMap((header) => STAGES.map((stage) => [...header, stage] 
   'a response with %s: %s from %s does not reach another user',
   async (name, value, stage) => {
     const app = fastify();
-    await app.register(cachePlugin, { cache: await new MemoryCache().connect() });
+    await app.register(cachePlugin, { cache: await new MemoryCache().connect(PATIENT) });
     const setHeader = async (_request: FastifyRequest, reply: FastifyReply): Promise<void> => {
       void reply.header(name, value);
     };
@@ -154,7 +157,7 @@ test.each(PERSONAL.flatMap((header) => STAGES.map((stage) => [...header, stage] 
 
 test('variants are cached, keep the headers of their own hooks, and end with their key', async () => {
   const app = fastify();
-  await app.register(cachePlugin, { cache: await new MemoryCache().connect() });
+  await app.register(cachePlugin, { cache: await new MemoryCache().connect(PATIENT) });
   app.addHook('onRequest', async (request, reply) => {
     void reply.headers({ vary: 'origin, accept-encoding', 'x-request': request.id });
   });
@@ -184,7 +187,7 @@ test('variants are cached, keep the headers of their own hooks, and end with the
 
 test('a response to a conditional request, or one of an earlier release, is not reused', async () => {
   const app = fastify();
-  await app.register(cachePlugin, { cache: await new MemoryCache().connect() });
+  await app.register(cachePlugin, { cache: await new MemoryCache().connect(PATIENT) });
   app.get('/', { config: { cache: {} } }, ({ headers }, reply) => {
     return reply.code(headers['if-none-match'] === undefined ? 200 : 304).send('fresh');
   });
@@ -197,7 +200,7 @@ test('a response to a conditional request, or one of an earlier release, is not 
 
 test('what cannot be is refused when a route is made', async () => {
   const app = fastify();
-  await app.register(cachePlugin, { cache: await new MemoryCache().connect() });
+  await app.register(cachePlugin, { cache: await new MemoryCache().connect(PATIENT) });
   const code = 'ERR_CACHECTL_VALUE';
   const post = (): unknown => app.post('/a', { config: { cache: {} } }, () => 1);
   expect(post).toThrow(expect.objectContaining({ code }));

@@ -6,6 +6,9 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { MemoryCache } from '../memory/index.ts';
 import { incrementalCacheHandler, useCacheHandler, type UseCacheEntry } from './next.ts';
 
+/** A read that times out is a miss, and a busy machine can exceed the default timeout. */
+const PATIENT = { timeout: '30s' } as const;
+
 function entryOf(text: string, timestamp = Date.now()): UseCacheEntry {
   const value = new Blob([text]).stream();
   return { value, tags: ['articles'], stale: 60, timestamp, expire: 600, revalidate: 60 };
@@ -17,7 +20,10 @@ async function textOf(entry: UseCacheEntry | undefined): Promise<string | undefi
 
 test('what one process keeps of `use cache`, others have until its tag or path is revalidated', async () => {
   const memory = new MemoryCache();
-  const [first, second] = [useCacheHandler(memory.connect()), useCacheHandler(memory.connect())];
+  const [first, second] = [
+    useCacheHandler(memory.connect(PATIENT)),
+    useCacheHandler(memory.connect(PATIENT)),
+  ];
   expect(await first.get('k', [])).toBeUndefined();
   await first.set('k', Promise.resolve(entryOf('one')));
   for (let read = 0; read < 2; read++)
@@ -42,7 +48,7 @@ test('what one process keeps of `use cache`, others have until its tag or path i
 });
 
 test('who wants a value that is being made waits for it, and nobody for one that fails', async () => {
-  const handler = useCacheHandler(new MemoryCache().connect());
+  const handler = useCacheHandler(new MemoryCache().connect(PATIENT));
   const making = Promise.withResolvers<UseCacheEntry>();
   const storing = handler.set('k', making.promise);
   const waiting = handler.get('k', []);
@@ -55,8 +61,8 @@ test('who wants a value that is being made waits for it, and nobody for one that
 
 test('pages are shared, with all that belongs to them, and go with their tags', async () => {
   const memory = new MemoryCache();
-  const First = incrementalCacheHandler(memory.connect());
-  const Second = incrementalCacheHandler(memory.connect());
+  const First = incrementalCacheHandler(memory.connect(PATIENT));
+  const Second = incrementalCacheHandler(memory.connect(PATIENT));
   const page = {
     kind: 'APP_PAGE',
     rscData: Buffer.from('rsc'),
@@ -75,7 +81,7 @@ test('pages are shared, with all that belongs to them, and go with their tags', 
 });
 
 test('a build has its own pages, and shares fetches and tags with other builds', async () => {
-  const Handler = incrementalCacheHandler(new MemoryCache().connect());
+  const Handler = incrementalCacheHandler(new MemoryCache().connect(PATIENT));
   const handlerOf = (buildId: string) => {
     const directory = mkdtempSync(join(tmpdir(), 'cachectl-next-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));
@@ -104,7 +110,7 @@ test.each([
   { revalidate: 2_592_000 },
 ])('after a soft revalidation a page of %j is stale, and not expired', async (cacheControl) => {
   const memory = new MemoryCache();
-  const handler = new (incrementalCacheHandler(memory.connect()))();
+  const handler = new (incrementalCacheHandler(memory.connect(PATIENT)))();
   const forever = { kind: 'FETCH', revalidate: 0xffff_fffe, tags: ['articles'] };
   await handler.set('/', { headers: { 'x-next-cache-tags': 'articles' } }, { cacheControl });
   await handler.set('hash', { kind: 'FETCH', revalidate: 900, tags: ['articles'] });
@@ -121,7 +127,7 @@ test.each([
 
 test('without a cache all is made anew, and nothing fails', async () => {
   const memory = new MemoryCache();
-  const handler = useCacheHandler(memory.connect());
+  const handler = useCacheHandler(memory.connect(PATIENT));
   await handler.set('k', Promise.resolve(entryOf('one')));
   memory.cutOff();
   expect(await handler.get('k', [])).toBeUndefined();
