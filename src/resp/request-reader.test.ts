@@ -224,3 +224,42 @@ test('a piece is finished before the next one comes', () => {
   reader.push(latin1('*1\r\n'), 0, 4);
   expect(() => reader.push(latin1('$4\r\n'), 0, 4)).toThrow('finished');
 });
+
+test('a scout sees waiting requests, and is told before their memory changes', () => {
+  const turn = fc.record({ added: fc.nat(3000), executed: fc.nat(100), isWaiting: fc.boolean() });
+  const requests = latin1(
+    Array.from({ length: 3000 }, (_, at) => multibulk('GET', `key:${at}`)).join(''),
+  );
+  let backlogsSeen = 0;
+  fc.assert(
+    fc.property(fc.array(turn, { minLength: 5, maxLength: 12 }), (turns) => {
+      const reader = new RequestReader();
+      let seen: { view: Uint8Array; copy: Uint8Array } | undefined;
+      const scout = {
+        scout(bytes: Uint8Array, start: number, end: number) {
+          const isBacklog = bytes !== requests;
+          if (isBacklog) backlogsSeen++;
+          const view = bytes.subarray(start, end);
+          seen = isBacklog ? { view, copy: view.slice() } : undefined;
+          return 1;
+        },
+        forget: () => (seen = undefined),
+      };
+      const checkUnchanged = () => expect(seen && Buffer.compare(seen.view, seen.copy)).toBeFalsy();
+      let sent = 0;
+      for (const { added, executed, isWaiting } of turns) {
+        if (!isWaiting) reader.push(requests, sent, (sent += added));
+        for (let left = executed; left > 0 && reader.next() === REQUEST; left--) {
+          checkUnchanged();
+          reader.lookAhead(scout);
+        }
+        checkUnchanged();
+        reader.finish();
+        // The memory may go to another connection now.
+        expect(seen).toBeUndefined();
+      }
+    }),
+    { numRuns: 100 * EFFORT },
+  );
+  expect(backlogsSeen).toBeGreaterThan(0);
+});

@@ -29,6 +29,8 @@ const NO_BYTES = new Uint8Array(0);
 /** Whoever wants to see requests before their turn. */
 export interface RequestScout {
   scout(bytes: Uint8Array, start: number, end: number): number;
+  /** The reader's own memory, which it was shown, is about to change. */
+  forget(): void;
 }
 
 export class RequestReader {
@@ -46,6 +48,8 @@ export class RequestReader {
   #carryEnd = 0;
   /** The last bytes of the carry that are still before `#position` in the piece as well. */
   #borrowed = 0;
+  /** Who has seen the carry since the last `finish`. */
+  #scoutOfCarry: RequestScout | undefined;
 
   readonly #bytesKept: number;
 
@@ -95,14 +99,22 @@ export class RequestReader {
     return code;
   }
 
-  /** Shows `look` what is left of the piece; gives what it says, and 0 where nothing is left. */
+  /** Shows `look` the requests that come next, and returns its result; 0 if there is nothing to show. */
   lookAhead(look: RequestScout): number {
-    if (this.#carryEnd !== 0 || this.#position === this.#end) return 0;
-    return look.scout(this.#piece, this.#position, this.#end);
+    const hasPiece = this.#position < this.#end;
+    // With both, `next` moves bytes from the piece to the carry.
+    if (hasPiece === (this.#carryEnd !== 0)) return 0;
+    if (hasPiece) return look.scout(this.#piece, this.#position, this.#end);
+    this.#scoutOfCarry = look;
+    return look.scout(this.#carry, this.#carryStart, this.#carryEnd);
   }
 
   /** Ends the use of the piece: what was not parsed is copied. */
   finish(): void {
+    if (this.#scoutOfCarry !== undefined) {
+      this.#scoutOfCarry.forget();
+      this.#scoutOfCarry = undefined;
+    }
     if (this.#position < this.#end) this.#append(this.#end - this.#position);
     this.#piece = NO_BYTES;
     this.#position = 0;

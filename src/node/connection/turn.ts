@@ -141,7 +141,7 @@ export class Turn implements RequestScout {
   carryOut(): void {
     if (this.#isRunning || this.#filled === 0) return;
     const sessions = this.#sessions;
-    this.#forget();
+    this.forget();
     this.#isRunning = true;
     let start = 0;
     for (let session = sessions.take(); session !== undefined; session = sessions.take()) {
@@ -156,7 +156,7 @@ export class Turn implements RequestScout {
       start = end;
     }
     this.#isRunning = false;
-    this.#forget();
+    this.forget();
     this.#filled = 0;
   }
 
@@ -173,7 +173,7 @@ export class Turn implements RequestScout {
 
   /** What is carried out next is not what was gathered: bytes may have been overwritten. */
   beginBatch(): void {
-    if (!this.#isRunning) this.#forget();
+    if (!this.#isRunning) this.forget();
   }
 
   /** A request has come: has the keys of those after it fetched, unless they are already. */
@@ -242,7 +242,7 @@ export class Turn implements RequestScout {
     this.isOver = this.isSkipped;
   }
 
-  #forget(): void {
+  forget(): void {
     this.#foreseen = 0;
     this.#engine.foreseen.forget();
   }
