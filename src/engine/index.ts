@@ -59,6 +59,7 @@ export {
   type CollectionLimits,
   type CollectionType,
   type Consumer,
+  ElementRun,
   ExpiringFields,
   FieldTable,
   type Group,

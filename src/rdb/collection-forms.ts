@@ -20,6 +20,8 @@ type Unpack = (list: Span, into: Parts) => boolean;
 /** A value is a sequence of items: elements, or packed lists of them. */
 export interface Form {
   readonly type: CollectionName;
+  /** See `PARTS_OF_ELEMENTS`. */
+  readonly partsOfElement: number;
   /** Whether the earliest deadline of its fields comes first. */
   readonly hasEarliest: boolean;
   /** Whether the number of items precedes them; otherwise there is one. */
@@ -64,13 +66,21 @@ function addBinaryScore(reader: RdbReader, into: Parts): boolean {
   return true;
 }
 
+function formWith(
+  type: CollectionName,
+  { isCounted, fields, read }: Pick<Form, 'isCounted' | 'fields' | 'read'>,
+): Form {
+  const partsOfElement = PARTS_OF_ELEMENTS[type];
+  return { type, partsOfElement, hasEarliest: false, isCounted, fields, read };
+}
+
 function counted(type: CollectionName, fields: readonly Field[], read: Form['read']): Form {
-  return { type, hasEarliest: false, isCounted: true, fields, read };
+  return formWith(type, { isCounted: true, fields, read });
 }
 
 function packed(type: CollectionName, unpack: Unpack): Form {
   const read: Form['read'] = (reader, into) => addPacked(reader, into, unpack);
-  return { type, hasEarliest: false, isCounted: false, fields: ['string'], read };
+  return formWith(type, { isCounted: false, fields: ['string'], read });
 }
 
 /** Deadlines count from the earliest, plus one; 0: none. Without an earliest one they are absolute. */
@@ -167,7 +177,7 @@ export function readCollection(reader: RdbReader, form: Form, into: Parts): bool
 }
 
 function readItem(reader: RdbReader, form: Form, into: Parts, earliestMs: number): boolean {
-  return form.read(reader, into, earliestMs) && into.count % PARTS_OF_ELEMENTS[form.type] === 0;
+  return form.read(reader, into, earliestMs) && into.count % form.partsOfElement === 0;
 }
 
 /**

@@ -217,9 +217,10 @@ export function collectionIn(code: number): CollectionName | undefined {
   return formOf(code, false)?.type;
 }
 
-export function isOfValkey(dump: Buffer): boolean {
-  const at = dump.length - FOOTER_BYTES;
-  return at >= 0 && dump.readUInt16LE(at) >= FORMAT_VERSION_VALKEY;
+/** Whether the dump in `bytes[start, end)` has one of Valkey's own versions. */
+export function isOfValkey(bytes: Uint8Array, start: number, end: number): boolean {
+  const at = end - FOOTER_BYTES;
+  return at >= start && (bytes[at] | (bytes[at + 1] << 8)) >= FORMAT_VERSION_VALKEY;
 }
 
 /** Appends the dump of an encoded value: one byte and `FOOTER_BYTES` more than the value. */
@@ -249,10 +250,16 @@ export function readDump(
   const footer = end - FOOTER_BYTES;
   if (footer <= start || !hasCrc64(bytes, start, footer + VERSION_BYTES))
     return { kind: 'damaged' };
-  const code = bytes[start];
-  const value = Buffer.from(bytes.buffer, bytes.byteOffset + start + 1, footer - start - 1);
-  const reader = new RdbReader(value, lengthMax);
-  const form = formOf(code, viewOf(bytes).getUint16(footer, true) >= FORMAT_VERSION_VALKEY);
+  dumpReader.begin(bytes, start + 1, footer, lengthMax);
+  const restored = readValue(dumpReader, bytes[start], isOfValkey(bytes, start, end), parts);
+  dumpReader.release();
+  return restored;
+}
+
+const dumpReader = new RdbReader();
+
+function readValue(reader: RdbReader, code: number, isValkey: boolean, parts: Parts): Restored {
+  const form = formOf(code, isValkey);
   if (code === CODES.string) {
     const string = reader.string();
     if (string !== undefined) return { kind: 'string', bytes: string };

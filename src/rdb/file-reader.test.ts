@@ -62,7 +62,8 @@ function fileOf(keys: ReadonlyArray<Key & { readonly type: DumpedType }>): Buffe
     for (const part of parts) dump.string(Buffer.from(part, 'latin1'), 0, part.length);
     const entry = Object.assign(new RdbEntry(), { database, deadlineMs });
     entry.key.set(Buffer.from(key, 'latin1'));
-    entry.measureDump(dump.end());
+    const payload = dump.end();
+    entry.measureDump(payload, 0, payload.length);
     assert.equal(file.put(entry), undefined);
   }
   file.finish();

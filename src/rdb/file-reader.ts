@@ -126,13 +126,13 @@ export class RdbFileReader {
       case OPCODE.deadlineSeconds:
         return this.#expireAt((reader.take(4)?.readInt32LE() ?? NaN) * 1000);
       case OPCODE.sizes:
-        return this.#skipNumbers(2);
+        return reader.skipLengths(2);
       case OPCODE.aux:
         return reader.skipString() && reader.skipString();
       case OPCODE.frequency:
         return reader.skip(1);
       case OPCODE.idle:
-        return this.#skipNumbers(1);
+        return reader.skipLengths(1);
       case OPCODE.moduleAux:
         return skipModuleValue(reader) !== undefined;
       case OPCODE.library: {
@@ -141,11 +141,11 @@ export class RdbFileReader {
         return library !== undefined;
       }
       case OPCODE.slotInfo:
-        return this.#skipNumbers(3);
+        return reader.skipLengths(3);
       case KEY_METADATA:
         // For Valkey it is a slot import in progress: a name and slot ranges.
         if (!this.isValkey) return skipKeyMetadata(reader);
-        return reader.skipString() && this.#skipNumbers(reader.length() * 2);
+        return reader.skipString() && reader.skipLengths(reader.length() * 2);
       default:
         throw this.#unknown(code);
     }
@@ -155,11 +155,6 @@ export class RdbFileReader {
     // Redis reads -1 as no deadline.
     if (deadlineMs !== -1) this.entry.expireAt(deadlineMs);
     return !Number.isNaN(deadlineMs);
-  }
-
-  #skipNumbers(count: number): boolean {
-    for (let at = 0; at < count; at++) if (Number.isNaN(this.#reader.length())) return false;
-    return !Number.isNaN(count);
   }
 
   #require(isSound: boolean): void {

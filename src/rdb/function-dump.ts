@@ -36,7 +36,8 @@ export function readLibraries(
   if (dump.length < FOOTER_BYTES || dump.readBigUInt64LE(end) !== crc64(dump, 0, end)) {
     return 'damaged';
   }
-  const reader = new RdbReader(dump.subarray(0, -FOOTER_BYTES), bytesMax);
+  const reader = new RdbReader();
+  reader.begin(dump, 0, dump.length - FOOTER_BYTES, bytesMax);
   const codes: Buffer[] = [];
   while (!reader.isAtEnd) {
     const type = reader.byte();

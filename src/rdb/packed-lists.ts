@@ -4,7 +4,7 @@
  */
 import { OutputBuffer, viewOf } from '../runtime/index.ts';
 import type { Parts } from './parts.ts';
-import type { Span } from './rdb-reader.ts';
+import { integerAt, type Span } from './rdb-reader.ts';
 
 const END = 0xff;
 /** Returned instead of the end of an entry. It is beyond the end of any list. */
@@ -19,20 +19,16 @@ function addString({ bytes, end }: Span, start: number, length: number, into: Pa
 
 function addInteger({ bytes, end }: Span, at: number, size: number, into: Parts): number {
   if (at + size > end) return DAMAGED;
-  into.addInteger(size === 8 ? bytes.readBigInt64LE(at) : bytes.readIntLE(at, size));
+  if (size === 8) into.addBigInteger(viewOf(bytes).getBigInt64(at, true));
+  else into.addInteger(integerAt(bytes, at, size));
   return at + size;
 }
 
 const LISTPACK_HEADER_BYTES = 6;
 /** After an entry stands its length, in as many bytes as it has reached of these, and one. */
 const BACK_LENGTHS = [128, 16_383, 2_097_151, 268_435_455];
-/** By first byte: what sizes integers have. */
-const LISTPACK_INTEGERS: Readonly<Record<number, number>> = {
-  0xf1: 2,
-  0xf2: 3,
-  0xf3: 4,
-  0xf4: 8,
-};
+/** The sizes of integers, by first byte from 0xf1 on. */
+const LISTPACK_INTEGERS = [2, 3, 4, 8];
 
 export function readListpack(list: Span, into: Parts): boolean {
   const { bytes, start, end } = list;
@@ -59,8 +55,11 @@ function addListpackEntry(list: Span, at: number, into: Parts): number {
     return at + 2;
   }
   if (first < 0xf0) return addString(list, at + 2, ((first & 0xf) << 8) | bytes[at + 1], into);
-  if (first > 0xf0) return addInteger(list, at + 1, LISTPACK_INTEGERS[first] ?? Infinity, into);
-  return at + 5 > end ? DAMAGED : addString(list, at + 5, bytes.readUInt32LE(at + 1), into);
+  if (first > 0xf4) return DAMAGED;
+  if (first > 0xf0) return addInteger(list, at + 1, LISTPACK_INTEGERS[first - 0xf1], into);
+  return at + 5 > end
+    ? DAMAGED
+    : addString(list, at + 5, viewOf(bytes).getUint32(at + 1, true), into);
 }
 
 /** In a listpack's header: it has to be counted. */
@@ -161,7 +160,7 @@ function addZiplistEntry(list: Span, at: number, into: Parts): number {
   if (first < 0x40) return addString(list, at + 1, first, into);
   if (first < 0x80) return addString(list, at + 2, ((first & 0x3f) << 8) | bytes[at + 1], into);
   if (first === 0x80) {
-    return at + 5 > end ? DAMAGED : addString(list, at + 5, bytes.readUInt32BE(at + 1), into);
+    return at + 5 > end ? DAMAGED : addString(list, at + 5, viewOf(bytes).getUint32(at + 1), into);
   }
   if (first > 0xf0 && first < 0xfe) {
     into.addInteger((first & 0xf) - 1);
@@ -176,9 +175,9 @@ export function readIntset(list: Span, into: Parts): boolean {
   const { bytes, start, end } = list;
   const first = start + INTSET_HEADER_BYTES;
   if (first > end) return false;
-  const size = bytes.readUInt32LE(start);
-  const count = bytes.readUInt32LE(start + 4);
-  if (![2, 4, 8].includes(size) || end !== first + size * count) return false;
+  const size = viewOf(bytes).getUint32(start, true);
+  const count = viewOf(bytes).getUint32(start + 4, true);
+  if ((size !== 2 && size !== 4 && size !== 8) || end !== first + size * count) return false;
   for (let at = first; at < end;) at = addInteger(list, at, size, into);
   return true;
 }
@@ -190,7 +189,7 @@ export function readZipmap(list: Span, into: Parts): boolean {
     for (const isValue of [false, true]) {
       const isLong = bytes[at] === LONG;
       if (at + (isLong ? 5 : 1) >= end) return false;
-      const length = isLong ? bytes.readUInt32LE(at + 1) : bytes[at];
+      const length = isLong ? viewOf(bytes).getUint32(at + 1, true) : bytes[at];
       at += isLong ? 5 : 1;
       // Behind a value there may be room that is not used: how much stands before it.
       const spare = isValue ? bytes[at++] : 0;

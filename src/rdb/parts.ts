@@ -2,6 +2,9 @@
 import { haveSameBytes, OutputBuffer, viewOf } from '../runtime/index.ts';
 
 const BYTES_KEPT = 64 * 1024;
+const INT_31_MAX = 0x7fff_ffff;
+const INT_31_DIGITS = 10;
+const ZERO = 0x30;
 
 export class Parts {
   count = 0;
@@ -30,7 +33,24 @@ export class Parts {
   }
 
   /** As decimal text. */
-  addInteger(value: number | bigint): void {
+  addInteger(value: number): void {
+    if ((value & INT_31_MAX) !== value) {
+      this.addBigInteger(value);
+      return;
+    }
+    const out = this.#out;
+    out.reserve(INT_31_DIGITS);
+    const { bytes } = out;
+    let end = out.length + 1;
+    for (let rest = value | 0; rest >= 10; rest = (rest / 10) | 0) end++;
+    for (let at = end - 1, rest = value | 0; at >= out.length; at--, rest = (rest / 10) | 0) {
+      bytes[at] = ZERO + (rest % 10);
+    }
+    this.#bounds[++this.count] = out.length = end;
+  }
+
+  /** The same for any integer, and slower. */
+  addBigInteger(value: number | bigint): void {
     const out = this.#out;
     const text = `${value}`;
     out.reserve(text.length);

@@ -9,10 +9,8 @@ import {
   skipKeyMetadata,
   skipModuleValue,
 } from './foreign-values.ts';
-import { RdbReader, Span } from './rdb-reader.ts';
-import { isStreamCode, readStreamState, skipStreamNodes } from './stream-format.ts';
-
-const NO_INPUT = new RdbReader(Buffer.alloc(0));
+import { bufferOf, RdbReader, Span } from './rdb-reader.ts';
+import { isStreamCode, skipStreamNodes, skipStreamState } from './stream-format.ts';
 
 /** `unknown`: values have no total length, so nothing after an unknown type can be read. */
 export type Measured = 'sound' | 'damaged' | 'unknown';
@@ -35,7 +33,7 @@ export class RdbEntry {
   end = 0;
   /** Approximate size of the value once it is expanded. */
   size = 0;
-  #reader = NO_INPUT;
+  #reader = new RdbReader();
 
   /** Any time is accepted: before 1970 it is due, and beyond 2^53 ms it is rounded down. */
   expireAt(deadlineMs: number): void {
@@ -58,20 +56,21 @@ export class RdbEntry {
   }
 
   /** Takes the value of a reply to `DUMP`. What cannot be read becomes an unsupported value. */
-  measureDump(dump: Buffer): void {
-    const reader = new RdbReader(dump);
-    const isValkey = isOfValkey(dump);
+  measureDump(bytes: Uint8Array, start: number, end: number): void {
+    const reader = this.#reader;
+    reader.begin(bytes, start, end);
+    const isValkey = isOfValkey(bytes, start, end);
     let code = reader.byte();
     if (code === KEY_METADATA && !isValkey && skipKeyMetadata(reader)) code = reader.byte();
     const measured = this.measure(reader, code, isValkey);
-    if (measured === 'sound' && this.end === dump.length - FOOTER_BYTES) return;
+    if (measured === 'sound' && this.end === end - FOOTER_BYTES) return;
     this.refuse(measured === 'unknown' ? `unknown RDB type ${code}` : 'damaged value');
   }
 
   /** The key, valid as long as the entry. */
   keyBytes(): Buffer {
     const { bytes, start, end } = this.key;
-    return start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end);
+    return bufferOf(bytes, start, end);
   }
 
   /** A reader at the start of the value. */
@@ -103,7 +102,7 @@ export class RdbEntry {
     if (this.isValkey && code >= VENDOR_CODE_MIN) return undefined;
     if (isStreamCode(code)) {
       this.type = 'stream';
-      return skipStreamNodes(reader) && readStreamState(reader, code) !== undefined;
+      return skipStreamNodes(reader) && skipStreamState(reader, code);
     }
     if (code === ARRAY_CODE) {
       this.refuse('Redis array');

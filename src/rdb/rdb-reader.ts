@@ -23,13 +23,25 @@ const STRING_BYTES_MAX = 512 * 1024 * 1024;
 /** Counted for each string in `expandedBytes`, so that many empty ones add up. */
 const STRING_OVERHEAD_BYTES = 8;
 const WINDOW_BYTES = 256 * 1024;
-const NO_BYTES: Buffer = Buffer.alloc(0);
+const NO_BYTES: Uint8Array = withView(new Uint8Array(0));
 
 /** A file that can be read at any position. */
 export interface ByteSource {
   readonly size: number;
   /** Returns a new buffer, which is shorter only if the file has shrunk. */
   read(position: number, length: number): Buffer;
+}
+
+/** `bytes[start, end)`, without a copy. */
+export function bufferOf(bytes: Uint8Array, start: number, end: number): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start);
+}
+
+/** A signed little-endian integer of one to four bytes. */
+export function integerAt(bytes: Uint8Array, at: number, size: number): number {
+  let value = (bytes[at + size - 1] << 24) >> 24;
+  for (let lower = at + size - 2; lower >= at; lower--) value = (value << 8) | bytes[lower];
+  return value;
 }
 
 /** A string as a range of bytes. It is reused, so that reading a string allocates nothing. */
@@ -39,17 +51,17 @@ export class Span {
   end = 0;
   #scratch = NO_BYTES;
 
-  set(bytes: Buffer, start = 0, end = bytes.length): void {
+  set(bytes: Uint8Array, start = 0, end = bytes.length): void {
     this.bytes = bytes;
     this.start = start;
     this.end = end;
   }
 
   /** Points it to `length` writable bytes. */
-  allocate(length: number): Buffer {
+  allocate(length: number): Uint8Array {
     if (length > WINDOW_BYTES) this.bytes = Buffer.allocUnsafe(length);
     else {
-      if (length > this.#scratch.length) this.#scratch = withView(Buffer.allocUnsafe(length * 2));
+      if (length > this.#scratch.length) this.#scratch = withView(new Uint8Array(length * 2));
       this.bytes = this.#scratch;
     }
     this.start = 0;
@@ -65,7 +77,7 @@ export class Span {
   /** Takes the bytes out of the span. They stay valid when it is reused. */
   keep(): Buffer {
     const { bytes, start, end } = this;
-    const kept = bytes.subarray(start, end);
+    const kept = bufferOf(bytes, start, end);
     this.release();
     return bytes === this.#scratch ? Buffer.from(kept) : kept;
   }
@@ -80,21 +92,43 @@ export class RdbReader {
   isCutOff = false;
   /** Approximate size of all strings that were read or skipped, once expanded. */
   expandedBytes = 0;
-  readonly size: number;
-  readonly #source: ByteSource | undefined;
-  readonly #lengthMax: number;
-  /** The window, where it begins in the input, and the position in it. */
-  #bytes: Buffer;
+  /** The position at which the input ends. */
+  size = 0;
+  #source: ByteSource | undefined;
+  #lengthMax = STRING_BYTES_MAX;
+  /** The window is `#bytes[0, #end)`, and begins at `#base` in the input. `#at` is the position in it. */
+  #bytes = NO_BYTES;
+  #end = 0;
   #base = 0;
   #at = 0;
 
-  /** @param lengthMax of a string, once it is expanded */
-  constructor(input: Buffer | ByteSource, lengthMax = STRING_BYTES_MAX) {
-    const isWhole = input instanceof Uint8Array;
-    this.#bytes = isWhole ? input : NO_BYTES;
-    this.#source = isWhole ? undefined : input;
-    this.size = isWhole ? input.length : input.size;
+  constructor(input: Uint8Array | ByteSource = NO_BYTES) {
+    if (input instanceof Uint8Array) {
+      this.begin(input, 0, input.length);
+    } else {
+      this.#source = input;
+      this.size = input.size;
+    }
+  }
+
+  /**
+   * Reads `bytes[start, end)` from now on. Positions are indexes of `bytes`.
+   *
+   * @param lengthMax of a string, once it is expanded
+   */
+  begin(bytes: Uint8Array, start: number, end: number, lengthMax = STRING_BYTES_MAX): void {
+    this.isTooLong = this.isCutOff = false;
+    this.expandedBytes = this.#base = 0;
+    this.#source = undefined;
     this.#lengthMax = lengthMax;
+    this.#bytes = bytes;
+    this.#at = start;
+    this.size = this.#end = end;
+  }
+
+  /** Lets go of the input, which can be large. */
+  release(): void {
+    this.begin(NO_BYTES, 0, 0);
   }
 
   get position(): number {
@@ -107,15 +141,17 @@ export class RdbReader {
 
   /** An independent reader of the same input. */
   fork(): RdbReader {
-    const fork = new RdbReader(this.#source ?? this.#bytes, this.#lengthMax);
-    fork.#bytes = this.#bytes;
+    const fork = new RdbReader();
+    fork.begin(this.#bytes, 0, this.#end, this.#lengthMax);
+    fork.size = this.size;
+    fork.#source = this.#source;
     fork.#base = this.#base;
     return fork;
   }
 
   seek(position: number): void {
     if (position < this.#base) {
-      this.#bytes = NO_BYTES;
+      this.#end = 0;
       this.#base = position;
     }
     this.#at = position - this.#base;
@@ -148,6 +184,28 @@ export class RdbReader {
     if (this.peek() === LENGTH_64) return this.take(9)?.readBigUInt64BE(1);
     const length = this.length();
     return Number.isNaN(length) ? undefined : BigInt(length);
+  }
+
+  /** The same, as eight big-endian bytes at `into[at]`; false where there is none. */
+  copyLength(into: Uint8Array, at: number): boolean {
+    if (this.peek() === LENGTH_64) {
+      if (!this.#has(9)) return false;
+      for (let index = 0; index < 8; index++) into[at + index] = this.#bytes[this.#at + 1 + index];
+      this.#at += 9;
+      return true;
+    }
+    const length = this.length();
+    for (let index = 0; index < 4; index++) {
+      into[at + index] = 0;
+      into[at + 4 + index] = length >>> (24 - 8 * index);
+    }
+    return !Number.isNaN(length);
+  }
+
+  /** Passes over so many lengths; false if one is missing, or `count` is NaN. */
+  skipLengths(count: number): boolean {
+    for (let at = 0; at < count; at++) if (Number.isNaN(this.length())) return false;
+    return !Number.isNaN(count);
   }
 
   /** Undefined where there is none. */
@@ -202,11 +260,11 @@ export class RdbReader {
   time(): number {
     if (!this.#has(8)) return NaN;
     const at = (this.#at += 8) - 8;
-    return this.#bytes.readInt32LE(at + 4) * 2 ** 32 + this.#bytes.readUInt32LE(at);
+    return integerAt(this.#bytes, at + 4, 4) * 2 ** 32 + (integerAt(this.#bytes, at, 4) >>> 0);
   }
 
   take(length: number): Buffer | undefined {
-    return this.#has(length) ? this.#bytes.subarray(this.#at, (this.#at += length)) : undefined;
+    return this.#has(length) ? bufferOf(this.#bytes, this.#at, (this.#at += length)) : undefined;
   }
 
   skip(length: number): boolean {
@@ -222,7 +280,7 @@ export class RdbReader {
   }
 
   #has(length: number): boolean {
-    return this.#at + length <= this.#bytes.length || this.#load(length);
+    return this.#at + length <= this.#end || this.#load(length);
   }
 
   #load(length: number): boolean {
@@ -236,13 +294,14 @@ export class RdbReader {
     this.#bytes = withView(this.#source.read(position, wanted));
     this.#base = position;
     this.#at = 0;
-    this.isCutOff ||= this.#bytes.length < length;
-    return this.#bytes.length >= length;
+    this.#end = this.#bytes.length;
+    this.isCutOff ||= this.#end < length;
+    return this.#end >= length;
   }
 
   #digits(span: Span, size: number): boolean {
     if (!this.#has(1 + size)) return false;
-    const value = this.#bytes.readIntLE(this.#at + 1, size);
+    const value = integerAt(this.#bytes, this.#at + 1, size);
     this.#at += 1 + size;
     const digits = span.allocate(INT_32_DIGITS_MAX);
     let at = INT_32_DIGITS_MAX;
@@ -271,10 +330,10 @@ export class RdbReader {
 
 /** LZF: runs of bytes as they are, and references to what came up to 8 KiB before. */
 function expandLzf(
-  input: Buffer,
+  input: Uint8Array,
   start: number,
   end: number,
-  output: Buffer,
+  output: Uint8Array,
   length: number,
 ): boolean {
   let from = start;

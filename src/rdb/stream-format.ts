@@ -6,7 +6,7 @@
  * with its flags, and by how much its id is above that of the listpack.
  */
 import { parseInteger } from '../resp/index.ts';
-import { compareBytes, copyBytes, viewOf } from '../runtime/index.ts';
+import { viewOf } from '../runtime/index.ts';
 import { readListpack } from './packed-lists.ts';
 import { Parts } from './parts.ts';
 import { Span, type RdbReader } from './rdb-reader.ts';
@@ -20,11 +20,11 @@ const IS_DELETED = 1;
 export const HAS_FIRST_FIELDS = 2;
 export const NUMBER_AT = 8;
 const ID_BYTES = 16;
+const TIME_BYTES = 8;
 const WORD = 2 ** 32;
-const ZERO_ID = Buffer.alloc(ID_BYTES);
+const ZERO_ID = new Uint8Array(ID_BYTES);
 
-/** From the pool of small buffers: a view of an array of its own would first move it off the heap. */
-const newId = (): Buffer => copyOf(ZERO_ID);
+const newId = (): Uint8Array => new Uint8Array(ID_BYTES);
 
 interface Consumer {
   readonly name: Uint8Array;
@@ -76,7 +76,21 @@ export function isStreamCode(code: number): boolean {
   return ALL_CODES.has(code);
 }
 
-const halfOf = (id: Uint8Array, at: number): bigint => viewOf(id).getBigUint64(at);
+/** Ids are read byte by byte: a `DataView` would first move their array off the heap. */
+const wordOf = (id: Uint8Array, at: number): number =>
+  ((id[at] << 24) | (id[at + 1] << 16) | (id[at + 2] << 8) | id[at + 3]) >>> 0;
+
+function putWord(id: Uint8Array, at: number, word: number): void {
+  for (let index = 0; index < 4; index++) id[at + index] = word >>> (24 - 8 * index);
+}
+
+export const halfOf = (id: Uint8Array, at: number): bigint =>
+  (BigInt(wordOf(id, at)) << 32n) | BigInt(wordOf(id, at + 4));
+
+function compareIds(one: Uint8Array, other: Uint8Array): number {
+  for (let at = 0; at < ID_BYTES; at++) if (one[at] !== other[at]) return one[at] - other[at];
+  return 0;
+}
 
 /** Undefined where it is damaged. */
 export function readStream(reader: RdbReader, code: number): DumpedStream | undefined {
@@ -116,7 +130,7 @@ export function readStreamState(reader: RdbReader, code: number): StreamState | 
   const lastId = readId(reader);
   const isCounting = code !== CODES.oldest;
   // What it says of the first entry follows from that.
-  if (isCounting) readId(reader);
+  if (isCounting) reader.skipLengths(2);
   const deletedIdMax = isCounting ? readId(reader) : newId();
   const added = isCounting ? reader.length() : count;
   const groups = readGroups(reader, code);
@@ -128,51 +142,70 @@ export function readStreamState(reader: RdbReader, code: number): StreamState | 
   return { count, lastId, deletedIdMax, added, groups };
 }
 
+/** Passes over what follows the entries, and checks only its structure. */
+export function skipStreamState(reader: RdbReader, code: number): boolean {
+  const isCounting = code !== CODES.oldest;
+  // The count and the last id; then the first id, the highest deleted id and the number ever added.
+  if (!reader.skipLengths(isCounting ? 8 : 3)) return false;
+  for (let groups = reader.length(); groups !== 0; groups--) {
+    if (Number.isNaN(groups) || !skipGroup(reader, code)) return false;
+  }
+  return code < CODES.producers || skipProducers(reader);
+}
+
+function skipGroup(reader: RdbReader, code: number): boolean {
+  if (!reader.skipString() || !reader.skipLengths(code === CODES.oldest ? 2 : 3)) return false;
+  for (let pending = reader.length(); pending !== 0; pending--) {
+    const isSound = reader.skip(ID_BYTES + TIME_BYTES) && reader.skipLengths(1);
+    if (Number.isNaN(pending) || !isSound) return false;
+  }
+  for (let consumers = reader.length(); consumers !== 0; consumers--) {
+    const hasHead = reader.skipString() && reader.skip(TIME_BYTES * (code >= CODES.active ? 2 : 1));
+    if (Number.isNaN(consumers) || !hasHead || !skipIds(reader)) return false;
+  }
+  return code < CODES.released || skipIds(reader);
+}
+
+const skipIds = (reader: RdbReader): boolean => reader.skip(reader.length() * ID_BYTES);
+
 /** Passes over the ids by which Redis deduplicates `XADD … IDMP`, which a node does not support. */
 function skipProducers(reader: RdbReader): boolean {
-  const skipNumbers = (): boolean =>
-    reader.bigLength() !== undefined && reader.bigLength() !== undefined;
-  if (!skipNumbers()) return false;
+  if (!reader.skipLengths(2)) return false;
   for (let producers = reader.length(); producers !== 0; producers--) {
-    if (Number.isNaN(producers) || reader.string() === undefined) return false;
+    if (Number.isNaN(producers) || !reader.skipString()) return false;
     for (let ids = reader.length(); ids !== 0; ids--) {
-      if (Number.isNaN(ids) || reader.string() === undefined || !skipNumbers()) return false;
+      if (Number.isNaN(ids) || !reader.skipString() || !reader.skipLengths(2)) return false;
     }
   }
-  return skipNumbers();
+  return reader.skipLengths(2);
 }
 
 function areAscending(entries: readonly DumpedEntry[], lastId: Uint8Array): boolean {
   let before: Uint8Array = ZERO_ID;
   for (const { id } of entries) {
-    if (compareBytes(before, 0, ID_BYTES, id, 0, ID_BYTES) >= 0) return false;
+    if (compareIds(before, id) >= 0) return false;
     before = id;
   }
-  return compareBytes(before, 0, ID_BYTES, lastId, 0, ID_BYTES) <= 0;
+  return compareIds(before, lastId) <= 0;
 }
 
 function readId(reader: RdbReader): Uint8Array | undefined {
   const id = newId();
-  for (let at = 0; at < ID_BYTES; at += NUMBER_AT) {
-    const half = reader.bigLength();
-    if (half === undefined) return undefined;
-    id.writeBigUInt64BE(half, at);
-  }
-  return id;
+  return reader.copyLength(id, 0) && reader.copyLength(id, NUMBER_AT) ? id : undefined;
 }
 
 /** Adds the decimal number of a part to one half of an id, modulo 2^64; false if it is no number. */
-function addToHalf(id: Buffer, at: number, parts: Parts, index: number): boolean {
+function addToHalf(id: Uint8Array, at: number, parts: Parts, index: number): boolean {
   const small = integerAt(parts, index);
   if (Math.abs(small) < WORD) {
-    const low = id.readUInt32BE(at + 4) + small;
-    id.writeUInt32BE((id.readUInt32BE(at) + Math.floor(low / WORD)) >>> 0, at);
-    id.writeUInt32BE(low >>> 0, at + 4);
+    const low = wordOf(id, at + 4) + small;
+    putWord(id, at, wordOf(id, at) + Math.floor(low / WORD));
+    putWord(id, at + 4, low);
     return true;
   }
   const text = index < parts.count ? parts.bufferAt(index).toString('latin1') : '';
   if (!/^-?\d{1,20}$/.test(text)) return false;
-  id.writeBigUInt64BE(BigInt.asUintN(64, id.readBigUInt64BE(at) + BigInt(text)), at);
+  viewOf(id).setBigUint64(at, halfOf(id, at) + BigInt(text));
   return true;
 }
 
@@ -189,7 +222,9 @@ function unpack(first: Buffer, packed: Buffer, entries: DumpedEntry[]): boolean 
   const parts = new Parts();
   list.set(packed);
   if (!readListpack(list, parts)) return false;
-  const [live, deleted, fieldCount] = [0, 1, 2].map((index) => integerAt(parts, index));
+  const live = integerAt(parts, 0);
+  const deleted = integerAt(parts, 1);
+  const fieldCount = integerAt(parts, 2);
   if (!(live >= 0 && deleted >= 0 && fieldCount >= 0 && fieldCount < parts.count - 3)) return false;
   const fields: Buffer[] = [];
   let at = 3;
@@ -227,7 +262,7 @@ function readGroups(reader: RdbReader, code: number): DumpedGroup[] | undefined 
 function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
   const name = reader.string();
   const lastId = readId(reader);
-  const entriesRead = code === CODES.oldest ? undefined : reader.bigLength();
+  const entriesRead = code === CODES.oldest ? undefined : reader.length();
   const delivered = new Map<string, Omit<Pending, 'consumer'>>();
   for (let left = reader.length(); left > 0; left--) {
     const id = reader.take(ID_BYTES);
@@ -263,14 +298,15 @@ function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
     consumers.push({ name: NOBODY, seenMs: 0, activeMs: -1 });
   }
   // Each entry is somebody's.
-  const isSound = delivered.size === 0 && !Number.isNaN(count);
+  const isSound = delivered.size === 0 && !Number.isNaN(count + (entriesRead ?? 0));
   if (!isSound || name === undefined || lastId === undefined) return undefined;
-  const read = entriesRead === undefined ? undefined : Number(BigInt.asIntN(64, entriesRead));
+  // It is signed, and -1 stands for unknown.
+  const read = entriesRead !== undefined && entriesRead > 2 ** 63 ? -1 : entriesRead;
   return { name, lastId, entriesRead: read, consumers, pending };
 }
 
-function copyOf(bytes: Uint8Array): Buffer {
-  const id = Buffer.allocUnsafe(ID_BYTES);
-  copyBytes(bytes, 0, id, 0, ID_BYTES);
+function copyOf(bytes: Uint8Array): Uint8Array {
+  const id = newId();
+  for (let at = 0; at < ID_BYTES; at++) id[at] = bytes[at];
   return id;
 }

@@ -43,7 +43,7 @@ const TYPES: ReadonlyArray<CollectionType | undefined> = [undefined, ...Object.v
 
 /** So many cursors of each type are kept for commands that read several collections. */
 const OTHERS_KEPT = 8;
-const run = new ElementRun();
+const journalRun = new ElementRun();
 
 export class Collections {
   readonly store: CollectionStore;
@@ -339,14 +339,31 @@ export class Collections {
     }
   }
 
-  /** Puts the element that the reader is at, and those that follow it. */
-  #putRun(collection: Collection, bytes: Uint8Array): void {
-    run.read(this.#reader, bytes);
-    if (this.#load(collection)) return;
-    for (let element = 0; element < run.count; element++) putOne(collection, run, element);
+  /** Adds the elements of a run to a collection that is being edited. */
+  putAll(collection: Collection, run: ElementRun): void {
+    const { journal } = this.store;
+    const { bytes, starts, nameLengths, valueLengths, count } = run;
+    const wasOn = journal.isOn;
+    for (let at = 0; wasOn && at < count; at++) {
+      const valueStart = starts[at] + nameLengths[at];
+      journal.put(bytes, starts[at], nameLengths[at], bytes, valueStart, valueLengths[at]);
+    }
+    journal.isOn = false;
+    try {
+      if (this.#load(collection, run)) return;
+      for (let element = 0; element < count; element++) putOne(collection, run, element);
+    } finally {
+      journal.isOn = wasOn;
+    }
   }
 
-  #load(collection: Collection): boolean {
+  /** Puts the element that the reader is at, and those that follow it. */
+  #putRun(collection: Collection, bytes: Uint8Array): void {
+    journalRun.read(this.#reader, bytes);
+    this.putAll(collection, journalRun);
+  }
+
+  #load(collection: Collection, run: ElementRun): boolean {
     const { store } = this;
     if (collection instanceof FieldTable) return loadFields(store, collection, run);
     if (collection instanceof SortedSet) return loadSortedSet(store, collection, run);

@@ -1,4 +1,4 @@
-/** Consecutive `PUT`s of a journal as a table, so that they can be stored together. See `loaders.ts`. */
+/** Elements as a table, such as consecutive `PUT`s of a journal, so that they can be stored together. See `loaders.ts`. */
 import { haveSameBytes } from '../../runtime/index.ts';
 import type { KeyHash } from '../hash.ts';
 import type { JournalReader } from './journal.ts';
@@ -12,29 +12,49 @@ const BYTE_VALUES = 256;
 export class ElementRun {
   bytes: Uint8Array = new Uint8Array(0);
   count = 0;
+  /** Of all names and values. */
+  contentBytes = 0;
   /** By element. Its value follows its name. */
-  readonly starts = new Int32Array(COUNT_MAX);
-  readonly nameLengths = new Int32Array(COUNT_MAX);
-  readonly valueLengths = new Int32Array(COUNT_MAX);
+  readonly starts: Int32Array;
+  readonly nameLengths: Int32Array;
+  readonly valueLengths: Int32Array;
   /** By element, after `sortByHash`. */
-  readonly hashes = new Uint32Array(COUNT_MAX);
+  readonly hashes: Uint32Array;
   /** The elements in the order in which they came, or after `sortByHash` in that order. */
-  readonly order = new Int32Array(COUNT_MAX);
+  readonly order: Int32Array;
   /** By element, for a loader's own use. */
-  readonly notes = new Int32Array(COUNT_MAX);
+  readonly notes: Int32Array;
   readonly #byByte = new Int32Array(BYTE_VALUES);
+
+  constructor(countMax = COUNT_MAX) {
+    this.starts = new Int32Array(countMax);
+    this.nameLengths = new Int32Array(countMax);
+    this.valueLengths = new Int32Array(countMax);
+    this.hashes = new Uint32Array(countMax);
+    this.order = new Int32Array(countMax);
+    this.notes = new Int32Array(countMax);
+  }
+
+  /** Starts over, with elements that lie in these bytes. */
+  begin(bytes: Uint8Array): void {
+    this.bytes = bytes;
+    this.count = this.contentBytes = 0;
+  }
+
+  add(start: number, nameLength: number, valueLength: number): void {
+    const element = this.count++;
+    this.starts[element] = start;
+    this.nameLengths[element] = nameLength;
+    this.valueLengths[element] = valueLength;
+    this.order[element] = element;
+    this.contentBytes += nameLength + valueLength;
+  }
 
   /** Reads the `PUT` that the reader is at, and those that follow. */
   read(reader: JournalReader, bytes: Uint8Array): void {
-    let count = 0;
-    do {
-      this.starts[count] = reader.nameStart;
-      this.nameLengths[count] = reader.nameLength;
-      this.valueLengths[count] = reader.valueLength;
-      this.order[count] = count;
-    } while (++count < COUNT_MAX && reader.nextIfPut());
-    this.bytes = bytes;
-    this.count = count;
+    this.begin(bytes);
+    do this.add(reader.nameStart, reader.nameLength, reader.valueLength);
+    while (this.count < this.starts.length && reader.nextIfPut());
   }
 
   /** Overwrites `notes`. */

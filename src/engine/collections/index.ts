@@ -19,6 +19,7 @@ export {
   type CollectionType,
 } from './collection.ts';
 export { Collections } from './collections.ts';
+export { ElementRun } from './element-run.ts';
 export { ExpiringFields } from './expiring-fields.ts';
 export { FieldTable } from './field-table.ts';
 export type { List } from './list.ts';

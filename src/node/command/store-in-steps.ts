@@ -25,7 +25,7 @@ import { ERRORS } from './errors.ts';
 import { KeyHolds } from './key-holds.ts';
 import type { LongReply } from './long-reply.ts';
 import { Maker } from './maker.ts';
-import { atOnce, WorkInSteps, type Work } from './work-in-steps.ts';
+import { WorkInSteps, type Work } from './work-in-steps.ts';
 
 /** The most that is stored in the command's own turn. */
 const AT_ONCE_BYTES = 32 * 1024;
@@ -50,8 +50,6 @@ export interface Plan {
   readonly deadlineMs?: number;
   /** Whether the work is done in one turn, since it reads more than `reads`. */
   readonly isAtOnce?: boolean;
-  /** Whether the work is known to take less than a step. */
-  readonly isBrief?: boolean;
   /** Whether it is what is left of the collection that is there. */
   readonly isChange?: boolean;
   make(maker: Maker): Work;
@@ -102,14 +100,6 @@ export class StoresInSteps {
     }
     const maker = this.#spareMaker ?? new Maker();
     this.#spareMaker = undefined;
-    if (plan.isBrief === true) {
-      atOnce(plan.make(maker));
-      maker.cut();
-      if (maker.reply.failure !== undefined) call.fail(maker.reply.failure);
-      else if (storeAtOnce(maker)) writeReply(call, maker);
-      this.#keep(maker);
-      return;
-    }
     const canHide = this.#beginHiddenKey(call, plan.key);
     const work = new WorkInSteps(this.#node, plan.reads, (reply, self) =>
       this.#make(session, plan, maker, self, reply),
@@ -121,11 +111,10 @@ export class StoresInSteps {
       return;
     }
     if (work.failure === undefined && storeAtOnce(maker)) writeReply(call, maker);
-    if (work.isLong) maker.end();
-    else this.#keep(maker);
-  }
-
-  #keep(maker: Maker): void {
+    if (work.isLong) {
+      maker.end();
+      return;
+    }
     maker.reset();
     this.#spareMaker = maker;
   }

@@ -3,14 +3,14 @@ import { collectionIn, dumpString, readDump } from '../../rdb/index.ts';
 import { writeBulk } from '../../resp/index.ts';
 import { OutputBuffer } from '../../runtime/index.ts';
 import type { Call } from '../command/call.ts';
-import { replyDump, restoreCollection, whyNotRestored } from './collections/whole.ts';
+import { restoreCollection, whyNotRestored } from './collections/restoring.ts';
+import { replyDump } from './collections/whole.ts';
 import { restoreStream } from './streams/dumps.ts';
 import { ERRORS } from '../command/errors.ts';
 import { INT64_MAX, parseInt64, parseInteger } from '../command/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 const FREQUENCY_MAX = 255;
-const OPTIONS = ['replace', 'absttl', 'idletime', 'freq'] as const;
 const dumped = OutputBuffer.borrowing(1024);
 
 function dump(call: Call, node: NodeParts): void {
@@ -43,18 +43,19 @@ function parseOptions(call: Call): RestoreOptions | undefined {
   const options = { replaces: false, isAbsolute: false };
   let hint = '';
   for (let at = 4; at < call.count; at++) {
-    const word = OPTIONS.find((option) => call.is(at, option));
-    const isHint = word === 'idletime' || word === 'freq';
-    if (word === 'replace') {
+    if (call.is(at, 'replace')) {
       options.replaces = true;
-    } else if (word === 'absttl') {
+    } else if (call.is(at, 'absttl')) {
       options.isAbsolute = true;
-    } else if (isHint && at + 1 < call.count && (hint === '' || hint === word)) {
+    } else {
+      const word = call.word(at);
+      const isHint = word === 'idletime' || word === 'freq';
+      if (!isHint || at + 1 === call.count || (hint !== '' && hint !== word)) {
+        call.fail(ERRORS.syntax);
+        return undefined;
+      }
       hint = word;
       if (!isHintFine(call, word, ++at)) return undefined;
-    } else {
-      call.fail(ERRORS.syntax);
-      return undefined;
     }
   }
   return options;
@@ -88,8 +89,7 @@ function parseDeadline(call: Call, isAbsolute: boolean): number | undefined {
 function restore(call: Call, node: NodeParts): void {
   const options = parseOptions(call);
   if (options === undefined) return;
-  const old = call.find(1);
-  if (old !== 0 && !options.replaces) {
+  if (!options.replaces && call.find(1) !== 0) {
     call.fail('BUSYKEY Target key name already exists.');
     return;
   }
@@ -101,11 +101,12 @@ function restore(call: Call, node: NodeParts): void {
     restoreCollection(call, node, type, deadlineMs);
     return;
   }
-  const restored = readDump(call.copy(3), node.settings.valueBytesMax);
+  const restored = readDump(call.bytes, node.settings.valueBytesMax, call.starts[3], call.ends[3]);
   const problem = whyNotRestored(restored);
   if (problem !== undefined) {
     call.fail(problem);
   } else if (isDue) {
+    const old = call.find(1);
     if (old !== 0) call.remove(1, old);
     call.ok();
   } else if (restored.kind === 'stream') {

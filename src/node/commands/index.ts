@@ -7,7 +7,7 @@
  * - Collections: `collections/access.ts` (how commands reach them), `collections/types.ts`,
  *   `collections/replies.ts` with `collections/reply-sizes.ts`, `collections/sources.ts`,
  *   `collections/walks.ts` (those that take several
- *   turns), `collections/whole.ts`, and the families:
+ *   turns), `collections/whole.ts` with `collections/restoring.ts`, and the families:
  *   `collections/hashes.ts`, `collections/hash-numbers.ts`, `collections/field-deadlines.ts` and
  *   `collections/field-values.ts` with `collections/field-options.ts`, `collections/sets.ts` with
  *   `collections/members.ts`, `collections/set-operations.ts` with `collections/counted-keys.ts`,

@@ -1,8 +1,15 @@
 /** Encoded requests for one database, each with a key as its first argument. */
 import { slotOfKey } from '../../cluster/index.ts';
 import { writeArrayHeader, writeBulk, writeBulkText } from '../../resp/index.ts';
-import { OutputBuffer } from '../../runtime/index.ts';
+import { OutputBuffer, withView } from '../../runtime/index.ts';
 import type { Request } from './link.ts';
+
+/** 0 to `count - 1`. Spreading `keys()` takes ten times as long. */
+export function indexesBelow(count: number): number[] {
+  const indexes = new Array<number>(count);
+  for (let index = 0; index < count; index++) indexes[index] = index;
+  return indexes;
+}
 
 export class Batch {
   readonly database: number;
@@ -20,7 +27,7 @@ export class Batch {
     const out = new OutputBuffer(64);
     writeArrayHeader(out, 2 + argumentCount);
     writeBulkText(out, command);
-    return out.view();
+    return withView(out.view());
   }
 
   get count(): number {
@@ -35,6 +42,13 @@ export class Batch {
     writeBulk(out, key, start, end);
     const keyEnd = out.length - 2;
     this.#marks.push(first, keyEnd - (end - start), keyEnd);
+  }
+
+  /** Starts a request with the same key as the one before. */
+  beginAgain(head: Uint8Array): void {
+    const marks = this.#marks;
+    // A buffer that grows leaves its old array as it is.
+    this.begin(head, this.out.bytes, marks[marks.length - 2], marks[marks.length - 1]);
   }
 
   add(command: string, key: Uint8Array, rest: Request = []): this {

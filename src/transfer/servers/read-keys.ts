@@ -1,7 +1,7 @@
 /** Reads keys with `DUMP`, in batches whose size follows the size of the values. */
 import { RdbEntry } from '../../rdb/index.ts';
 import { ReplyError, type Reply } from '../../resp/index.ts';
-import { Batch } from './batch.ts';
+import { Batch, indexesBelow } from './batch.ts';
 import { bytesOf, DISCARDED } from './link.ts';
 import type { Server } from './server.ts';
 
@@ -37,13 +37,13 @@ export class KeyReader {
   async read(database: number, keys: readonly Buffer[], visit: Visitor): Promise<void> {
     const entry = new RdbEntry();
     entry.database = database;
-    const open = [...keys.keys()];
+    const open = indexesBelow(keys.length);
     while (open.length > 0) {
       const indexes = open.splice(0, this.#keysMax);
       const batch = new Batch(database, indexes.length * 96);
       for (const index of indexes) {
         batch.begin(DUMP, keys[index]);
-        batch.begin(this.hasExactDeadlines ? PEXPIRETIME : PTTL, keys[index]);
+        batch.beginAgain(this.hasExactDeadlines ? PEXPIRETIME : PTTL);
       }
       const replies = await this.#server.run(batch, BATCH_BYTES_MAX);
       let bytes = 0;
@@ -74,7 +74,8 @@ export class KeyReader {
       entry.refuse(`unreadable: ${error.text}`);
       return entry;
     }
-    entry.measureDump(bytesOf(dump));
+    const bytes = bytesOf(dump);
+    entry.measureDump(bytes, 0, bytes.length);
     if (time === NO_DEADLINE) return entry;
     const { clock } = this.#server.endpoint.runtime;
     entry.expireAt(Number(time) + (this.hasExactDeadlines ? 0 : Math.floor(clock.wallUs() / 1000)));

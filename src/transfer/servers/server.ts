@@ -3,7 +3,7 @@ import { CachectlError, formatAddress, SLOT_COUNT } from '../../cluster/index.ts
 import { encodeRequest, ReplyError, type Reply } from '../../resp/index.ts';
 import type { Address, ClientRuntime } from '../../runtime/index.ts';
 import { readMoved, Topology } from '../../sdk/nodes/topology.ts';
-import type { Batch } from './batch.ts';
+import { indexesBelow, type Batch } from './batch.ts';
 import { infoOf, type Info } from './info.ts';
 import { Link, LOST, type Request } from './link.ts';
 import { errorOf, isFatal, isOutage, isTransient, Retry } from './retry.ts';
@@ -94,7 +94,7 @@ export class Server implements Disposable {
     const replies = new Array<Reply>(batch.count);
     for (let index = 0; index < replies.length; index++) replies[index] = NOT_SERVED;
     const retry = this.retry();
-    for (let open = [...replies.keys()]; ;) {
+    for (let open = indexesBelow(batch.count); ;) {
       const sending = [...this.#route(batch, open, replies)].map(([node, indexes]) =>
         this.#send(node, batch, indexes, replies, bytesMax),
       );

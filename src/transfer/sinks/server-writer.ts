@@ -4,6 +4,7 @@
  */
 import { appendDump, FOOTER_BYTES, Span, type RdbEntry } from '../../rdb/index.ts';
 import { ReplyError, writeBulk, writeBulkHeader, writeBulkInteger } from '../../resp/index.ts';
+import { withView } from '../../runtime/index.ts';
 import type { Sink } from '../contracts.ts';
 import { InFlight } from '../in-flight.ts';
 import { Batch, libraryName, loadLibrary, type Server } from '../servers/index.ts';
@@ -20,8 +21,8 @@ const SET = Batch.head('SET', 1);
 const SET_EXPIRING = Batch.head('SET', 3);
 const RESTORE = Batch.head('RESTORE', 4);
 const DEL = Batch.head('DEL', 0);
-const PXAT = Buffer.from('$4\r\nPXAT\r\n');
-const RESTORE_END = Buffer.from('\r\n$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n');
+const PXAT = withView(Buffer.from('$4\r\nPXAT\r\n'));
+const RESTORE_END = withView(Buffer.from('\r\n$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n'));
 
 interface Options {
   /** Whether a skipped or expired key is deleted, so that no older copy of it remains. */

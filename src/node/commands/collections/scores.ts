@@ -1,7 +1,7 @@
 /** Scores of sorted sets, and ranges of them, as clients write them. */
 import type { Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
-import type { Arguments } from '../../command/request.ts';
+import { latin1, type Arguments } from '../../command/request.ts';
 
 const DECIMAL = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
 const HEXADECIMAL = /^([+-]?)0x([\da-f]*)\.?([\da-f]*)(?:p([+-]?\d+))?$/i;
@@ -10,6 +10,7 @@ const BITS_A_DIGIT = 4;
 
 /** What C's `strtod` reads, if it reads all of it; NaN where it does not. */
 export function parseDouble(text: string): number {
+  if (text === 'inf' || text === '-inf') return text === 'inf' ? Infinity : -Infinity;
   const infinite = INFINITE.exec(text);
   if (infinite !== null) return infinite[1] === '-' ? -Infinity : Infinity;
   if (DECIMAL.test(text)) return Number(text);
@@ -52,10 +53,7 @@ function simpleNumber(bytes: Uint8Array, start: number, end: number): number {
 /** The same as `parseDouble`, for `bytes[start, end)`. */
 export function doubleOf(bytes: Uint8Array, start: number, end: number): number {
   const simple = simpleNumber(bytes, start, end);
-  if (!Number.isNaN(simple)) return simple;
-  return parseDouble(
-    Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1'),
-  );
+  return Number.isNaN(simple) ? parseDouble(latin1(bytes, start, end)) : simple;
 }
 
 /** The same for an argument. */

@@ -1,4 +1,4 @@
-/** Collections that are stored whole: copied from another key, or restored from a dump. */
+/** Collections that are stored whole: made by a command, or copied from another key. And their dumps. */
 import {
   EDIT,
   Journal,
@@ -6,34 +6,23 @@ import {
   SortedSet,
   TYPE,
   type Collection,
-  type CollectionType,
   ExpiringFields,
   type Stream,
 } from '../../../engine/index.ts';
-import { writeBulkHeader, writeInteger, writeSimpleString } from '../../../resp/index.ts';
+import { writeBulkHeader, writeInteger } from '../../../resp/index.ts';
 import type { Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
-import { parseInteger } from '../../command/numbers.ts';
 import type { LongReply } from '../../command/long-reply.ts';
 import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
 import type { Maker } from '../../command/maker.ts';
 import { removeOld, type Plan } from '../../command/store-in-steps.ts';
 import type { NodeParts } from '../../node-parts.ts';
-import {
-  DumpWriter,
-  Parts,
-  PARTS_OF_ELEMENTS,
-  readDump,
-  type CollectionName,
-  type Restored,
-} from '../../../rdb/index.ts';
+import { DumpWriter, type CollectionName } from '../../../rdb/index.ts';
 import { writeStreamDump } from '../streams/dump-writing.ts';
 import { create, hasRoom, mayCreate } from './access.ts';
 import { putScored } from './scored-members.ts';
-import { doubleOf } from './scores.ts';
 import { eachOf } from './walks.ts';
 
-const BAD_FORMAT = 'ERR Bad data format';
 const LINE_END = Buffer.from('\r\n');
 /** For a collection's record, and what the cleaner needs. */
 const ROOM_BYTES = 256;
@@ -187,120 +176,13 @@ export function renameCollection(call: Call, node: NodeParts): boolean {
   return true;
 }
 
-/** Elements of a dump that are stored between two pauses. */
-const RESTORED_TOGETHER = 128;
-/** Such a dump takes microseconds, and a few milliseconds if it is compressed as far as possible. */
-const BRIEF_DUMP_BYTES = 1024;
-/** Up to this many names are compared with each other, which is faster than a set of them. */
-const COMPARED_MAX = 32;
-const TYPES: Readonly<Record<CollectionName, CollectionType>> = {
-  hash: TYPE.hash,
-  'timed hash': TYPE.hash,
-  set: TYPE.set,
-  'sorted set': TYPE.sortedSet,
-  list: TYPE.list,
-};
-
-/** The error for what cannot be restored. */
-export function whyNotRestored(restored: Restored): string | undefined {
-  switch (restored.kind) {
-    case 'damaged':
-      return 'ERR DUMP payload version or checksum are wrong';
-    case 'unknown':
-      return BAD_FORMAT;
-    case 'other':
-      return `ERR the value is a ${restored.type}, which is not supported`;
-    case 'too long':
-      return ERRORS.valueTooLong;
-    default:
-      return undefined;
-  }
-}
-
-/** Stores the collection of a dump, which is in argument 3, at key 1, and replies. */
-export function restoreCollection(
+/** Ends the edit of a new collection at the key in an argument. */
+export function stored(
   call: Call,
-  node: NodeParts,
-  type: CollectionName,
+  index: number,
+  collection: Collection,
   deadlineMs: number,
 ): void {
-  storeWhole(call, node, {
-    key: 1,
-    type: TYPES[type],
-    reads: [],
-    deadlineMs,
-    isBrief: call.length(3) <= BRIEF_DUMP_BYTES,
-    make: (maker) => putDump(maker, call),
-  });
-}
-
-/** For the next dump. A restore that takes several turns keeps its own. */
-let spareParts: Parts | undefined;
-
-function* putDump(maker: Maker, call: Call): Work {
-  const parts = spareParts ?? new Parts();
-  spareParts = undefined;
-  const restored = readDump(call.bytes, call.valueBytesMax, call.starts[3], call.ends[3], parts);
-  const { reply } = maker;
-  reply.failure = whyNotRestored(restored);
-  if (restored.kind === 'collection') {
-    const { type } = restored;
-    const step = PARTS_OF_ELEMENTS[type];
-    const names = parts.count > COMPARED_MAX * step ? new Set<string>() : undefined;
-    const isReversed = type === 'sorted set' && isDescending(parts);
-    for (let done = 0; done < parts.count && reply.failure === undefined; done += step) {
-      const at = isReversed ? parts.count - step - done : done;
-      const isSound =
-        (type === 'list' || isNew(parts, done, step, names)) && putElement(maker, type, parts, at);
-      if (!isSound) reply.failure = BAD_FORMAT;
-      if ((done / step) % RESTORED_TOGETHER === RESTORED_TOGETHER - 1) yield;
-    }
-    if (reply.failure === undefined) writeSimpleString(reply.out, 'OK');
-  }
-  parts.clear();
-  spareParts = parts;
-}
-
-/** Redis writes a large sorted set from its highest score down, and it is stored fastest the other way. */
-function isDescending(parts: Parts): boolean {
-  return parts.hasBinaryScores && parts.binaryScoreAt(1) > parts.binaryScoreAt(parts.count - 1);
-}
-
-/** Whether no earlier element has this name. */
-function isNew(parts: Parts, at: number, step: number, names: Set<string> | undefined): boolean {
-  if (names !== undefined) return names.add(parts.bufferAt(at).toString('latin1')).size > at / step;
-  for (let earlier = 0; earlier < at; earlier += step)
-    if (parts.areEqual(earlier, at)) return false;
-  return true;
-}
-
-/** False if its score or deadline is invalid. */
-function putElement(maker: Maker, type: CollectionName, parts: Parts, at: number): boolean {
-  const { bytes } = parts;
-  const start = parts.startOf(at);
-  const length = parts.lengthOf(at);
-  if (type === 'list' || type === 'set') {
-    maker.put(bytes, start, length);
-    return true;
-  }
-  const valueStart = start + length;
-  const valueEnd = valueStart + parts.lengthOf(at + 1);
-  if (type === 'sorted set') {
-    const score = parts.hasBinaryScores
-      ? parts.binaryScoreAt(at + 1)
-      : doubleOf(bytes, valueStart, valueEnd);
-    // Adding 0 turns -0 into 0.
-    putScored(maker, bytes, start, length, score + 0);
-    return !Number.isNaN(score);
-  }
-  maker.put(bytes, start, length, bytes, valueStart, valueEnd - valueStart);
-  if (type === 'hash') return true;
-  const deadlineMs = parseInteger(bytes, valueEnd, valueEnd + parts.lengthOf(at + 2));
-  if (deadlineMs > 0) maker.journal.time(bytes, start, length, deadlineMs);
-  return deadlineMs >= 0;
-}
-
-function stored(call: Call, index: number, collection: Collection, deadlineMs: number): void {
   const ref = collection.close();
   if (deadlineMs !== 0) call.engine.setDeadline(call.domain, ref, deadlineMs);
   call.changed(index, ref);
