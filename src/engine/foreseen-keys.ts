@@ -33,6 +33,7 @@ export class ForeseenKeys {
   };
   /** As `Arena.freed` was when they were looked up; -1: they were not. */
   #freedBefore = -1;
+  #areAbsent = false;
   /** The key that was asked for last, and whether it was among them. */
   #at = 0;
   #isForeseen = false;
@@ -66,6 +67,7 @@ export class ForeseenKeys {
     this.#at = 0;
     this.#isForeseen = false;
     this.#freedBefore = -1;
+    this.#areAbsent = false;
     this.#bytes = undefined;
   }
 
@@ -80,8 +82,7 @@ export class ForeseenKeys {
   /** For keys that are known to be absent, and are each stored once: only their buckets are fetched. */
   assumeAbsent(): void {
     this.#fetchHeads();
-    this.#keys.records.fill(ABSENT, 0, this.#count);
-    this.#freedBefore = this.#arena.freed;
+    this.#areAbsent = true;
   }
 
   #fetchHeads(): void {
@@ -117,7 +118,8 @@ export class ForeseenKeys {
 
   /** The record of the key whose hash was asked for last; 0: to be looked up; negative: absent. */
   recordIn(domain: Domain): number {
-    if (!this.#isForeseen || this.#freedBefore !== this.#arena.freed) return 0;
-    return this.#domains[this.#at] === domain ? this.#keys.records[this.#at] : 0;
+    if (!this.#isForeseen || this.#domains[this.#at] !== domain) return 0;
+    if (this.#freedBefore === this.#arena.freed) return this.#keys.records[this.#at];
+    return this.#areAbsent ? ABSENT : 0;
   }
 }

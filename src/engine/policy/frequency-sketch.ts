@@ -40,6 +40,8 @@ export class FrequencySketch {
   /** A block's number: the chunk's place in the directory above, the block in its chunk below. */
   #chunkShift = 0;
   #halvings = 0;
+  /** Until the first key is removed, as during a load. */
+  #isEmpty = true;
 
   constructor(memory: ChunkSource = UNPOOLED) {
     this.#memory = memory;
@@ -61,6 +63,7 @@ export class FrequencySketch {
 
   /** How often the key was used, by what was last put in and halved since. */
   frequency(hash: number): number {
+    if (this.#isEmpty) return 0;
     const block = hash & this.#blockMask;
     const { words } = this.#current(block >>> this.#chunkShift);
     const row = this.#firstWord(block);
@@ -75,6 +78,7 @@ export class FrequencySketch {
 
   /** Remembers that the key was used this often: 1 to 15. */
   raise(hash: number, frequency: number): void {
+    this.#isEmpty = false;
     const block = hash & this.#blockMask;
     const words = this.#writable(block >>> this.#chunkShift);
     const row = this.#firstWord(block);
@@ -115,6 +119,7 @@ export class FrequencySketch {
     this.#blockMask = BLOCKS_MIN - 1;
     this.#chunkShift = Math.log2(BLOCKS_MIN);
     this.#halvings = 0;
+    this.#isEmpty = true;
   }
 
   #firstWord(block: number): number {

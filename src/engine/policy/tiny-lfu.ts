@@ -116,7 +116,7 @@ export class TinyLfuPolicy implements EvictionPolicy {
     this.#countRequest(ref, hash);
     this.#sizeSketch();
     this.#stamp(ref, this.#sketch.frequency(hash) + 1);
-    this.#push(WINDOW, ref);
+    this.#push(WINDOW, ref, this.#links.recordBytes(ref));
     this.#drainWindow();
     this.#fillWindow();
   }
@@ -284,13 +284,13 @@ export class TinyLfuPolicy implements EvictionPolicy {
     const bytes = this.#links.recordBytes(ref);
     this.#queues.remove(from, ref);
     this.#weigh(from, -bytes);
-    this.#push(to, ref);
+    this.#push(to, ref, bytes);
   }
 
-  #push(queue: number, ref: number): void {
+  #push(queue: number, ref: number, bytes: number): void {
     this.#links.setQueue(ref, queue);
     this.#queues.pushNewest(queue, ref);
-    this.#weigh(queue, this.#links.recordBytes(ref));
+    this.#weigh(queue, bytes);
   }
 
   #weigh(queue: number, bytes: number): void {

@@ -78,7 +78,7 @@ export class RecordLoader {
   }
 
   /**
-   * Looks the next keys up together, so that the CPU waits for their buckets only once.
+   * Fetches the buckets of the next keys together, so that the CPU waits for them only once.
    *
    * @returns where their effects end; -1 where one is malformed
    */
@@ -87,18 +87,15 @@ export class RecordLoader {
     const { foreseen } = this.#target.engine;
     foreseen.begin(bytes);
     let at = start;
-    let hasCollections = false;
     for (let count = 0; count < FORESEEN_MAX && at < bytes.length; count++) {
       at = effect.next(bytes, at, bytes.length);
       const isRecord = !effect.isRemoval && !effect.isPatch && effect.keyLength <= KEY_LENGTH_MAX;
       if (at === -1 || !isRecord) return -1;
-      hasCollections ||= effect.isEdit;
       const domain = this.#domainOf(effect.namespace);
       if (domain !== undefined) foreseen.add(domain, effect.keyStart, effect.keyLength);
     }
-    // A collection's key may come several times. Not searching saves a sixth of the time of a string.
-    if (hasCollections) foreseen.lookUp();
-    else foreseen.assumeAbsent();
+    // Later pieces of a collection use `findCopy`, which always searches.
+    foreseen.assumeAbsent();
     return at;
   }
 
