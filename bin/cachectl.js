@@ -77,6 +77,10 @@ if (nodeMajor >= NODE_MAJOR_MIN) {
     // While code is loaded V8's space for young objects would grow to 15 MB, and stay there.
     setFlagsFromString('--semi-space-growth-factor=1');
   }
+  if (['import', 'export'].includes(process.argv[2])) {
+    // On a busy machine, the thread that frees dead buffers falls behind by 100 MB.
+    setFlagsFromString('--no-concurrent-array-buffer-sweeping');
+  }
   const file = existsSync(sources)
     ? sources
     : join(root, 'program', 'commands', 'frame', 'main.js');
