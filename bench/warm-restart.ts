@@ -4,8 +4,10 @@
  * A start lasts from the spawn until the server answers that it has all keys, with the file in the page
  * cache. Each server runs on one core. Exits with 1 if the median warm start is slower than a peer's.
  *
- *     npm run bench -- warm-restart [--keys 5000000] [--value 100] [--type string|hash] [--rounds 3]
- *       [--server PATH ...]
+ *     npm run bench -- warm-restart [--keys 5000000] [--value 100] [--type string|hash|mixed]
+ *       [--rounds 3] [--server PATH ...]
+ *
+ * `mixed` is the small keys of all types that the import benchmark uses, and ignores `--value`.
  */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -18,6 +20,7 @@ import { parseArgs } from 'node:util';
 import { cachectlBin } from '../test/support/cachectl.ts';
 import { freePort } from '../test/support/redis-server.ts';
 import { WireClient } from '../test/support/wire-client.ts';
+import { clientOf, fill } from '../test/transfer/data.ts';
 import { describeMachine, SERVER_CORE } from './support/redis-servers.ts';
 
 const BATCH_KEYS = 5000;
@@ -37,8 +40,11 @@ const { values: flags } = parseArgs({
   },
 });
 const [keys, valueBytes, rounds] = [flags.keys, flags.value, flags.rounds].map(Number);
-if (![keys, valueBytes, rounds].every((one) => one >= 1) || !/^(string|hash)$/.test(flags.type)) {
-  process.stderr.write('bench warm-restart: counts must be positive, and --type string or hash\n');
+const isKnownType = ['string', 'hash', 'mixed'].includes(flags.type);
+if (![keys, valueBytes, rounds].every((one) => one >= 1) || !isKnownType) {
+  process.stderr.write(
+    'bench warm-restart: counts must be positive, and --type string, hash or mixed\n',
+  );
   process.exit(2);
 }
 
@@ -60,6 +66,17 @@ function requestsFor(first: number, count: number): string[][] {
     ]);
     return [['HSET', key, ...fields.flat()], ...(hasTtl ? [['EXPIRE', key, TTL_SECONDS]] : [])];
   }).flat();
+}
+
+async function load(client: WireClient, port: number): Promise<void> {
+  if (flags.type === 'mixed') {
+    using writer = clientOf(port);
+    await fill(writer, keys);
+    return;
+  }
+  for (let first = 0; first < keys; first += BATCH_KEYS) {
+    await client.exchange(requestsFor(first, Math.min(BATCH_KEYS, keys - first)));
+  }
 }
 
 /** The reply to `DBSIZE`; undefined until the server listens and has loaded. */
@@ -101,9 +118,7 @@ async function measure(name: string, commandOf: Command) {
   const port = await freePort();
   let server = await start(commandOf(port, directory), port, 0);
   try {
-    for (let first = 0; first < keys; first += BATCH_KEYS) {
-      await server.client.exchange(requestsFor(first, Math.min(BATCH_KEYS, keys - first)));
-    }
+    await load(server.client, port);
     const runs = [];
     for (let round = 0; round < rounds; round++) {
       const stopSeconds = await server.stop();
@@ -126,7 +141,8 @@ async function measure(name: string, commandOf: Command) {
   }
 }
 
-process.stdout.write(`${describeMachine()}\n${keys} keys (${flags.type}) of ${valueBytes} B\n`);
+const size = flags.type === 'mixed' ? '' : ` of ${valueBytes} B`;
+process.stdout.write(`${describeMachine()}\n${keys} keys (${flags.type})${size}\n`);
 const memoryBytes = 64 * 1024 ** 2 + 2 * keys * (valueBytes + 150);
 const ours = await measure('cachectl', (port, directory) => [
   ...[process.execPath, cachectlBin, 'node', 'start', '--listen', `127.0.0.1:${port}`],
