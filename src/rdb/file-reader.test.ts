@@ -7,8 +7,8 @@ import { RdbError, RdbFileReader } from './file-reader.ts';
 import { RdbFileWriter } from './file-writer.ts';
 import { ListpackWriter } from './packed-lists.ts';
 import { RdbEntry } from './rdb-entry.ts';
-import type { ByteSource } from './rdb-reader.ts';
-import { readStreamState, streamNodesOf } from './stream-format.ts';
+import { RdbReader, type ByteSource } from './rdb-reader.ts';
+import { readStreamState, skipStreamState, streamNodesOf } from './stream-format.ts';
 
 interface Key {
   readonly database: number;
@@ -183,4 +183,31 @@ test('no mutated file makes the reader hang, crash or trust a length', () => {
     { numRuns: 5000 },
   );
   expect(Math.min(outcomes.read, outcomes.refused)).toBeGreaterThan(250);
+});
+
+test('what follows the entries of a stream is skipped to where it is decoded to', () => {
+  const oldGroup = (entriesRead: string) =>
+    `01 0167 0100 ${entriesRead} 01 ${ID} ${TIME} 01 01 0163 ${TIME} 01 ${ID}`;
+  const counts = '01 81000001a2bbf60fc4 00 0100 0000 01';
+  const producers = '0101 01 0170 01 0169 0100 0000';
+  const states = fc.constantFrom<[code: number, state: string]>(
+    [15, `01 0100 ${oldGroup('')}`],
+    [19, `${counts} ${oldGroup('81ffffffffffffffff')}`],
+    [21, `${counts} ${GROUP}`],
+    [26, `${counts} ${GROUP} ${producers}`],
+    [27, `${counts} ${GROUP} 00 ${producers}`],
+  );
+  const change = fc.option(fc.tuple(fc.nat(), fc.constantFrom(0, 1, 2, 0x40, 0x80, 0x81, 0xc0)));
+  fc.assert(
+    fc.property(states, change, ([code, state], changed) => {
+      const bytes = hex(state);
+      if (changed !== null) bytes[changed[0] % bytes.length] = changed[1];
+      const [decoded, skipped] = [new RdbReader(bytes), new RdbReader(bytes)];
+      const isValid = readStreamState(decoded, code) !== undefined;
+      const isSkipped = skipStreamState(skipped, code);
+      if (changed === null) expect([isValid, decoded.isAtEnd]).toEqual([true, true]);
+      if (isValid) expect([isSkipped, skipped.position]).toEqual([true, decoded.position]);
+    }),
+    { numRuns: 3000 },
+  );
 });

@@ -130,7 +130,7 @@ export function readStreamState(reader: RdbReader, code: number): StreamState | 
   const lastId = readId(reader);
   const isCounting = code !== CODES.oldest;
   // What it says of the first entry follows from that.
-  if (isCounting) reader.skipLengths(2);
+  if (isCounting && !reader.skipLengths(2)) return undefined;
   const deletedIdMax = isCounting ? readId(reader) : newId();
   const added = isCounting ? reader.length() : count;
   const groups = readGroups(reader, code);
@@ -264,20 +264,20 @@ function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
   const lastId = readId(reader);
   const entriesRead = code === CODES.oldest ? undefined : reader.length();
   const delivered = new Map<string, Omit<Pending, 'consumer'>>();
-  for (let left = reader.length(); left > 0; left--) {
+  for (let left = reader.length(); left !== 0; left--) {
     const id = reader.take(ID_BYTES);
     const deliveredMs = reader.time();
     const times = reader.length();
-    if (id === undefined || Number.isNaN(deliveredMs + times)) return undefined;
+    if (id === undefined || Number.isNaN(left + deliveredMs + times)) return undefined;
     delivered.set(id.toString('latin1'), { id: copyOf(id), deliveredMs, times });
   }
   const consumers: Consumer[] = [];
   const pending: Pending[] = [];
   const readOwned = (consumer: Buffer): boolean => {
-    for (let left = reader.length(); left > 0; left--) {
+    for (let left = reader.length(); left !== 0; left--) {
       const key = reader.take(ID_BYTES)?.toString('latin1') ?? '';
       const found = delivered.get(key);
-      if (found === undefined) return false;
+      if (found === undefined || Number.isNaN(left)) return false;
       delivered.delete(key);
       pending.push({ id: found.id, deliveredMs: found.deliveredMs, times: found.times, consumer });
     }
