@@ -179,12 +179,9 @@ export class CacheNode implements NodeParts {
       ...(sizes === undefined ? {} : { records: sizes }),
       memoryBytes: this.settings.memoryBytes,
       random: runtime.random,
-      ...(options.cluster === undefined
-        ? {}
-        : {
-            isOwn: (domain: Domain, octets: Uint8Array, start: number, length: number) =>
-              this.cluster?.replication.mayEvict(domain, octets, start, start + length) ?? true,
-          }),
+      // A standalone node has copies too: collections that are being stored in steps.
+      isOwn: (domain, octets, start, length) =>
+        this.cluster?.replication.mayEvict(domain, octets, start, start + length) ?? true,
       onRemoval: (domain, octets, start, length, reason) => {
         this.#housekeeping.removed(reason);
         if (reason === 'evicted') this.stats.evicted++;
