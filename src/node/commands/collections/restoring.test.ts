@@ -15,7 +15,7 @@ const TYPES = {
   'sorted set': { add: 'ZADD', read: ['ZRANGE', '0', '-1', 'WITHSCORES'] },
 } as const;
 type Type = keyof typeof TYPES;
-type Element = readonly [name: string, value: string, score: number];
+type Element = [name: string, value: string, score: number];
 
 const text = fc.oneof(
   { weight: 8, arbitrary: fc.integer().map(String) },
