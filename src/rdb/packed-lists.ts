@@ -19,8 +19,7 @@ function addString({ bytes, end }: Span, start: number, length: number, into: Pa
 
 function addInteger({ bytes, end }: Span, at: number, size: number, into: Parts): number {
   if (at + size > end) return DAMAGED;
-  if (size === 8) into.addBigInteger(viewOf(bytes).getBigInt64(at, true));
-  else into.addInteger(integerAt(bytes, at, size));
+  into.addInteger(size === 8 ? viewOf(bytes).getBigInt64(at, true) : integerAt(bytes, at, size));
   return at + size;
 }
 

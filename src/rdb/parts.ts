@@ -1,10 +1,10 @@
 /** The decoded strings of a collection, in one buffer: a `Buffer` for each costs more than to store it. */
-import { haveSameBytes, OutputBuffer, viewOf } from '../runtime/index.ts';
+import { putIntegerAtEnd } from '../resp/index.ts';
+import { haveSameBytes, OutputBuffer, viewOf, withView } from '../runtime/index.ts';
 
 const BYTES_KEPT = 64 * 1024;
-const INT_31_MAX = 0x7fff_ffff;
-const INT_31_DIGITS = 10;
-const ZERO = 0x30;
+/** Holds any safe integer. */
+const digits = withView(new Uint8Array(17));
 
 export class Parts {
   count = 0;
@@ -33,29 +33,13 @@ export class Parts {
   }
 
   /** As decimal text. */
-  addInteger(value: number): void {
-    if ((value & INT_31_MAX) !== value) {
-      this.addBigInteger(value);
+  addInteger(value: number | bigint): void {
+    if (typeof value === 'number' && Number.isSafeInteger(value)) {
+      this.add(digits, putIntegerAtEnd(digits, value), digits.length);
       return;
     }
-    const out = this.#out;
-    out.reserve(INT_31_DIGITS);
-    const { bytes } = out;
-    let end = out.length + 1;
-    for (let rest = value | 0; rest >= 10; rest = (rest / 10) | 0) end++;
-    for (let at = end - 1, rest = value | 0; at >= out.length; at--, rest = (rest / 10) | 0) {
-      bytes[at] = ZERO + (rest % 10);
-    }
-    this.#bounds[++this.count] = out.length = end;
-  }
-
-  /** The same for any integer, and slower. */
-  addBigInteger(value: number | bigint): void {
-    const out = this.#out;
-    const text = `${value}`;
-    out.reserve(text.length);
-    for (let at = 0; at < text.length; at++) out.bytes[out.length++] = text.charCodeAt(at);
-    this.#bounds[++this.count] = out.length;
+    const text = Buffer.from(`${value}`);
+    this.add(text, 0, text.length);
   }
 
   binaryScoreAt(index: number): number {

@@ -4,6 +4,7 @@
  * A declared length is checked against the size of the input before anything is allocated. Of a file,
  * only one window is held in memory, and buffers that were returned stay valid.
  */
+import { putIntegerAtEnd } from '../resp/index.ts';
 import { withView } from '../runtime/index.ts';
 
 /** The two highest bits of a first byte: how a length is written. */
@@ -303,15 +304,7 @@ export class RdbReader {
     if (!this.#has(1 + size)) return false;
     const value = integerAt(this.#bytes, this.#at + 1, size);
     this.#at += 1 + size;
-    const digits = span.allocate(INT_32_DIGITS_MAX);
-    let at = INT_32_DIGITS_MAX;
-    let rest = Math.abs(value);
-    do {
-      digits[--at] = 0x30 + (rest % 10);
-      rest = Math.floor(rest / 10);
-    } while (rest > 0);
-    if (value < 0) digits[--at] = 0x2d;
-    span.start = at;
+    span.start = putIntegerAtEnd(span.allocate(INT_32_DIGITS_MAX), value, INT_32_DIGITS_MAX);
     return true;
   }
 

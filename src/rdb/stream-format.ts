@@ -6,7 +6,7 @@
  * with its flags, and by how much its id is above that of the listpack.
  */
 import { parseInteger } from '../resp/index.ts';
-import { viewOf } from '../runtime/index.ts';
+import { compareBytes, copyBytes, viewOf } from '../runtime/index.ts';
 import { readListpack } from './packed-lists.ts';
 import { Parts } from './parts.ts';
 import { Span, type RdbReader } from './rdb-reader.ts';
@@ -22,9 +22,10 @@ export const NUMBER_AT = 8;
 const ID_BYTES = 16;
 const TIME_BYTES = 8;
 const WORD = 2 ** 32;
-const ZERO_ID = new Uint8Array(ID_BYTES);
+const ZERO_ID = Buffer.alloc(ID_BYTES);
 
-const newId = (): Uint8Array => new Uint8Array(ID_BYTES);
+/** From the pool of small buffers: a view of an array of its own would first move it off the heap. */
+const newId = (): Buffer => copyOf(ZERO_ID);
 
 interface Consumer {
   readonly name: Uint8Array;
@@ -76,21 +77,7 @@ export function isStreamCode(code: number): boolean {
   return ALL_CODES.has(code);
 }
 
-/** Ids are read byte by byte: a `DataView` would first move their array off the heap. */
-const wordOf = (id: Uint8Array, at: number): number =>
-  ((id[at] << 24) | (id[at + 1] << 16) | (id[at + 2] << 8) | id[at + 3]) >>> 0;
-
-function putWord(id: Uint8Array, at: number, word: number): void {
-  for (let index = 0; index < 4; index++) id[at + index] = word >>> (24 - 8 * index);
-}
-
-export const halfOf = (id: Uint8Array, at: number): bigint =>
-  (BigInt(wordOf(id, at)) << 32n) | BigInt(wordOf(id, at + 4));
-
-function compareIds(one: Uint8Array, other: Uint8Array): number {
-  for (let at = 0; at < ID_BYTES; at++) if (one[at] !== other[at]) return one[at] - other[at];
-  return 0;
-}
+const halfOf = (id: Uint8Array, at: number): bigint => viewOf(id).getBigUint64(at);
 
 /** Undefined where it is damaged. */
 export function readStream(reader: RdbReader, code: number): DumpedStream | undefined {
@@ -183,10 +170,10 @@ function skipProducers(reader: RdbReader): boolean {
 function areAscending(entries: readonly DumpedEntry[], lastId: Uint8Array): boolean {
   let before: Uint8Array = ZERO_ID;
   for (const { id } of entries) {
-    if (compareIds(before, id) >= 0) return false;
+    if (compareBytes(before, 0, ID_BYTES, id, 0, ID_BYTES) >= 0) return false;
     before = id;
   }
-  return compareIds(before, lastId) <= 0;
+  return compareBytes(before, 0, ID_BYTES, lastId, 0, ID_BYTES) <= 0;
 }
 
 function readId(reader: RdbReader): Uint8Array | undefined {
@@ -195,17 +182,17 @@ function readId(reader: RdbReader): Uint8Array | undefined {
 }
 
 /** Adds the decimal number of a part to one half of an id, modulo 2^64; false if it is no number. */
-function addToHalf(id: Uint8Array, at: number, parts: Parts, index: number): boolean {
+function addToHalf(id: Buffer, at: number, parts: Parts, index: number): boolean {
   const small = integerAt(parts, index);
   if (Math.abs(small) < WORD) {
-    const low = wordOf(id, at + 4) + small;
-    putWord(id, at, wordOf(id, at) + Math.floor(low / WORD));
-    putWord(id, at + 4, low);
+    const low = id.readUInt32BE(at + 4) + small;
+    id.writeUInt32BE((id.readUInt32BE(at) + Math.floor(low / WORD)) >>> 0, at);
+    id.writeUInt32BE(low >>> 0, at + 4);
     return true;
   }
   const text = index < parts.count ? parts.bufferAt(index).toString('latin1') : '';
   if (!/^-?\d{1,20}$/.test(text)) return false;
-  viewOf(id).setBigUint64(at, halfOf(id, at) + BigInt(text));
+  id.writeBigUInt64BE(BigInt.asUintN(64, id.readBigUInt64BE(at) + BigInt(text)), at);
   return true;
 }
 
@@ -305,8 +292,8 @@ function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
   return { name, lastId, entriesRead: read, consumers, pending };
 }
 
-function copyOf(bytes: Uint8Array): Uint8Array {
-  const id = newId();
-  for (let at = 0; at < ID_BYTES; at++) id[at] = bytes[at];
+function copyOf(bytes: Uint8Array): Buffer {
+  const id = Buffer.allocUnsafe(ID_BYTES);
+  copyBytes(bytes, 0, id, 0, ID_BYTES);
   return id;
 }

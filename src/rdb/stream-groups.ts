@@ -2,8 +2,9 @@
  * The dump of an empty stream that has only consumer groups. A large stream is copied by restoring this
  * and then adding its entries: commands cannot recreate a pending entry whose message was deleted.
  */
+import { viewOf } from '../runtime/index.ts';
 import { DumpWriter } from './dump-format.ts';
-import { halfOf, NUMBER_AT, type DumpedGroup, type StreamState } from './stream-format.ts';
+import { NUMBER_AT, type DumpedGroup, type StreamState } from './stream-format.ts';
 
 /** Listpacks, entries, and three ids of two numbers each. */
 const ZEROS = 8;
@@ -23,8 +24,8 @@ function writeGroup(writer: DumpWriter, group: DumpedGroup): void {
   const { name, lastId, entriesRead = UNKNOWN, consumers } = group;
   const pending = group.pending.toSorted((one, other) => Buffer.compare(one.id, other.id));
   writer.string(name, 0, name.length);
-  writer.bigLength(halfOf(lastId, 0));
-  writer.bigLength(halfOf(lastId, NUMBER_AT));
+  writer.bigLength(viewOf(lastId).getBigUint64(0));
+  writer.bigLength(viewOf(lastId).getBigUint64(NUMBER_AT));
   writer.bigLength(BigInt.asUintN(64, BigInt(entriesRead)));
   writer.length(pending.length);
   for (const { id, deliveredMs, times } of pending) {

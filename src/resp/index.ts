@@ -33,7 +33,7 @@ export {
   REQUEST,
   RequestParser,
 } from './request-parser.ts';
-export { parseInteger } from './integer.ts';
+export { parseInteger, putIntegerAtEnd } from './integer.ts';
 export { type ReplyCode, PUSH, REPLY, ReplyParser } from './reply-parser.ts';
 export { type Reply, ReplyError, ReplyMap, ReplySet, replyText, VerbatimText } from './reply.ts';
 export { ReplySkimmer, SKIMMED_ERROR, SKIMMED_NULL, SKIMMED_VALUE } from './reply-skimmer.ts';

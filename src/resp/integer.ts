@@ -44,3 +44,20 @@ export function parseBigInteger(bytes: Uint8Array, start: number, end: number): 
 function isInt64(value: bigint): boolean {
   return value >= INT64_MIN && value <= INT64_MAX;
 }
+
+/**
+ * Writes a safe integer's digits before `target[end]`, where there is room for them.
+ *
+ * @returns where they begin
+ */
+export function putIntegerAtEnd(target: Uint8Array, value: number, end = target.length): number {
+  let at = end;
+  let rest = Math.abs(value);
+  do {
+    const higher = Math.floor(rest / 10);
+    target[--at] = ZERO + (rest - higher * 10);
+    rest = higher;
+  } while (rest > 0);
+  if (value < 0) target[--at] = MINUS;
+  return at;
+}

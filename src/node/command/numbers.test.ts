@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { putIntegerAtEnd } from '../../resp/index.ts';
 import {
   INT64_DIGITS_MAX,
   INT64_MAX,
@@ -7,7 +8,6 @@ import {
   parseInt64,
   parseInteger,
   parseSmallInteger,
-  putIntegerAtEnd,
 } from './numbers.ts';
 
 const padded = (text: string): [Uint8Array, number, number] => [

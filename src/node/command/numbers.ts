@@ -53,20 +53,3 @@ export function parseInteger(bytes: Uint8Array, start: number, end: number): num
   const large = parseInt64(bytes, start, end);
   return large === undefined ? NaN : Number(large);
 }
-
-/**
- * Writes a safe integer's digits at the end of `target`, which has room for them.
- *
- * @returns where they begin
- */
-export function putIntegerAtEnd(target: Uint8Array, value: number): number {
-  let at = target.length;
-  let rest = Math.abs(value);
-  do {
-    const higher = Math.floor(rest / 10);
-    target[--at] = ZERO + (rest - higher * 10);
-    rest = higher;
-  } while (rest > 0);
-  if (value < 0) target[--at] = MINUS;
-  return at;
-}

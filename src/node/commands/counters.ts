@@ -1,5 +1,5 @@
 /** Values that are numbers. */
-import { writeBigInteger, writeBulk, writeInteger } from '../../resp/index.ts';
+import { putIntegerAtEnd, writeBigInteger, writeBulk, writeInteger } from '../../resp/index.ts';
 import { withView } from '../../runtime/index.ts';
 import { latin1, type Call } from '../command/call.ts';
 import { ERRORS } from '../command/errors.ts';
@@ -16,7 +16,6 @@ import {
   INT64_MIN,
   parseInt64,
   parseSmallInteger,
-  putIntegerAtEnd,
 } from '../command/numbers.ts';
 import type { NodeCommand } from '../node-parts.ts';
 

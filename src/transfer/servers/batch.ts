@@ -4,7 +4,7 @@ import { writeArrayHeader, writeBulk, writeBulkText } from '../../resp/index.ts'
 import { OutputBuffer, withView } from '../../runtime/index.ts';
 import type { Request } from './link.ts';
 
-/** 0 to `count - 1`. Spreading `keys()` takes ten times as long. */
+/** 0 to `count - 1`. Spreading `keys()` would go through an iterator. */
 export function indexesBelow(count: number): number[] {
   const indexes = new Array<number>(count);
   for (let index = 0; index < count; index++) indexes[index] = index;

@@ -68,8 +68,9 @@ async function* scanNode(
     }
     const [next, keys] = itemsOf(reply);
     if (keys === undefined) return new ReplyError('ERR the reply to SCAN is invalid');
-    const page = itemsOf(keys).map((key) => bytesOf(key));
-    yield slots === undefined ? page : page.filter((key) => hasKey(slots, key));
+    yield itemsOf(keys)
+      .map((key) => bytesOf(key))
+      .filter((key) => hasKey(slots, key));
     cursor = bytesOf(next).toString('latin1');
     if (cursor === '0') return undefined;
   }

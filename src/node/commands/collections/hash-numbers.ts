@@ -1,5 +1,5 @@
 /** Fields of hashes whose values are numbers. */
-import { writeBigInteger, writeBulk, writeInteger } from '../../../resp/index.ts';
+import { putIntegerAtEnd, writeBigInteger, writeBulk, writeInteger } from '../../../resp/index.ts';
 import { latin1, type Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
 import {
@@ -8,7 +8,6 @@ import {
   INT64_MIN,
   parseInt64,
   parseSmallInteger,
-  putIntegerAtEnd,
 } from '../../command/numbers.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import {

@@ -10,7 +10,6 @@ const BITS_A_DIGIT = 4;
 
 /** What C's `strtod` reads, if it reads all of it; NaN where it does not. */
 export function parseDouble(text: string): number {
-  if (text === 'inf' || text === '-inf') return text === 'inf' ? Infinity : -Infinity;
   const infinite = INFINITE.exec(text);
   if (infinite !== null) return infinite[1] === '-' ? -Infinity : Infinity;
   if (DECIMAL.test(text)) return Number(text);
