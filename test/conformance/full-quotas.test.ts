@@ -1,7 +1,6 @@
 /** Tenants at their quotas in the production shape: TLS, proxies and an ACL user. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { DumpWriter } from '../../src/rdb/index.ts';
-import type { WireClient } from '../support/wire-client.ts';
 import { startProduction, type ClusterShape } from './shapes.ts';
 import { until } from './until.ts';
 
@@ -27,7 +26,11 @@ test('small and large collections are restored at a full memory quota that evict
   await using client = await shape.connect(shape.ports[0], login);
   const value = 'x'.repeat(10_000);
   await client.exchange(Array.from({ length: 4000 }, (_, at) => ['SET', `${at}`, value]));
-  expect(Number(String(await client.ask('DBSIZE')).slice(1))).toBeLessThan(4000);
+  // Until the leader has divided the quota, each node allows all of it.
+  await until('the tenant is down to its quota', async () => {
+    const keys = Number(String(await client.ask('DBSIZE')).slice(1));
+    return keys * value.length <= 24 * MIB;
+  });
   for (const length of [3, 10_000]) {
     const reply = await client.ask('RESTORE', 'list', '0', listOf(length), 'REPLACE');
     expect(String(reply)).toBe('+OK\r\n');
@@ -41,16 +44,16 @@ test('a pool that nearly fills the connection quota moves to another proxy and b
   const { login } = await shape.createAccount({ limits: { maxConnections: 20 } });
   const [first, second] = shape.ports;
   for (const port of [first, second, first]) {
-    await using stack = new AsyncDisposableStack();
-    const pool: WireClient[] = [];
-    await until(`18 clients have logged in at port ${port}`, async () => {
-      const logins = Array.from({ length: 18 - pool.length }, () => shape.connect(port, login));
-      for (const result of await Promise.allSettled(logins)) {
-        if (result.status === 'fulfilled') pool.push(stack.use(result.value));
-      }
-      return pool.length === 18;
+    // A busy machine can outlast the wait of a login, so the pool as a whole tries again.
+    const replies = await until(`all of 18 clients log in at port ${port}`, async () => {
+      await using stack = new AsyncDisposableStack();
+      const logins = Array.from({ length: 18 }, () => shape.connect(port, login));
+      const pool = (await Promise.allSettled(logins)).flatMap((result) =>
+        result.status === 'fulfilled' ? [stack.use(result.value)] : [],
+      );
+      if (pool.length < logins.length) return false;
+      return await Promise.all(pool.map((client) => client.ask('SET', 'key', 'value')));
     });
-    const replies = await Promise.all(pool.map((client) => client.ask('SET', 'key', 'value')));
-    expect(replies.map(String)).toEqual(pool.map(() => '+OK\r\n'));
+    expect(new Set(replies.map(String))).toEqual(new Set(['+OK\r\n']));
   }
 });
