@@ -145,6 +145,7 @@ export class Engine {
     checkLimit(bytes);
     this.#slabs.reserve(spaceFor(bytes));
     this.#budget.memoryBytes = bytes;
+    this.#budget.liveBytesPromised = 0;
     this.#budget.refresh();
   }
 

@@ -35,6 +35,8 @@ const SLACK_SAMPLE_BYTES = 4 * 1024 * 1024;
 const SEGMENTS_KEPT = 4;
 /** What a policy's tables may grow by without asking, beyond what they need a record. */
 const TABLE_GROWTH_BYTES = 64 * 1024;
+/** Table growth that a full node takes from the memory kept free: a segment plus this share. */
+const TOLERATED_SHARE = SLACK_SHARE_MIN / 2;
 /** How many domains are looked at each time: there may be thousands. */
 const DOMAINS_A_REFRESH = 256;
 /**
@@ -61,6 +63,12 @@ export class MemoryBudget {
    */
   bytesWritten = 0;
   bytesMoved = 0;
+  /**
+   * The previous `liveBytesMax`, which a full node keeps while its tables grow a little. Otherwise
+   * the tables would take the memory that a user frees, and writes would still fail. Set to 0 to
+   * drop it: after an eviction, which makes room for tables, and for a new limit.
+   */
+  liveBytesPromised = 0;
   readonly headroom = new Headroom();
   readonly #arena: Arena;
   readonly #tables: TableMemory;
@@ -112,8 +120,12 @@ export class MemoryBudget {
     this.#tableBytes = this.#arena.tableBytes + growingBytes;
     this.#grantGrowth(first, looked);
     const forRecords = this.memoryBytes - this.#tableBytes - this.#wantedBytesSum;
-    const kept = SEGMENTS_KEPT * this.#arena.segmentBytes + TABLE_GROWTH_BYTES;
-    this.liveBytesMax = Math.max(0, Math.floor(forRecords * (1 - this.#slackShare)) - kept);
+    const { bytesLive, segmentBytes } = this.#arena;
+    const kept = SEGMENTS_KEPT * segmentBytes + TABLE_GROWTH_BYTES;
+    const fitting = Math.max(0, Math.floor(forRecords * (1 - this.#slackShare)) - kept);
+    const tolerated = segmentBytes + Math.floor(this.memoryBytes * TOLERATED_SHARE);
+    const promised = Math.min(this.liveBytesPromised, Math.min(fitting, bytesLive) + tolerated);
+    this.liveBytesMax = this.liveBytesPromised = Math.max(fitting, promised);
   }
 
   /** What the records may come to that this node decides about. */

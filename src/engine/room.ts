@@ -212,10 +212,11 @@ export class Room {
 
   #evictOne(domain: Domain, isNodeFull: boolean): boolean {
     if (domain.policyName === 'noeviction') return false;
-    const { engine, evict } = this.#parts;
+    const { budget, engine, evict } = this.#parts;
     const victim = domain.policy.victim(engine.isApplying ? COPIES_PASSED_MAX : Infinity);
     if (victim === 0) return false;
     domain.countEviction(isNodeFull);
+    if (isNodeFull) budget.liveBytesPromised = 0;
     evict(domain, victim);
     return true;
   }
