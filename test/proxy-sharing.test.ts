@@ -404,6 +404,24 @@ describe('CONFIG SET', () => {
   });
 });
 
+test('INFO adds up the memory of the nodes, and its ratios are those of the sums', async () => {
+  await using client = await open();
+  await client.ask('SET', 'large', 'x'.repeat(900_000));
+  const info = String(await client.ask('INFO', 'memory'));
+  const field = (name: string): number =>
+    Number.parseFloat(new RegExp(`^${name}:(.*)`, 'm').exec(info)?.[1] ?? '');
+  const used = field('used_memory');
+  const resident = nodes.reduce((sum, node) => sum + node.processFacts().residentBytes, 0);
+  expect(field('used_memory_rss')).toBe(resident);
+  expect(field('used_memory_peak')).toBeGreaterThanOrEqual(used);
+  expect(field('mem_fragmentation_ratio')).toBeCloseTo(resident / used, 1);
+  expect(field('used_memory_peak_perc')).toBeCloseTo((100 * used) / field('used_memory_peak'), 1);
+  expect(field('used_memory_dataset_perc')).toBeCloseTo(
+    (100 * field('used_memory_dataset')) / used,
+    1,
+  );
+});
+
 test('SLOWLOG GET returns as many entries as it is asked for', async () => {
   await using client = await open();
   await client.ask('CONFIG', 'SET', 'slowlog-log-slower-than', '0');

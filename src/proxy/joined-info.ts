@@ -6,6 +6,7 @@
 /** Fields that are what the nodes say in sum. */
 const SUMMED: ReadonlySet<string> = new Set([
   ...['used_memory', 'used_memory_dataset', 'used_memory_overhead', 'used_memory_startup'],
+  ...['used_memory_rss', 'used_memory_peak'],
   ...['maxmemory', 'live_bytes', 'payload_bytes', 'index_bytes', 'policy_bytes'],
   ...['expired_keys', 'evicted_keys', 'keyspace_hits', 'keyspace_misses'],
   'number_of_cached_scripts',
@@ -17,7 +18,13 @@ const OF_CLIENTS: ReadonlySet<string> = new Set([
   'tracking_clients',
 ]);
 /** Sums of the nodes, written for people. */
-const HUMAN = /^(used_memory|maxmemory)_human$/;
+const HUMAN = /^(used_memory(?:_rss|_peak)?|maxmemory)_human$/;
+/** Ratios of two sums. */
+const RATIOS: ReadonlyMap<string, readonly [part: string, whole: string]> = new Map([
+  ['used_memory_peak_perc', ['used_memory', 'used_memory_peak']],
+  ['used_memory_dataset_perc', ['used_memory_dataset', 'used_memory']],
+  ['mem_fragmentation_ratio', ['used_memory_rss', 'used_memory']],
+]);
 const KEYSPACE = '# Keyspace\r\n';
 const DATABASE = /^(db\d+):keys=(\d+),expires=(\d+),avg_ttl=(\d+)$/gm;
 const UNITS = ['B', 'K', 'M', 'G', 'T'];
@@ -41,6 +48,11 @@ export function joinInfo(
   for (const text of nodes) add(text, SUMMED);
   for (const text of [own, ...siblings]) add(text, OF_CLIENTS);
   const told = own.replaceAll(/^(\w+):(.*?)\r$/gm, (line, name: string) => {
+    const [part, whole] = RATIOS.get(name)?.map((field) => sums.get(field)) ?? [];
+    if (part !== undefined && whole !== undefined && whole > 0) {
+      const isPercent = name.endsWith('_perc');
+      return `${name}:${((part / whole) * (isPercent ? 100 : 1)).toFixed(2)}${isPercent ? '%' : ''}\r`;
+    }
     const human = HUMAN.exec(name);
     const sum = sums.get(human === null ? name : human[1]);
     if (sum === undefined) return line;

@@ -49,7 +49,7 @@ export async function startClusterNodes(
             ...options,
           },
         },
-        () => ({ pid: 0, residentBytes: 0, userCpuUs: 0, systemCpuUs: 0, version: '0' }),
+        () => ({ pid: 0, residentBytes: 50e6, userCpuUs: 0, systemCpuUs: 0, version: '0' }),
       ),
   );
   for (const node of nodes) {
