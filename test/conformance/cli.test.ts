@@ -14,6 +14,7 @@ import { testFiles } from '../../src/runtime/node/tls/test-support.ts';
 import { startCachectl, type Started } from '../support/cachectl.ts';
 import { freeBasePort, freePort } from '../support/redis-server.ts';
 import { WireClient } from '../support/wire-client.ts';
+import { COLLECTIONS, largeCollections } from '../transfer/data.ts';
 import { startProduction } from './shapes.ts';
 import { until } from './until.ts';
 
@@ -117,6 +118,8 @@ test('data commands', async () => {
 test('export and import', async () => {
   const asUser = { ...asOwner(), CACHECTL_TENANT: shape.account.login.username };
   await run('kv set exported value --ttl 1h', asUser);
+  await using client = await shape.connect(shape.ports[0], shape.account.login);
+  await client.exchange(largeCollections().map((words) => words.map(String)));
   await run('export @/shop.rdb', asUser);
   await run('kv del exported', asUser);
   expect(await run('import @/shop.rdb --verify', asUser, 5)).toContain('exported');
@@ -125,6 +128,10 @@ test('export and import', async () => {
     { 'import @/shop.rdb --verify': 'no differences', 'kv get exported': 'value' },
     asUser,
   );
+  const proxy = `--address 127.0.0.1:${shape.ports[0]}`;
+  await run(`import @/shop.rdb --yes ${proxy}`, asUser);
+  await run(`import @/shop.rdb --verify ${proxy}`, asUser);
+  await client.ask('DEL', ...COLLECTIONS.map((type) => `large ${type}`));
 });
 
 test('commands that show the cluster', async () => {

@@ -1,4 +1,5 @@
 /** Data for transfers, and a view of a server's contents that shares no code with them. */
+import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis, type RedisOptions } from 'ioredis';
 
@@ -23,6 +24,32 @@ export async function send(client: Redis, commands: readonly Words[]): Promise<v
   const error = (await pipeline.exec())?.find(([failure]) => failure !== null)?.[0];
   if (error) throw error;
 }
+
+export const COLLECTIONS = ['list', 'set', 'hash', 'zset', 'stream'] as const;
+
+/** Of 1,000 bytes each, which do not compress. From about 1,050, a collection is written in pieces. */
+export const itemsOf = (count: number): string[] =>
+  Array.from({ length: count }, (_, index) =>
+    createHash('shake128', { outputLength: 750 }).update(`${index}`).digest('base64'),
+  );
+
+export function collectionOf(
+  type: (typeof COLLECTIONS)[number],
+  key: string,
+  items: readonly string[],
+): Words[] {
+  return items.map((item, index): Words => {
+    if (type === 'list') return ['RPUSH', key, item];
+    if (type === 'set') return ['SADD', key, item];
+    if (type === 'hash') return ['HSET', key, index, item];
+    if (type === 'zset') return ['ZADD', key, index, item];
+    return ['XADD', key, `${index + 1}-1`, 'item', item];
+  });
+}
+
+/** One of each type that is written in pieces. */
+export const largeCollections = (): Words[] =>
+  COLLECTIONS.flatMap((type) => collectionOf(type, `large ${type}`, itemsOf(1300)));
 
 const KINDS = ['string', 'hash', 'counter', 'list', 'text', 'set', 'zset', 'string'] as const;
 /** One key in this many is a stream, and another a HyperLogLog. */

@@ -6,7 +6,7 @@ import { until } from '../conformance/until.ts';
 import { startCacheNode } from '../support/cache-node.ts';
 import { ClusterProcesses } from '../support/cluster-processes.ts';
 import { freePort, redisServerIsMissing, startRedisServer } from '../support/redis-server.ts';
-import { clientOf, contentsOf, FAR_MS, fill, keepWriting, send } from './data.ts';
+import { clientOf, contentsOf, FAR_MS, fill, keepWriting, largeCollections, send } from './data.ts';
 import { at, resultOf, run, startLive, urlOf } from './run.ts';
 
 const LIBRARY = "#!lua name=greet\nredis.register_function('hi', function() return 'hi' end)";
@@ -162,6 +162,7 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     await using node = await startCacheNode();
     using own = clientOf(node.port);
     await fill(own, KEYS);
+    await send(own, largeCollections());
     await own.mset('{b}moved', 1, '{b}stays', 2);
     const url = urlOf(redis.nodes[0]);
     expect(await run(['export', url], at(node))).toMatchObject({ exit: 0 });

@@ -1,6 +1,7 @@
 /**
- * Writes a collection or stream with many commands. Some are not idempotent, and the key can be evicted
- * in between, so the length is checked at the end. A value that is incomplete is deleted.
+ * Writes a collection or stream with many commands, to a staging key that replaces the real one when it is
+ * complete. Some commands are not idempotent, and the staging key can be evicted in between, so its length is
+ * checked first. After a failure the staging key is deleted, and the real one is unchanged.
  */
 import {
   dumpGroups,
@@ -14,6 +15,7 @@ import {
 } from '../../rdb/index.ts';
 import { ReplyError, type Reply } from '../../resp/index.ts';
 import { Batch, type Request, type Server } from '../servers/index.ts';
+import { stagingKeyOf } from './staging-key.ts';
 
 const PIECE_BYTES = 256 * 1024;
 const ATTEMPTS = 3;
@@ -50,27 +52,44 @@ export async function writeInPieces(server: Server, entry: RdbEntry): Promise<st
 class PiecewiseValue {
   readonly #server: Server;
   readonly #entry: RdbEntry;
-  readonly #key: Buffer;
+  readonly #staging: Buffer;
 
   constructor(server: Server, entry: RdbEntry) {
     this.#server = server;
     this.#entry = entry;
-    this.#key = entry.keyBytes();
+    this.#staging = stagingKeyOf(entry.keyBytes());
   }
 
   /** @param isPipelined retries can reorder pipelined requests, which `XADD` refuses */
   async write(isPipelined: boolean): Promise<void> {
     const { deadlineMs, type } = this.#entry;
-    await (type === 'stream' ? this.#writeStream(isPipelined) : this.#writeCollection());
+    let lastElementMs = Infinity;
+    if (type === 'stream') await this.#writeStream(isPipelined);
+    else lastElementMs = await this.#writeCollection();
     if (deadlineMs !== 0) await this.send('PEXPIREAT', [`${deadlineMs}`]);
+    await this.#replaceKey(Math.min(deadlineMs || Infinity, lastElementMs));
   }
 
+  /** @param expiryMs when the value disappears by itself */
+  async #replaceKey(expiryMs: number): Promise<void> {
+    const key = this.#entry.keyBytes();
+    try {
+      await this.send('RENAME', [key]);
+    } catch (error) {
+      const nowMs = this.#server.endpoint.runtime.clock.wallUs() / 1000;
+      if (!(error instanceof Refusal) || nowMs < expiryMs) throw error;
+      await this.#run(this.#batch().add('DEL', key));
+    }
+  }
+
+  /** Executes a command on the staging key. */
   async send(command: string, rest: Request = []): Promise<Reply> {
-    const [reply] = await this.#run(this.#batch().add(command, this.#key, rest));
+    const [reply] = await this.#run(this.#batch().add(command, this.#staging, rest));
     return reply;
   }
 
-  async #writeCollection(): Promise<void> {
+  /** @returns when its last element expires */
+  async #writeCollection(): Promise<number> {
     const { form } = this.#entry;
     if (form === undefined) throw new Refusal(DAMAGED);
     const { type } = form;
@@ -85,16 +104,20 @@ class PiecewiseValue {
       if (parts.length > 0) await this.send(COMMANDS[type].add, parts);
     }
     await this.#requireLength(COMMANDS[type].length, count);
-    if (type !== 'timed hash') return;
+    if (type !== 'timed hash') return count === 0 ? 0 : Infinity;
+    let lastMs = 0;
     for (const piece of piecesOf(this.#entry.open(), form, PIECE_BYTES)) {
       if (piece === undefined) throw new Refusal(DAMAGED);
       const batch = this.#batch();
       for (let at = 0; at < piece.length; at += 3) {
-        if (piece[at + 2].toString('latin1') === '0') continue;
-        batch.add('HPEXPIREAT', this.#key, [piece[at + 2], 'FIELDS', '1', piece[at]]);
+        const deadlineMs = Number(piece[at + 2].toString('latin1'));
+        lastMs = Math.max(lastMs, deadlineMs || Infinity);
+        if (deadlineMs === 0) continue;
+        batch.add('HPEXPIREAT', this.#staging, [piece[at + 2], 'FIELDS', '1', piece[at]]);
       }
       await this.#run(batch);
     }
+    return lastMs;
   }
 
   async #writeStream(isPipelined: boolean): Promise<void> {
@@ -107,7 +130,7 @@ class PiecewiseValue {
     for (const node of streamNodesOf(entry.open())) {
       if (node === undefined) throw new Refusal(DAMAGED);
       for (const { id, content } of node) {
-        batch.add('XADD', this.#key, [idText(id), ...content]);
+        batch.add('XADD', this.#staging, [idText(id), ...content]);
         if (isPipelined && batch.out.length < PIECE_BYTES) continue;
         await this.#run(batch);
         batch = this.#batch();
