@@ -38,7 +38,7 @@ The meta leader divides each quota among the nodes and proxies by demand, and ra
 ## Isolation
 
 - **CPU.** When several tenants are active on a node, the one that has used the least CPU time goes next. More connections, deeper pipelines and expensive scripts do not increase a tenant's share. A running command is not preempted.
-- **Memory.** A full node evicts from the tenant that is furthest above its share. The share is its \`--max-memory\`, or else an equal part of the remainder. Until the leader has divided a new quota, each node allows all of it, so a tenant can exceed it for some seconds.
+- **Memory.** A full node evicts from the tenant that is furthest above its share. The share is its \`--max-memory\`, or else an equal part of the remainder. Each node allows all of a new quota until the leader has divided it, and later most of the unused part, so a burst of writes to several nodes can exceed the quota. An evicting policy removes the excess within seconds; with \`noeviction\` it stays, and writes fail until enough keys are deleted.
 
 The tenant \`default\` is [privileged](security.md#secrets); do not give it to applications in a shared cluster.
 
