@@ -160,6 +160,27 @@ test('a write waits for a late leader that moves its shard, but not for ever', (
   expect(world.replies).toEqual(['+OK\r\n', DOWN]);
 });
 
+describe.each(['FLUSHALL', 'FLUSHDB'])('%s', (flush) => {
+  test.each([
+    ['a string', 'SET KEY value PX TTL'],
+    ['a collection', 'RPUSH KEY item; PEXPIRE KEY TTL'],
+    ['a hash field', 'HSETEX KEY PX TTL FIELDS 1 field value'],
+  ])('leaves no key in DBSIZE, whether or not %s has just expired', (_, writes) => {
+    const world = new NodeWorld({});
+    for (let ttlMs = 1; ttlMs <= 40; ttlMs++) {
+      const commands = writes.replaceAll('KEY', `key:${ttlMs}`).replace('TTL', `${ttlMs}`);
+      for (const command of commands.split('; ')) world.ask(...command.split(' '));
+    }
+    world.run(20);
+    expect(world.replies.join('')).not.toContain('-');
+    world.replies.length = 0;
+    world.ask(flush);
+    world.ask('DBSIZE');
+    world.run(5);
+    expect(world.replies.join('')).toBe('+OK\r\n:0\r\n');
+  });
+});
+
 describe('FLUSHALL of more than a turn takes', () => {
   /** What it is answered where something happens when it has begun. */
   function replyWhere(happens: (world: NodeWorld) => void): string {

@@ -223,7 +223,6 @@ class ServedKeysRemoval implements LongCommand {
   }
 
   step(): boolean {
-    const { engine } = this.#node;
     const domain = this.#domains.at(-1);
     if (domain === undefined) return true;
     if (!this.#leadsAll()) {
@@ -233,7 +232,8 @@ class ServedKeysRemoval implements LongCommand {
     let records = 0;
     for (let buckets = 0; buckets < BUCKETS_A_STEP && records < RECORDS_A_STEP; buckets++) {
       const refs: number[] = [];
-      this.#cursor = engine.scan(domain, this.#cursor, (ref) => refs.push(ref));
+      // Expired keys too: they count in `DBSIZE` until they are removed.
+      this.#cursor = domain.index.scan(this.#cursor, (ref) => refs.push(ref));
       for (const ref of refs) this.#remove(domain, ref);
       records += refs.length;
       if (this.#cursor !== 0) continue;
