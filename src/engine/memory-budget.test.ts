@@ -4,7 +4,7 @@ import type { Domain } from './domain.ts';
 import { Engine } from './engine.ts';
 import { TURN_BYTES } from './housekeeping.ts';
 import { OtherTables } from './other-tables.ts';
-import type { PolicyName } from './policy/index.ts';
+import { CHUNK_BYTES, type PolicyName } from './policy/index.ts';
 import { sequence } from './test-support.ts';
 
 const MIB = 1024 ** 2;
@@ -85,4 +85,33 @@ test.for(Object.keys(GROWTH))('freed memory on a full node does not go to %s', (
     }),
     { numRuns: 25, examples: EXAMPLES },
   );
+});
+
+function filled(policy: PolicyName) {
+  const engine = new Engine({ memoryBytes: 2 * MIB, random: sequence(0) });
+  const domain = engine.addDomain(0, policy);
+  const value = Buffer.alloc(2000);
+  let keys = 0;
+  while (domain.evicted === 0 && write(engine, domain, keys, value)) keys++;
+  return { engine, domain, writeNext: () => write(engine, domain, ++keys, value) };
+}
+
+test('a limit that is lowered by less than the tolerated growth still applies', () => {
+  const { engine, domain, writeNext } = filled('noeviction');
+  free(engine, domain);
+  engine.setMemoryBytes(2 * MIB - 2 * FREED_BYTES);
+  expect(writeNext()).toBe(false);
+});
+
+test('a node that evicts makes room for its tables, and keeps its reserve', () => {
+  const { engine, domain, writeNext } = filled('lru');
+  const before = domain.bytes;
+  new OtherTables(engine).take();
+  for (let turn = 0; turn < 3; turn++) {
+    engine.report();
+    writeNext();
+  }
+  engine.report();
+  for (let turn = 0; turn < 10; turn++) writeNext();
+  expect(domain.bytes).toBeLessThan(before - CHUNK_BYTES / 2);
 });

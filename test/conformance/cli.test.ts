@@ -129,9 +129,11 @@ test('export and import', async () => {
     asUser,
   );
   const proxy = `--address 127.0.0.1:${shape.ports[0]}`;
+  const deletion = ['DEL', ...COLLECTIONS.map((type) => `large ${type}`)];
+  expect(String(await client.ask(...deletion))).toBe(`:${COLLECTIONS.length}\r\n`);
   await run(`import @/shop.rdb --yes ${proxy}`, asUser);
   await run(`import @/shop.rdb --verify ${proxy}`, asUser);
-  await client.ask('DEL', ...COLLECTIONS.map((type) => `large ${type}`));
+  expect(String(await client.ask(...deletion))).toBe(`:${COLLECTIONS.length}\r\n`);
 });
 
 test('commands that show the cluster', async () => {

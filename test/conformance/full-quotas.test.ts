@@ -1,6 +1,9 @@
 /** Tenants at their quotas in the production shape: TLS, proxies and an ACL user. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { DumpWriter } from '../../src/rdb/index.ts';
+import { startCacheNode } from '../support/cache-node.ts';
+import { clientOf, collectionOf, itemsOf, send } from '../transfer/data.ts';
+import { run, urlOf } from '../transfer/run.ts';
 import { startProduction, type ClusterShape } from './shapes.ts';
 import { until } from './until.ts';
 
@@ -38,6 +41,32 @@ test('small and large collections are restored at a full memory quota that evict
     expect(String(await client.ask('LINDEX', 'list', '-1'))).toContain(`\n${length - 1} `);
   }
   expect(shape.failures()).toEqual([]);
+});
+
+test('an import keeps the old value of a key whose new one exceeds the quota, and copies one that fits', async () => {
+  const { login } = await shape.createAccount({
+    limits: { policy: 'noeviction', maxMemoryBytes: 8 * MIB },
+  });
+  await using client = await shape.connect(shape.ports[0], login);
+  await using node = await startCacheNode();
+  using source = clientOf(node.port);
+  await send(source, collectionOf('list', 'list', itemsOf(12_000)));
+  expect(String(await client.ask('RPUSH', 'list', 'old'))).toBe(':1\r\n');
+  const importing = () =>
+    run(['import', urlOf(node), '--yes', '--address', `127.0.0.1:${shape.ports[0]}`], {
+      ...shape.cluster.credentials,
+      CACHECTL_TENANT: login.username,
+      CACHECTL_SECRET: login.password,
+      CACHECTL_TIMEOUT: '60s',
+    });
+  const { exit, text } = await importing();
+  expect([exit, text]).toEqual([1, expect.stringContaining('is full')]);
+  expect(String(await client.ask('LRANGE', 'list', '0', '-1'))).toBe('*1\r\n$3\r\nold\r\n');
+  expect(String(await client.ask('DBSIZE'))).toBe(':1\r\n');
+
+  await source.ltrim('list', 0, 1299);
+  expect(await importing()).toMatchObject({ exit: 0 });
+  expect(String(await client.ask('LLEN', 'list'))).toBe(':1300\r\n');
 });
 
 test('a pool that nearly fills the connection quota moves to another proxy and back', async () => {

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { stagingKeyOf } from '../../src/transfer/sinks/staging-key.ts';
 import { startCacheNode } from '../support/cache-node.ts';
 import { redisServerIsMissing, startRedisServer } from '../support/redis-server.ts';
 import { clientOf, collectionOf, COLLECTIONS, contentsOf, itemsOf, send } from './data.ts';
@@ -32,6 +33,8 @@ describe.skipIf(redisServerIsMissing())('a target that runs out of memory', () =
       expect(await contentsOf(node.port), type).toEqual(before);
 
       await target.del('ballast');
+      // As a killed run leaves it.
+      if (count === 1300) await target.rpush(stagingKeyOf(Buffer.from('key')), 'piece');
       expect(await run(args, at(node)), type).toMatchObject({ exit: 0 });
       expect(await contentsOf(node.port), type).toEqual(await contentsOf(redis.port));
     });

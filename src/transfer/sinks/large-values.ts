@@ -104,7 +104,7 @@ class PiecewiseValue {
       if (parts.length > 0) await this.send(COMMANDS[type].add, parts);
     }
     await this.#requireLength(COMMANDS[type].length, count);
-    if (type !== 'timed hash') return count === 0 ? 0 : Infinity;
+    if (type !== 'timed hash') return Infinity;
     let lastMs = 0;
     for (const piece of piecesOf(this.#entry.open(), form, PIECE_BYTES)) {
       if (piece === undefined) throw new Refusal(DAMAGED);
