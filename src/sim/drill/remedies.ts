@@ -1,5 +1,5 @@
 /** The obvious changes to try after a bad result, the least intrusive first. */
-import { FEATURE_VERSION, formatSize } from '../../cluster/index.ts';
+import { FEATURE_VERSION, formatSize, hasFeature } from '../../cluster/index.ts';
 import { unusedName } from '../capture/index.ts';
 import type { Raw } from '../scenario-source.ts';
 import type { DrillName } from '../service/drill-fields.ts';
@@ -52,7 +52,7 @@ function clusterRemedies({ name, service }: Trouble): Array<Remedy | false> {
   return [
     secondProxy('a second proxy in another zone', {}),
     isControlPlane &&
-      featureVersion < FEATURE_VERSION &&
+      !hasFeature(featureVersion, 'witnesses') &&
       change('cachectl upgrade finalize', { featureVersion: FEATURE_VERSION }),
     isZone && !tellsZones && change('--zone on every node', { tellsZones: true }),
     isZone && peers < 3 && change('3 meta peers', { peers: 3 }),
