@@ -45,7 +45,7 @@ export class RdbFileWriter {
    *
    * @returns the reason, if the format cannot hold the value
    */
-  put(entry: RdbEntry): string | undefined {
+  put(entry: RdbEntry, database = entry.database): string | undefined {
     if (entry.type === 'unsupported') return entry.description;
     if (entry.type !== 'timed hash' && entry.code > VERSION_10_CODE_MAX) {
       return `RDB type ${entry.code}, which version 10 lacks`;
@@ -54,9 +54,9 @@ export class RdbFileWriter {
       return 'hash with field TTLs, which needs --format redis-7.4 or valkey-9';
     }
     const writer = this.#writer;
-    if (entry.database !== this.#database) {
+    if (database !== this.#database) {
       writer.byte(OPCODE.database);
-      writer.length((this.#database = entry.database));
+      writer.length((this.#database = database));
     }
     if (entry.deadlineMs !== 0) {
       writer.byte(OPCODE.deadlineMs);

@@ -1,5 +1,6 @@
 /** Every operation reads a source into a sink. */
 import type { RdbEntry } from '../rdb/index.ts';
+import type { Selection } from './selection.ts';
 import type { SlotSet } from './servers/index.ts';
 
 export interface Sink {
@@ -16,14 +17,20 @@ export interface Sink {
 export interface Source {
   /** For messages. */
   readonly name: string;
-  /** The number of keys in each database that has any; approximate for a server. */
+  /** Nothing outside it is put, removed or reported as lacking. */
+  readonly selection: Selection;
+  /** The number of keys in each selected database that has any, whatever the patterns; approximate for a server. */
   readonly keys: ReadonlyMap<number, number>;
+  /** The databases that have keys, but are not selected. */
+  readonly otherDatabases: readonly number[];
   /** By how much a deadline can be off. */
   readonly deadlineErrorMs: number;
+  /** Like `keys`, but only those that the patterns select. For a server with patterns, it takes a scan. */
+  countSelected(): Promise<ReadonlyMap<number, number>>;
   /** Whether this database is part of the transfer. */
   covers(database: number): boolean;
   /**
-   * Puts every key into the sink, possibly more than once. It yields about every `STEP_MS`, and at the
+   * Puts every selected key into the sink, possibly more than once. It yields about every `STEP_MS`, and at the
    * end, with no read in flight.
    *
    * @param slots undefined: all
@@ -31,7 +38,7 @@ export interface Source {
   read(sink: Sink, slots?: SlotSet): AsyncGenerator<undefined, void>;
   /** Reads the current state of these keys. Absent if the source cannot change. */
   readAgain?(sink: Sink, database: number, keys: readonly Buffer[]): Promise<void>;
-  /** Those of the keys that it does not have. */
+  /** Those of the keys that are selected, and that it does not have. */
   lacks(database: number, keys: readonly Buffer[]): Promise<Buffer[]>;
   /** The code of its function libraries. */
   libraries(): Promise<readonly Buffer[]>;

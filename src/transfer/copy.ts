@@ -51,6 +51,7 @@ export async function copyToFile(
     writer.library(code);
     tally.libraries++;
   }
-  for await (const _ of source.read(new FileSink(writer, tally))) stop.throwIfAborted();
+  for await (const _ of source.read(new FileSink(writer, tally, source.selection)))
+    stop.throwIfAborted();
   writer.finish();
 }

@@ -6,7 +6,7 @@
  * - It copies the state of keys, never commands, so every write can be repeated.
  * - A key that is not copied is reported, and a failover of either side loses none.
  *
- * Reading order: `contracts.ts` (sources and sinks) and `tally.ts` (results); then the operations:
+ * Reading order: `contracts.ts` (sources and sinks), `selection.ts` and `tally.ts` (results); then the operations:
  * `copy.ts` with `target.ts`, `mirror.ts` (`--live`), `verify.ts` and `check/` (imported on demand). They are built from
  * `sources/`, `sinks/` and `servers/`, with `in-flight.ts` and `key-set.ts`.
  */
@@ -15,6 +15,7 @@ export type { CheckResult } from './check/index.ts';
 export type { Source } from './contracts.ts';
 export { copyToFile, copyToServer } from './copy.ts';
 export { Mirror } from './mirror.ts';
+export { Selection } from './selection.ts';
 export { type Endpoint, Server } from './servers/index.ts';
 export { type NamedFile, openFiles, ServerSource } from './sources/index.ts';
 export { type Finding, Tally } from './tally.ts';

@@ -59,7 +59,9 @@ export class Mirror {
     this.#tally = tally;
     this.#writesBefore = this.#sourceWrites;
     this.#feed = new ChangeFeed(source.server, {
-      changed: (key) => this.#mark(key.toString('latin1')),
+      changed: (key) => {
+        if (source.selection.matches(key)) this.#mark(key.toString('latin1'));
+      },
       invalidated: () => {
         source.wasInvalidated = true;
         source.server.changes.noteAll();
@@ -97,7 +99,7 @@ export class Mirror {
       const isLast = stop.aborted;
       await this.#round(isLast);
       await this.#target.check();
-      if (isLast && this.#isTargetShort()) {
+      if (isLast && (await this.#isTargetShort())) {
         if (!hasRecounted) this.#target.noteLoss();
         else
           this.#tally.warnings.add('the target still has fewer keys than the source: run --verify');
@@ -126,13 +128,15 @@ export class Mirror {
   }
 
   /** Once the writers have stopped, both sides have equally many keys. */
-  #isTargetShort(): boolean {
+  async #isTargetShort(): Promise<boolean> {
     const source = this.#source;
     if (this.#target.hasEvicted) return false;
-    const found = this.#target.keysOf(source);
+    // The target first: a key that expires between the two counts is then not missing.
+    const found = await this.#target.countSelected(source);
     let missing = 0;
-    for (const [database, count] of source.keys) {
-      const unreaped = volatileKeys(source.infos.values(), database) * UNREAPED_SHARE;
+    const share = source.selection.hasPatterns ? 0 : UNREAPED_SHARE;
+    for (const [database, count] of await source.countSelected()) {
+      const unreaped = volatileKeys(source.infos.values(), database) * share;
       missing += Math.max(0, count - unreaped - (found.get(database) ?? 0));
     }
     return missing > this.#tally.skipped.count + this.backlog;

@@ -1,7 +1,15 @@
 /** The server that is written to: what is checked before the first write, and between steps. */
 import { CachectlError } from '../cluster/index.ts';
 import type { Source } from './contracts.ts';
-import { keysByDatabase, readInfos, scan, sumOf, type Info, type Server } from './servers/index.ts';
+import {
+  countSelected,
+  keysByDatabase,
+  readInfos,
+  scan,
+  sumOf,
+  type Info,
+  type Server,
+} from './servers/index.ts';
 import type { Tally } from './tally.ts';
 
 /** Counts are not exact: a write can expire at once, and a hash disappears with its last field. */
@@ -34,9 +42,14 @@ export class Target {
     return new Map([...keysByDatabase(this.#infos)].filter(([number]) => source.covers(number)));
   }
 
-  /** Fails if the target lacks a database of the source. */
-  async requireDatabases(source: Source): Promise<void> {
-    if (source.keys.size > 0) await this.server.select(Math.max(...source.keys.keys()));
+  /** Like `keysOf`, but only those that the source's patterns select. With patterns, it takes a scan. */
+  countSelected(source: Source): Promise<ReadonlyMap<number, number>> {
+    return countSelected(this.server, this.keysOf(source), source.selection);
+  }
+
+  /** Fails if the target lacks one of these databases of the source. */
+  async requireDatabases(databases: Iterable<number>): Promise<void> {
+    for (const database of databases) await this.server.select(database);
   }
 
   /** Notes failovers and flushes in `server.changes`, and fails if keys were evicted. */
@@ -84,7 +97,7 @@ export class Target {
     return keysIn(before) - keysIn(now) - explained > keysIn(before) * UNEXPLAINED_SHARE_MAX;
   }
 
-  /** Yields, in pages, the keys that the source does not have. */
+  /** Yields, in pages, the selected keys that the source does not have. */
   async *surplus(
     source: Source,
     slots?: Uint8Array,

@@ -43,9 +43,10 @@ export async function checkSource(
 ): Promise<CheckResult> {
   using stack = new DisposableStack();
   const node = await startScratchNode(runtime, stack);
-  const keyCount = [...source.keys.values()].reduce((sum, count) => sum + count, 0);
+  const counts = await source.countSelected();
+  const keyCount = [...counts.values()].reduce((sum, count) => sum + count, 0);
   const survey = new Survey(node, tally, keyCount);
-  for (const database of source.keys.keys()) await node.select(database);
+  for (const database of counts.keys()) await node.select(database);
   const emptyBytes = await survey.usedBytes();
   for await (const _ of source.read(survey)) {
     await survey.flush();
@@ -56,15 +57,16 @@ export async function checkSource(
   const isServer = source instanceof ServerSource;
   const missingCommands = isServer ? commandsMissing(source, tally) : [];
   const settings = isServer ? translate(await parametersOf(source, tally)) : [];
+  const databases = [...counts.keys()].map((database) => source.selection.targetOf(database));
   return {
     canMove: missingCommands.length === 0 && tally.skipped.count === 0,
     server: isServer ? versionOf(source) : null,
-    databases: Object.fromEntries(source.keys),
+    databases: Object.fromEntries(counts),
     types: survey.types,
     largest: survey.largest ?? null,
     memoryBytes: Math.ceil((dataBytes * HEADROOM + NODE_BYTES) / MIB) * MIB,
     missingCommands,
-    settings: [...settings, ...settingsForData(source, survey, settings)],
+    settings: [...settings, ...settingsForData(databases, survey, settings)],
   };
 }
 
@@ -109,7 +111,7 @@ async function parametersOf({ server }: ServerSource, tally: Tally): Promise<Map
 
 /** Limits of a node that the data exceeds by default. */
 function settingsForData(
-  source: Source,
+  databases: readonly number[],
   { longestStringBytes }: Survey,
   known: readonly Translation[],
 ): Translation[] {
@@ -119,7 +121,7 @@ function settingsForData(
     const note = `a cluster allows at most ${formatSize(REPLICATED_VALUE_BYTES_MAX)}`;
     settings.push({ name: 'longest string', value: size, flag: `--max-value-size ${size}`, note });
   }
-  const last = Math.max(0, ...source.keys.keys());
+  const last = Math.max(0, ...databases);
   if (last >= 16 && !known.some(({ name }) => name === 'databases')) {
     settings.push({ name: 'highest database', value: `${last}`, flag: `--databases ${last + 1}` });
   }

@@ -65,7 +65,7 @@ export class ChangeFeed {
   }
 
   async #subscribe(node: Address): Promise<Link | ReplyError> {
-    const link = await this.#server.dial(node, 0);
+    const link = await this.#server.dial(node);
     if (!(link instanceof Link)) return link;
     link.onMessage = (message) => this.#take(message);
     const isLastResort = this.#usesNotifications;

@@ -2,12 +2,14 @@
  * A pipelining client for either end of a transfer: Redis, Valkey or cachectl, standalone or clustered.
  * It retries after redirects, failovers and quota errors, so every request must be idempotent.
  *
- * Reading order: `link.ts` (one connection), `batch.ts` (requests with their keys), `retry.ts`,
+ * Reading order: `link.ts` (one connection) with `login.ts` and `shared-link.ts`, `batch.ts`
+ * (requests with their keys), `retry.ts`,
  * `server.ts` (routing), `slot-changes.ts` (what a failover may have affected), `info.ts`, `scan.ts`,
- * `read-keys.ts`, `libraries.ts`, and `change-feed.ts` (which keys are modified).
+ * `count-keys.ts`, `read-keys.ts`, `libraries.ts`, and `change-feed.ts` (which keys are modified).
  */
 export { Batch } from './batch.ts';
 export { ChangeFeed } from './change-feed.ts';
+export { countSelected } from './count-keys.ts';
 export { type Info, keysByDatabase, readInfos, sumOf, volatileKeys } from './info.ts';
 export { librariesOf, libraryName, loadLibrary } from './libraries.ts';
 export { itemsOf, Link, type Request } from './link.ts';

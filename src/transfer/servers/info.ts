@@ -1,5 +1,6 @@
 /** Replies to `INFO`. */
 import { ReplyError, replyText, type Reply } from '../../resp/index.ts';
+import type { DatabaseMap } from '../selection.ts';
 import type { Server } from './server.ts';
 
 export type Info = ReadonlyMap<string, string>;
@@ -18,9 +19,21 @@ export async function readInfos(server: Server): Promise<Map<string, Info>> {
   const infos = new Map<string, Info>();
   for (const [node, reply] of general) {
     if (reply instanceof ReplyError) throw server.errorOf(reply);
-    infos.set(node, new Map([...infoOf(reply), ...infoOf(commands?.get(node) ?? null)]));
+    const info = renumbered(infoOf(reply), server.endpoint.databases);
+    infos.set(node, new Map([...info, ...infoOf(commands?.get(node) ?? null)]));
   }
   return infos;
+}
+
+/** With only the mapped databases, under the source's numbers. */
+function renumbered(info: Info, databases: DatabaseMap | undefined): Info {
+  if (databases === undefined) return info;
+  const fields = new Map([...info].filter(([name]) => !/^db\d+$/.test(name)));
+  for (const [source, own] of databases) {
+    const counts = info.get(`db${own}`);
+    if (counts !== undefined) fields.set(`db${source}`, counts);
+  }
+  return fields;
 }
 
 /** Adds up a field. Of a field such as `calls=3,usec=40`, it takes the first number. */

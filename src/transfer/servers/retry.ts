@@ -44,6 +44,11 @@ export function errorOf(name: string, { code, text }: ReplyError): CachectlError
       hint: 'Raise its memory limit or quota, and run the command again.',
     });
   }
+  if (text.startsWith('QUOTA connections')) {
+    return new CachectlError('ERR_CACHECTL_SERVER', `${name}: ${text}`, {
+      hint: 'A transfer needs one connection to each node, and two to follow changes. Raise the quota with `cachectl tenant update --max-connections`.',
+    });
+  }
   if (code === 'NOPERM') {
     return new CachectlError('ERR_CACHECTL_AUTH', `${name}: ${text}`, {
       hint: 'Change the ACL rules of this user: it needs this command, and all keys (~*).',

@@ -1,12 +1,15 @@
-/** Routes requests to the primaries of a server or cluster, over one link for each node and database. */
+/** Routes requests to the primaries of a server or cluster, over one link for each node. */
 import { CachectlError, formatAddress, SLOT_COUNT } from '../../cluster/index.ts';
 import { encodeRequest, ReplyError, type Reply } from '../../resp/index.ts';
 import type { Address, ClientRuntime } from '../../runtime/index.ts';
 import { readMoved, Topology } from '../../sdk/nodes/topology.ts';
+import type { DatabaseMap } from '../selection.ts';
 import { indexesBelow, type Batch } from './batch.ts';
 import { infoOf, type Info } from './info.ts';
 import { Link, LOST, type Request } from './link.ts';
+import { Login } from './login.ts';
 import { errorOf, isFatal, isOutage, isTransient, Retry } from './retry.ts';
+import { SharedLink } from './shared-link.ts';
 import { SlotChanges } from './slot-changes.ts';
 
 export interface Endpoint {
@@ -21,6 +24,8 @@ export interface Endpoint {
   readonly connectHint?: string | undefined;
   /** How long a node may be silent or unreachable. */
   readonly timeoutMs: number;
+  /** For a target: its number for each database of the source. Requests and `readInfos` use the source's. */
+  readonly databases?: DatabaseMap | undefined;
 }
 
 /** A cluster gets this many timeouts to fail over. Redis Cluster needs about 20 s by default. */
@@ -37,13 +42,15 @@ export class Server implements Disposable {
   isCluster = false;
   readonly #topology = new Topology();
   /** Each resolves to the error, if the login fails. */
-  readonly #links = new Map<string, Promise<Link | ReplyError>>();
+  readonly #links = new Map<string, Promise<SharedLink | ReplyError>>();
+  readonly #login: Login;
   readonly #open = new Set<Link>();
   #refreshing: Promise<void> | undefined;
   #isClosed = false;
 
   private constructor(endpoint: Endpoint) {
     this.endpoint = endpoint;
+    this.#login = new Login(endpoint.username, endpoint.password);
     this.name = `the ${endpoint.role} ${formatAddress(endpoint.seeds[0])}`;
   }
 
@@ -120,11 +127,14 @@ export class Server implements Disposable {
     }
   }
 
-  /** Sends one request to one node. Only a lost connection is not retried. */
-  async ask(node: Address, database: number, request: Request): Promise<Reply> {
+  /**
+   * Sends one request to one node. Only a lost connection is not retried.
+   *
+   * @param database undefined: the request does not depend on it
+   */
+  async ask(node: Address, database: number | undefined, request: Request): Promise<Reply> {
     for (const retry = this.retry(); ;) {
-      const link = await this.#link(node, database);
-      const reply = link instanceof Link ? await link.ask(...request) : link;
+      const reply = await this.#askOnce(node, database, request);
       if (!(reply instanceof ReplyError) || reply.code === LOST || !isTransient(reply))
         return reply;
       await retry.after(reply);
@@ -135,7 +145,7 @@ export class Server implements Disposable {
   async askAll(...request: Request): Promise<Map<string, Reply>> {
     for (const retry = this.retry(); ; await this.refresh()) {
       const nodes = [...this.primaries];
-      const replies = await Promise.all(nodes.map((node) => this.ask(node, 0, request)));
+      const replies = await Promise.all(nodes.map((node) => this.ask(node, undefined, request)));
       const lost = replies.find((reply) => reply instanceof ReplyError && reply.code === LOST);
       if (lost instanceof ReplyError) await retry.after(lost);
       else return new Map(nodes.map((node, at) => [formatAddress(node), replies[at]]));
@@ -144,14 +154,20 @@ export class Server implements Disposable {
 
   /** Fails if the server does not have this database. */
   async select(database: number): Promise<void> {
-    await this.#link(this.primaries[0], database);
+    await this.ask(this.primaries[0], database, ['PING']);
   }
 
   /** Finds broken connections, keeps the others from idling out, and updates the slot map. */
   async probe(): Promise<void> {
     const links = await Promise.allSettled(this.#links.values());
+    const ping = (link: SharedLink) =>
+      link.use(
+        undefined,
+        (it) => it.ask('PING'),
+        (error) => error,
+      );
     await Promise.all(
-      links.map(async (it) => 'value' in it && it.value instanceof Link && it.value.ask('PING')),
+      links.map(async (it) => 'value' in it && it.value instanceof SharedLink && ping(it.value)),
     );
     await this.refresh();
   }
@@ -162,25 +178,16 @@ export class Server implements Disposable {
   }
 
   /** A connection of the caller's own. Returns an error that is worth a retry, and throws others. */
-  async dial(node: Address, database: number): Promise<Link | ReplyError> {
+  async dial(node: Address): Promise<Link | ReplyError> {
     if (this.#isClosed) throw new CachectlError('ERR_CACHECTL_CLOSED', `${this.name} is closed`);
-    const { runtime, timeoutMs, username, password, loginHint } = this.endpoint;
+    const { runtime, timeoutMs, loginHint } = this.endpoint;
     const link = new Link(runtime, node, timeoutMs);
     this.#open.add(link);
-    const user = username === undefined ? [] : [username];
-    const hasLogin = password !== undefined || username !== undefined;
-    const login = await (hasLogin ? link.ask('AUTH', ...user, password ?? '') : link.ask('PING'));
-    const isIn = !(login instanceof ReplyError);
-    const reply = isIn && database !== 0 ? await link.ask('SELECT', `${database}`) : login;
-    if (!(reply instanceof ReplyError)) return link;
+    const reply = await this.#login.run(link);
+    if (reply === undefined) return link;
     link.close();
     this.#open.delete(link);
     if (isTransient(reply)) return reply;
-    if (isIn) {
-      const message = `${this.name} refuses database ${database}: ${reply.text}`;
-      const hint = 'Raise its setting `databases`. A Redis Cluster has only database 0.';
-      throw new CachectlError('ERR_CACHECTL_SERVER', message, { hint });
-    }
     const hint = loginHint === undefined ? {} : { hint: loginHint };
     throw new CachectlError('ERR_CACHECTL_AUTH', `${this.name}: ${reply.text}`, hint);
   }
@@ -193,7 +200,7 @@ export class Server implements Disposable {
   async #discover(): Promise<void> {
     let failure = NOT_SERVED;
     for (const seed of this.endpoint.seeds) {
-      const reply = await this.ask(seed, 0, ['INFO']);
+      const reply = await this.ask(seed, undefined, ['INFO']);
       if (reply instanceof ReplyError) {
         failure = reply;
         continue;
@@ -204,7 +211,7 @@ export class Server implements Disposable {
         this.#topology.setAlone(seed);
         return;
       }
-      const slots = await this.ask(seed, 0, ['CLUSTER', 'SLOTS']);
+      const slots = await this.ask(seed, undefined, ['CLUSTER', 'SLOTS']);
       if (this.#topology.setSlots(slots, seed) !== undefined) return;
       if (slots instanceof ReplyError) failure = slots;
     }
@@ -221,9 +228,7 @@ export class Server implements Disposable {
     // A random start, because a node that is cut off keeps answering with its old map.
     const first = this.endpoint.runtime.random.uint32() % this.primaries.length;
     for (const node of [...nodes.slice(first), ...nodes.slice(0, first)]) {
-      const link = await this.#link(node, 0);
-      if (!(link instanceof Link)) continue;
-      const reply = await link.ask('CLUSTER', 'SLOTS');
+      const reply = await this.#askOnce(node, undefined, ['CLUSTER', 'SLOTS']);
       const before = Array.from({ length: SLOT_COUNT }, (_, slot) => topology.ownerOf(slot));
       const hasChanged = topology.setSlots(reply, node);
       if (hasChanged === undefined) continue;
@@ -232,20 +237,44 @@ export class Server implements Disposable {
     }
   }
 
-  #link(node: Address, database: number): Promise<Link | ReplyError> {
-    const name = `${formatAddress(node)}/${database}`;
+  #askOnce(node: Address, database: number | undefined, request: Request): Promise<Reply> {
+    return this.#use(node, database, (link) => link.ask(...request));
+  }
+
+  /** Calls `send` with the node's link in this database. Returns an error that is worth a retry. */
+  async #use<T>(
+    node: Address,
+    database: number | undefined,
+    send: (link: Link) => Promise<T>,
+  ): Promise<T | ReplyError> {
+    const link = await this.#link(node);
+    if (link instanceof ReplyError) return link;
+    const own =
+      database === undefined ? undefined : (this.endpoint.databases?.get(database) ?? database);
+    return link.use<T | ReplyError>(own, send, (error) => {
+      if (isTransient(error)) return error;
+      const message = `${this.name} refuses database ${own}: ${error.text}`;
+      const hint =
+        'Raise its setting `databases`, or use --map-db. A Redis Cluster has only database 0.';
+      throw new CachectlError('ERR_CACHECTL_SERVER', message, { hint });
+    });
+  }
+
+  #link(node: Address): Promise<SharedLink | ReplyError> {
+    const name = formatAddress(node);
     const known = this.#links.get(name);
     if (known !== undefined) return known;
-    const dialing = this.dial(node, database).then((link) => {
-      if (link instanceof ReplyError) this.#links.delete(name);
-      else {
-        link.onLost = () => {
-          this.#links.delete(name);
-          this.#open.delete(link);
-          this.distrust(node);
-        };
+    const dialing = this.dial(node).then((link) => {
+      if (link instanceof ReplyError) {
+        this.#links.delete(name);
+        return link;
       }
-      return link;
+      link.onLost = () => {
+        this.#links.delete(name);
+        this.#open.delete(link);
+        this.distrust(node);
+      };
+      return new SharedLink(link);
     });
     this.#links.set(name, dialing);
     return dialing;
@@ -279,11 +308,19 @@ export class Server implements Disposable {
     replies: Reply[],
     bytesMax: number | undefined,
   ): Promise<void> {
-    const link = await this.#link(node, batch.database);
-    if (link instanceof ReplyError) {
-      for (const index of indexes) replies[index] = link;
-      return;
-    }
+    const error = await this.#use(node, batch.database, (link) =>
+      this.#exchange(link, batch, indexes, replies, bytesMax),
+    );
+    if (error instanceof ReplyError) for (const index of indexes) replies[index] = error;
+  }
+
+  async #exchange(
+    link: Link,
+    batch: Batch,
+    indexes: readonly number[],
+    replies: Reply[],
+    bytesMax: number | undefined,
+  ): Promise<void> {
     if (!this.isCluster && indexes.length === batch.count) {
       batch.copyTo(link.out, 0, batch.count);
       const received = batch.count === 0 ? [] : await link.exchange(batch.count, bytesMax);

@@ -7,6 +7,7 @@ import type { LocalRuntime } from '../../memory/local-node.ts';
 import { isRdbFile } from '../../rdb/index.ts';
 import { encodeRequest, ReplyError } from '../../resp/index.ts';
 import type { Sink, Source } from '../contracts.ts';
+import { Selection } from '../selection.ts';
 import { Link, type Server } from '../servers/index.ts';
 import { ServerWriter } from '../sinks/index.ts';
 import { keyText, NO_DATABASE, Tally } from '../tally.ts';
@@ -29,9 +30,10 @@ export async function openFiles(
   files: readonly NamedFile[],
   tally: Tally,
   stack: DisposableStack,
+  selection = Selection.ALL,
 ): Promise<Source> {
   const [first] = files;
-  const base = isRdbFile(first) ? new RdbSource(runtime.clock, first) : undefined;
+  const base = isRdbFile(first) ? new RdbSource(runtime.clock, first, selection) : undefined;
   const parts = files
     .map((file) => ({ file, start: file === first ? (base?.end ?? 0) : 0 }))
     .filter(({ file, start }) => start < file.size);
@@ -43,7 +45,11 @@ export async function openFiles(
   }
   const frozen = { ...runtime.clock, wallUs: () => FROZEN_MS * 1000 };
   const node = await startScratchNode({ ...runtime, clock: frozen }, stack);
-  if (base !== undefined) await loadBase(base, node, tally);
+  // A command can derive a selected key from any other, so all keys are replayed.
+  const whole =
+    base &&
+    (selection === Selection.ALL ? base : new RdbSource(runtime.clock, first, Selection.ALL));
+  if (whole !== undefined) await loadBase(whole, node, tally);
   for (const { file, start } of parts) {
     const cut = await replay(node, file, start, tally);
     if (cut === undefined) continue;
@@ -56,7 +62,7 @@ export async function openFiles(
     }
     tally.skipped.add(`truncated: the file ${words}`, NO_DATABASE, Buffer.from(file.name));
   }
-  return replayed(first.name, await ServerSource.open(node, tally), tally, runtime);
+  return replayed(first.name, await ServerSource.open(node, tally, selection), tally, runtime);
 }
 
 function notSupported(file: NamedFile): CachectlError {
@@ -86,7 +92,7 @@ async function replay(
   start: number,
   tally: Tally,
 ): Promise<number | undefined> {
-  const link = await node.dial(node.primaries[0], 0);
+  const link = await node.dial(node.primaries[0]);
   if (!(link instanceof Link)) throw node.errorOf(link);
   const commands = aofCommands(file, start);
   let database = 0;
@@ -130,9 +136,12 @@ function replayed(name: string, node: ServerSource, tally: Tally, { clock }: Loc
   });
   return {
     name,
+    selection: node.selection,
     keys: node.keys,
+    otherDatabases: node.otherDatabases,
     deadlineErrorMs: 0,
-    covers: () => true,
+    countSelected: () => node.countSelected(),
+    covers: (database) => node.covers(database),
     read: (sink, slots) => node.read(adapt(sink), slots),
     lacks: (database, keys) => node.lacks(database, keys),
     libraries: () => node.libraries(),

@@ -2,8 +2,10 @@
 import { ReplyError } from '../../resp/index.ts';
 import { STEP_MS, type Sink, type Source } from '../contracts.ts';
 import { InFlight } from '../in-flight.ts';
+import { Selection } from '../selection.ts';
 import {
   Batch,
+  countSelected,
   KeyReader,
   keysByDatabase,
   librariesOf,
@@ -25,6 +27,7 @@ const DEADLINE_ERROR_MS = 2000;
 export class ServerSource implements Source {
   readonly server: Server;
   readonly name: string;
+  readonly selection: Selection;
   readonly deadlineErrorMs: number;
   /** Of each primary, as of the last `check`. */
   infos: ReadonlyMap<string, Info> = new Map();
@@ -32,27 +35,23 @@ export class ServerSource implements Source {
   wasInvalidated = false;
   readonly #reader: KeyReader;
   readonly #tally: Tally;
-  readonly #database: number | undefined;
 
-  private constructor(server: Server, tally: Tally, database: number | undefined) {
+  private constructor(server: Server, tally: Tally, selection: Selection) {
     this.server = server;
     this.name = server.name;
     this.#reader = new KeyReader(server);
     this.deadlineErrorMs = this.#reader.hasExactDeadlines ? 0 : DEADLINE_ERROR_MS;
     this.#tally = tally;
-    this.#database = database;
+    this.selection = selection;
   }
 
-  /** @param database the only one to read; undefined: all */
-  static async open(server: Server, tally: Tally, database?: number): Promise<ServerSource> {
-    const source = new ServerSource(server, tally, database);
+  static async open(
+    server: Server,
+    tally: Tally,
+    selection = Selection.ALL,
+  ): Promise<ServerSource> {
+    const source = new ServerSource(server, tally, selection);
     await source.check();
-    const others = [...keysByDatabase(source.infos).keys()].filter((it) => !source.covers(it));
-    if (others.length > 0) {
-      tally.warnings.add(
-        `the URL selects database ${database}, so the keys of database ${others.join(', ')} are left out`,
-      );
-    }
     return source;
   }
 
@@ -60,8 +59,16 @@ export class ServerSource implements Source {
     return new Map([...keysByDatabase(this.infos)].filter(([database]) => this.covers(database)));
   }
 
+  get otherDatabases(): number[] {
+    return [...keysByDatabase(this.infos).keys()].filter((database) => !this.covers(database));
+  }
+
+  countSelected(): Promise<ReadonlyMap<number, number>> {
+    return countSelected(this.server, this.keys, this.selection);
+  }
+
   covers(database: number): boolean {
-    return this.#database === undefined || database === this.#database;
+    return this.selection.covers(database);
   }
 
   /** Updates `infos`, and fails if the source has restarted or was flushed. */
@@ -107,7 +114,8 @@ export class ServerSource implements Source {
     await pages.downTo(0);
   }
 
-  async lacks(database: number, keys: readonly Buffer[]): Promise<Buffer[]> {
+  async lacks(database: number, given: readonly Buffer[]): Promise<Buffer[]> {
+    const keys = this.selection.filter(given);
     const batch = new Batch(database);
     for (const key of keys) batch.begin(EXISTS, key);
     const replies = await this.server.run(batch);
@@ -126,9 +134,10 @@ export class ServerSource implements Source {
   #readPage(
     sink: Sink,
     database: number,
-    keys: readonly Buffer[],
+    given: readonly Buffer[],
     reportsAbsent: boolean,
   ): Promise<void> {
+    const keys = this.selection.filter(given);
     return this.#reader.read(database, keys, (index, entry) => {
       if (entry !== undefined) sink.put(entry);
       else if (reportsAbsent) sink.remove(database, keys[index]);

@@ -5,6 +5,7 @@ import { clock, timers } from '../../../runtime/node/clock.ts';
 import {
   copyToServer,
   Mirror,
+  Selection,
   Server,
   ServerSource,
   Tally,
@@ -67,7 +68,14 @@ export abstract class TransferCommand extends BaseCommand {
 
   protected async openSource(endpoint: Endpoint, database?: number): Promise<ServerSource> {
     const server = this.resources.use(await Server.connect(endpoint));
-    return ServerSource.open(server, this.tally, database);
+    const databases = database === undefined ? undefined : new Map([[database, database]]);
+    const source = await ServerSource.open(server, this.tally, new Selection({ databases }));
+    if (source.otherDatabases.length > 0) {
+      this.tally.warnings.add(
+        `the URL selects database ${database}, so the keys of database ${source.otherDatabases.join(', ')} are left out`,
+      );
+    }
+    return source;
   }
 
   /** Copies, mirrors or compares, and prints the report. */
@@ -80,14 +88,15 @@ export abstract class TransferCommand extends BaseCommand {
     const { tally } = this;
     if (source instanceof ServerSource) refuseSame(source.server, server);
     const target = await Target.open(server, tally, mode['allow-eviction'] || mode.verify);
-    await target.requireDatabases(source);
+    const selected = await source.countSelected();
+    await target.requireDatabases(selected.keys());
     if (mode.verify) {
       await this.watch('Compared', source, (stop) => verify(source, target, tally, stop));
       await this.finish(verifyReport(tally), tally.differences.count === 0);
       return;
     }
-    const existing = sumOfKeys(target.keysOf(source));
-    const offered = sumOfKeys(source.keys);
+    const existing = sumOfKeys(await target.countSelected(source));
+    const offered = sumOfKeys(selected);
     const counts = `The source has ${counted(offered, 'key')}, and the target ${counted(existing, 'key')}.`;
     if (mode.live && offered < existing * SOURCE_SHARE_MIN) {
       const message = `${counts} --live would delete most of the target, so nothing was changed`;
