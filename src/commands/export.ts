@@ -1,22 +1,41 @@
-import { Args, Flags } from '@oclif/core';
+import { Args, Flags, type Interfaces } from '@oclif/core';
 import { CachectlError } from '../cluster/errors.ts';
 import { RdbFileWriter } from '../rdb/index.ts';
-import { copyToFile, Server } from '../transfer/index.ts';
+import { clock } from '../runtime/node/clock.ts';
+import { copyToFile, Server, ServerSource, type Selection, type Tally } from '../transfer/index.ts';
 import { confirmOrRefuse } from './frame/input/confirm.ts';
-import { cacheEndpoint, isUrl, redisEndpoint } from './frame/transfer/endpoints.ts';
+import { BackupWriter } from './frame/transfer/backup-file.ts';
+import { isUrl, redisEndpoint } from './frame/transfer/endpoints.ts';
 import { checkOutput, writeAtomically } from './frame/transfer/files.ts';
-import { TransferCommand, transferFlags } from './frame/transfer/transfer-command.ts';
-import { copyReport } from './frame/transfer/transfer-report.ts';
+import { warnOfDatabases, warnOfHiddenKeys, warnOfNamespaces } from './frame/transfer/notices.ts';
+import { Plan } from './frame/transfer/selection-flags.ts';
+import { TenantAccess } from './frame/transfer/tenant-access.ts';
+import {
+  release,
+  TransferCommand,
+  transferFlags,
+  type Part,
+  type Route,
+} from './frame/transfer/transfer-command.ts';
+import { copyReport, sumOfKeys } from './frame/transfer/transfer-report.ts';
+
+type ExportFlags = Interfaces.InferredFlags<typeof Export.flags>;
+
+const usage = (message: string, hint?: string): CachectlError =>
+  new CachectlError('ERR_CACHECTL_USAGE', message, hint === undefined ? {} : { hint });
 
 export default class Export extends TransferCommand {
-  static override summary = 'Copy keys to an RDB file or a Redis server.';
+  static override summary = 'Copy keys to an RDB file, a backup of a tenant, or a Redis server.';
   static override description =
-    'Keeps databases, TTLs and function libraries. Each key is consistent, but the copy is not a point-in-time snapshot. Asks before it overwrites a file or writes to a server that has keys. The Redis password is read from the URL or from CACHECTL_REDIS_PASSWORD. Exits with 5 if anything was skipped, or if --verify finds a difference.';
+    'Keeps databases, TTLs and function libraries. Copies one namespace, named by --tenant TENANT/NAMESPACE, and warns if others have keys; --all-namespaces backs up the whole tenant. Each key is consistent, but the copy is not a point-in-time snapshot. Asks before it overwrites a file or writes to a server that has keys. The Redis password is read from the URL or from CACHECTL_REDIS_PASSWORD. Exits with 5 if anything was skipped, or if --verify finds a difference.';
   static override examples = [
     '<%= config.bin %> export dump.rdb',
     '<%= config.bin %> export shop.rdb --tenant shop --format valkey-9',
+    '<%= config.bin %> export queues.rdb --tenant shop/queues',
+    '<%= config.bin %> export shop.tar --tenant shop --all-namespaces',
     '<%= config.bin %> export redis://old:6379 --live',
     '<%= config.bin %> export redis://old:6379 --verify',
+    "<%= config.bin %> export redis://old:6379 --live --tenant shop --match 'shop:*' --map-db 0=3",
   ];
   static override args = {
     target: Args.string({
@@ -32,36 +51,117 @@ export default class Export extends TransferCommand {
         'Oldest server that loads the file. Default: redis-7.0, which Valkey loads too, but which cannot hold hashes with field TTLs.',
       options: ['redis-7.0', 'redis-7.4', 'valkey-9'] as const,
     })(),
+    'all-namespaces': Flags.boolean({
+      summary:
+        'Back up all namespaces of the tenant with their settings, in one tar archive of RDB files. `import` restores it.',
+    }),
     ...transferFlags,
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Export);
-    const { target: name } = args;
-    const { tally } = this;
-    if (isUrl(name)) {
-      if (flags.format !== undefined) {
-        throw new CachectlError('ERR_CACHECTL_USAGE', '--format needs a file, not a URL');
-      }
-      const endpoint = await redisEndpoint('target', name, flags);
-      const source = await this.openSource(await cacheEndpoint('source', flags), endpoint.database);
-      const target = this.resources.use(await Server.connect(endpoint));
-      await this.transfer('Export', source, target, flags);
-      return;
-    }
-    if (flags.live || flags.verify || /^[^/]+:\d+$/.test(name)) {
-      throw new CachectlError('ERR_CACHECTL_USAGE', 'expected a URL such as redis://HOST:6379', {
-        hint: 'To compare a file with the cache, run: cachectl import FILE --verify',
-      });
-    }
-    const exists = checkOutput(name);
-    const source = await this.openSource(await cacheEndpoint('source', flags));
-    if (exists) await confirmOrRefuse(`${name} exists. Overwrite it?`, flags);
-    await this.watch('Read', source, (stop) =>
-      writeAtomically(name, (write) =>
-        copyToFile(source, new RdbFileWriter(flags.format ?? 'redis-7.0', write), tally, stop),
-      ),
-    );
-    await this.finish(copyReport('Export', tally, this.elapsedMs));
+    await (isUrl(args.target)
+      ? this.#toServer(args.target, flags)
+      : this.#toFile(args.target, flags));
   }
+
+  async #toServer(url: string, flags: ExportFlags): Promise<void> {
+    if (flags.format !== undefined) throw usage('--format needs a file, not a URL');
+    if (flags['all-namespaces']) {
+      throw usage(
+        '--all-namespaces needs a file, not a URL',
+        'Give each namespace a database, as in: --map-db default=0 --map-db sessions=1',
+      );
+    }
+    const endpoint = await redisEndpoint('target', url, flags);
+    const plan = new Plan('export', flags, endpoint.database);
+    const tenant = await TenantAccess.open('source', flags);
+    const selections = plan.byNamespace(tenant.current);
+    tenant.require(selections.keys());
+    await warnOfNamespaces(tenant, selections, '--map-db NAMESPACE=DATABASE', this.tally);
+    const routes = [...selections].map(([namespace, selection]): Route => async () => {
+      const tally = selections.size > 1 ? this.tallyOf(namespace) : this.tally;
+      const source = await this.#open(tenant, namespace, tally, selection, flags);
+      const server = await Server.connect({ ...endpoint, databases: selection.databases });
+      return { tally, source, server: this.resources.use(server) };
+    });
+    await this.transfer('Export', await this.prepare(routes, flags), flags);
+  }
+
+  async #toFile(name: string, flags: ExportFlags): Promise<void> {
+    if (flags.live || flags.verify || /^[^/]+:\d+$/.test(name)) {
+      throw usage(
+        'expected a URL such as redis://HOST:6379',
+        'To compare a file with the cache, run: cachectl import FILE --verify',
+      );
+    }
+    const isBackup = flags['all-namespaces'];
+    const plan = new Plan('export', flags);
+    const exists = checkOutput(name);
+    const tenant = await TenantAccess.open('source', flags);
+    const selections = isBackup ? selectAll(tenant, plan) : plan.byNamespace(tenant.current);
+    if (!isBackup && selections.size > 1) {
+      throw usage(
+        'an RDB file holds one namespace, but --map-db names several',
+        'Use --all-namespaces.',
+      );
+    }
+    tenant.require(selections.keys());
+    await warnOfNamespaces(tenant, selections, '--all-namespaces', this.tally);
+    const parts: Part[] = [];
+    for (const [namespace, selection] of selections) {
+      const tally = isBackup ? this.tallyOf(namespace) : this.tally;
+      const source = await this.#open(tenant, namespace, tally, selection, flags);
+      const part = { tally, source, total: sumOfKeys(await source.countSelected()) };
+      parts.push(part);
+      this.describe(part);
+      if (isBackup) release(part);
+    }
+    if (exists) await confirmOrRefuse(`${name} exists. Overwrite it?`, flags);
+    await this.watch('Read', parts, (stop) =>
+      writeAtomically(name, (output) => {
+        const copy = (index: number, write: (bytes: Uint8Array) => void): Promise<void> => {
+          const part = parts[index];
+          const writer = new RdbFileWriter(flags.format ?? 'redis-7.0', write);
+          return this.timed(part, () => copyToFile(part.source, writer, part.tally, stop));
+        };
+        if (!isBackup) return copy(0, output.append);
+        const backup = new BackupWriter(output, clock.wallUs() / 1000);
+        return backup.write(tenant.name, tenant.namespaces ?? [], copy);
+      }),
+    );
+    await this.finish(
+      this.reportOf(parts, (tally, durationMs) => copyReport('Export', tally, durationMs)),
+    );
+  }
+
+  async #open(
+    tenant: TenantAccess,
+    namespace: string,
+    tally: Tally,
+    selection: Selection,
+    flags: ExportFlags,
+  ): Promise<ServerSource> {
+    const server = this.resources.use(await tenant.connect(namespace));
+    const source = await ServerSource.open(server, tally, selection);
+    warnOfDatabases(source, [selection], flags, tally);
+    await warnOfHiddenKeys(server, this.tally);
+    return source;
+  }
+}
+
+/** In the order of `tenant.namespaces`. */
+function selectAll({ namespaces }: TenantAccess, plan: Plan): Map<string, Selection> {
+  if (plan.namesNamespaces)
+    throw usage('with --all-namespaces, --map-db takes only database numbers');
+  if (namespaces === undefined) {
+    throw new CachectlError(
+      'ERR_CACHECTL_OLDER',
+      'the nodes are older than this CLI and do not list namespaces',
+      {
+        hint: 'Select the cluster with --meta or a context instead of --address, or export each namespace with --tenant TENANT/NAMESPACE.',
+      },
+    );
+  }
+  return new Map(namespaces.map(({ name }) => [name, plan.whole]));
 }

@@ -6,7 +6,9 @@
  *
  * Reading order: `main.ts` (the entry point), `base-command.ts`, and then a command, such as `../version.ts`.
  * `manifest.ts` tells oclif where commands are; `help.ts` and `not-found.ts` are its hooks; `build.ts`
- * identifies the build. The other folders each support one group of commands:
+ * identifies the build; `sync-directory.ts` makes a written file durable.
+ *
+ * The other folders each support one group of commands:
  * - `admin/`: commands that call the admin API, and `tenants/` those for tenants and their users.
  * - `setup/`: `init` and `apply`.
  * - `diagnostics/`: `doctor`, `why` and `top`.

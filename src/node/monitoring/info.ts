@@ -51,6 +51,7 @@ const SECTIONS: readonly Section[] = [
     fields: ({ front }) => [['cluster_enabled', front === undefined ? 1 : 0]],
   },
   { name: 'keyspace', title: 'Keyspace', isDefault: true, fields: keyspace },
+  { name: 'namespaces', title: 'Namespaces', isDefault: false, fields: namespaces },
 ];
 
 /** The sections asked for; all that are shown by default where none is. */
@@ -362,6 +363,24 @@ function keyspace(node: NodeParts, session: Session): readonly Field[] {
       const expires = Math.round((domain.volatileItems * keys) / domain.items);
       return [`db${number}`, `keys=${keys},expires=${expires},avg_ttl=${ttlMs}`];
     });
+}
+
+/** The client's login and its tenant's namespaces, so that a backup needs only the tenant's secret. */
+function namespaces({ cluster }: NodeParts, { namespace, user }: Session): readonly Field[] {
+  if (namespace === undefined) return [];
+  const { tenant } = namespace;
+  const isOperator = cluster !== undefined && tenant === cluster.tenants.default.tenant;
+  return [
+    ['tenant', tenant.record.name],
+    ['namespace', namespace.record.name],
+    ...(user === undefined ? [] : [['user', user.record.name] as const]),
+    ...(isOperator ? [['other_tenants', [...cluster.tenants.all()].length - 1] as const] : []),
+    ...[...tenant.namespaces.values()].map(({ record }, index): Field => {
+      const { name, slot, maxMemoryBytes = 0, createdAtMs } = record;
+      const settings = `one_shard=${Number(slot !== undefined)},maxmemory=${maxMemoryBytes}`;
+      return [`ns${index}`, `name=${name},${settings},created=${createdAtMs}`];
+    }),
+  ];
 }
 
 const UNITS = ['B', 'K', 'M', 'G'];

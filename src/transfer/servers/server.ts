@@ -192,6 +192,13 @@ export class Server implements Disposable {
     throw new CachectlError('ERR_CACHECTL_AUTH', `${this.name}: ${reply.text}`, hint);
   }
 
+  /** Closes its connections, which must be idle. Later requests connect again. */
+  release(): void {
+    for (const link of this.#open) link.close();
+    this.#open.clear();
+    this.#links.clear();
+  }
+
   [Symbol.dispose](): void {
     this.#isClosed = true;
     for (const link of this.#open) link.close();

@@ -1,5 +1,6 @@
 /** Snapshot files on disk, and what is shown of them. */
 import { openSync, closeSync, fsyncSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { syncDirectoryOf } from '../sync-directory.ts';
 import { CachectlError } from '../../../cluster/errors.ts';
 import { decodeSnapshotFile, type Snapshot } from '../../../meta/snapshot/index.ts';
 import { roughSize } from './admin-views.ts';
@@ -32,6 +33,7 @@ export function writeSnapshot(path: string, text: string): void {
     fsyncSync(file);
     closeSync(file);
     renameSync(unfinished, path);
+    syncDirectoryOf(path);
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new CachectlError('ERR_CACHECTL_FAILED', `cannot write the snapshot: ${reason}`);

@@ -1,11 +1,14 @@
 /** The two sides of a transfer: a Redis server by its URL, and cachectl as for `kv`. */
 import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { CachectlError } from '../../../cluster/errors.ts';
 import type { ClientRuntime } from '../../../runtime/index.ts';
+import type { ClientTls } from '../../../runtime/node/tls/secure-client.ts';
 import type { Endpoint } from '../../../transfer/index.ts';
 import { targetSettings } from '../admin/cluster-target.ts';
 import { clientSettings, nodesOf, readCallSettings } from '../data/data-client.ts';
 import { clientRuntimeFor } from '../data/node-access.ts';
+import { toCachectlError } from '../failure.ts';
 import { duration, filePath, word } from '../input/kinds.ts';
 import { readSettings, setting } from '../input/settings.ts';
 
@@ -67,7 +70,7 @@ export async function redisEndpoint(
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
   return {
     role,
-    runtime: isTls ? await secureRuntime(files) : await clientRuntimeFor(undefined),
+    runtime: isTls ? await secureRuntime(host, files) : await clientRuntimeFor(undefined),
     seeds: [{ host, port: url.port === '' ? DEFAULT_PORT : Number(url.port) }],
     username: decoded(url.username),
     password: decoded(url.password) ?? values['redis-password'],
@@ -80,26 +83,58 @@ export async function redisEndpoint(
   };
 }
 
-async function secureRuntime(files: {
-  readonly [Name in 'ca' | 'cert' | 'key']: string | undefined;
-}): Promise<ClientRuntime> {
+type TlsFiles = { readonly [Name in 'ca' | 'cert' | 'key']: string | undefined };
+
+/**
+ * A cluster announces its nodes by IP address, while their certificate often has only the cluster's host
+ * name. Such a node may present a certificate for either.
+ */
+async function secureRuntime(urlHost: string, files: TlsFiles): Promise<ClientRuntime> {
+  const { checkServerIdentity } = await import('node:tls');
+  const { secureClientRuntime } = await import('../../../runtime/node/tls/secure-client.ts');
+  const tls = await tlsOf(files);
+  const plain = secureClientRuntime(tls);
+  if (isIP(urlHost) !== 0) return plain;
+  const byAddress = (host: string): ClientRuntime =>
+    secureClientRuntime({
+      ...tls,
+      servername: urlHost,
+      checkServerIdentity: (_, certificate) =>
+        checkServerIdentity(host, certificate) && checkServerIdentity(urlHost, certificate),
+    });
+  return {
+    ...plain,
+    network: {
+      connect: (node, handler) =>
+        (isIP(node.host) === 0 ? plain : byAddress(node.host)).network.connect(node, handler),
+    },
+  };
+}
+
+async function tlsOf(files: TlsFiles): Promise<ClientTls> {
   const { ca, cert, key } = files;
   if ((cert === undefined) !== (key === undefined)) {
     throw new CachectlError('ERR_CACHECTL_USAGE', '--redis-cert and --redis-key need each other');
   }
   const { createSecureContext } = await import('node:tls');
-  const { secureClientRuntime } = await import('../../../runtime/node/tls/secure-client.ts');
   const { authoritiesOf } = await import('../tls/running-tls.ts');
   const trust = ca === undefined ? {} : { ca: authoritiesOf(ca) };
-  if (cert === undefined || key === undefined) return secureClientRuntime(trust);
+  if (cert === undefined || key === undefined) return trust;
   try {
     const identity = { cert: readFileSync(cert), key: readFileSync(key) };
     createSecureContext(identity);
-    return secureClientRuntime({ ...trust, ...identity });
+    return { ...trust, ...identity };
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new CachectlError('ERR_CACHECTL_VALUE', `cannot use ${cert} and ${key}: ${reason}`);
   }
+}
+
+/** A transfer needs the meta peers only to find a node. */
+function suggestAddress(thrown: unknown): never {
+  const { code, message, hint = '', cause } = toCachectlError(thrown);
+  const advice = 'To do without the meta peers, name a node or a proxy with --address.';
+  throw new CachectlError(code, message, { cause, hint: `${advice} ${hint}`.trim() });
 }
 
 export async function cacheEndpoint(role: Endpoint['role'], flags: Flags): Promise<Endpoint> {
@@ -108,7 +143,7 @@ export async function cacheEndpoint(role: Endpoint['role'], flags: Flags): Promi
   return {
     role,
     runtime: await clientRuntimeFor(settings['tls-ca']),
-    seeds: await nodesOf(settings, timeoutMs),
+    seeds: await nodesOf(settings, timeoutMs).catch(suggestAddress),
     username: settings.tenant,
     password: settings.secret,
     loginHint: 'Pass the tenant with --tenant, and its secret in CACHECTL_SECRET.',

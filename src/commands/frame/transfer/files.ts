@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { CachectlError } from '../../../cluster/errors.ts';
 import { decodeText } from '../../../cluster/text.ts';
+import { syncDirectoryOf } from '../sync-directory.ts';
 import type { NamedFile } from '../../../transfer/index.ts';
 import { toCachectlError } from '../failure.ts';
 
@@ -123,17 +124,30 @@ export function checkOutput(path: string): boolean {
   return stats !== undefined;
 }
 
+export interface Output {
+  readonly append: (bytes: Uint8Array) => void;
+  /** Replaces bytes that were appended before. */
+  readonly overwrite: (bytes: Uint8Array, position: number) => void;
+}
+
 /** The file gets its name only when it is complete and synced. Only its owner can read it. */
 export async function writeAtomically(
   path: string,
-  fill: (write: (bytes: Uint8Array) => void) => Promise<void>,
+  fill: (output: Output) => Promise<void>,
 ): Promise<void> {
   const partial = `${path}.${process.pid}.partial`;
   using stack = new DisposableStack();
   const descriptor = stack.adopt(fs.openSync(partial, 'wx', 0o600), fs.closeSync);
   stack.defer(() => fs.rmSync(partial, { force: true }));
   try {
-    await fill((bytes) => fs.writeFileSync(descriptor, bytes));
+    await fill({
+      append: (bytes) => fs.writeFileSync(descriptor, bytes),
+      overwrite(bytes, position) {
+        for (let at = 0; at < bytes.length;) {
+          at += fs.writeSync(descriptor, bytes, at, bytes.length - at, position + at);
+        }
+      },
+    });
     fs.fsyncSync(descriptor);
     fs.renameSync(partial, path);
   } catch (thrown) {
@@ -141,4 +155,5 @@ export async function writeAtomically(
     const advice = hint === undefined ? {} : { hint };
     throw new CachectlError(code, `${path} was not written: ${message}`, { cause, ...advice });
   }
+  syncDirectoryOf(path);
 }

@@ -2,5 +2,6 @@
  * Support for `import` and `export`.
  *
  * Reading order: `transfer-command.ts` (what both commands do), `endpoints.ts` (how the two sides are
- * named), `files.ts` and `transfer-report.ts`.
+ * named), `tenant-access.ts` (namespaces), `selection-flags.ts`, `notices.ts` (what a transfer leaves out),
+ * `files.ts`, `backup-file.ts` and `transfer-report.ts`.
  */

@@ -1,11 +1,12 @@
 /** What `import` and `export` share. They differ only in which side is cachectl. */
 import { Flags } from '@oclif/core';
 import { CachectlError, EXIT } from '../../../cluster/errors.ts';
+import { invariant } from '../../../runtime/index.ts';
 import { clock, timers } from '../../../runtime/node/clock.ts';
 import {
   copyToServer,
   Mirror,
-  Selection,
+  type Selection,
   Server,
   ServerSource,
   Tally,
@@ -22,7 +23,16 @@ import type { Report } from '../output/output.ts';
 import { progressBar, withProgress } from '../output/progress.ts';
 import { untilStopped } from '../serve/until-stopped.ts';
 import { endpointSettings } from './endpoints.ts';
-import { copyReport, counted, dataOf, verifyReport } from './transfer-report.ts';
+import { noteSelection, warnOfEviction } from './notices.ts';
+import { selectionFlags } from './selection-flags.ts';
+import {
+  copyReport,
+  counted,
+  dataOf,
+  joinReports,
+  sumOfKeys,
+  verifyReport,
+} from './transfer-report.ts';
 
 /** Without a terminal, progress is a line this often. */
 const PROGRESS_LINE_MS = 10_000;
@@ -32,10 +42,11 @@ const SOURCE_SHARE_MIN = 0.1;
 export const transferFlags = {
   live: Flags.boolean({
     summary:
-      'Keep copying changes until interrupted. Deletes keys of the target that the source does not have.',
+      'Keep copying changes until interrupted. Deletes selected keys of the target that the source does not have.',
     exclusive: ['verify'],
   }),
   verify: Flags.boolean({ summary: 'Compare both sides by value instead of copying.' }),
+  ...selectionFlags,
   'allow-eviction': Flags.boolean({ summary: 'Continue when the target evicts keys.' }),
   yes: yesFlag,
   ...flagsOf(endpointSettings),
@@ -49,85 +60,171 @@ interface Mode {
   readonly yes: boolean;
 }
 
-const sumOfKeys = (keys: ReadonlyMap<number, number>): number =>
-  [...keys.values()].reduce((sum, count) => sum + count, 0);
+/** A transfer has one part for each namespace. */
+export interface Part {
+  readonly tally: Tally;
+  readonly source: Source;
+  /** The number of selected keys. */
+  readonly total: number;
+}
+
+/** Connects the two sides of a part. */
+export type Route = () => Promise<{ tally: Tally; source: Source; server: Server }>;
+
+interface Job extends Part {
+  readonly target: Target;
+}
 
 export abstract class TransferCommand extends BaseCommand {
+  /** Of a transfer with one part, and for warnings about the whole. */
   protected readonly tally = new Tally();
   protected readonly resources = new DisposableStack();
+  readonly #namespaces = new Map<Tally, string>();
   readonly #reported = new Set<string>();
+  readonly #durationsMs = new Map<Part, number>();
   readonly #startUs = clock.monotonicUs();
-
-  protected get elapsedMs(): number {
-    return (clock.monotonicUs() - this.#startUs) / 1000;
-  }
 
   protected override async finally(): Promise<void> {
     this.resources.dispose();
   }
 
-  protected async openSource(endpoint: Endpoint, database?: number): Promise<ServerSource> {
-    const server = this.resources.use(await Server.connect(endpoint));
-    const databases = database === undefined ? undefined : new Map([[database, database]]);
-    const source = await ServerSource.open(server, this.tally, new Selection({ databases }));
-    if (source.otherDatabases.length > 0) {
-      this.tally.warnings.add(
-        `the URL selects database ${database}, so the keys of database ${source.otherDatabases.join(', ')} are left out`,
-      );
+  /** A tally whose warnings and results are labelled with this namespace. */
+  protected tallyOf(namespace: string): Tally {
+    const tally = new Tally();
+    this.#namespaces.set(tally, namespace);
+    return tally;
+  }
+
+  protected async openSource(
+    endpoint: Endpoint,
+    tally: Tally,
+    selection: Selection,
+  ): Promise<ServerSource> {
+    return ServerSource.open(this.resources.use(await Server.connect(endpoint)), tally, selection);
+  }
+
+  /** Checks both sides of each part, and asks before any of them overwrites keys. */
+  protected async prepare(routes: readonly Route[], mode: Mode): Promise<Job[]> {
+    const jobs: Job[] = [];
+    const occupied: string[] = [];
+    for (const route of routes) {
+      const { tally, source, server } = await route();
+      if (source instanceof ServerSource) refuseSame(source.server, server);
+      const target = await Target.open(server, tally, mode['allow-eviction'] || mode.verify);
+      const selected = await source.countSelected();
+      await target.requireDatabases(selected.keys());
+      const job = { tally, source, target, total: sumOfKeys(selected) };
+      jobs.push(job);
+      this.describe(job);
+      if (!mode.verify) occupied.push(...(await this.#checkTarget(job, mode)));
+      if (this.#namespaces.has(tally)) release(job);
     }
-    return source;
+    this.#reportWarnings();
+    if (occupied.length > 0) {
+      const keys = jobs[0].source.selection.hasPatterns ? 'selected keys' : 'keys';
+      const effect = mode.live
+        ? `Overwrite the ${keys} of the target, and delete those that the source does not have?`
+        : `Overwrite the ${keys} of the target that have the same names?`;
+      await confirmOrRefuse(`${occupied.join(' ')} ${effect}`, mode);
+    }
+    return jobs;
+  }
+
+  /** Says how many keys the patterns select. */
+  protected describe(part: Part): void {
+    const note = noteSelection(part);
+    if (note !== undefined) this.say(`${this.#labelOf(part.tally)}${note}`);
   }
 
   /** Copies, mirrors or compares, and prints the report. */
-  protected async transfer(
-    kind: string,
-    source: Source,
-    server: Server,
-    mode: Mode,
-  ): Promise<void> {
-    const { tally } = this;
-    if (source instanceof ServerSource) refuseSame(source.server, server);
-    const target = await Target.open(server, tally, mode['allow-eviction'] || mode.verify);
-    const selected = await source.countSelected();
-    await target.requireDatabases(selected.keys());
+  protected async transfer(kind: string, jobs: readonly Job[], mode: Mode): Promise<void> {
     if (mode.verify) {
-      await this.watch('Compared', source, (stop) => verify(source, target, tally, stop));
-      await this.finish(verifyReport(tally), tally.differences.count === 0);
+      await this.inTurn('Compared', jobs, (job, stop) =>
+        verify(job.source, job.target, job.tally, stop),
+      );
+      const isEqual = jobs.every(({ tally }) => tally.differences.count === 0);
+      await this.finish(this.reportOf(jobs, verifyReport), isEqual);
       return;
     }
-    const existing = sumOfKeys(await target.countSelected(source));
-    const offered = sumOfKeys(selected);
-    const counts = `The source has ${counted(offered, 'key')}, and the target ${counted(existing, 'key')}.`;
-    if (mode.live && offered < existing * SOURCE_SHARE_MIN) {
-      const message = `${counts} --live would delete most of the target, so nothing was changed`;
-      throw new CachectlError('ERR_CACHECTL_FAILED', message, {
-        hint: 'Check that the source has its data. If it does, empty the target first.',
+    if (mode.live) await this.#mirror(jobs);
+    else {
+      await this.inTurn('Copied', jobs, async (job, stop) => {
+        await copyToServer(job.source, job.target, job.tally, stop);
+        if (job !== jobs.at(-1)) return;
+        // Namespaces share their tenant's quota, so a later one can evict the keys of an earlier one.
+        for (const earlier of jobs.slice(0, -1)) {
+          await earlier.target.check();
+          release(earlier);
+        }
       });
     }
-    if (existing > 0) {
-      const effect = mode.live
-        ? 'Overwrite the keys of the target, and delete those that the source does not have?'
-        : 'Overwrite the keys of the target that have the same names?';
-      await confirmOrRefuse(`${counts} ${effect}`, mode);
+    await this.finish(
+      this.reportOf(jobs, (tally, durationMs) => copyReport(kind, tally, durationMs)),
+    );
+  }
+
+  /** Runs the parts one after the other, each with only its own connections open. */
+  protected inTurn<Own extends Part>(
+    verb: string,
+    parts: readonly Own[],
+    work: (part: Own, stop: AbortSignal) => Promise<void>,
+  ): Promise<void> {
+    return this.watch(verb, parts, async (stop) => {
+      for (const part of parts) await this.timed(part, () => work(part, stop));
+    });
+  }
+
+  /** Runs one part, notes its duration, and closes its connections. */
+  protected async timed(part: Part, work: () => Promise<void>): Promise<void> {
+    const startUs = this.#namespaces.has(part.tally) ? clock.monotonicUs() : this.#startUs;
+    await work();
+    release(part);
+    this.#durationsMs.set(part, (clock.monotonicUs() - startUs) / 1000);
+  }
+
+  protected reportOf(
+    parts: readonly Part[],
+    of: (tally: Tally, durationMs: number) => Report,
+  ): Report {
+    const elapsedMs = (clock.monotonicUs() - this.#startUs) / 1000;
+    return joinReports(
+      parts.map((part) => [
+        this.#namespaces.get(part.tally),
+        of(part.tally, this.#durationsMs.get(part) ?? elapsedMs),
+      ]),
+      elapsedMs,
+    );
+  }
+
+  /** Returns a sentence with the numbers of keys, if the target has any. */
+  async #checkTarget({ tally, source, target, total }: Job, mode: Mode): Promise<string[]> {
+    const existing = sumOfKeys(await target.countSelected(source));
+    const counts = `${this.#labelOf(tally)}The source has ${counted(total, 'key')}, and the target ${counted(existing, 'key')}.`;
+    if (mode.live && total < existing * SOURCE_SHARE_MIN) {
+      const message = `${counts} --live would delete most of the target, so nothing was changed`;
+      throw new CachectlError('ERR_CACHECTL_FAILED', message, {
+        hint: 'Check that the source has its data. If it does, empty the target first, or select its keys with --match.',
+      });
     }
-    if (mode.live && source instanceof ServerSource) await this.#mirror(source, target);
-    else await this.watch('Copied', source, (stop) => copyToServer(source, target, tally, stop));
-    await this.finish(copyReport(kind, tally, this.elapsedMs));
+    if (source instanceof ServerSource) warnOfEviction(source.server, target.server, this.tally);
+    return existing > 0 ? [counts] : [];
   }
 
   /** Runs an operation with a progress line. Its failure says how far it got. */
   protected async watch<T>(
     verb: string,
-    source: Source,
+    parts: readonly Part[],
     work: (stop: AbortSignal) => Promise<T>,
     status: () => string | undefined = () => undefined,
   ): Promise<T> {
-    const { tally } = this;
-    const total = sumOfKeys(source.keys);
+    const sum = (count: (part: Part) => number): number =>
+      parts.reduce((before, part) => before + count(part), 0);
+    const total = sum((part) => part.total);
+    const keys = (): number => sum(({ tally }) => tally.keys);
     const done = (): string =>
-      `${verb} ${tally.keys.toLocaleString('en-US')} of ${counted(total, 'key')}`;
+      `${verb} ${keys().toLocaleString('en-US')} of ${counted(total, 'key')}`;
     const words = (): string =>
-      status() ?? `${progressBar(Math.min(1, tally.keys / Math.max(1, total)))} ${done()}`;
+      status() ?? `${progressBar(Math.min(1, keys() / Math.max(1, total)))} ${done()}`;
     const log = (): void => {
       if (!process.stderr.isTTY) this.say(status() ?? done());
       this.#reportWarnings();
@@ -143,14 +240,24 @@ export abstract class TransferCommand extends BaseCommand {
       return await withProgress(words, () => work(stop.signal));
     } catch (thrown) {
       const { code, message, hint, cause } = toCachectlError(thrown);
-      const deleted = tally.deleted === 0 ? '' : `, deleted ${tally.deleted}`;
-      const skipped = tally.skipped.count === 0 ? '' : `, and skipped ${tally.skipped.count}`;
+      const [deletions, skips] = [
+        sum((it) => it.tally.deleted),
+        sum((it) => it.tally.skipped.count),
+      ];
+      const deleted = deletions === 0 ? '' : `, deleted ${deletions}`;
+      const skipped = skips === 0 ? '' : `, and skipped ${skips}`;
+      const { data } = this.reportOf(parts, (tally) => ({
+        kind: '',
+        data: dataOf(tally),
+        view: '',
+        names: [],
+      }));
       throw new CachectlError(
         code,
         `${message.replace(/\.$/, '')}. ${done()}${deleted}${skipped}.`,
         {
           cause,
-          details: dataOf(tally),
+          details: Object.assign({}, data),
           ...(hint === undefined ? {} : { hint }),
         },
       );
@@ -163,32 +270,68 @@ export abstract class TransferCommand extends BaseCommand {
   protected async finish(report: Report, isGood = true): Promise<void> {
     this.#reportWarnings();
     await this.print(report);
-    if (!isGood || this.tally.skipped.count > 0) this.exit(EXIT.unhealthy);
+    if (!isGood || this.#tallies.some(({ skipped }) => skipped.count > 0))
+      this.exit(EXIT.unhealthy);
   }
 
-  async #mirror(source: ServerSource, target: Target): Promise<void> {
-    const { tally } = this;
-    const mirror = new Mirror(source, target, tally);
-    const onSync = (): void => {
-      const skipped = tally.skipped.count === 0 ? '' : ` Skipped ${tally.skipped.count}.`;
+  /** All parts run at the same time, and cut over together. */
+  async #mirror(jobs: readonly Job[]): Promise<void> {
+    const mirrors = jobs.map(({ source, target, tally }) => {
+      invariant(source instanceof ServerSource, 'only a server can be followed');
+      return new Mirror(source, target, tally);
+    });
+    const onSync = (own: Mirror): void => {
+      if (mirrors.some((mirror) => mirror !== own && !mirror.isInSync)) return;
+      const count = jobs.reduce((sum, { tally }) => sum + tally.skipped.count, 0);
+      const skipped = count === 0 ? '' : ` Skipped ${count}.`;
       const clear = process.stderr.isTTY ? '\r\u001B[K' : '';
       this.say(`${clear}In sync.${skipped} To cut over, stop the writers and press Ctrl-C.`);
     };
     const status = (): string | undefined => {
-      if (!mirror.hasScanned) return undefined;
-      const phase = mirror.isInSync ? 'Following changes' : 'Catching up';
-      return `${phase}: ${counted(tally.updates, 'update')}, ${counted(mirror.backlog, 'key')} waiting`;
+      if (!mirrors.every(({ hasScanned }) => hasScanned)) return undefined;
+      const phase = mirrors.every(({ isInSync }) => isInSync) ? 'Following changes' : 'Catching up';
+      const updates = jobs.reduce((sum, { tally }) => sum + tally.updates, 0);
+      const waiting = mirrors.reduce((sum, { backlog }) => sum + backlog, 0);
+      return `${phase}: ${counted(updates, 'update')}, ${counted(waiting, 'key')} waiting`;
     };
-    await this.watch('Copied', source, (stop) => mirror.run(stop, onSync), status);
+    const run = async (stop: AbortSignal): Promise<void> => {
+      // The first failure stops the others, which finish their writes.
+      const failure = new AbortController();
+      const either = AbortSignal.any([stop, failure.signal]);
+      const running = mirrors.map((mirror) =>
+        mirror.run(either, () => onSync(mirror)).catch((error: unknown) => failure.abort(error)),
+      );
+      await Promise.all(running);
+      failure.signal.throwIfAborted();
+    };
+    await this.watch('Copied', jobs, run, status);
+  }
+
+  get #tallies(): Tally[] {
+    return [this.tally, ...this.#namespaces.keys()];
+  }
+
+  #labelOf(tally: Tally): string {
+    const namespace = this.#namespaces.get(tally);
+    return namespace === undefined ? '' : `${namespace}: `;
   }
 
   #reportWarnings(): void {
-    for (const warning of this.tally.warnings) {
-      if (this.#reported.has(warning)) continue;
-      this.#reported.add(warning);
-      this.warn(warning);
+    for (const tally of this.#tallies) {
+      for (const text of tally.warnings) {
+        const warning = `${this.#labelOf(tally)}${text}`;
+        if (this.#reported.has(warning)) continue;
+        this.#reported.add(warning);
+        this.warn(warning);
+      }
     }
   }
+}
+
+/** Idle connections count against the tenant's quota. */
+export function release({ source, target }: Part & { readonly target?: Target }): void {
+  if (source instanceof ServerSource) source.server.release();
+  target?.server.release();
 }
 
 /** Two tenants of one cluster are different keyspaces. */

@@ -7,6 +7,9 @@ export function counted(count: number, one: string, many = `${one}s`): string {
   return `${count.toLocaleString('en-US')} ${count === 1 ? one : many}`;
 }
 
+export const sumOfKeys = (keys: ReadonlyMap<number, number>): number =>
+  [...keys.values()].reduce((sum, count) => sum + count, 0);
+
 export function dataOf({ keys, updates, deleted, expired, libraries, skipped }: Tally) {
   return { keys, updates, deleted, expired, libraries, skipped: skipped.all };
 }
@@ -40,6 +43,49 @@ export function copyReport(kind: string, tally: Tally, durationMs: number): Repo
   ];
   const data = { ...dataOf(tally), durationMs: Math.round(durationMs) };
   return { kind, data, view: lines.join('\n'), names: namesOf(skipped.all) };
+}
+
+/** One report for the namespaces of a transfer. Its data has each count in total, and by namespace. */
+export function joinReports(
+  reports: ReadonlyArray<readonly [string | undefined, Report]>,
+  elapsedMs: number,
+): Report {
+  const [[label, first]] = reports;
+  if (label === undefined) return first;
+  const totals = new Map<string, unknown>();
+  for (const [namespace, { data }] of reports) {
+    for (const [name, value] of Object.entries(data ?? {})) {
+      totals.set(name, joined(name, totals.get(name), value, namespace));
+    }
+  }
+  if (totals.has('durationMs')) totals.set('durationMs', Math.round(elapsedMs));
+  const namespaces = reports.map(([name, { data }]) => Object.assign({ name }, data));
+  return {
+    kind: first.kind,
+    data: { ...Object.fromEntries(totals), namespaces },
+    view: reports
+      .map(([name, { view }]) => `${name}: ${typeof view === 'string' ? view : ''}`)
+      .join('\n'),
+    names: reports.flatMap(([, { names }]) => names),
+  };
+}
+
+/** Function libraries belong to the tenant, so each namespace has the same ones. */
+function joined(
+  name: string,
+  sum: unknown,
+  value: unknown,
+  namespace: string | undefined,
+): unknown {
+  if (typeof value === 'number') {
+    const before = typeof sum === 'number' ? sum : 0;
+    return name === 'libraries' ? Math.max(before, value) : before + value;
+  }
+  if (!Array.isArray(value)) return sum ?? value;
+  const items = value.map((item: unknown) =>
+    typeof item === 'object' ? { ...item, namespace } : item,
+  );
+  return [sum ?? [], items].flat();
 }
 
 export function verifyReport(tally: Tally): Report {

@@ -13,7 +13,10 @@ import { overTcp } from './over-tcp.ts';
 const KEEP_ALIVE_MS = 300_000;
 
 /** Certificates and keys as text that begins with `-----BEGIN`, or as bytes. */
-export type ClientTls = Pick<ConnectionOptions, 'ca' | 'cert' | 'key' | 'servername'>;
+export type ClientTls = Pick<
+  ConnectionOptions,
+  'ca' | 'cert' | 'key' | 'servername' | 'checkServerIdentity'
+>;
 
 /** What of the real Runtime a client needs that speaks TLS. */
 export function secureClientRuntime(tls: ClientTls): ClientRuntime {
