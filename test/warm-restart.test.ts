@@ -1,6 +1,8 @@
 /** Warm restarts of real processes. src/sim/warm-restart has the crashes and the disk faults. */
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -158,6 +160,23 @@ describe('a standalone node', () => {
     await stop(started);
     started = await node.start('--memory', '12mb');
     expect(await stop(started)).toMatch(/dropped \d+ saved keys: they do not fit in --memory/);
+  });
+
+  test('is alive, but not ready, while it waits for its disk', async () => {
+    await using node = new Node();
+    mkdirSync(node.directory);
+    // The node opens this file first, which blocks until the pipe has a reader.
+    const pipe = `${node.file}.partial`;
+    execFileSync('mkfifo', [pipe]);
+    const http = `127.0.0.1:${await freePort()}`;
+    const { started } = await node.spawn('--http', http);
+    const statusOf = async (path: string) =>
+      (await fetch(`http://${http}${path}`).catch(() => undefined))?.status;
+    await expect.poll(async () => statusOf('/healthz'), { timeout: 30_000 }).toBe(200);
+    expect(await statusOf('/readyz')).toBe(503);
+    await readFile(pipe);
+    await started.line(/ serves /);
+    expect(await statusOf('/readyz')).toBe(200);
   });
 
   test('takes another number of processes, unless keys or libraries would be lost', async () => {

@@ -1,6 +1,7 @@
 /** The node of `percentiles.ts`: as `cachectl node start` runs one, on a network that takes times. */
 import { createHistogram } from 'node:perf_hooks';
 import { runNode, runNodeHttp } from '../../src/commands/frame/serve/running-node.ts';
+import { startNodeHttp } from '../../src/observe/http/node-server.ts';
 import { network } from '../../src/runtime/node/network.ts';
 import { StampedNetwork } from './stamped-network.ts';
 
@@ -34,7 +35,10 @@ async function serve(): Promise<void> {
     { listen, settings: { memoryBytes: MEMORY_BYTES } },
     { log: { level: 'warn' }, network: stamped },
   );
-  const { node, http } = await runNodeHttp(alone, { listen, token: undefined, version: 'bench' });
+  const { node, http } = await runNodeHttp(alone, await startNodeHttp({ listen }), {
+    token: undefined,
+    version: 'bench',
+  });
   process.on('message', (ask: Ask) => {
     const [gets, sets] = [get, set].map((times) =>
       SHARES.map((share) => times.percentile(share * 100) / 10),

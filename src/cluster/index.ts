@@ -436,6 +436,7 @@ export {
   type WorkloadCall,
 } from './workload.ts';
 export {
+  NODE_WAIT_MS,
   savedShardsSchema,
   stopOrderSchema,
   warmRestartCallSchema,

@@ -8,7 +8,14 @@ export const savedShardsSchema = z.object({
   shards: z.array(z.object({ shard: shardIdSchema, epoch: epochSchema })),
 });
 
-/** `cluster stop` has ordered this process of a node to stop. Void once the node has another process. */
+/** How long shards wait for the saved data of their node, unless `cluster stop` says otherwise. */
+export const NODE_WAIT_MS = 300_000;
+
+/**
+ * The node saves its data when it stops, so shards without another copy wait for it. If `bootId` is that of
+ * its current process, `cluster stop` has also ordered that process to stop. Older releases delete all
+ * other records.
+ */
 export const stopOrderSchema = z.strictObject({
   id: nodeIdSchema,
   bootId: z.string(),

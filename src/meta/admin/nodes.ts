@@ -194,6 +194,7 @@ function nodeView(
   const isUnfenced =
     fleet.isDown(value.id) && !fleet.isStopped(value.id) && !fleet.fences.canBeFenced(value);
   const isStopped = fleet.state.isStopping(value.id);
+  const isAwaited = fleet.isDown(value.id) && fleet.state.stops.has(value.id) && roles.primary > 0;
   const work = isAlive ? account?.work : undefined;
   return {
     ...record,
@@ -208,6 +209,7 @@ function nodeView(
     ...(isAlive && heartbeat?.hasNoLease === true ? { hasNoLease: true } : {}),
     ...(isAlive && heartbeat?.isLoading === true ? { isLoading: true } : {}),
     ...(isStopped ? { isStopped } : {}),
+    ...(isAwaited && !isStopped ? { isAwaited } : {}),
     ...(isUnfenced && !isStopped ? { isUnfenced } : {}),
     heardAgoMs: heardAgoMs ?? null,
     usedBytes: heartbeat?.usedBytes ?? 0,

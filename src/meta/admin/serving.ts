@@ -31,6 +31,13 @@ export function* servingProblems({
       remedy: `Start each with its data directory or, to give up its data: cachectl node remove ${stopped[0]} --force`,
     };
   }
+  const awaited = named(({ isAwaited }) => isAwaited === true);
+  if (awaited.length > 0) {
+    yield {
+      finding: `shards without another copy wait for the saved data of ${few(awaited)}`,
+      remedy: `Start each with its data directory or, to give up its data: cachectl node remove ${awaited[0]} --force`,
+    };
+  }
   const loading = named(({ isLoading }) => isLoading === true);
   if (loading.length > 0) {
     yield {

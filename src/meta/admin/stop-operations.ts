@@ -1,5 +1,6 @@
 /** A row of the table in `schemas.ts`: stopping all nodes for a warm restart. */
 import { z } from 'zod';
+import { NODE_WAIT_MS } from '../../cluster/warm-restart.ts';
 import { operation, writeFields, writtenFields } from './operation.ts';
 
 export const STOP_OPERATIONS = [
@@ -8,7 +9,7 @@ export const STOP_OPERATIONS = [
     'POST /v1/cluster/stop',
     'Stop all cache nodes, which save their data for a warm restart. Each reports the result as an event.',
     {
-      waitMs: z.int().min(0).default(300_000).meta({
+      waitMs: z.int().min(0).default(NODE_WAIT_MS).meta({
         description: 'How long shards wait for their node, from when the first node is back.',
       }),
       keepsRunning: z.boolean().default(false).meta({

@@ -118,6 +118,9 @@ export const nodeViewSchema = nodeRecordSchema.omit({ httpPort: true }).extend({
   isLoading: z.literal(true).optional().meta({
     description: 'It is loading the data of a warm restart, and its clients wait.',
   }),
+  isAwaited: z.literal(true).optional().meta({
+    description: 'It is down, and shards without another copy wait for its saved data.',
+  }),
   isStopped: z.literal(true).optional().meta({
     description: 'It was stopped by `cluster stop`, and its shards wait for it.',
   }),

@@ -34,7 +34,7 @@ export function makeLoops(
     new BootstrapLoop(newCluster),
     new DeathLoop(),
     new FenceLoop(),
-    new StopLoop(),
+    new StopLoop(detailsOf),
     new PromotionLoop(times, rules),
     new AbsenceLoop(),
     new CapacityLoop(),

@@ -261,7 +261,7 @@ export class ClusterState {
     return this.#nodes.byKey;
   }
 
-  /** Some may be void: see `isStopping`. */
+  /** The nodes whose saved data is waited for when they are down. See also `isStopping`. */
   get stops(): ReadonlyMap<NodeId, StopOrder> {
     return this.#stops.byKey;
   }
@@ -270,6 +270,11 @@ export class ClusterState {
   isStopping(node: NodeId): boolean {
     const order = this.stops.get(node);
     return order !== undefined && order.bootId === this.nodes.get(node)?.bootId;
+  }
+
+  /** Whether any node has yet to come back from `cluster stop`. */
+  get isResuming(): boolean {
+    return [...this.stops.keys()].some((node) => this.isStopping(node));
   }
 
   get tenants(): ReadonlyMap<string, Tenant> {

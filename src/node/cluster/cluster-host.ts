@@ -52,7 +52,7 @@ export interface ClusterHost extends EntranceNode, ReplicatingNode {
   /** Undefined without warm restarts. */
   readonly warmRestart:
     | {
-        readonly offer: SavedShards | undefined;
+        offer(): SavedShards | undefined;
         readonly isLoading: boolean;
         readonly isBlocking: boolean;
         mapChanged(): void;

@@ -66,7 +66,7 @@ import { ownShareOf, ReplicatedShards } from './replicated-shards.ts';
 import { Router } from './router.ts';
 import { Routing } from './routing.ts';
 import type { ShardSizes } from './shard-sizes.ts';
-import { Stopping } from './stopping.ts';
+import { isResuming, Stopping } from './stopping.ts';
 import type { Topology } from './topology.ts';
 import { WholeCopies } from './whole-copies.ts';
 
@@ -281,7 +281,8 @@ export class Cluster implements MetaLinkHandler {
       clients: new LastClients(this.#node, this.#carriers, this.clockUs()),
       // Only a leader can hand shards over.
       isOpen: this.isOpenNow() && this.hasLeader(),
-      isMissed: () => isMissed(this, this.#sizes, this.link?.lease.untilUs),
+      isMissed: () =>
+        !isResuming(this.routing) && isMissed(this, this.#sizes, this.link?.lease.untilUs),
       giveCopiesAway: () => {
         this.#isEmptying = true;
         this.link?.factsChanged();
@@ -500,7 +501,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   saved(): SavedShards | undefined {
-    return this.#node.warmRestart?.offer;
+    return this.#node.warmRestart?.offer();
   }
 
   /** The load of a warm restart is over. The quota shares do not reflect it yet. */

@@ -4,6 +4,21 @@
  */
 import type { Push } from '../../cluster/index.ts';
 import type { Parting } from './parting.ts';
+import type { Routing } from './routing.ts';
+
+/**
+ * Whether this node is back from `cluster stop` and others are not. No replicas are made until they are,
+ * so a node that stops again saves its shards without waiting for any.
+ */
+export function isResuming({ map, nodes, self }: Pick<Routing, 'map' | 'nodes' | 'self'>): boolean {
+  const alone = map.shards.filter(
+    ({ replicas, learners }) => replicas.length + learners.length === 0,
+  );
+  return (
+    alone.some(({ primary, epoch, resumed }) => primary === self && resumed?.at === epoch) &&
+    alone.some(({ primary }) => primary !== null && nodes.get(primary)?.state === 'down')
+  );
+}
 
 export interface StoppingHost {
   readonly front: { drain(done: () => void): void } | undefined;

@@ -37,6 +37,10 @@ export const DOWNTIME_MS_DEFAULT = 10 * 60_000;
 /** A run shorter than this, without writes, does not end the downtime: the node may be failing to start. */
 const SHORT_RUN_MS = 10_000;
 
+/** Time for an election and a registration, and less than Docker allows for a stop. */
+const OUTCOME_WAIT_MS = 5000;
+const OUTCOME_POLL_MS = 50;
+
 type WarmNode = StandaloneNode & Pick<NodeParts, 'runtime' | 'cluster' | 'changes' | 'functions'>;
 type Finished = (error: CachectlError | undefined) => void;
 
@@ -50,6 +54,7 @@ export class WarmRestart {
   readonly #downtimeMsMax: number;
   readonly #rules: WarmRestartRules;
   #shards: ShardLoad | undefined;
+  #hasOffered = false;
   #isRemoving = false;
   /** Reports what was discarded before the node had registered. */
   #unreported: (() => void) | undefined;
@@ -64,7 +69,8 @@ export class WarmRestart {
   }
 
   /** The shards that the node offers to continue when it registers. */
-  get offer(): SavedShards | undefined {
+  offer(): SavedShards | undefined {
+    this.#hasOffered = true;
     return this.#shards?.offer;
   }
 
@@ -88,9 +94,16 @@ export class WarmRestart {
     this.#shards?.mapChanged();
   }
 
-  /** A node that stops during a load finishes it first: the shards have a new epoch, so the file is void. */
-  whenLoaded(callback: () => void): void {
-    if (this.#shards?.phase === 'loading' || this.#isRemoving) this.#afterLoad.push(callback);
+  /**
+   * A node that stops during a load finishes it first: the shards have a new epoch, so the file is void.
+   * That may be so as soon as it has offered them, so it also waits for the outcome of its registration.
+   */
+  whenLoaded(callback: () => void, waitMs = OUTCOME_WAIT_MS): void {
+    if (this.#shards?.phase === 'offered' && this.#hasOffered && waitMs > 0) {
+      const again = (): void => this.whenLoaded(callback, waitMs - OUTCOME_POLL_MS);
+      this.#node.runtime.timers.after(OUTCOME_POLL_MS, again);
+    } else if (this.#shards?.phase === 'loading' || this.#isRemoving)
+      this.#afterLoad.push(callback);
     else callback();
   }
 

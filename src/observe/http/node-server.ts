@@ -16,22 +16,28 @@ const PLAIN = { 'content-type': 'text/plain; charset=utf-8' };
 
 export interface NodeHttpOptions {
   readonly listen: Address;
-  readonly metrics: MetricsPage;
-  readonly source: { readonly health: ServingHealth; readonly hasHadCopies: boolean };
   /** Has the server speak HTTPS. */
   readonly secure?: ((server: Server) => void) | undefined;
 }
 
+interface ServedNode {
+  readonly metrics: MetricsPage;
+  readonly source: { readonly health: ServingHealth; readonly hasHadCopies: boolean };
+}
+
 export interface RunningNodeHttp {
   readonly address: Address;
+  /** The node has started. Until then it is alive but not ready, however long its data takes to load. */
+  serve(node: ServedNode): void;
   close(): Promise<void>;
 }
 
 /** @throws {CachectlError} `ERR_CACHECTL_LISTEN` */
 export async function startNodeHttp(options: NodeHttpOptions): Promise<RunningNodeHttp> {
   const { listen } = options;
+  let served: ServedNode | undefined;
   const server = createServer({ requestTimeout: REQUEST_MS }, (request, response) => {
-    answer(request, response, options).catch((error: unknown) => {
+    answer(request, response, served).catch((error: unknown) => {
       response.writeHead(500, PLAIN).end(`${String(error)}\n`);
     });
   });
@@ -50,6 +56,7 @@ export async function startNodeHttp(options: NodeHttpOptions): Promise<RunningNo
   const port = typeof bound === 'object' && bound !== null ? bound.port : listen.port;
   return {
     address: { host: listen.host, port },
+    serve: (node) => void (served = node),
     close: async () =>
       new Promise((resolve) => {
         server.close(() => resolve());
@@ -61,7 +68,7 @@ export async function startNodeHttp(options: NodeHttpOptions): Promise<RunningNo
 async function answer(
   request: IncomingMessage,
   response: ServerResponse,
-  { metrics, source }: NodeHttpOptions,
+  served: ServedNode | undefined,
 ): Promise<void> {
   const [path] = (request.url ?? '').split('?');
   const say = (status: number, text: string, headers: Readonly<Record<string, string>> = {}) => {
@@ -71,17 +78,19 @@ async function answer(
     say(405, `method ${request.method} is not allowed\n`, { allow: 'GET, HEAD' });
   } else if (path === '/healthz') {
     say(200, 'ok\n');
+  } else if (served === undefined) {
+    say(503, 'the node is starting, or loading its saved data\n');
   } else if (READINESS_PATHS.includes(path)) {
-    say(...readiness(path, source));
+    say(...readiness(path, served.source));
   } else if (path !== '/metrics') {
     say(404, `there are /metrics, /healthz, ${READINESS_PATHS.join(', ')}\n`);
-  } else if (!mayRead(request, metrics)) {
-    const message = metrics.isGuarded
+  } else if (!mayRead(request, served.metrics)) {
+    const message = served.metrics.isGuarded
       ? "send the token as 'Authorization: Bearer TOKEN'"
       : 'without CACHECTL_METRICS_TOKEN, metrics are served only to local clients';
     say(401, `${message}\n`, { 'www-authenticate': 'Bearer' });
   } else {
-    const { contentType, text } = await metrics.answer(request.headers.accept);
+    const { contentType, text } = await served.metrics.answer(request.headers.accept);
     say(200, text, { 'content-type': contentType });
   }
 }
@@ -92,7 +101,7 @@ async function answer(
  */
 function readiness(
   path: string,
-  { health: { state, problem }, hasHadCopies }: NodeHttpOptions['source'],
+  { health: { state, problem }, hasHadCopies }: ServedNode['source'],
 ): [status: number, text: string] {
   if (state === 'partial' && path === '/readyz') return [200, `degraded: ${problem}\n`];
   if (state !== 'serving') return [503, `${problem}\n`];

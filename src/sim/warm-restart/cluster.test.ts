@@ -331,3 +331,59 @@ test('a node that is partitioned during its load drops the shards that it lost',
   run.untilHealthy();
   expect(application.check()).toBe(0);
 });
+
+describe('clean stops and starts lose no key', () => {
+  /** Each absence is longer than the wait for a crashed node, and shorter than that for a stopped one. */
+  function stopAndStart(seed: number): void {
+    const run = new Run({ seed });
+    const { cluster } = run;
+    const draws = new Stream(seed, 'stops and starts').sequence(0);
+    const leader = cluster.process('m1');
+    if (draws.chance([2, 3])) {
+      run.answer('cluster.stop');
+      cluster.until(() => NODES.every((name) => run.isDown(name)));
+    } else {
+      // As when all machines shut down, and the meta peers go first.
+      cluster.run(500);
+      leader.kill();
+      run.stop(...NODES);
+      leader.start();
+    }
+    for (let step = 0; step < 6; step++) {
+      const name = draws.pick(NODES);
+      if (run.isDown(name)) run.start(name);
+      else run.stop(name);
+      cluster.run(draws.pick([0, 1, 2, 4, 8, 1000, 13_000]));
+      if (!draws.chance([1, 6])) continue;
+      leader.kill();
+      leader.start();
+    }
+    run.startAll();
+    cluster.until(() => cluster.hasLeader);
+    run.untilHealthy();
+    assert.equal(run.application.check(), 0, run.answer('event.list'));
+  }
+
+  test('in any order', () => {
+    expect(() => runSeeds(4 * EFFORT, stopAndStart)).not.toThrow();
+  });
+
+  test('if a node stops again while the cluster resumes, at any moment of its start', () => {
+    const run = new Run();
+    const { cluster } = run;
+    run.answer('cluster.stop');
+    cluster.until(() => NODES.every((name) => run.isDown(name)));
+    run.start('n2');
+    for (const upMs of [0, 1, 2, 3, 5, 8, 2000]) {
+      run.start('n1');
+      cluster.run(upMs);
+      run.stop('n1');
+      cluster.run(300);
+    }
+    cluster.run(25_000);
+    expect(run.answer('cluster.status')).toContain('wait for the saved data of n1');
+    run.startAll();
+    run.untilHealthy();
+    expect(run.application.check()).toBe(0);
+  });
+});

@@ -14,9 +14,9 @@ import { createRuntime, type NodeRuntimeOptions } from '../../../runtime/node/in
 import { filesLeft } from '../../../runtime/node/machine.ts';
 import { connectionsFor } from './machine-fit.ts';
 import { holdAddress } from './held-address.ts';
+import type { RunningNodeHttp } from '../../../observe/http/node-server.ts';
 import { listenError } from './listen-error.ts';
 import { recordRun } from './run-record.ts';
-import type { RunningTls } from '../tls/running-tls.ts';
 
 const FOR_NODES =
   'This is the replication port. Stop the process that uses it, or set --replication-port.';
@@ -58,14 +58,17 @@ const CLIENTS_EXPECTED = 10_000;
 
 /**
  * @param makeFront makes it a proxy
+ * @param beforeStart runs once the node has its address, and before it loads data or joins a cluster
  * @throws {CachectlError} `ERR_CACHECTL_LISTEN`
  */
 export async function runNode(
   options: NodeOptions,
   runtimeOptions: NodeRuntimeOptions,
   makeFront?: MakeFront,
+  beforeStart?: () => Promise<void>,
 ): Promise<RunningNode> {
   const runtime = await holdAddress(createRuntime(runtimeOptions), options);
+  await beforeStart?.();
   const files = filesLeft();
   const connectionsMax = files === undefined ? Infinity : connectionsFor(files);
   const failure = Promise.withResolvers<never>();
@@ -136,46 +139,32 @@ export async function runNode(
   };
 }
 
-/**
- * Serves a node's metrics and health over HTTP.
- *
- * @throws {CachectlError} `ERR_CACHECTL_LISTEN`
- */
+/** Serves a node's metrics and health on an HTTP server that already listens. */
 export async function runNodeHttp(
   running: RunningNode,
-  options: {
-    readonly listen: Address;
-    readonly token: string | undefined;
-    readonly version: string;
-    readonly secure?: RunningTls['http'] | undefined;
-  },
+  http: RunningNodeHttp,
+  options: { readonly token: string | undefined; readonly version: string },
 ): Promise<RunningNode> {
   const { MetricsPage } = await import('../../../observe/http/metrics-page.ts');
-  const { startNodeHttp } = await import('../../../observe/http/node-server.ts');
   const { node } = running;
   const source = new NodeMetrics(node);
   const record = await recordRun('node', node.address, node.runtime.log);
   const { death } = record;
   const metrics = new MetricsPage(() => source.read(), { role: 'node', death, ...options });
-  try {
-    // The first takes longest, and clients would wait meanwhile.
-    await metrics.answer(undefined);
-    const http = await startNodeHttp({ ...options, metrics, source });
-    node.front?.probeNodes();
-    node.cluster?.tellDetails({ httpPort: http.address.port });
-    const stopBoth = async () => {
-      await http.close();
-      try {
-        await running.stop();
-      } finally {
-        await record.end();
-      }
-    };
-    return { ...running, http: http.address, stop: stopBoth };
-  } catch (error) {
-    await running.stop();
-    throw error;
-  }
+  // The first takes longest, and clients would wait meanwhile.
+  await metrics.answer(undefined);
+  http.serve({ metrics, source });
+  node.front?.probeNodes();
+  node.cluster?.tellDetails({ httpPort: http.address.port });
+  const stopBoth = async () => {
+    await http.close();
+    try {
+      await running.stop();
+    } finally {
+      await record.end();
+    }
+  };
+  return { ...running, http: http.address, stop: stopBoth };
 }
 
 /** Sends spans of the commands that clients trace to an OpenTelemetry collector, if one is named. */

@@ -10,6 +10,8 @@ import { SAVES_VARIABLE, SHUTDOWN_MESSAGES } from '../processes/local-part.ts';
 import { DATA_FILE_MODE } from './data-directory.ts';
 import { outliveStreamErrors } from './last-resort.ts';
 import { nodeSettings, type NodeSettingValues } from './node-settings.ts';
+import type { RunningNode } from './running-node.ts';
+import type { RunningNodeHttp } from '../../../observe/http/node-server.ts';
 import { tlsOf } from '../tls/tls-settings.ts';
 import { untilServerStopped } from './until-stopped.ts';
 
@@ -54,19 +56,30 @@ export async function serveClients(served: Served): Promise<void> {
   const stoppedEarly = options.warmRestart && untilServerStopped();
   const savesAtShutdown =
     options.savesAtShutdown ?? (process.connected && SAVES_VARIABLE in process.env);
-  const alone = await runNode({ ...options, savesAtShutdown }, runtimeOptions, makeFront);
   const { http: listen, 'metrics-token': token } = values;
-  const name = options.name ?? address.format(alone.node.address);
-  const running = await exportTraces(alone, {
-    endpoint: values['otlp-endpoint'],
-    url: values['otlp-traces-endpoint'],
-    name,
-    version,
-  });
-  const { node, failed, dismissed, http, stop } =
-    listen === undefined
-      ? running
-      : await runNodeHttp(running, { listen, token, version, secure: tls?.http });
+  let server: RunningNodeHttp | undefined;
+  let alone: RunningNode | undefined;
+  let running: RunningNode;
+  try {
+    alone = await runNode({ ...options, savesAtShutdown }, runtimeOptions, makeFront, async () => {
+      if (listen === undefined) return;
+      const { startNodeHttp } = await import('../../../observe/http/node-server.ts');
+      server = await startNodeHttp({ listen, secure: tls?.http });
+    });
+    running = await exportTraces(alone, {
+      endpoint: values['otlp-endpoint'],
+      url: values['otlp-traces-endpoint'],
+      name: options.name ?? address.format(alone.node.address),
+      version,
+    });
+    if (server !== undefined) running = await runNodeHttp(running, server, { token, version });
+  } catch (error) {
+    await server?.close();
+    // It may have loaded its data, and deleted the file.
+    await alone?.stop();
+    throw error;
+  }
+  const { node, failed, dismissed, http, stop } = running;
   keepHeapSmall();
   outliveStreamErrors(node.runtime.log);
   const at = address.format(node.address);

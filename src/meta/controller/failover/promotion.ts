@@ -229,6 +229,9 @@ export class PromotionLoop implements ControllerLoop {
     const mayHaveIt = (node: NodeId): boolean =>
       fleet.mayComeBack(node) || this.#owesAnswer(fleet, asked, node, nowUs);
     if (candidates.some(mayHaveIt)) return undefined;
+    // The primary may have saved the shard. A live replica would keep it from registering.
+    const isSaved = shard.primary !== null && fleet.state.stops.has(shard.primary);
+    if (isSaved && candidates.every((node) => fleet.isDown(node))) return undefined;
     const sinceUs = this.#lostSinceUs.get(shard.id) ?? nowUs;
     const isAwaited = shard.primary !== null || candidates.some((node) => fleet.isLive(node));
     if (isAwaited && nowUs < sinceUs + LOST_US) return undefined;

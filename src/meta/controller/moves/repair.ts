@@ -49,7 +49,7 @@ export class RepairLoop implements ControllerLoop {
     const { settings, map, revision } = state;
     if (settings === undefined || map.shards.length === 0) return NO_STEP;
     // After `cluster stop`, the first nodes to come back would get all the replicas.
-    if (state.stops.size > 0) return NO_STEP;
+    if (state.isResuming) return NO_STEP;
     this.#shortages.look(fleet, nowUs);
     const short = this.#shortages.lasting(nowUs);
     const { unreached } = fleet;

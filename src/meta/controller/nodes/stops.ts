@@ -1,15 +1,21 @@
 /**
- * Executes `cluster stop`: tells the nodes to stop, and ends the wait for those that do not come back.
+ * Keeps track of the nodes whose saved data is worth waiting for, and executes `cluster stop`.
  *
- * While a node has a stop order, its shards are not given up and no replicas are made. That only keeps
- * the saved data useful. Whether it is safe to use is decided in `admission.ts`.
+ * Every node with warm restarts has a `StopOrder` record, which is written while it runs, so that any later
+ * leader knows of it. When the node is down, its shards without another copy are not given up while the
+ * record exists. The record is deleted when the wait is over, or at once if the node is known to have
+ * saved nothing. This only keeps saved data useful: `admission.ts` decides whether it is safe to use.
  */
 import {
   CachectlError,
   formatDuration,
   isProxy,
   METADATA_KEYS,
+  NODE_WAIT_MS,
   warmRestartCallSchema,
+  type NodeDetailsCall,
+  type NodeId,
+  type StopOrder,
 } from '../../../cluster/index.ts';
 import type { Runtime } from '../../../runtime/index.ts';
 import {
@@ -18,52 +24,99 @@ import {
   type ControllerLoop,
   type LoopStep,
   type LoopTime,
-  NO_STEP,
   type NodePush,
 } from '../../change/index.ts';
-import type { ClusterState, Fleet } from '../../fleet/index.ts';
+import { type ClusterState, type Fleet, keepTime, type Member } from '../../fleet/index.ts';
 import { parsed, unknownNode, type Answer } from './node-calls.ts';
 
 const REPEAT_US = 250_000;
 
+/** No process has this boot id, so a record with it orders none to stop. */
+const NO_PROCESS = '';
+
 export class StopLoop implements ControllerLoop {
   readonly name = 'stops';
+  readonly #detailsOf: (node: NodeId) => NodeDetailsCall | undefined;
   #pushedAtUs = -Infinity;
-  /** Since when any node is back, by this leader's clock. */
-  #backSinceUs: number | undefined;
+  /** Since when each node has been waited for, by this leader's clock. */
+  readonly #awaitedSinceUs = new Map<NodeId, number>();
+
+  constructor(detailsOf: (node: NodeId) => NodeDetailsCall | undefined) {
+    this.#detailsOf = detailsOf;
+  }
 
   step(fleet: Fleet, { nowUs, wallMs }: LoopTime): LoopStep {
     const { state, members } = fleet;
-    const isAnyBack =
-      state.stops.size > 0 &&
-      [...members.values()].some(
-        ({ record, life }) => life === 'live' && !isProxy(record) && !state.isStopping(record.id),
-      );
-    this.#backSinceUs = isAnyBack ? (this.#backSinceUs ?? nowUs) : undefined;
-    if (state.stops.size === 0) return NO_STEP;
-    const isDue = nowUs >= this.#pushedAtUs + REPEAT_US;
-    if (isDue) this.#pushedAtUs = nowUs;
     const change = new Change(state, wallMs);
-    const pushes: NodePush[] = [];
-    for (const { id, waitMs, keepsRunning } of state.stops.values()) {
-      const isStopping = state.isStopping(id);
-      if (isStopping && !fleet.isDown(id)) {
-        const body = { mapEpoch: state.map.epoch, keepsRunning };
-        if (isDue) pushes.push({ node: id, topic: 'stop', body });
-        continue;
-      }
-      if (isStopping && nowUs < (this.#backSinceUs ?? Infinity) + waitMs * 1000) continue;
-      change.restsOn(METADATA_KEYS.stop(id), METADATA_KEYS.node(id));
-      change.delete(METADATA_KEYS.stop(id));
-      if (!isStopping) continue;
-      change.event({
-        operation: 'warm-restart.drop',
-        subject: `node ${fleet.nameOf(id)}`,
-        words: `not back within ${formatDuration(waitMs)} of the first node: its shards restart empty`,
-      });
-    }
-    return { pushes, commit: change.isEmpty ? undefined : change };
+    const running = [...members.values()].filter(
+      ({ record, life }) => life === 'live' && !isProxy(record) && !state.isStopping(record.id),
+    );
+    const { isResuming } = state;
+    for (const { record } of running) this.#update(change, state, record.id, isResuming);
+    const down = [...state.stops.values()].filter(({ id }) => fleet.isDown(id));
+    // The time counts only while some node runs.
+    const awaited = running.length === 0 ? [] : down.map(({ id }) => id);
+    keepTime(this.#awaitedSinceUs, new Set(awaited), nowUs);
+    for (const order of down) this.#endWait(change, fleet, order, nowUs);
+    return { pushes: this.#orders(fleet, nowUs), commit: change.isEmpty ? undefined : change };
   }
+
+  /** Makes the record of a running node say whether it saves its data. */
+  #update(change: Change, state: ClusterState, id: NodeId, isResuming: boolean): void {
+    const details = this.#detailsOf(id);
+    if (details === undefined) return;
+    const order = state.stops.get(id);
+    if (details.savesData !== true) {
+      if (order !== undefined) write(change, id, undefined);
+      return;
+    }
+    // The wait that `cluster stop` has set applies until all nodes are back.
+    if (order !== undefined && (isResuming || order.bootId === NO_PROCESS)) return;
+    write(change, id, { id, bootId: NO_PROCESS, waitMs: NODE_WAIT_MS, keepsRunning: false });
+  }
+
+  #endWait(change: Change, fleet: Fleet, { id, waitMs }: StopOrder, nowUs: number): void {
+    const { state } = fleet;
+    const member = fleet.members.get(id);
+    if (member === undefined || !(state.isStopping(id) || mayReturnWithData(state, member))) {
+      write(change, id, undefined);
+      return;
+    }
+    if (nowUs < (this.#awaitedSinceUs.get(id) ?? Infinity) + waitMs * 1000) return;
+    write(change, id, undefined);
+    if (!state.map.shards.some(({ primary }) => primary === id)) return;
+    change.event({
+      operation: 'warm-restart.drop',
+      subject: `node ${fleet.nameOf(id)}`,
+      words: `not back within ${formatDuration(waitMs)}: its shards restart empty`,
+    });
+  }
+
+  #orders(fleet: Fleet, nowUs: number): NodePush[] {
+    const { state } = fleet;
+    if (!state.isResuming || nowUs < this.#pushedAtUs + REPEAT_US) return [];
+    this.#pushedAtUs = nowUs;
+    return [...state.stops.values()]
+      .filter(({ id }) => state.isStopping(id) && !fleet.isDown(id))
+      .map(({ id, keepsRunning }) => ({
+        node: id,
+        topic: 'stop',
+        body: { mapEpoch: state.map.epoch, keepsRunning },
+      }));
+  }
+}
+
+/** A node has crashed only if this leader heard from it, and then got no notice of its shutdown. */
+function mayReturnWithData(state: ClusterState, { record, hasLeft, heardAgoMs }: Member): boolean {
+  const isLeavingForGood = state.revisionOf(METADATA_KEYS.departure(record.id)) > 0;
+  return !isLeavingForGood && (hasLeft || heardAgoMs === undefined);
+}
+
+function write(change: Change, id: NodeId, order: StopOrder | undefined): void {
+  const key = METADATA_KEYS.stop(id);
+  change.restsOn(key, METADATA_KEYS.node(id));
+  if (order === undefined) change.delete(key);
+  else change.put(key, order);
 }
 
 interface OutcomeHost {
