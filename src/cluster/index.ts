@@ -6,7 +6,7 @@
  * - Who serves it: `shard-map.ts` and `witnesses.ts`, with `map-changes.ts` (what is sent of it).
  * - The other records of a cluster: `node-record.ts` with `boot-id.ts`, `tenant.ts`, `user.ts` with `access-rules.ts`, `rule-names.ts` and `connect-rules.ts`, `secret-hash.ts`, `admin-token.ts`, `objective.ts`, `move.ts` with
  *   `move-phase.ts`, `receipt.ts`, `loss.ts`, `interruptions.ts`, `guardrail.ts` with `priority.ts`, `function-library.ts`, `cross-slot.ts`, `hot-key-record.ts`, `config-document.ts` with
- *   `live-settings.ts`, `cluster-settings.ts` with `features.ts`, `health.ts`, `load-history.ts`, `usage-record.ts`, `audit-event.ts`.
+ *   `live-settings.ts`, `cluster-settings.ts` with `features.ts`, `health.ts`, `load-history.ts`, `usage-record.ts`, `audit-event.ts`, `certificate-dates.ts`.
  *   `metadata-keys.ts` says where they are kept, and `newer.ts` how those of a newer release are read.
  * - What is decided: `placement/` (who should serve what), `quota-shares.ts` and `memory-shares.ts`
  *   (what each node may use of a tenant's quota), `hit-curve.ts` (what other memory would bring), `workload.ts` (the shape of its traffic), `rollout.ts` with `rollout-gates.ts`
@@ -100,6 +100,11 @@ export {
   type UsagePart,
   type UsagePlace,
 } from './usage-record.ts';
+export {
+  certificateDatesOf,
+  certificateDatesSchema,
+  type CertificateDates,
+} from './certificate-dates.ts';
 export { hotKeyRecordSchema, type HotKeyRecord } from './hot-key-record.ts';
 export {
   configDocumentSchema,

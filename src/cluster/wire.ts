@@ -7,6 +7,7 @@
  * have arrived.
  */
 import { z } from 'zod';
+import { certificateDatesSchema } from './certificate-dates.ts';
 import { configValuesSchema } from './config-document.ts';
 import { CROSS_SLOT_KINDS_MAX, crossSlotCountSchema } from './cross-slot.ts';
 import { functionsPushSchema } from './function-library.ts';
@@ -260,8 +261,7 @@ export const nodeDetailsCallSchema = z.strictObject({
   httpPort: port.optional(),
   /** Where clients reach it by TLS. It is sent the same of other nodes. */
   secure: securePortSchema.optional(),
-  /** When its certificate ends. */
-  certificateEndsMs: count.optional(),
+  ...certificateDatesSchema.shape,
   /** What it was sent and does not know, since a newer release has written it. */
   passedOver: z.array(z.string().max(500)).max(20).optional(),
   /** It knows `map-changes`, and is sent them from then on. */

@@ -9,6 +9,7 @@
  */
 import {
   CachectlError,
+  certificateDatesOf,
   FEATURE_VERSION,
   formatAddress,
   LEASE_TIMES,
@@ -185,6 +186,7 @@ export class MetaPeer {
       identity: () => this.#membership.identity(),
       ask: (address, answered) =>
         askIdentity(runtime, { address, token: options.token }, ADD_ANSWER_MS, answered),
+      certificate: () => certificateDatesOf(runtime.network.tls),
       after: (delayMs, run) => void runtime.timers.after(delayMs, run),
     });
     this.#introductions = new Introductions(this.group);
@@ -393,8 +395,8 @@ export class MetaPeer {
   }
 
   /** Moves the metadata of the running cluster: see `migration/`. */
-  migrate(to: string, done: (error: CachectlError | undefined) => void): void {
-    this.#migration.migrate(to, done);
+  migrate(...request: Parameters<Migration['migrate']>): void {
+    this.#migration.migrate(...request);
   }
 
   /** Brings what was committed here to where it has moved; a `CachectlError` is for good. */
@@ -516,6 +518,7 @@ export class MetaPeer {
         ...this.#membership.identity(),
         ...versioned,
         featureVersion: FEATURE_VERSION,
+        certificate: certificateDatesOf(this.runtime.network.tls),
       };
       const reach = identityCallSchema.safeParse(given).data?.reach;
       // Connecting to a store that the caller names is a step of a migration.

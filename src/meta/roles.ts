@@ -45,8 +45,10 @@ export function asHolder(
 ): unknown {
   const fault = faultOf(holder, method, body, nowMs);
   if (fault !== undefined) return fault;
-  const isChange = isObject(body) && !isRead(method) && !isOfProcess(method);
-  return isChange ? { ...body, actor: holderName(holder) } : body;
+  if (isRead(method) || isOfProcess(method)) return body;
+  // Some changes need no body.
+  const given = body ?? {};
+  return isObject(given) ? { ...given, actor: holderName(holder) } : body;
 }
 
 function faultOf(

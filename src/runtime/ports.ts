@@ -175,6 +175,8 @@ export interface ConnectAttempt {
 export interface TlsFacts {
   /** When the first of them ends that it rests on, by the wall clock. */
   readonly certificateEndsMs: number | undefined;
+  /** The same of its CAs alone. */
+  readonly caEndsMs?: number | undefined;
   /** Connections with members in plain text, since the start. */
   readonly plainMembers: number;
 }

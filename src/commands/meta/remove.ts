@@ -1,6 +1,7 @@
 import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
 import { peerReport } from '../frame/admin/admin-views.ts';
+import { settledPeers } from '../frame/admin/settled-peers.ts';
 import { confirmOrRefuse, yesFlag } from '../frame/input/confirm.ts';
 
 export default class MetaRemove extends AdminCommand {
@@ -15,7 +16,14 @@ export default class MetaRemove extends AdminCommand {
     const { args, flags } = await this.parse(MetaRemove);
     const { name } = args;
     await confirmOrRefuse(`Remove meta peer '${name}' from the group?`, flags);
-    const { peers } = await this.ask(flags, 'meta.remove', { name });
+    const answer = await this.ask(flags, 'meta.remove', { name });
+    const isOther = (peer: { readonly name: string }): boolean => peer.name !== name;
+    const peers = await settledPeers(
+      answer.peers,
+      async () => this.ask(flags, 'meta.peers', {}),
+      (now) => now.every(isOther),
+      // The peer is removed, even if it was the only one whose address this command knows.
+    ).catch(() => answer.peers.filter(isOther));
     await this.print(peerReport(await this.withVersions(flags, peers)));
   }
 }

@@ -1,12 +1,7 @@
 import { Args } from '@oclif/core';
-import type { PeerView } from '../../meta/admin/index.ts';
 import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
 import { peerReport } from '../frame/admin/admin-views.ts';
-import { pause } from '../frame/output/pause.ts';
-
-const LOOK_MS = 50;
-/** One second: an election takes less, and what is then is shown. */
-const LOOKS_MAX = 20;
+import { leaderOf, settledPeers } from '../frame/admin/settled-peers.ts';
 
 export default class MetaTransferLeader extends AdminCommand {
   static override summary = 'Transfer leadership to another meta peer.';
@@ -27,19 +22,13 @@ export default class MetaTransferLeader extends AdminCommand {
     const { args, flags } = await this.parse(MetaTransferLeader);
     const { to } = args;
     const input = to === undefined ? {} : { to };
-    let { peers } = await this.ask(flags, 'meta.transfer-leader', input);
-    // It was answered by the one that leads no more, as its last deed.
-    const before = leaderOf(peers);
-    for (let look = 0; look < LOOKS_MAX; look++) {
-      const leader = leaderOf(peers);
-      if (leader !== undefined && (to === undefined ? leader !== before : leader === to)) break;
-      await pause(LOOK_MS);
-      ({ peers } = await this.ask(flags, 'meta.peers', {}));
-    }
+    const answer = await this.ask(flags, 'meta.transfer-leader', input);
+    const before = leaderOf(answer.peers);
+    const peers = await settledPeers(
+      answer.peers,
+      async () => this.ask(flags, 'meta.peers', {}),
+      (now) => (to === undefined ? leaderOf(now) !== before : leaderOf(now) === to),
+    );
     await this.print(peerReport(await this.withVersions(flags, peers)));
   }
-}
-
-function leaderOf(peers: readonly PeerView[]): string | undefined {
-  return peers.find(({ role }) => role === 'leader')?.name;
 }

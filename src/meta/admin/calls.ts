@@ -17,10 +17,11 @@ export function adminCalls(peer: MetaPeer): CallTable {
     hotKeysOf: (node) => peer.hotKeysOf(node),
     recentLoad: () => peer.recentLoad,
     peers: () => peer.peers(),
+    peerCertificates: () => peer.group.certificates(),
     askFeatureVersions: (done) => peer.group.askFeatureVersions(done),
-    addPeer: (name, address, done) => peer.group.add(name, address, done),
+    addPeer: (...given) => peer.group.add(...given),
     removePeer: (name, done) => peer.group.remove(name, done),
-    migrate: (to, done) => peer.migrate(to, done),
+    migrate: (...given) => peer.migrate(...given),
     transferLeader: (to, done) => peer.group.transferLeader(to, done),
   };
   const service = new AdminService(host);

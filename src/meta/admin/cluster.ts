@@ -1,6 +1,7 @@
 /** The cluster as a whole: how it is, what happened in it, and all of it as a snapshot. */
 import {
   auditEventSchema,
+  certificateDatesOf,
   storedSettingsSchema,
   DEFAULT_TENANT,
   few,
@@ -18,6 +19,7 @@ import {
   tenantSchema,
   type AuditEvent,
 } from '../../cluster/index.ts';
+import { certificateProblems } from './certificates.ts';
 import { notFound, type Reading, type ReadHandlers } from './handlers.ts';
 import { guardrailWarnings } from './guardrails.ts';
 import { lossWarnings, readLosses } from './losses.ts';
@@ -126,6 +128,7 @@ function status(context: Reading): ClusterStatus {
   const proxies = members.filter(isProxy);
   const nodes = members.filter((member) => !isProxy(member));
   const peers = [...host.peers()];
+  const certificates = certificatesOf(context, members);
   const shards = draft
     .readAll(METADATA_KEYS.shards, shardSchema)
     .map((shard) => shardView(context, shard, surroundings));
@@ -172,8 +175,12 @@ function status(context: Reading): ClusterStatus {
       ...burningBudgets(context),
       ...members.flatMap(passedOverWords),
       ...upgradeWarnings(context),
-      ...endingCertificates(members, host.runtime.clock.wallUs() / 1000),
+      ...Array.from(
+        certificateProblems(certificates ?? [], context.nowMs),
+        ({ finding, remedy }) => `${finding}. ${remedy}`,
+      ),
     ],
+    ...(certificates === undefined ? {} : { certificates }),
     losses: readLosses(context),
     unreached: apart.map(({ name }) => name),
     epoch: epochOf(draft),
@@ -266,20 +273,25 @@ function* openNodes({ draft }: Reading, nodes: readonly NodeView[]): Iterable<st
   );
 }
 
-const DAY_MS = 86_400_000;
-/** A certificate is named so long before it ends. */
-const ENDING_DAYS = 30;
-
-function* endingCertificates(nodes: readonly NodeView[], nowMs: number): Iterable<string> {
-  const ending = nodes.filter(
-    ({ certificateEndsMs = Infinity }) => certificateEndsMs - nowMs < ENDING_DAYS * DAY_MS,
-  );
-  if (ending.length === 0) return;
-  const first = Math.min(...ending.map(({ certificateEndsMs = 0 }) => certificateEndsMs));
-  const days = Math.floor((first - nowMs) / DAY_MS);
-  const when = days < 0 ? 'has ended' : `expires in ${countOf(days, 'day')}`;
-  const names = few(ending.map(({ name }) => name));
-  yield `a certificate of ${names} ${when}. Renew it with: cachectl cert renew`;
+/** Undefined if no member has one. A member that has not reported is listed without dates. */
+function certificatesOf(
+  { host }: Reading,
+  members: readonly NodeView[],
+): ClusterStatus['certificates'] {
+  const all = [
+    ...Array.from(
+      host.peerCertificates(),
+      ([name, dates]) => ({ name, role: 'meta', dates }) as const,
+    ),
+    ...members.map((member) => {
+      const role = isProxy(member) ? 'proxy' : 'node';
+      return { name: member.name, role, dates: host.accountOf(member.id)?.details } as const;
+    }),
+  ];
+  if (all.every(({ dates }) => dates?.certificateEndsMs === undefined)) return undefined;
+  return all
+    .filter(({ dates }) => dates === undefined || dates.certificateEndsMs !== undefined)
+    .map(({ name, role, dates }) => ({ name, role, ...certificateDatesOf(dates) }));
 }
 
 /** Those that joined, or came back, after the shards were given out. */

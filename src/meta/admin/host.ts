@@ -1,6 +1,7 @@
 /** What the admin API needs of the meta peer that it runs in, beside the store. */
 import type {
   CachectlError,
+  CertificateDates,
   Epoch,
   LoadSample,
   ToldKey,
@@ -8,10 +9,12 @@ import type {
   ObjectiveKind,
   PlannedMove,
 } from '../../cluster/index.ts';
-import type { Address, Runtime } from '../../runtime/index.ts';
+import type { Runtime } from '../../runtime/index.ts';
 import type { ObjectiveStatus } from '../objectives/index.ts';
 import type { NodeAccount } from '../controller/index.ts';
 import type { Fleet } from '../fleet/index.ts';
+import type { PeerGroup } from '../group/index.ts';
+import type { Migration } from '../migration/index.ts';
 import type { RaftCounts } from '../raft-counts.ts';
 import type { MetadataStore } from '../store/index.ts';
 import type { PeerView } from './views.ts';
@@ -50,12 +53,13 @@ export interface AdminHost {
   recentLoad(): readonly LoadSample[];
   /** The members of the group, as this peer knows them. */
   peers(): readonly PeerView[];
+  /** The certificate of each member of the group, by name. Undefined: it has not reported. */
+  peerCertificates(): ReadonlyMap<string, CertificateDates | undefined>;
   /** Asks every member of the group. */
   askFeatureVersions(done: (versions: FeatureVersions) => void): void;
-  addPeer(name: string, address: Address, done: Settled): void;
+  addPeer: PeerGroup['add'];
   removePeer(name: string, done: Settled): void;
-  /** @param to the store that is to have the metadata, or `embedded` */
-  migrate(to: string, done: Settled): void;
+  migrate: Migration['migrate'];
   /** @param to undefined: the one that is furthest */
   transferLeader(to: string | undefined, done: Settled): void;
 }

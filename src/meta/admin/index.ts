@@ -11,6 +11,7 @@
  *   `peers.ts`.
  *   `shard-views.ts` says how shards and moves are; `words.ts`, `serving.ts` and `key-words.ts` say such things to
  *   people, and `redaction.ts` keeps secrets out of records.
+ * `audit.ts` generates the event of a change, and `certificates.ts` the warnings about certificates.
  */
 export { adminCalls } from './calls.ts';
 export type { AdminHost } from './host.ts';

@@ -3,7 +3,7 @@
  *
  * - Reads and answers are linearizable: nothing is said that was not true at some moment between
  *   the call and its answer.
- * - A write is one commit, with the event that tells of it, or nothing. What is asked for at one
+ * - A write is one commit, with its audit event (see `audit.ts`), or nothing. What is asked for at one
  *   time goes into one commit, each call on top of those before it; a call that fails has no part
  *   in it. Where the store has changed meanwhile, all are tried again on what is there by then.
  * - No commit changes a record twice: a revision names one version of a record, which whoever was
@@ -15,12 +15,13 @@ import { CachectlError, type Revision } from '../../cluster/index.ts';
 import { invariant, InvariantError } from '../../runtime/index.ts';
 import type { RpcOutcome } from '../../rpc/index.ts';
 import type { CommitOutcome, StoreRefusal } from '../store/index.ts';
+import { generatedEvent } from './audit.ts';
 import { billReads } from './bills.ts';
 import { clusterReads } from './cluster.ts';
 import { configReads, configWrites } from './configs.ts';
 import { curveReads } from './curves.ts';
 import { workloadReads } from './workloads.ts';
-import { Draft } from '../change/index.ts';
+import { Draft, type NewEvent } from '../change/index.ts';
 import { guardrailReads, guardrailWrites } from './guardrails.ts';
 import type { Reading, Writing } from './handlers.ts';
 import type { AdminHost } from './host.ts';
@@ -99,6 +100,8 @@ interface PendingWrite {
   readonly run: AnyWrite;
   readonly input: unknown;
   readonly who: string;
+  /** Written if `run` changes anything and writes no event itself. */
+  readonly event: NewEvent;
   /** The same for each try; undefined while it is being made, and where none is needed. */
   secret: MadeSecret | undefined;
   /** It can be carried out. */
@@ -145,12 +148,22 @@ export class AdminService {
       return;
     }
     const { actor = caller.name, ...input } = { actor: undefined, ...parsed.data };
+    const call = {
+      input,
+      who: actor,
+      event: generatedEvent(row, input),
+      secret: undefined,
+      isReady: true,
+      answer,
+    };
     if (isPeerChange(row.name)) {
-      changePeers(this.#host, row.name, input, answer);
+      const record = (event: NewEvent, recorded: PendingWrite['answer']): void =>
+        this.#take({ ...call, run: writeOnly(event), answer: recorded }, false);
+      changePeers(this.#host, row.name, input, record, answer);
     } else if (row.name === 'upgrade.finalize') {
       this.#host.askFeatureVersions((versions) => {
         const run = (context: Writing) => finalizeUpgrade(context, versions);
-        this.#take({ run, input, who: actor, secret: undefined, isReady: true, answer }, false);
+        this.#take({ ...call, run }, false);
       });
     } else if (Object.hasOwn(reads, row.name)) {
       // Each handler is called with what the schema of its own operation has let through.
@@ -159,10 +172,7 @@ export class AdminService {
     } else {
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- see above
       const write = handlers[row.name] as AnyWrite;
-      this.#take(
-        { run: write, input, who: actor, secret: undefined, isReady: true, answer },
-        row.needsSecret,
-      );
+      this.#take({ ...call, run: write }, row.needsSecret);
     }
   }
 
@@ -303,6 +313,7 @@ export class AdminService {
     };
     try {
       const answer = write.run({ ...reading, draft, who, warnings, secret }, write.input);
+      if (!draft.isEmpty && draft.events.length === 0) draft.event(write.event);
       if (reading.draft.collidesWith(draft)) return undefined;
       reading.draft.merge(draft);
       const bodyAt = (revision: Revision) => ({ ...answer(revision), revision, warnings });
@@ -374,6 +385,13 @@ export class AdminService {
 
 /** Any key will do: what counts is that the read is linearizable. */
 const BARRIER_KEY = 'cluster/settings';
+
+function writeOnly(event: NewEvent): AnyWrite {
+  return ({ draft }) => {
+    draft.event(event);
+    return () => ({});
+  };
+}
 
 function answerAll(batch: readonly PendingWrite[], error: CachectlError): void {
   for (const { answer } of batch) answer({ ok: false, error });

@@ -1,6 +1,7 @@
 /** What the admin API shows: the cluster's records, with what is known of them at this moment. */
 import { z } from 'zod';
 import {
+  certificateDatesSchema,
   configDocumentSchema,
   configValuesSchema,
   moveSchema,
@@ -283,6 +284,19 @@ export const statusSchema = z.strictObject({
   /** What it takes the leader of late to sync its log to disk. */
   leaderSyncMs: count,
   peers: z.array(peerViewSchema),
+  certificates: z
+    .array(
+      z.strictObject({
+        name: z.string(),
+        role: z.enum(['meta', 'node', 'proxy']),
+        ...certificateDatesSchema.shape,
+      }),
+    )
+    .optional()
+    .meta({
+      description:
+        'When the certificates of the members expire. A member without dates has not reported them. Absent without TLS.',
+    }),
   nodes: z.array(nodeViewSchema),
   /** By which clients come that know nothing of clusters. Absent: there are none. */
   proxies: z.array(nodeViewSchema).min(1).optional(),

@@ -8,7 +8,7 @@
  * their names alone; no empty disk ever takes such an id.
  */
 import { z } from 'zod';
-import type { CachectlError, ErrorCode } from '../../cluster/index.ts';
+import { certificateDatesSchema, type CachectlError, type ErrorCode } from '../../cluster/index.ts';
 import { asPeerId, type PeerId } from '../../raft/index.ts';
 import { RpcClient } from '../../rpc/index.ts';
 import type { Address, Random, Runtime } from '../../runtime/index.ts';
@@ -51,6 +51,8 @@ const identitySchema = z.object({
   version: z.string().optional(),
   /** The newest that it supports. Absent: the first. */
   featureVersion: z.int().optional(),
+  /** Absent: its release does not report it. */
+  certificate: certificateDatesSchema.optional(),
 });
 
 /** What is asked of a peer beside who it is. */

@@ -4,6 +4,7 @@ import {
   FEATURE_VERSION,
   FIRST_FEATURE_VERSION,
   formatAddress,
+  type CertificateDates,
 } from '../../cluster/index.ts';
 import {
   asPeerId,
@@ -14,6 +15,7 @@ import {
 import type { Address } from '../../runtime/index.ts';
 import type { GroupPeer } from './group-peer.ts';
 import { nameOf, type Identity, type IdentityAnswer } from './identity.ts';
+import { PeerCertificates } from './peer-certificates.ts';
 import type { Moved } from './whereabouts.ts';
 
 export interface MetaPeerView {
@@ -45,6 +47,7 @@ const CHANGE_ATTEMPTS = 40;
 /** What the group needs of the peer that it is seen from. */
 interface GroupHost {
   identity(): Identity;
+  certificate(): CertificateDates;
   /** Asks whoever listens there who it is, for a few seconds at most. */
   ask(address: Address, done: (answer: IdentityAnswer) => void): void;
   after(delayMs: number, run: () => void): void;
@@ -55,10 +58,12 @@ export class PeerGroup {
   #seen: Configuration | undefined;
   #voterAddresses: readonly Address[] = [];
   readonly #host: GroupHost;
+  readonly #certificates: PeerCertificates;
 
   constructor(raft: GroupPeer, host: GroupHost) {
     this.#raft = raft;
     this.#host = host;
+    this.#certificates = new PeerCertificates(host, () => raft.status());
   }
 
   peers(): readonly MetaPeerView[] {
@@ -79,6 +84,11 @@ export class PeerGroup {
         behind: follower === undefined ? 0 : Math.max(0, lastIndex - follower.matchIndex),
       };
     });
+  }
+
+  /** Of each member, by name. Undefined: it has not reported. Only the leader asks. */
+  certificates(): ReadonlyMap<string, CertificateDates | undefined> {
+    return this.#certificates.all();
   }
 
   otherAddresses(): readonly Address[] {
@@ -120,8 +130,15 @@ export class PeerGroup {
   /**
    * It learns first, and votes once it has caught up. Whoever listens there is asked who it is: the
    * name alone does not tell one disk from another.
+   *
+   * @param beforeChange called once all checks have passed
    */
-  add(name: string, address: Address, done: Settled): void {
+  add(
+    name: string,
+    address: Address,
+    done: Settled,
+    beforeChange = (proceed: () => void): void => proceed(),
+  ): void {
     if (this.#idOf(name) !== undefined) {
       const words = `a meta peer named '${name}' already exists`;
       done(new CachectlError('ERR_CACHECTL_EXISTS', words));
@@ -136,7 +153,7 @@ export class PeerGroup {
       }
       // An earlier release goes by its name.
       const peer = asPeerId(answer.kind === 'identity' ? answer.identity.peer : name);
-      this.#change(({ voters }) => void voters.set(peer, address), done);
+      beforeChange(() => this.#change(({ voters }) => void voters.set(peer, address), done));
     });
   }
 
@@ -146,6 +163,7 @@ export class PeerGroup {
    * and ends with its lead.
    */
   seeToMembers(moved: ReadonlyMap<PeerId, Moved>): void {
+    this.#certificates.tick();
     const { voters, learners } = this.#members();
     if (learners.size + moved.size === 0) return;
     const all = new Map([...voters, ...learners]);

@@ -10,10 +10,11 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { buildConsole } from '../../../scripts/console.ts';
 import { MetricsPage } from '../../observe/http/metrics-page.ts';
 import { createRuntime } from '../../runtime/node/index.ts';
-import { adminCalls } from '../admin/index.ts';
+import { adminCalls, type OperationOutput } from '../admin/index.ts';
+import { isRead } from '../admin/reads.ts';
 import { openMetaPeer, readMetaMetrics, type MetaPeer, type MetaPeerOptions } from '../index.ts';
 import { startHttp, type RunningHttp } from './server.ts';
-import { HeardNodes, until } from './test-support.ts';
+import { HeardNodes, until, type Document } from './test-support.ts';
 
 const VERSION = '1.2.3';
 const directory = mkdtempSync(join(tmpdir(), 'cachectl-http-'));
@@ -104,25 +105,7 @@ function send(
   });
 }
 
-interface Described {
-  readonly operationId: string;
-  readonly parameters: ReadonlyArray<{
-    readonly name?: string;
-    readonly in?: string;
-    readonly required?: boolean;
-  }>;
-  readonly requestBody?: {
-    readonly content: Readonly<Record<string, { readonly schema: object }>>;
-  };
-  readonly responses: Readonly<
-    Record<string, { readonly content: Readonly<Record<string, { readonly schema: object }>> }>
-  >;
-}
-
-interface Document {
-  readonly paths: Readonly<Record<string, Readonly<Record<string, Described>>>>;
-  readonly components: object;
-}
+type EventList = OperationOutput<'event.list'>;
 
 const ajv = new Ajv2020({ strict: false });
 
@@ -206,9 +189,17 @@ test('a peer whose group has no leader says why, as the document has it', async 
 
 test('every operation does as the document says', { timeout: 60_000 }, async () => {
   const client = await connect();
+  const unaudited = new Set<string>();
   const ok = async (id: string, input: Readonly<Record<string, unknown>> = {}) => {
+    const events = async () => (await client.call('event.list')).body as EventList;
+    const before = isRead(id) ? undefined : await events();
     const { status, body } = await client.call(id, input);
     expect([id, status < 300, body]).toEqual([id, true, body]);
+    if (before !== undefined) {
+      const isOwn = ({ number, who }: EventList['events'][number]) =>
+        number > before.newest && who !== 'controller';
+      if (!(await events()).events.some(isOwn)) unaudited.add(id);
+    }
     return body as Record<string, never>;
   };
   for (const id of ['cluster.status', 'cluster.usage', 'cluster.settings']) await ok(id);
@@ -283,6 +274,8 @@ test('every operation does as the document says', { timeout: 60_000 }, async () 
   for (const id of ['hotkey.list', 'meta.peers', 'meta.snapshot', 'upgrade.finalize']) await ok(id);
   await ok('meta.set-lease', { leaseMs: 2000 });
   await ok('cluster.stop', { force: true });
+  // These had nothing to change.
+  expect([...unaudited]).toEqual(['rebalance.apply', 'upgrade.finalize']);
   await ok('healthz');
   await ok('livez');
   await client.call('meta.transfer-leader', { to: 'm1' });

@@ -93,3 +93,24 @@ export class HeardNodes {
     this.#client.close();
   }
 }
+
+interface Described {
+  readonly operationId: string;
+  readonly parameters: ReadonlyArray<{
+    readonly name?: string;
+    readonly in?: string;
+    readonly required?: boolean;
+  }>;
+  readonly requestBody?: {
+    readonly content: Readonly<Record<string, { readonly schema: object }>>;
+  };
+  readonly responses: Readonly<
+    Record<string, { readonly content: Readonly<Record<string, { readonly schema: object }>> }>
+  >;
+}
+
+/** What tests read of the OpenAPI document. */
+export interface Document {
+  readonly paths: Readonly<Record<string, Readonly<Record<string, Described>>>>;
+  readonly components: object;
+}

@@ -17,7 +17,13 @@ import {
   type StoreAddress,
 } from '../external/index.ts';
 import { askIdentity, type Identity } from '../group/index.ts';
-import { EMBEDDED, encodeDestination, movedTo, type Destination } from './destination.ts';
+import {
+  EMBEDDED,
+  encodeDestination,
+  movedTo,
+  nameOfDestination,
+  type Destination,
+} from './destination.ts';
 import {
   bringToDirectory,
   bringToStore,
@@ -79,8 +85,19 @@ export class Migration {
     if (address !== undefined) this.#leaveFor({ kind: 'store', address, isThere: true });
   }
 
-  /** To be asked of the leader. `done` comes once it is settled, one way or the other. */
-  migrate(to: string, done: Settled): void {
+  /**
+   * To be asked of the leader. `done` comes once it is settled, one way or the other.
+   *
+   * @param to a store, or `embedded`
+   * @param beforeChange called once all checks have passed, with the destination but not its credentials
+   */
+  migrate(
+    to: string,
+    done: Settled,
+    beforeChange = (_place: string, proceed: () => void): void => proceed(),
+  ): void {
+    const commit = (destination: Destination): void =>
+      beforeChange(nameOfDestination(destination), () => this.#commit(destination, done));
     const { keptIn } = this.#host;
     const address = parseStoreAddress(to);
     if (address === undefined && to !== EMBEDDED) {
@@ -96,10 +113,10 @@ export class Migration {
       if (faults.length > 0) {
         done(conflict(`the metadata was not migrated: ${faults.join('; ')}`));
       } else if (address === undefined) {
-        this.#commit({ kind: 'directories', members }, done);
+        commit({ kind: 'directories', members });
       } else {
         bringToStore(this.#host, address, true, (error) => {
-          if (error === undefined) this.#commit({ kind: 'store', address, isThere: false }, done);
+          if (error === undefined) commit({ kind: 'store', address, isThere: false });
           else done(conflict(error.message));
         });
       }

@@ -364,10 +364,7 @@ export class MetaLink {
   }
 
   #tellDetails(): void {
-    const details = this.#details.due(
-      this.#connections,
-      this.#runtime.network.tls?.certificateEndsMs,
-    );
+    const details = this.#details.due(this.#connections, this.#runtime.network.tls);
     if (details === undefined) return;
     const call: NodeDetailsCall = { id: this.#options.facts.id, ...details };
     const told = (outcome: RpcOutcome): void => {

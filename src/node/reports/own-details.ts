@@ -1,7 +1,9 @@
 /** What the leader is told of a node once a session, and when it changes. */
 import { isDeepStrictEqual } from 'node:util';
 import {
+  certificateDatesOf,
   FEATURE_VERSION,
+  type CertificateDates,
   type NodeDetailsCall,
   type PushTopic,
   type SecurePort,
@@ -26,7 +28,7 @@ export class OwnDetails {
     this.#details = { ...takes, ...(secure === undefined ? {} : { secure }) };
   }
 
-  add(details: Pick<NodeDetailsCall, 'httpPort' | 'savesData'>): void {
+  add(details: Pick<NodeDetailsCall, 'httpPort' | 'savesData'> | CertificateDates): void {
     const next = { ...this.#details, ...details };
     if (!isDeepStrictEqual(next, this.#details)) this.#details = next;
   }
@@ -48,15 +50,13 @@ export class OwnDetails {
   /**
    * What is to be told by this connection; undefined: it was.
    *
-   * @param certificateEndsMs as it is now
+   * @param certificate as it is now
    */
   due(
     connection: number,
-    certificateEndsMs: number | undefined,
+    certificate: CertificateDates | undefined,
   ): Omit<NodeDetailsCall, 'id'> | undefined {
-    if (certificateEndsMs !== undefined && certificateEndsMs !== this.#details.certificateEndsMs) {
-      this.#details = { ...this.#details, certificateEndsMs };
-    }
+    this.add(certificateDatesOf(certificate));
     const { details, connection: last } = this.#told ?? {};
     if (details === this.#details && last === connection) return undefined;
     this.#told = { details: this.#details, connection };

@@ -8,4 +8,5 @@
  * - Config: `config-input.ts`, `rollout-command.ts`.
  * - Moves: `wait-for-moves.ts`, `move-progress.ts`, `drain-command.ts` with `stateful-set.ts` (Kubernetes).
  * - Backups: `snapshot-files.ts`.
+ * `settled-peers.ts` waits for a change of the meta peers to complete.
  */

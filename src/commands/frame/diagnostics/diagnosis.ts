@@ -16,6 +16,7 @@ import type {
   TenantView,
 } from '../../../meta/admin/index.ts';
 import { ackProblem, servingProblems } from '../../../meta/admin/serving.ts';
+import { certificateProblems } from '../../../meta/admin/certificates.ts';
 import { refusalOf } from '../../../meta/admin/words.ts';
 import { lagOf, roughSize, roughTime } from '../admin/admin-views.ts';
 import { crossSlotAdvice } from './cross-slot-advice.ts';
@@ -74,6 +75,7 @@ export function diagnose(facts: Facts): Check[] {
     versions(facts),
     clocks(facts),
     access(facts),
+    ...certificates(facts),
   ];
 }
 
@@ -129,6 +131,17 @@ function peers({ status }: Facts): Check {
   }
   const { length } = status.peers;
   return ok(check, `${length} of ${length} are up to date`);
+}
+
+/** No row for a cluster without TLS. */
+function certificates({ status: { certificates: all }, nowMs }: Facts): Check[] {
+  if (all === undefined) return [];
+  const check = 'certificates';
+  const problems = [...certificateProblems(all, nowMs)];
+  if (problems.length === 0) return [ok(check, 'all are valid for at least 30 days')];
+  const hasExpired = all.some(({ certificateEndsMs = Infinity }) => certificateEndsMs <= nowMs);
+  const finding = problems.map((problem) => problem.finding).join('; ');
+  return [(hasExpired ? failure : warning)(check, finding, problems[0].remedy)];
 }
 
 /** That of the leader: what another peer's disk holds up is seen as its lag. */

@@ -63,9 +63,13 @@ export class Credentials {
 
   /** The first of its certificates and authorities to end; undefined: it has none. */
   get expiresAtMs(): number | undefined {
-    const all = [...(this.#found.chain ?? []), ...(this.#found.authorities ?? [])];
-    const ends = all.map((certificate) => certificate.validToDate.getTime());
-    return ends.length === 0 ? undefined : Math.min(...ends);
+    return firstExpiryMs([...(this.#found.chain ?? []), ...(this.#found.authorities ?? [])]);
+  }
+
+  /** The same of the authorities and intermediates alone. */
+  get caExpiresAtMs(): number | undefined {
+    const { chain = [], authorities = [] } = this.#found;
+    return firstExpiryMs([...chain.slice(1), ...authorities]);
   }
 
   /** @param callback called after each renewal */
@@ -134,6 +138,11 @@ export class Credentials {
       sessionIdContext: SESSIONS_OF,
     };
   }
+}
+
+function firstExpiryMs(certificates: readonly X509Certificate[]): number | undefined {
+  const ends = certificates.map((certificate) => certificate.validToDate.getTime());
+  return ends.length === 0 ? undefined : Math.min(...ends);
 }
 
 /** OpenSSL's trust settings in DER: the certificate is trusted for server and client authentication. */

@@ -71,8 +71,8 @@ export class SecureNetwork implements Network {
   }
 
   get tls(): TlsFacts {
-    const { expiresAtMs: certificateEndsMs } = this.#credentials;
-    return { certificateEndsMs, plainMembers: this.#plainMembers };
+    const { expiresAtMs: certificateEndsMs, caExpiresAtMs: caEndsMs } = this.#credentials;
+    return { certificateEndsMs, caEndsMs, plainMembers: this.#plainMembers };
   }
 
   listen(address: Address, handler: ListenHandler, security: Security = 'plain'): void {

@@ -1,0 +1,44 @@
+/** Changes that are not records in the store. `http/server.test.ts` checks the event of every operation. */
+import { expect, test } from 'vitest';
+import { StubNode } from '../test-support.ts';
+import { PEER_CHANGES } from './peers.ts';
+import { AdminWorld } from './test-support.ts';
+
+const logOf = (world: AdminWorld): string[] =>
+  world
+    .call('event.list', {})
+    .events.filter(({ who }) => who === 'ann')
+    .map(({ operation, subject, words }) => `${operation}: ${subject}: ${words}`)
+    .toReversed();
+
+test('every change of the meta peers is in the audit log', () => {
+  const world = new AdminWorld(1, { hasEtcd: true });
+  const actor = 'ann';
+  const change = (...call: Parameters<AdminWorld['call']>): void => {
+    world.call(...call);
+    world.run(2000);
+  };
+  expect(world.codeOf('meta.add', { name: 'm4', address: 'm2:7500', actor })).not.toBe('ok');
+  world.addPeer('m4');
+  change('meta.add', { name: 'm4', address: 'm4:7500', actor });
+  change('meta.transfer-leader', { to: 'm4', actor });
+  change('meta.remove', { name: 'm4', actor });
+  change('meta.migrate', { to: 'etcd://e1:2379/cachectl/test', actor });
+  const log = logOf(world);
+  expect(log).toEqual([
+    'meta.add: meta m4: at m4:7500',
+    expect.stringMatching(/^meta.transfer-leader: meta m4: from m\d to m4$/),
+    'meta.remove: meta m4: at m4:7500',
+    'meta.migrate: meta store: to etcd://e1:2379/cachectl/test',
+  ]);
+  expect(log).toHaveLength(Object.keys(PEER_CHANGES).length);
+});
+
+test('a change for which its handler writes no event gets one from the table', () => {
+  const world = new AdminWorld();
+  const node = new StubNode(world, 'n1');
+  world.until('n1 has joined', () => world.leader.state.nodes.has(node.id));
+  world.call('node.drain', { node: 'n1' });
+  world.call('node.drain', { node: 'n1', isLeaving: true, actor: 'ann' });
+  expect(logOf(world)).toEqual(['node.drain: node n1: with isLeaving']);
+});
