@@ -2,7 +2,16 @@ import { Args, Flags, type Interfaces } from '@oclif/core';
 import { CachectlError } from '../cluster/errors.ts';
 import { RdbFileWriter } from '../rdb/index.ts';
 import { clock } from '../runtime/node/clock.ts';
-import { copyToFile, Server, ServerSource, type Selection, type Tally } from '../transfer/index.ts';
+import { ReplyError } from '../resp/index.ts';
+import {
+  copyToFile,
+  librariesOf,
+  libraryName,
+  Server,
+  ServerSource,
+  type Selection,
+  type Tally,
+} from '../transfer/index.ts';
 import { confirmOrRefuse } from './frame/input/confirm.ts';
 import { BackupWriter } from './frame/transfer/backup-file.ts';
 import { isUrl, redisEndpoint } from './frame/transfer/endpoints.ts';
@@ -83,7 +92,10 @@ export default class Export extends TransferCommand {
       const tally = selections.size > 1 ? this.tallyOf(namespace) : this.tally;
       const source = await this.#open(tenant, namespace, tally, selection, flags);
       const server = await Server.connect({ ...endpoint, databases: selection.databases });
-      return { tally, source, server: this.resources.use(server) };
+      this.resources.use(server);
+      const isShared = selection.hasPatterns || flags['map-db'] !== undefined;
+      if (isShared) await keepLibraries(source, server, this.tally);
+      return { tally, source, server };
     });
     await this.transfer('Export', await this.prepare(routes, flags), flags);
   }
@@ -147,6 +159,30 @@ export default class Export extends TransferCommand {
     warnOfDatabases(source, [selection], flags, tally);
     await warnOfHiddenKeys(server, this.tally);
     return source;
+  }
+}
+
+/** On a shared server, other applications may own a library of the same name, so it is not replaced. */
+async function keepLibraries(
+  source: ServerSource,
+  target: Server,
+  { warnings }: Tally,
+): Promise<void> {
+  const own = new Map((await source.libraries()).map((code) => [libraryName(code), code]));
+  const found = await librariesOf(target);
+  if (found instanceof ReplyError) {
+    for (const name of own.keys()) source.omittedLibraries.add(name);
+    if (own.size > 0)
+      warnings.add(`function libraries are left out: ${target.name}: ${found.text}`);
+    return;
+  }
+  for (const code of found) {
+    const name = libraryName(code);
+    source.omittedLibraries.add(name);
+    if (own.get(name)?.equals(code) !== false) continue;
+    warnings.add(
+      `the function library '${name}' is left out: ${target.name} keeps its own version`,
+    );
   }
 }
 

@@ -44,6 +44,10 @@ export class Selection {
     return this.databases?.get(database) ?? database;
   }
 
+  has(database: number, key: Uint8Array): boolean {
+    return this.covers(database) && this.matches(key);
+  }
+
   /** Whether the patterns select this key. */
   matches(key: Uint8Array, start = 0, end = key.length): boolean {
     if (!this.hasPatterns) return true;

@@ -2,7 +2,7 @@
  * An append-only file. Its commands depend on each other and can span hash slots, so they are replayed
  * into a scratch node, which is then read like any server. This takes as much memory as the data.
  */
-import { CachectlError } from '../../cluster/index.ts';
+import { CachectlError, LIVE_SETTINGS } from '../../cluster/index.ts';
 import type { LocalRuntime } from '../../memory/local-node.ts';
 import { isRdbFile } from '../../rdb/index.ts';
 import { encodeRequest, ReplyError } from '../../resp/index.ts';
@@ -21,6 +21,7 @@ import { ServerSource } from './server-source.ts';
 const FROZEN_MS = 1_000_000;
 /** An earlier deadline (before 2001) is from a relative TTL, and counts from the frozen time. */
 const ABSOLUTE_MS_MIN = 1e12;
+const KEY_BYTES_MAX = LIVE_SETTINGS['max-key-size'].range?.max ?? Infinity;
 const BATCH_COMMANDS = 1024;
 const BATCH_BYTES = 1024 * 1024;
 
@@ -49,9 +50,9 @@ export async function openFiles(
   const whole =
     base &&
     (selection === Selection.ALL ? base : new RdbSource(runtime.clock, first, Selection.ALL));
-  if (whole !== undefined) await loadBase(whole, node, tally);
+  if (whole !== undefined) await loadBase(whole, node, tally, selection);
   for (const { file, start } of parts) {
-    const cut = await replay(node, file, start, tally);
+    const cut = await replay(node, file, start, tally, selection);
     if (cut === undefined) continue;
     const words = `ends within a command or transaction, which starts at byte ${cut}`;
     if (file !== parts.at(-1)?.file) {
@@ -78,10 +79,20 @@ function notSupported(file: NamedFile): CachectlError {
   );
 }
 
-async function loadBase(base: RdbSource, node: Server, tally: Tally): Promise<void> {
+async function loadBase(
+  base: RdbSource,
+  node: Server,
+  tally: Tally,
+  selection: Selection,
+): Promise<void> {
   const own = Object.assign(new Tally(), { skipped: tally.skipped });
   const writer = new ServerWriter(node, own, { keepsExpired: true });
-  for await (const _ of base.read(writer)) await writer.flush();
+  const sink = putBy(writer, (entry) => {
+    // A key that would only be reported as skipped is of no concern outside the selection.
+    const isRefused = entry.type === 'unsupported' || entry.keyBytes().length > KEY_BYTES_MAX;
+    if (!isRefused || selection.has(entry.database, entry.keyBytes())) writer.put(entry);
+  });
+  for await (const _ of base.read(sink)) await writer.flush();
   await writer.putLibraries(await base.libraries());
 }
 
@@ -91,6 +102,7 @@ async function replay(
   file: NamedFile,
   start: number,
   tally: Tally,
+  selection: Selection,
 ): Promise<number | undefined> {
   const link = await node.dial(node.primaries[0]);
   if (!(link instanceof Link)) throw node.errorOf(link);
@@ -114,6 +126,7 @@ async function replay(
       if (isSelect || reply.code === 'OOM' || reply === link.failure) {
         throw new CachectlError('ERR_CACHECTL_FAILED', `${file.name}: ${words}`);
       }
+      if (key !== name && !selection.has(database, key)) continue;
       tally.skipped.add(`the AOF command ${words}`, database, Buffer.from(key));
     }
     if (done) return value;
@@ -121,19 +134,25 @@ async function replay(
   }
 }
 
-/** The result, without keys for which a command failed: their values would be wrong. */
-function replayed(name: string, node: ServerSource, tally: Tally, { clock }: LocalRuntime): Source {
-  const shiftMs = Math.floor(clock.wallUs() / 1000) - FROZEN_MS;
-  const adapt = (sink: Sink): Sink => ({
-    put(entry) {
-      if (tally.skipped.has(entry.database, entry.keyBytes())) return;
-      if (entry.deadlineMs !== 0 && entry.deadlineMs < ABSOLUTE_MS_MIN) entry.deadlineMs += shiftMs;
-      sink.put(entry);
-    },
+/** The sink, with another `put`. */
+function putBy(sink: Sink, put: Sink['put']): Sink {
+  return {
+    put,
     remove: (database, key) => sink.remove(database, key),
     backPressure: () => sink.backPressure(),
     flush: () => sink.flush(),
-  });
+  };
+}
+
+/** The result, without keys for which a command failed: their values would be wrong. */
+function replayed(name: string, node: ServerSource, tally: Tally, { clock }: LocalRuntime): Source {
+  const shiftMs = Math.floor(clock.wallUs() / 1000) - FROZEN_MS;
+  const adapt = (sink: Sink): Sink =>
+    putBy(sink, (entry) => {
+      if (tally.skipped.has(entry.database, entry.keyBytes())) return;
+      if (entry.deadlineMs !== 0 && entry.deadlineMs < ABSOLUTE_MS_MIN) entry.deadlineMs += shiftMs;
+      sink.put(entry);
+    });
   return {
     name,
     selection: node.selection,

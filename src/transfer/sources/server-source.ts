@@ -9,6 +9,7 @@ import {
   KeyReader,
   keysByDatabase,
   librariesOf,
+  libraryName,
   readInfos,
   scan,
   type Info,
@@ -33,6 +34,8 @@ export class ServerSource implements Source {
   infos: ReadonlyMap<string, Info> = new Map();
   /** Set by whoever follows its changes, when all keys are invalidated. */
   wasInvalidated = false;
+  /** The names of function libraries that are not transferred. */
+  readonly omittedLibraries = new Set<string>();
   readonly #reader: KeyReader;
   readonly #tally: Tally;
 
@@ -126,7 +129,9 @@ export class ServerSource implements Source {
 
   async libraries(): Promise<readonly Buffer[]> {
     const libraries = await librariesOf(this.server);
-    if (!(libraries instanceof ReplyError)) return libraries;
+    if (!(libraries instanceof ReplyError)) {
+      return libraries.filter((code) => !this.omittedLibraries.has(libraryName(code)));
+    }
     this.#tally.warnings.add(`function libraries are left out: ${this.name}: ${libraries.text}`);
     return [];
   }
