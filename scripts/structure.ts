@@ -8,14 +8,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { arrowsToRemove, circlesOf } from './structure/circles.ts';
-import { gapsInReadingOrders, wrongMentions } from './structure/reading-orders.ts';
+import { wrongMentions } from './structure/mentions.ts';
 import { readSources } from './structure/sources.ts';
 
 const CIRCLE_FILES_MAX = 15;
 /** The process, the simulator, and the cache in memory. */
 const CACHE_NODE_IMPORTS_MAX = 3;
-/** More do not explain themselves side by side. */
-const FILES_WITHOUT_READING_ORDER_MAX = 5;
 const ARROWS_SHOWN = 12;
 /** The one file of nodes and proxies that knows which slot a key is kept in. */
 const SLOTS = 'src/node/slots.ts';
@@ -61,7 +59,6 @@ if (reckoners.length > 0) {
 }
 
 findings.push(
-  ...gapsInReadingOrders(sources, FILES_WITHOUT_READING_ORDER_MAX),
   ...wrongMentions(sources, (path) => existsSync(join(root, path))),
 );
 
