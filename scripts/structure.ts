@@ -58,9 +58,7 @@ if (reckoners.length > 0) {
   );
 }
 
-findings.push(
-  ...wrongMentions(sources, (path) => existsSync(join(root, path))),
-);
+findings.push(...wrongMentions(sources, (path) => existsSync(join(root, path))));
 
 process.stdout.write(findings.map((line) => `${line}\n`).join(''));
 process.exitCode = findings.length === 0 ? 0 : 1;

@@ -1,6 +1,13 @@
 /** The settings of a cluster as a whole, and how they are stored. */
 import { z } from 'zod';
 import { FIRST_FEATURE_VERSION } from './features.ts';
+import { FAILOVER_WAIT_RANGE_MS } from './timing.ts';
+
+/** How long a shard waits for copies that may have acknowledged writes: see docs/durability.md. */
+export const failoverWaitSchema = z.union([
+  z.int().min(FAILOVER_WAIT_RANGE_MS.min).max(FAILOVER_WAIT_RANGE_MS.max),
+  z.literal('forever'),
+]);
 
 export const clusterSettingsSchema = z.strictObject({
   id: z.string().min(1).max(63),
@@ -14,6 +21,10 @@ export const clusterSettingsSchema = z.strictObject({
   leaseMs: z.int().min(1).optional(),
   /** A longer length, as long as a node may still use it. Leaders wait for this one. */
   previousLeaseMs: z.int().min(1).optional(),
+  /** Absent: the default. */
+  failoverWaitMs: failoverWaitSchema.optional(),
+  /** Whether a node that returns gets its share of the shards back. Absent: it does. */
+  failback: z.boolean().optional(),
 });
 
 export type ClusterSettings = Readonly<z.infer<typeof clusterSettingsSchema>>;

@@ -34,6 +34,10 @@ const INTRODUCED_IN = Object.freeze({
   crossSlotCounts: 2,
   /** Nodes report the connections that wait for a larger share of a quota. */
   wantedConnections: 2,
+  /** The failover wait can be changed, and primaries fail back to nodes that return. */
+  failoverSettings: 3,
+  /** A deposed primary reports what its replicas lacked, and receipts store that count. */
+  countedReceipts: 3,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

@@ -46,6 +46,7 @@ export {
   type InterruptionsCall,
 } from './interruptions.ts';
 export {
+  failoverWaitSchema,
   CLUSTER_DEFAULTS,
   clusterSettingsSchema,
   storedSettings,
@@ -57,6 +58,7 @@ export {
   NO_WITNESSES,
   promisesNeeded,
   witnessRecordSchema,
+  TOLERANT_FROM,
   WITNESSES_MAX,
   type WitnessRecord,
   type WitnessSet,
@@ -71,6 +73,7 @@ export {
 } from './trace.ts';
 export { nodesDigest, withChanges } from './map-changes.ts';
 export {
+  FAILOVER_WAIT_RANGE_MS,
   busyMs,
   GONE_AFTER_MS,
   grantedMs,
@@ -270,7 +273,13 @@ export {
   prioritySchema,
   type Priority,
 } from './priority.ts';
-export { receiptSchema, type Receipt } from './receipt.ts';
+export {
+  lossBoundOf,
+  receiptSchema,
+  type DeposedReport,
+  type LossBound,
+  type Receipt,
+} from './receipt.ts';
 export {
   changeShards,
   EMPTY_SHARD_MAP,

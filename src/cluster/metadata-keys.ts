@@ -32,6 +32,8 @@ export const METADATA_KEYS = {
   node: (id: NodeId) => `nodes/${id}`,
   /** When it was said that the node does not come back once it has stopped. */
   departure: (id: NodeId) => `departures/${id}`,
+  /** Present from a node's return or restart until its shards have failed back. */
+  failback: (id: NodeId) => `failbacks/${id}`,
   /** `StopOrder`. */
   stops: 'stops/',
   stop: (id: NodeId) => `stops/${id}`,

@@ -1,30 +1,56 @@
-/** What a failover may have cost: kept for each shard that lost its primary. */
+/** The record of a change of primary, with what it may have lost. See docs/durability.md. */
 import { z } from 'zod';
 import { epochSchema, nodeIdSchema, shardIdSchema } from './id-schemas.ts';
+
+const count = z.int().min(0);
+
+const lossBoundSchema = z.strictObject({ writes: count, bytes: count });
 
 export const receiptSchema = z.strictObject({
   epoch: epochSchema,
   shard: shardIdSchema,
-  /** `failover`: the old primary was dead; `switch`: planned, and so without loss. */
+  /** `failover`: the old primary was dead. `switch`: planned, and so without loss. */
   kind: z.enum(['failover', 'switch']),
   oldPrimary: nodeIdSchema.nullable(),
   newPrimary: nodeIdSchema.nullable(),
-  atMs: z.int().min(0),
+  atMs: count,
+  /** Replication offsets: the old primary's last known one, and where the new primary starts. */
+  offsetOld: count,
+  offsetNew: count,
+  /** Estimates, not bounds, and 0 without a report of the old primary. Use `lossBoundOf`. */
+  bytesAtRisk: count,
+  writesAtRisk: count,
   /**
-   * Offsets of the replication stream: the old primary's last known, and where the new one begins.
+   * Writes that were acknowledged more than this long before the old primary stopped are kept. Null:
+   * unknown, because the new primary is a former primary that had not caught up.
    */
-  offsetOld: z.int().min(0),
-  offsetNew: z.int().min(0),
-  /**
-   * Acknowledged writes at risk: bytes of the stream and writes, by estimate; and the time before
-   * the old primary's end in which whatever it acknowledged may be lost, which is a bound. Null: not
-   * known, since the new primary had been one before, and had not caught up since.
-   */
-  bytesAtRisk: z.int().min(0),
-  writesAtRisk: z.int().min(0),
-  msAtRisk: z.int().min(0).nullable(),
-  /** No copy was left, and the new primary began with nothing: `msAtRisk` bounds nothing then. */
+  msAtRisk: count.nullable(),
+  /** No copy was left, so the shard restarted empty. `msAtRisk` does not apply. */
   isEmpty: z.literal(true).optional(),
+  /** The failover gave up on copies that may have had writes that replicas acknowledged. */
+  isUnproven: z.literal(true).optional(),
+  /** The old primary's epoch, if `offsetNew` is an offset in that epoch's stream. */
+  oldEpoch: epochSchema.optional(),
+  /** The upper bound of the loss, once the old primary has reported it. */
+  bound: lossBoundSchema.optional(),
+});
+
+/** The final state of a shard's stream, from a primary that has learned that it was replaced. */
+export const deposedReportSchema = z.strictObject({
+  shard: shardIdSchema,
+  epoch: epochSchema,
+  offset: count,
+  /** One for each follower: the stream has at most `writes` writes after `offset`. */
+  tails: z.array(z.strictObject({ offset: count, writes: count })),
 });
 
 export type Receipt = Readonly<z.infer<typeof receiptSchema>>;
+export type LossBound = Readonly<z.infer<typeof lossBoundSchema>>;
+export type DeposedReport = Readonly<z.infer<typeof deposedReportSchema>>;
+
+const NO_LOSS: LossBound = Object.freeze({ writes: 0, bytes: 0 });
+
+/** Undefined: the loss is unknown. */
+export function lossBoundOf({ kind, bound }: Receipt): LossBound | undefined {
+  return kind === 'switch' ? NO_LOSS : bound;
+}

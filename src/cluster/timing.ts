@@ -84,6 +84,9 @@ export const TIMING = timingOf(LEASE_TIMES);
  */
 export const GONE_AFTER_MS = 10_000;
 
+/** The failover waits that an operator can set, besides `forever`. The shortest is the default. */
+export const FAILOVER_WAIT_RANGE_MS = Object.freeze({ min: GONE_AFTER_MS, max: 7 * 86_400_000 });
+
 /** Where copies had no room, there may be some again after this: nodes clear what has left them. */
 export const ROOM_AFTER_MS = 10_000;
 

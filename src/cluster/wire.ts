@@ -21,6 +21,7 @@ import {
 import { GUARDRAIL_MODES, guardrailExampleSchema, guardrailsSchema } from './guardrail.ts';
 import { nodeFactsSchema, nodeStateSchema } from './node-record.ts';
 import { OBJECTIVE_TENANTS_MAX, serviceLevelSchema } from './objective.ts';
+import { deposedReportSchema } from './receipt.ts';
 import { shardMapSchema } from './shard-map.ts';
 import { evictionPolicySchema, namespaceSchema, tenantSchema } from './tenant.ts';
 import { formerSecretSchema, userSchema } from './user.ts';
@@ -174,6 +175,8 @@ export const heartbeatCallSchema = z.strictObject({
   hasNoLease: z.boolean().optional(),
   /** The node serves no client until it has loaded its saved shards. */
   isLoading: z.boolean().optional(),
+  /** Shards that the node has just lost in a failover. From feature version 3. */
+  deposed: z.array(deposedReportSchema).optional(),
   /** Of the witnesses that came with the node's map. Absent: none came. */
   witnessVersion: count.optional(),
   /** From the last push of `functions`. Absent: no tenant has a library. */

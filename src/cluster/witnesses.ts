@@ -12,7 +12,7 @@ import { nodeIdSchema } from './id-schemas.ts';
 export const WITNESSES_MAX = 16;
 
 /** From this size on, two witnesses are left when half of them fail. */
-const TOLERANT_FROM = 4;
+export const TOLERANT_FROM = 4;
 
 export const witnessSetSchema = z.strictObject({
   /** Grows with each change. 0: there are no witnesses yet. */

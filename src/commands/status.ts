@@ -9,6 +9,7 @@ import { nodeReport, roughSize } from './frame/admin/admin-views.ts';
 import { table } from './frame/output/output.ts';
 import { HEALTH_COLOURS, paint } from './frame/output/paint.ts';
 import { type VersionedPeer, versionsInWords, versionsOf } from './frame/admin/versions.ts';
+import { failoverText } from './frame/admin/failover-text.ts';
 
 export default class Status extends HealthCommand {
   static override summary = 'Show the health of the cluster.';
@@ -63,6 +64,7 @@ async function statusInWords(
     `tenants  ${status.tenants}, with ${plural(status.namespaces, 'namespace')}`,
     `moves    ${moves.active} in progress, ${moves.paused} paused; ${plural(status.rollouts, 'rollout')}`,
     `lease    ${formatDuration(status.leaseMs ?? LEASE_TIMES.leaseMs)}`,
+    ...(status.failover === undefined ? [] : [`failover ${failoverText(status.failover)}`]),
     `version  ${versions}`,
     `feature  version ${status.featureVersion ?? FIRST_FEATURE_VERSION}`,
   ];

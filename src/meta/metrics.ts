@@ -123,16 +123,21 @@ export const META_METRICS: readonly Row[] = [
       ).length,
   ),
   gauge('moves', 'Shard moves, by phase.', movesByPhase, ['phase']),
-  gauge('receipts', 'Failover receipts retained.', ({ peer }) => peer.state.receiptKeys.size),
+  gauge('receipts', 'Failover receipts retained.', ({ peer }) => peer.state.receipts.keys.size),
   counter(
     'writes_at_risk_total',
-    'Acknowledged writes that failovers may have lost.',
-    ({ peer }) => peer.state.writesAtRisk,
+    'Estimate of the acknowledged writes that failovers have lost.',
+    ({ peer }) => peer.state.receipts.totals.writesAtRisk,
+  ),
+  counter(
+    'uncounted_failovers_total',
+    'Failovers of a shard that may have lost an unknown number of acknowledged writes.',
+    ({ peer }) => peer.state.receipts.totals.uncounted,
   ),
   counter(
     'shards_emptied_total',
     'Shards that restarted empty because no copy was left.',
-    ({ peer }) => peer.state.shardsEmptied,
+    ({ peer }) => peer.state.receipts.totals.emptied,
   ),
   gauge(
     'loss_items',

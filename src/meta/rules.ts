@@ -9,8 +9,12 @@ import {
   fencesNeeded,
   grantedMs,
   heldMs,
+  type Ack,
+  type DeposedReport,
   type LeaseTimes,
+  type LossBound,
   type ReachedPosition,
+  type Receipt,
   type Shard,
   type ShardPosition,
   type ShardReport,
@@ -51,8 +55,16 @@ export interface ControllerRules {
   isWhole(candidate: Candidate): boolean;
   /** The order of preference: what was acknowledged is where (epoch, offset) is highest. */
   isBetter(one: Candidate, other: Candidate): boolean;
-  /** How many replicas must have said how far they are, so that one of them has every write. */
-  reportsNeeded(shard: Shard, ack: 'primary' | 'replica' | 'quorum', copies: number): number;
+  /**
+   * How many replicas may be missing while one of the others certainly has every acknowledged write.
+   *
+   * @param copies that a shard is to have, including its primary
+   */
+  missingAllowed(ack: Ack, copies: number): number;
+  /** How long a shard waits for missing copies, given the cluster's setting. */
+  failoverWaitMs(configuredMs: number): number;
+  /** The most that a failover has lost, by the old primary's final report. Undefined: unknown. */
+  lossBound(receipt: Receipt, report: DeposedReport | undefined): LossBound | undefined;
   /**
    * A learner that may become a member: it has a whole copy, and is hardly behind.
    *
@@ -86,10 +98,19 @@ export const CONTROLLER_RULES: ControllerRules = Object.freeze({
   isWhole: ({ epoch }: Candidate) => epoch > 0,
   isBetter: (one: Candidate, other: Candidate) =>
     one.epoch === other.epoch ? one.offset > other.offset : one.epoch > other.epoch,
-  reportsNeeded: ({ replicas }: Shard, ack: 'primary' | 'replica' | 'quorum', copies: number) => {
-    if (ack === 'primary') return 0;
-    if (ack === 'replica') return replicas.length;
-    return Math.min(replicas.length, copies - Math.floor(copies / 2));
+  missingAllowed: (ack: Ack, copies: number) => {
+    const acknowledging = { primary: 0, replica: 1, quorum: Math.floor(copies / 2) }[ack];
+    return acknowledging === 0 ? Infinity : acknowledging - 1;
+  },
+  failoverWaitMs: (configuredMs: number) => configuredMs,
+  lossBound: ({ offsetNew }: Receipt, report: DeposedReport | undefined) => {
+    if (report === undefined || report.offset < offsetNew) return undefined;
+    const bytes = report.offset - offsetNew;
+    if (bytes === 0) return { writes: 0, bytes };
+    const tails = report.tails.filter(({ offset }) => offset <= offsetNew);
+    if (tails.length === 0) return undefined;
+    // Removals by a flush are in the stream, but are not counted as writes.
+    return { writes: Math.max(1, Math.min(...tails.map(({ writes }) => writes))), bytes };
   },
   mayJoin: ({ epoch, isCaughtUp, lagBytes, lagMs }: ShardReport, shard: Shard, silentMs: number) =>
     epoch === shard.epoch &&

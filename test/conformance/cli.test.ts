@@ -287,6 +287,8 @@ test('meta peers and snapshots', async () => {
   await run('meta transfer-leader m1');
   await run('meta remove m2 --yes');
   expect(await run('meta set-lease 2s')).toContain('2s');
+  expect(await run('meta set-failover --wait forever')).toContain('wait forever, failback on');
+  expect(await run('meta set-failover --wait 10s')).toContain('wait 10s, failback on');
   expect(await run('upgrade finalize --yes')).toContain('feature version');
   // The metadata is already there. test/meta migrates it between real stores.
   expect(await run('meta migrate --to embedded --yes', {}, 6)).toContain('already');

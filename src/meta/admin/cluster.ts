@@ -13,7 +13,6 @@ import {
   METADATA_KEYS,
   moveSchema,
   readKnown,
-  receiptSchema,
   rolloutSchema,
   shardSchema,
   tenantSchema,
@@ -21,17 +20,17 @@ import {
 } from '../../cluster/index.ts';
 import { certificateProblems } from './certificates.ts';
 import { notFound, type Reading, type ReadHandlers } from './handlers.ts';
+import { failoverSettingsOf, failoverWaitProblem } from './failover.ts';
 import { guardrailWarnings } from './guardrails.ts';
 import { lossWarnings, readLosses } from './losses.ts';
-import { readShard } from './moves.ts';
 import { clientOpsOf } from './node-load.ts';
+import { receiptWarnings } from './receipts.ts';
 import { withoutCredentials } from './redaction.ts';
 import { nodeViews } from './nodes.ts';
 import { readObjectives } from './objectives.ts';
 import { isUneven } from './rebalance.ts';
 import {
   epochOf,
-  nameOf,
   readSurroundings,
   shardView,
   unreachedBy,
@@ -41,14 +40,7 @@ import type { OperationInput } from './schemas.ts';
 import { ackProblem, servingProblems } from './serving.ts';
 import { upgradeWarnings } from './upgrade.ts';
 import { refusalOf } from './words.ts';
-import type {
-  ClusterStatus,
-  EventView,
-  NodeView,
-  PeerView,
-  ReceiptView,
-  ShardView,
-} from './views.ts';
+import type { ClusterStatus, EventView, NodeView, PeerView, ShardView } from './views.ts';
 
 export const clusterReads = {
   'cluster.status': (context) => status(context),
@@ -73,28 +65,6 @@ export const clusterReads = {
     }
     return { events, newest: all.length === 0 ? 0 : numberOf(all[0].key), revision };
   },
-  'receipt.list': (context, { limit, shard, sinceMs = 0 }) => {
-    const { draft, revision } = context;
-    const { nodes } = readSurroundings(context);
-    const receipts: ReceiptView[] = [];
-    // There may be thousands: none is parsed that is not looked for.
-    for (const { key, value } of draft.list(METADATA_KEYS.receipts).toReversed()) {
-      if (receipts.length === limit) break;
-      if (shard !== undefined && shardOfReceipt(key) !== shard) continue;
-      const read = readKnown(receiptSchema, JSON.parse(value));
-      if (!read.success) continue;
-      const { data: receipt } = read;
-      if (receipt.atMs < sinceMs) continue;
-      receipts.push({
-        ...receipt,
-        oldPrimaryName: nameOf(nodes, receipt.oldPrimary),
-        newPrimaryName: nameOf(nodes, receipt.newPrimary),
-      });
-    }
-    // Whether there is such a shard at all is said where it has none.
-    if (shard !== undefined && receipts.length === 0) readShard(draft, shard);
-    return { receipts, revision };
-  },
   'meta.peers': ({ host }) => ({ peers: [...host.peers()] }),
   'meta.snapshot': ({ draft, host, revision }) => {
     const settings = draft.read(METADATA_KEYS.settings, storedSettingsSchema);
@@ -114,10 +84,6 @@ function isWanted(
   const { operation = event.operation, subject = event.subject, sinceMs = 0 } = wanted;
   const isOfKind = event.operation === operation || event.operation.startsWith(`${operation}.`);
   return isOfKind && event.subject === subject && event.atMs >= sinceMs;
-}
-
-function shardOfReceipt(key: string): number {
-  return Number(key.slice(key.lastIndexOf('/') + 1));
 }
 
 function status(context: Reading): ClusterStatus {
@@ -151,7 +117,7 @@ function status(context: Reading): ClusterStatus {
   const ofAck = ackProblem(context.fleet.state.tenants.values(), settings?.replicas ?? 0);
   const serving = [
     ...servingProblems({ nodes, proxies, leaseMs, ...restore }),
-    ...(ofAck ? [ofAck] : []),
+    ...[failoverWaitProblem(context.fleet) ?? [], ofAck ?? []].flat(),
   ];
   const problems = [
     ...(ofGroup === undefined ? [] : [ofGroup]),
@@ -164,11 +130,13 @@ function status(context: Reading): ClusterStatus {
     clusterId: settings?.id ?? '',
     featureVersion: context.fleet.state.featureVersion,
     leaseMs,
+    failover: failoverSettingsOf(settings),
     ...restore,
     health: isDown ? 'down' : problems.length > 0 ? 'degraded' : 'healthy',
     problems,
     warnings: [
       ...lossWarnings(context),
+      ...receiptWarnings(context),
       ...guardrailWarnings(context),
       ...openNodes(context, members),
       ...(moves.length === 0 ? idleNodes(context, nodes, surroundings) : []),

@@ -14,6 +14,7 @@
  * `audit.ts` generates the event of a change, and `certificates.ts` the warnings about certificates.
  */
 export { adminCalls } from './calls.ts';
+export { receiptView } from './receipts.ts';
 export type { AdminHost } from './host.ts';
 export { COMMON_ERRORS, type HttpMethod, type Operation } from './operation.ts';
 export {

@@ -3,6 +3,7 @@
  * console's page. It loads nothing but how slots are reckoned.
  */
 import { slotOfKey } from '../../cluster/slots.ts';
+import { lossOfReceipts, mayHaveLost } from './receipt-words.ts';
 import type { ReceiptView, ShardView } from './views.ts';
 
 interface Place {
@@ -63,8 +64,8 @@ export function lossOfShard(
   receipts: readonly ReceiptView[],
   when: (atMs: number) => string,
 ): string | undefined {
-  const lost = receipts.find((one) => one.isEmpty === true || one.writesAtRisk > 0);
+  const lost = receipts.find(mayHaveLost);
   if (lost === undefined) return undefined;
-  const what = lost.isEmpty === true ? 'all keys' : `up to ${lost.writesAtRisk} writes`;
-  return `it was lost in a failover: shard ${lost.shard} lost ${what} at ${when(lost.atMs)}`;
+  const what = lost.isEmpty === true ? 'lost all keys' : `may have lost ${lossOfReceipts([lost])}`;
+  return `it was lost in a failover: shard ${lost.shard} ${what} at ${when(lost.atMs)}`;
 }

@@ -226,8 +226,15 @@ test('a node that restarts with the only copy of a shard leaves a receipt and a 
   stubs[0].process.start();
   world.until('a is back', () => world.leader.state.nodes.get(a)?.bootId !== bootId);
   expect(world.call('receipt.list', {}).receipts).toMatchObject([
-    { shard: 0, oldPrimary: a, newPrimary: a, isEmpty: true, writesAtRisk: 50 },
+    {
+      shard: 0,
+      oldPrimary: a,
+      newPrimary: a,
+      isEmpty: true,
+      writesAtRisk: null,
+      writesEstimated: 50,
+    },
   ]);
-  expect(world.leader.state.shardsEmptied).toBe(1);
+  expect(world.leader.state.receipts.totals.emptied).toBe(1);
   expect(world.call('cluster.status', {}).warnings.join()).toContain('restarted 1 shard empty');
 });

@@ -28,6 +28,7 @@ import {
 import { opsOf } from './node-load.ts';
 import type { CheckedInput } from './schemas.ts';
 import { readMap, readSurroundings, shardView, unreachedBy } from './shard-views.ts';
+import { Proofs } from '../controller/failover/index.ts';
 import type { NodeAccount } from '../controller/index.ts';
 import type { LatencyView, NodeView } from './views.ts';
 
@@ -79,6 +80,7 @@ export const nodeWrites = {
     }
     const lost = held.length === 0 ? 0 : giveUp(context, found.value, held);
     draft.delete(METADATA_KEYS.node(id));
+    draft.delete(METADATA_KEYS.failback(id));
     forgetDeparture(draft, id);
     const words =
       held.length === 0 ? '' : `${held.length} copies discarded, ${lost} of them the last`;
@@ -98,9 +100,9 @@ function giveUp(context: Writing, node: NodeRecord, held: readonly Shard[]): num
   const { id, name } = node;
   const led = held.filter(({ primary }) => primary === id);
   const isFenced = fleet.isStopped(id);
-  const waiting = led.filter(({ replicas }) =>
-    replicas.some((other) => fleet.isLive(other)),
-  ).length;
+  // The removal is how an operator ends a failover wait.
+  const proofs = new Proofs(fleet);
+  const waiting = led.filter((shard) => proofs.canFailOverNow(shard)).length;
   const isEarly =
     node.state !== 'down' || (isFenced ? waiting > 0 : fleet.fences.canBeFenced(node));
   // Until a restore is complete, no node is declared dead or fenced.

@@ -6,9 +6,11 @@ import {
   METADATA_KEYS,
   moveSchema,
   planMoves,
+  receiptSchema,
   roleOf,
   type Move,
   type PlannedMove,
+  type Shard,
   type ShardId,
   type ShardLoad,
   type ShardMap,
@@ -29,6 +31,8 @@ import type { Plan } from './views.ts';
 
 /** A switch holds back writes while the target takes what is still under way. */
 const SWITCH_PAUSE_MS = 10;
+/** For this long after a failover, a shard's rate lacks the clients that are still reconnecting. */
+const CLIENTS_RETURN_MS = 10_000;
 /** Loads change all the time: for so long whoever asks is shown the same plan. */
 const PLAN_KEPT_MS = 5 * 60_000;
 
@@ -164,14 +168,28 @@ function plannedMoves(
   }).moves;
 }
 
+/** A shard whose rate is unknown counts as an average one, not as an idle one. */
 function loadsOf(context: Reading, { shards }: ShardMap): ReadonlyMap<ShardId, ShardLoad> {
-  const loads = new Map<ShardId, ShardLoad>();
-  for (const { id, primary } of shards) {
-    const report = primary === null ? undefined : context.fleet.copyOf(primary, id);
-    if (report === undefined) continue;
-    loads.set(id, { bytes: report.bytes, opsPerSecond: report.opsPerSecond });
-  }
-  return loads;
+  const reports = shards.map(({ id, primary }) =>
+    primary === null ? undefined : context.fleet.copyOf(primary, id),
+  );
+  const rates = shards.map((shard, index) =>
+    hasJustFailedOver(context, shard) ? undefined : reports[index]?.opsPerSecond,
+  );
+  const known = rates.filter((rate) => rate !== undefined);
+  const mean = known.reduce((sum, rate) => sum + rate, 0) / Math.max(1, known.length);
+  return new Map(
+    shards.map(({ id }, index) => [
+      id,
+      { bytes: reports[index]?.bytes ?? 0, opsPerSecond: rates[index] ?? mean },
+    ]),
+  );
+}
+
+function hasJustFailedOver({ host, nowMs }: Reading, { id, epoch }: Shard): boolean {
+  const entry = host.store.view().get(METADATA_KEYS.receipt(epoch, id));
+  const receipt = entry && receiptSchema.safeParse(JSON.parse(entry.value)).data;
+  return receipt?.kind === 'failover' && nowMs - receipt.atMs < CLIENTS_RETURN_MS;
 }
 
 const copies = ({ shards }: ShardMap, { shard, to }: PlannedMove) =>

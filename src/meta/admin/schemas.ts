@@ -22,6 +22,7 @@ import { CURVE_OPERATIONS } from './curve-operations.ts';
 import { GUARDRAIL_OPERATIONS } from './guardrail-operations.ts';
 import { guardedFields, operation, pageFields, writeFields, writtenFields } from './operation.ts';
 import {
+  failoverSettingsSchema,
   eventViewSchema,
   historySpanSchema,
   moveViewSchema,
@@ -459,6 +460,14 @@ export const OPERATIONS = [
     "Set the length of the nodes' leases. A longer one tolerates overload, and delays failovers.",
     { leaseMs: z.int().min(LEASE_RANGE_MS.min).max(LEASE_RANGE_MS.max), ...writeFields },
     written({ leaseMs: z.int().min(1) }),
+    STALE,
+  ),
+  operation(
+    'meta.set-failover',
+    'PUT /v1/meta/failover',
+    'Set how long a failover waits for copies that may have acknowledged writes, and whether nodes that return get their shards back.',
+    { ...failoverSettingsSchema.partial().shape, ...writeFields },
+    written(failoverSettingsSchema.shape),
     STALE,
   ),
   operation(

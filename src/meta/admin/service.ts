@@ -26,6 +26,8 @@ import { guardrailReads, guardrailWrites } from './guardrails.ts';
 import type { Reading, Writing } from './handlers.ts';
 import type { AdminHost } from './host.ts';
 import { hotKeyReads } from './hot-keys.ts';
+import { failoverWrites } from './failover.ts';
+import { receiptReads } from './receipts.ts';
 import { leaseWrites } from './lease-length.ts';
 import { stopWrites } from './stop.ts';
 import { moveReads, moveWrites } from './moves.ts';
@@ -54,6 +56,7 @@ type AnyWrite = (context: Writing, input: unknown) => (revision: Revision) => ob
 
 const reads = {
   ...clusterReads,
+  ...receiptReads,
   ...tenantReads,
   ...guardrailReads,
   ...userReads,
@@ -78,6 +81,7 @@ const writes = {
   ...nodeWrites,
   ...moveWrites,
   ...leaseWrites,
+  ...failoverWrites,
   ...stopWrites,
   ...configWrites,
   ...rebalanceWrites,

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import {
   certificateDatesSchema,
+  failoverWaitSchema,
   configDocumentSchema,
   configValuesSchema,
   moveSchema,
@@ -254,6 +255,11 @@ export const tenantLossesSchema = z.array(lossViewSchema).optional().meta({
   description: 'Unexpected data loss in the last day. Absent if the leader runs an older release.',
 });
 
+export const failoverSettingsSchema = z.strictObject({
+  waitMs: failoverWaitSchema,
+  failback: z.boolean(),
+});
+
 export const statusSchema = z.strictObject({
   clusterId: z.string(),
   featureVersion: z.int().min(1).optional().meta({
@@ -268,6 +274,9 @@ export const statusSchema = z.strictObject({
   leaseMs: z.int().min(1).optional().meta({
     description:
       "The length of the nodes' leases. Absent if the leader runs an older release, which means 1000.",
+  }),
+  failover: failoverSettingsSchema.optional().meta({
+    description: 'Absent if the leader runs an older release.',
   }),
   health: z.enum(['healthy', 'degraded', 'down']),
   /** What is not as it should be, in words. */
@@ -309,7 +318,12 @@ export const statusSchema = z.strictObject({
   opsPerSecond: count,
 });
 
-export const receiptViewSchema = receiptSchema.extend({
+export const receiptViewSchema = receiptSchema.omit({ oldEpoch: true, bound: true }).extend({
+  writesAtRisk: count.nullable().meta({ description: 'An upper bound. Null: unknown.' }),
+  bytesAtRisk: count.nullable().meta({ description: 'An upper bound. Null: unknown.' }),
+  writesEstimated: count.optional().meta({
+    description: 'An estimate, while `writesAtRisk` is null. Absent: there is no basis for one.',
+  }),
   oldPrimaryName: z.string().nullable(),
   newPrimaryName: z.string().nullable(),
 });

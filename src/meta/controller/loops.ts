@@ -2,7 +2,7 @@
 import type { LeaseTimes, NodeDetailsCall, NodeId } from '../../cluster/index.ts';
 import type { ControllerLoop } from '../change/index.ts';
 import type { ControllerRules } from '../rules.ts';
-import { AbsenceLoop, MoveLoop, PlacingLoop, RepairLoop } from './moves/index.ts';
+import { AbsenceLoop, FailbackLoop, MoveLoop, PlacingLoop, RepairLoop } from './moves/index.ts';
 import {
   BootstrapLoop,
   LeaseLengthLoop,
@@ -11,7 +11,7 @@ import {
   RolloutLoop,
 } from './settings/index.ts';
 import { CapacityLoop, DeathLoop, FenceLoop, StopLoop, WitnessLoop } from './nodes/index.ts';
-import { PromotionLoop, TrimLoop } from './failover/index.ts';
+import { PromotionLoop, ReceiptBoundLoop, TrimLoop } from './failover/index.ts';
 
 export interface LoopOptions {
   /** Of the longest lease that a node may hold: see `longestLease`. */
@@ -36,12 +36,14 @@ export function makeLoops(
     new FenceLoop(),
     new StopLoop(detailsOf),
     new PromotionLoop(times, rules),
+    new ReceiptBoundLoop(rules),
     new AbsenceLoop(),
     new CapacityLoop(),
     new TrimLoop(),
     new PlacingLoop(initialNodes, initialNodesMs),
     new MoveLoop(rules),
     new RepairLoop(),
+    new FailbackLoop(),
     new LeaseLengthLoop(times, rules),
     new QuotaLoop(times, rules),
     new RolloutLoop(),

@@ -34,7 +34,6 @@ import {
   nodeRecordSchema,
   objectivesRecordSchema,
   readKnown,
-  receiptSchema,
   restoreRecordSchema,
   rolloutPlanSchema,
   rolloutSchema,
@@ -80,6 +79,7 @@ import {
 import { invariant } from '../../runtime/index.ts';
 import type { Log } from '../../runtime/index.ts';
 import type { Compare, StoreView, WatchEvent } from '../store/index.ts';
+import { ReceiptIndex } from './receipt-index.ts';
 import { TenantChanges } from './tenant-changes.ts';
 
 /** Records of one kind, by their keys in the store. */
@@ -130,6 +130,7 @@ export class ClusterState {
     functions: 0,
   };
   readonly tenantChanges = new TenantChanges();
+  readonly receipts = new ReceiptIndex();
   #revision = asRevision(0);
   #settings: ClusterSettings | undefined;
   #witnesses: WitnessRecord = { current: NO_WITNESSES };
@@ -139,9 +140,6 @@ export class ClusterState {
   #counters = FIRST_COUNTERS;
   #map: ShardMap | undefined;
   readonly #revisions = new Map<string, Revision>();
-  readonly #receiptKeys = new Set<string>();
-  #writesAtRisk = 0;
-  #shardsEmptied = 0;
   readonly #shards = new Table<Shard, ShardId>(shardSchema, ({ id }) => id);
   readonly #nodes = new Table<NodeRecord, NodeId>(nodeRecordSchema, ({ id }) => id);
   readonly #stops = new Table<StopOrder, NodeId>(stopOrderSchema, ({ id }) => id);
@@ -382,21 +380,6 @@ export class ClusterState {
     return this.#losses.byKey;
   }
 
-  /** The sum over all receipts that the state has seen. */
-  get writesAtRisk(): number {
-    return this.#writesAtRisk;
-  }
-
-  /** How many of those receipts are of a shard that restarted empty. */
-  get shardsEmptied(): number {
-    return this.#shardsEmptied;
-  }
-
-  /** Keys of the receipts, which are not read here. */
-  get receiptKeys(): ReadonlySet<string> {
-    return this.#receiptKeys;
-  }
-
   /** Revision of the key's last change; 0 where there is no such key. */
   revisionOf(key: string): Revision {
     return this.#revisions.get(key) ?? asRevision(0);
@@ -464,10 +447,7 @@ export class ClusterState {
     } else if (key === METADATA_KEYS.counters) {
       this.#counters = read(countersSchema, key, value);
     } else if (key.startsWith(METADATA_KEYS.receipts)) {
-      this.#receiptKeys.add(key);
-      const receipt = receiptSchema.safeParse(JSON.parse(value)).data;
-      this.#writesAtRisk += receipt?.writesAtRisk ?? 0;
-      if (receipt?.isEmpty === true) this.#shardsEmptied++;
+      this.receipts.put(key, value);
     }
   }
 
@@ -481,7 +461,7 @@ export class ClusterState {
     else if (key === METADATA_KEYS.guard) this.#isGuarded = false;
     else if (key === METADATA_KEYS.epoch) this.#epoch = EMPTY_SHARD_MAP.epoch;
     else if (key === METADATA_KEYS.counters) this.#counters = FIRST_COUNTERS;
-    else this.#receiptKeys.delete(key);
+    else this.receipts.remove(key);
   }
 
   /**

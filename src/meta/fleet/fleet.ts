@@ -33,6 +33,7 @@ import {
 } from '../../cluster/index.ts';
 import { CONTROLLER_RULES } from '../rules.ts';
 import type { Answers } from './answers.ts';
+import { Baselines } from './baselines.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { Fences, type Fenced, type FencesHost } from './fences.ts';
 import type { Leases } from './leases.ts';
@@ -73,6 +74,11 @@ const FOUND_AGAIN_US_MAX = 3_000_000;
 export type Heard = Pick<Leases, 'isAlive' | 'hasLeft' | 'heartbeatOf' | 'heardAgoMs'>;
 type Answered = Pick<Answers, 'to'>;
 
+interface FleetSources extends Pick<Fleet, 'fences' | 'baselines'> {
+  readonly heard: Heard;
+  readonly answers: Answered;
+}
+
 /** To be asked in the turn of the event loop in which it was made, and not later. */
 export class Fleet {
   readonly state: ClusterState;
@@ -81,6 +87,7 @@ export class Fleet {
   /** All nodes that the store has. */
   readonly members: ReadonlyMap<NodeId, Member>;
   readonly fences: Fenced;
+  readonly baselines: Pick<Baselines, 'of'>;
   readonly #heard: Heard;
   readonly #answers: Answered;
   readonly #nowUs: number;
@@ -90,9 +97,10 @@ export class Fleet {
   constructor(
     state: ClusterState,
     members: ReadonlyMap<NodeId, Member>,
-    { heard, answers, fences }: { heard: Heard; answers: Answered; fences: Fenced },
+    { heard, answers, fences, baselines }: FleetSources,
     nowUs: number,
   ) {
+    this.baselines = baselines;
     this.fences = fences;
     this.state = state;
     this.revision = state.revision;
@@ -143,10 +151,14 @@ export class Fleet {
     return member === undefined || this.#nowUs >= (member.awaitedUntilUs ?? Infinity);
   }
 
-  /** Whether it is taken for dead, and its process may live with all that it has. */
+  /** Whether it is taken for dead, although its process may still run, with all its data. */
+  mayHaveSurvived(node: NodeId): boolean {
+    return !this.isLive(node) && this.members.get(node)?.hasLeft === false;
+  }
+
+  /** The same, and it was declared dead too recently to be given up. */
   mayComeBack(node: NodeId): boolean {
-    const hasLeft = this.members.get(node)?.hasLeft ?? true;
-    return !this.isLive(node) && !hasLeft && !this.isGone(node);
+    return this.mayHaveSurvived(node) && !this.isGone(node);
   }
 
   /** Whether it came back so short a time ago that clients may not have found it yet. */
@@ -222,6 +234,7 @@ export class FleetWatch {
   readonly #state: ClusterState;
   readonly #heard: Heard;
   readonly #answers: Answered;
+  readonly #baselines = new Baselines();
   readonly #downSinceUs = new Map<NodeId, number>();
   readonly #unreachedSinceUs = new Map<NodeId, number>();
   readonly #foundAgainAtUs = new Map<NodeId, number>();
@@ -271,7 +284,10 @@ export class FleetWatch {
     }
     const { fences } = this;
     fences.look(nowUs);
-    return new Fleet(this.#state, members, { heard, answers: this.#answers, fences }, nowUs);
+    const sources = { heard, answers: this.#answers, fences, baselines: this.#baselines };
+    const fleet = new Fleet(this.#state, members, sources, nowUs);
+    this.#baselines.update(this.#state, (...copy) => fleet.copyOf(...copy));
+    return fleet;
   }
 
   /** Of those that are back, as long as they were away. */

@@ -3,7 +3,7 @@
  * peer that leads. Nothing here decides anything.
  *
  * Reading order: `fleet.ts` (what all others ask), `cluster-state.ts` (the records), `leases.ts` with `longest-lease.ts` (who may
- * hold a lease), `fences.ts` (who may serve without one), `unreached.ts`, `answers.ts` (to seals and freezes). `tenant-changes.ts` and `node-config.ts` read the records for nodes;
+ * hold a lease), `fences.ts` (who may serve without one), `unreached.ts`, `baselines.ts` (what under-replicated shards must keep), `receipt-index.ts`, `answers.ts` (to seals and freezes). `tenant-changes.ts` and `node-config.ts` read the records for nodes;
  * `told-tenants.ts`, `last-told.ts` and `hot-key-reports.ts` keep what nodes tell in parts.
  */
 export { Answers } from './answers.ts';

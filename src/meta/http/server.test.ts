@@ -273,6 +273,7 @@ test('every operation does as the document says', { timeout: 60_000 }, async () 
   await ok('workload.list');
   for (const id of ['hotkey.list', 'meta.peers', 'meta.snapshot', 'upgrade.finalize']) await ok(id);
   await ok('meta.set-lease', { leaseMs: 2000 });
+  await ok('meta.set-failover', { waitMs: 'forever', failback: false });
   await ok('cluster.stop', { force: true });
   // These had nothing to change.
   expect([...unaudited]).toEqual(['rebalance.apply', 'upgrade.finalize']);

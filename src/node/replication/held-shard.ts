@@ -36,6 +36,11 @@ export interface Follower {
   isCaughtUp: boolean;
   /** How much a full copy under way has copied. */
   copiedBytes: number;
+  /** The shard's count of writes at some offset up to `ackedOffset`. Undefined: none is known yet. */
+  ackedWrites: number | undefined;
+  /** An offset and the count of writes there, which becomes `ackedWrites` once it is acknowledged. */
+  sampledOffset: number;
+  sampledWrites: number;
 }
 
 export class HeldShard {
@@ -292,7 +297,15 @@ export class HeldShard {
   follower(node: NodeId): Follower {
     let follower = this.followers.get(node);
     if (follower === undefined) {
-      follower = { node, ackedOffset: 0, isCaughtUp: false, copiedBytes: 0 };
+      follower = {
+        node,
+        ackedOffset: 0,
+        isCaughtUp: false,
+        copiedBytes: 0,
+        ackedWrites: undefined,
+        sampledOffset: this.backlog.end,
+        sampledWrites: this.writes,
+      };
       this.followers.set(node, follower);
     }
     return follower;
@@ -303,6 +316,11 @@ export class HeldShard {
     invariant(offset <= this.backlog.end, 'a follower has no more than its source');
     const follower = this.follower(node);
     follower.ackedOffset = Math.max(follower.ackedOffset, offset);
+    if (offset >= follower.sampledOffset) {
+      follower.ackedWrites = offset === this.backlog.end ? this.writes : follower.sampledWrites;
+      follower.sampledOffset = this.backlog.end;
+      follower.sampledWrites = this.writes;
+    }
     if (this.replicas.includes(node)) {
       this.replicatedOffset = Math.max(this.replicatedOffset, offset);
     }

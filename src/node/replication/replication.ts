@@ -31,6 +31,7 @@ import { slotIn } from '../slots.ts';
 import { AckWaits } from './ack-waits.ts';
 import { BacklogPool } from './backlog.ts';
 import { PIECE_BYTES } from './copy-items.ts';
+import { DeposedReports } from './deposed-reports.ts';
 import type { ApplierOptions } from './effect-applier.ts';
 import {
   FOLLOWER_RULES,
@@ -116,6 +117,7 @@ export class Replication {
   onCleared: ((held: HeldShard) => void) | undefined;
   /** Told of copies that have become whole, shards that this node leads, and nodes that it reaches. */
   onProgress: (() => void) | undefined;
+  readonly deposed = new DeposedReports();
   readonly #options: ReplicationOptions;
   readonly #rules: ReplicationRules;
   readonly #pool: BacklogPool;
@@ -352,10 +354,13 @@ export class Replication {
   /** What waits for replicas waits in vain: unless the shard was handed over with all of it. */
   #stepDown(held: HeldShard, { primary, handedOver }: Shard): void {
     held.isLoading = false;
+    const isHandedOver = primary !== null && handedOver === held.epoch;
+    if (!isHandedOver) {
+      held.supersededAtUs = this.#options.runtime.clock.monotonicUs();
+      this.deposed.add(held, held.supersededAtUs);
+    }
     this.#dropSources(held);
     this.#data.assign(held);
-    const isHandedOver = primary !== null && handedOver === held.epoch;
-    if (!isHandedOver) held.supersededAtUs = this.#options.runtime.clock.monotonicUs();
     const tell = this.#waits.end(held, isHandedOver ? primary : undefined);
     // Whoever waits goes on with its next command: not before the whole map is taken up.
     if (tell !== undefined) this.#options.runtime.timers.defer(tell);

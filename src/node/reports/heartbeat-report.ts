@@ -1,4 +1,5 @@
 /** Gathers what a heartbeat tells, of the parts that know it. */
+import { hasFeature } from '../../cluster/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import type { ProcessFacts } from '../process-facts.ts';
 import { evictableBytesOf } from '../replication/index.ts';
@@ -38,6 +39,7 @@ export class HeartbeatReport {
     const nowUs = clock.monotonicUs();
     this.#processor.look(nowUs);
     const unreached = states.replication.unreached();
+    const deposed = states.replication.deposed.recent(nowUs);
     return {
       shards: this.#shards.next(nowUs),
       ...this.#usage.next(nowUs, featureVersion),
@@ -45,6 +47,7 @@ export class HeartbeatReport {
       ...memoryOf(node),
       measures: this.#measures.next(nowUs),
       ...(unreached.length === 0 ? {} : { unreached }),
+      ...(deposed.length > 0 && hasFeature(featureVersion, 'countedReceipts') ? { deposed } : {}),
     };
   }
 }

@@ -13,6 +13,7 @@ export type NodeReport = Pick<
   | 'unreached'
   | 'hasNoLease'
   | 'isLoading'
+  | 'deposed'
   | 'functionsDigest'
 >;
 

@@ -7,7 +7,6 @@ import {
   METADATA_KEYS,
   receiptSchema,
   holders,
-  replicaSet,
   type Epoch,
   type Move,
   type NodeId,
@@ -99,13 +98,13 @@ export class Chronicle {
       const before = this.#shards.get(shard.id);
       this.#shards.set(shard.id, shard);
       const judge = this.#ledger.judgeOf(shard.id);
-      if (before === undefined) judge.membersChanged(replicaSet(shard), holders(shard));
+      if (before === undefined) judge.membersChanged(shard);
       if (before === undefined || shard === before) continue;
       const bootId = shard.primary === null ? undefined : this.#nodes.get(shard.primary)?.bootId;
       const handovers = shard.epoch === before.epoch ? [] : handoversOf(peer, before, shard);
       for (const handover of handovers) judge.handedOver({ ...handover, bootId });
       if (holders(before).join() !== holders(shard).join()) {
-        judge.membersChanged(replicaSet(shard), holders(shard));
+        judge.membersChanged(shard);
       }
       for (const { kind, epoch } of handovers) {
         const name = this.#processOf(shard.primary)?.name ?? 'nobody';

@@ -62,7 +62,26 @@ export const CLUSTER_MUTANTS: readonly ClusterMutant[] = [
     name: 'promotes-whoever-answers',
     mistake: 'the first replica that answers is promoted, not the most up to date',
     seenIn: 'failover by rank or by chance; Redis with replicas that look alike',
-    mistakes: { rules: { isBetter: () => false, reportsNeeded: () => 1 } },
+    mistakes: { rules: { isBetter: () => false, missingAllowed: () => Infinity } },
+  },
+  {
+    name: 'gives-up-on-the-dead',
+    mistake: 'a stale replica is promoted at once, because the complete copies were declared dead',
+    seenIn: 'cachectl: a partition of four seconds lost writes that a quorum had acknowledged',
+    mistakes: { rules: { failoverWaitMs: () => 0 } },
+  },
+  {
+    name: 'estimate-as-bound',
+    mistake: 'a receipt gives its estimate as the bound, and 0 if the leader has no report',
+    seenIn: 'cachectl: receipts said that no write was at risk when the meta leader failed too',
+    mistakes: {
+      rules: {
+        lossBound: ({ writesAtRisk, bytesAtRisk }) => ({
+          writes: writesAtRisk,
+          bytes: bytesAtRisk,
+        }),
+      },
+    },
   },
   {
     name: 'resumes-anywhere',

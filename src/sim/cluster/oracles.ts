@@ -12,6 +12,11 @@ export const CLUSTER_ORACLES = [
       'acknowledged writes are lost only in a failover, and no more than its receipt reports; overwritten values never return',
   },
   {
+    name: 'true-receipts',
+    promise:
+      'a receipt’s count covers the lost writes or is unknown, and a lost quorum write is flagged',
+  },
+  {
     name: 'acknowledged-by-quorum',
     promise: 'a quorum write is acknowledged when a majority has it',
   },

@@ -47,7 +47,7 @@ export const clusterOperation = z.discriminatedUnion('kind', [
 ]);
 
 /** What is promised to the writes of a tenant; see `TENANTS`. */
-const promise = z.enum(['default', 'quorum', 'bounded']);
+const promise = z.enum(['default', 'quorum', 'bounded', 'replica']);
 
 /** What each tenant may use. */
 const quotas = z.strictObject({

@@ -1,24 +1,25 @@
 /**
- * Judges what is promised of the writes to one shard, each promise at the moment when it is kept or
- * broken.
+ * Checks the guarantees for the writes to one shard, each at the moment when it is kept or broken.
  *
- * 1. A write is acknowledged. With `ack: quorum`, a majority has it. With `maxUnreplicated`, nothing
- *    was the primary's alone for longer than that when the write was called.
- * 2. The members change. A member that has had a write must keep it. It is released when it ends,
- *    when it is declared dead, and when it leaves while a majority of those left has all that a
- *    quorum was promised.
- * 3. A new primary serves. Acknowledged writes that it lacks are lost, and that may be by a failover
- *    only; where the tenant was promised more, only if no member had to keep them; and no write may
- *    be older than the failover's receipt says. Once a failover is decided, no quorum takes anything
- *    from the primary before, even if that one cannot know that it was replaced.
+ * 1. A write is acknowledged. With `ack: quorum`, a majority has it. With `maxUnreplicated`, no write had
+ *    been unreplicated for longer than the limit when this one was sent.
+ * 2. The members change. A member that has had a write must keep it. It is released when its process ends,
+ *    or when it leaves while a majority of the rest has every quorum write. Being declared dead releases it
+ *    only after the failover wait, which also covers the old primary.
+ * 3. A new primary serves. Acknowledged writes that it lacks are lost. Only a failover may lose them, and
+ *    none older than its receipt says. If the tenant was promised more, no member may have had to keep them.
+ *    Once a failover is decided, no quorum accepts a write of the old primary.
+ * 4. The run ends. No more writes were lost than the receipts say: see `receipt-checker.ts`.
  */
 import {
   busyMs,
   GONE_AFTER_MS,
   heldMs,
   LEASE_TIMES,
+  replicaSet,
   type Epoch,
   type NodeId,
+  type Shard,
   type ShardId,
 } from '../../cluster/index.ts';
 import type { SimProcess } from '../process.ts';
@@ -41,6 +42,8 @@ export interface TrackedWrite extends KeyWrite {
 
 interface Loss {
   readonly atUs: number;
+  /** Of the first primary that served without it. */
+  readonly epoch: Epoch;
   /** Why it was not allowed; undefined: it was. */
   readonly fault: string | undefined;
 }
@@ -86,6 +89,8 @@ interface JudgedHandover extends Handover {
    * back since. One that is stopped does not come back.
    */
   readonly awaited: readonly Copy[];
+  /** The copies of members that were declared dead, still run, and are within the failover wait. */
+  readonly owing: readonly Copy[];
 }
 
 /** What the judge allows for: batches, the distance between two looks, and clocks that run slow. */
@@ -97,10 +102,14 @@ const TOLD_US = 1000 * (heldMs(LEASE_TIMES) + busyMs(LEASE_TIMES) + 400);
 
 export class ShardJudge {
   readonly streams = new ShardStreams();
+  /** Acknowledged writes that a primary has served without. */
+  readonly lost: TrackedWrite[] = [];
   readonly #shard: ShardId;
   readonly #nodes: NodesView;
   /** Primary, replicas, and those that were replicas and have not left yet. */
   #members: readonly NodeId[] = [];
+  #primary: NodeId | null = null;
+  #primaryLostAtUs = -Infinity;
   /** The most that each member has had. */
   readonly #had = new Map<SimProcess, Copy>();
   /** The same, each time that it was seen to be more. */
@@ -158,10 +167,11 @@ export class ShardJudge {
     throw new OracleViolation('no-loss', sentence);
   }
 
-  /** @param holders members and learners */
-  membersChanged(members: readonly NodeId[], holders: readonly NodeId[]): void {
+  membersChanged(shard: Shard): void {
     this.#lookAtMembers();
-    const leaving = this.#members.filter((id) => !members.includes(id) && holders.includes(id));
+    const members = replicaSet(shard);
+    const leaving = this.#members.filter((id) => shard.learners.includes(id));
+    this.#primary = shard.primary;
     this.#members = [...members, ...leaving];
     this.#lookAtMembers();
     for (const [process, copy] of this.#had) {
@@ -200,6 +210,7 @@ export class ShardJudge {
 
   declaredDead(node: NodeId): void {
     const deadSinceUs = this.#nodes.nowUs();
+    if (node === this.#primary) this.#primaryLostAtUs = deadSinceUs;
     for (const [process, copy] of this.#had) {
       if (copy.node !== node) continue;
       this.#had.delete(process);
@@ -226,18 +237,24 @@ export class ShardJudge {
       (copy) => copy.node !== oldPrimary && livesStill(copy),
     );
     const atUs = this.#nodes.nowUs();
-    const awaited = [...this.#awaited.values()].filter(
+    const survivors = [...this.#awaited.values()].filter(
+      (copy) => livesStill(copy) && !this.#nodes.isStopping(copy.process),
+    );
+    const isAwaited = ({ node }: Copy, sinceUs: number): boolean =>
+      atUs - sinceUs < AWAITED_US || !this.#nodes.isDown(node);
+    const awaited = survivors.filter((copy) => isAwaited(copy, copy.deadSinceUs));
+    // The failover wait starts with the loss of the primary, however long a replica has been away.
+    const owing = survivors.filter(
       (copy) =>
-        livesStill(copy) &&
-        !this.#nodes.isStopping(copy.process) &&
-        (atUs - copy.deadSinceUs < AWAITED_US || !this.#nodes.isDown(copy.node)),
+        this.#members.includes(copy.node) &&
+        isAwaited(copy, Math.max(copy.deadSinceUs, this.#primaryLostAtUs)),
     );
     const early = this.#seen.filter((seen) => seen.atUs < atUs - TOLD_US);
     const told = keepers.flatMap(
       ({ process, life }) =>
         early.findLast(({ copy }) => copy.process === process && copy.life === life)?.copy ?? [],
     );
-    this.#handovers.push({ ...handover, atUs, endedAtUs, keepers, told, awaited });
+    this.#handovers.push({ ...handover, atUs, endedAtUs, keepers, told, awaited, owing });
     if (kind !== 'failover') return;
     // Its stream parts from its successor's, even where that one has just died and nobody knows it yet.
     for (const [process, { node }] of this.#awaited) {
@@ -274,7 +291,8 @@ export class ShardJudge {
 
   #lose(write: TrackedWrite, place: Place, lead: Lead): void {
     const fault = this.#faultOf(write, place, lead);
-    write.loss = { atUs: this.#nodes.nowUs(), fault };
+    write.loss = { atUs: this.#nodes.nowUs(), epoch: lead.epoch, fault };
+    this.lost.push(write);
     // Whether others are lost only a read can tell.
     if (fault === undefined || place.kind !== 'own') return;
     throw new OracleViolation('no-loss', `${this.#nameOf(write)} is lost: ${fault}`);
@@ -286,7 +304,7 @@ export class ShardJudge {
     const led = `${process.name} leads shard ${this.#shard} without it since epoch ${epoch}`;
     const handover = this.#handovers.find((each) => each.epoch === epoch);
     if (handover === undefined) return `${led}, which nobody decided`;
-    const { kind, keepers, told, awaited } = handover;
+    const { kind, keepers, told, awaited, owing } = handover;
     if (kind === 'switch') return `${led}, by a planned switch`;
     const isEmpty = lead.extents.every(({ parts }) => parts.every((part) => part.epoch >= epoch));
     const living = isEmpty ? [...keepers, ...awaited].find((copy) => has(copy, place)) : undefined;
@@ -294,7 +312,14 @@ export class ShardJudge {
     if (promised === 'quorum' && this.#wasObeyed(place, handover)) {
       return `${led}, and a quorum took it from the primary before after that was decided`;
     }
-    const keeper = (promised === 'default' ? told : keepers).find((copy) => has(copy, place));
+    const owingReplicas = owing.filter(({ node }) => node !== handover.oldPrimary);
+    const obliged = {
+      default: told,
+      bounded: [...keepers, ...owingReplicas],
+      replica: [...keepers, ...owing],
+      quorum: [...keepers, ...owing],
+    }[promised];
+    const keeper = obliged.find((copy) => has(copy, place));
     const why =
       keeper === undefined
         ? this.#beyondReceipt(calledAtUs, place, handover, process)

@@ -43,6 +43,7 @@ const ACCOUNTS: Readonly<Record<Promised, Account>> = {
     promised: 'bounded',
     settings: { maxUnreplicated: { ms: BOUND_MS } },
   },
+  replica: { name: 'replica', number: 3, promised: 'replica', settings: { ack: 'replica' } },
 };
 
 /** By client. */

@@ -58,6 +58,7 @@ import { probes } from './probes.ts';
 import type { JobClient } from './job-client.ts';
 import { JobStream } from './job-stream.ts';
 import { Queue } from './queue.ts';
+import { checkReceipts } from './receipt-checker.ts';
 import { conversationsOf } from './replies/conversation.ts';
 import { withoutPeer } from './without-peer.ts';
 import { trackedKeysOf } from './tracked-keys.ts';
@@ -295,6 +296,7 @@ export class ClusterSubject implements Subject {
     this.#checkHistories();
     this.#workloads.finalChecks();
     const peer = this.#lastLeader;
+    if (peer !== undefined) checkReceipts(peer, this.#ledger);
     const words = peer && this.#convergence.difference(peer, this.#supervisor.core);
     if (words !== undefined) throw new OracleViolation('equal-copies', words);
   }

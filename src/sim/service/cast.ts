@@ -56,7 +56,8 @@ export function castOf(service: ServiceFile): Cast {
   const taken = new Set(Object.keys(service.tenants));
   for (const tenant of watchedTenants(service)) {
     const settings = { policy: 'noeviction' as const, ...promiseOf(service, tenant) };
-    const promised = settings.ack === 'quorum' ? 'quorum' : 'default';
+    const promised =
+      settings.ack === undefined || settings.ack === 'primary' ? 'default' : settings.ack;
     const name = takeName(`watch-${tenant}`, taken);
     watched.set({ name, number: nextNumber(), promised, settings }, tenant);
   }

@@ -95,7 +95,7 @@ spec:
             description: Run `cachectl status` for the amount, the start time and the remedy.
 
         - alert: CachectlWritesAtRisk
-          expr: max(increase(cachectl_writes_at_risk_total[10m])) > 0 or max(increase(cachectl_shards_emptied_total[10m])) > 0
+          expr: max(increase(cachectl_writes_at_risk_total[10m])) > 0 or max(increase(cachectl_uncounted_failovers_total[10m])) > 0 or max(increase(cachectl_shards_emptied_total[10m])) > 0
           labels: { severity: ticket }
           annotations:
             summary: Failovers may have lost acknowledged writes.

@@ -285,9 +285,14 @@ export function planReport(plan: Plan): Report {
   };
 }
 
-/** Without a report of the old primary, the keys of an emptied shard were not counted. */
-const writesAtRisk = ({ isEmpty, writesAtRisk: count }: ReceiptView): string | number =>
-  isEmpty === true && count === 0 ? 'all' : count;
+function writesAtRisk({
+  isEmpty,
+  writesAtRisk: bound,
+  writesEstimated,
+}: ReceiptView): string | number {
+  if (isEmpty === true) return 'all';
+  return bound ?? (writesEstimated === undefined ? 'unknown' : `unknown (~${writesEstimated})`);
+}
 
 function timeAtRisk({ isEmpty, msAtRisk }: ReceiptView): string | undefined {
   if (isEmpty === true) return 'all';
@@ -314,10 +319,16 @@ export function receiptReport(receipts: readonly ReceiptView[]): Report {
         { title: 'offset after', align: right, wide: true },
       ],
       rows: receipts.map((receipt) => [
-        ...[receipt.epoch, receipt.shard, receipt.kind],
+        ...[
+          receipt.epoch,
+          receipt.shard,
+          receipt.isUnproven ? 'failover (unproven)' : receipt.kind,
+        ],
         ...[receipt.oldPrimaryName ?? undefined, receipt.newPrimaryName ?? undefined],
         ...[when(receipt.atMs), writesAtRisk(receipt)],
-        receipt.bytesAtRisk === 0 ? undefined : roughSize(receipt.bytesAtRisk),
+        receipt.bytesAtRisk === null || receipt.bytesAtRisk === 0
+          ? undefined
+          : roughSize(receipt.bytesAtRisk),
         timeAtRisk(receipt),
         ...[receipt.offsetOld, receipt.offsetNew],
       ]),

@@ -3,7 +3,7 @@
  * of one kind that come together are one line, and a failover is told by its receipts.
  */
 import { plural } from '../../../cluster/few.ts';
-import { roughSize, roughTime } from '../admin/admin-views.ts';
+import { lossOfReceipts, mayHaveLost } from '../../../meta/admin/receipt-words.ts';
 import { clock } from '../../../runtime/node/clock.ts';
 import type { Sight } from './admin-line.ts';
 
@@ -77,14 +77,9 @@ export class Story {
       const hurt = this.#hurtAtMs.get(name);
       const since =
         hurt === undefined ? '' : ` ${inSeconds(atMs - hurt.atMs)} after it ${hurt.how}`;
-      const writes = group.reduce((sum, { writesAtRisk }) => sum + writesAtRisk, 0);
-      const bytes = group.reduce((sum, { bytesAtRisk }) => sum + bytesAtRisk, 0);
-      const longestMs = Math.max(...group.map(({ msAtRisk }) => msAtRisk ?? 0));
-      const age = writes === 0 ? '' : `, of ${roughTime(longestMs)}`;
-      const risk =
-        writes === 0
-          ? 'no write known to be at risk'
-          : `at most ${plural(writes, 'write')} (${roughSize(bytes)}${age}) at risk`;
+      const risk = group.some(mayHaveLost)
+        ? `at risk: ${lossOfReceipts(group)}`
+        : 'no write was lost';
       this.tell(`${plural(group.length, 'shard')} of ${name} failed over${since}; ${risk}`, atMs);
     }
   }

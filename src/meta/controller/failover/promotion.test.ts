@@ -99,7 +99,12 @@ class Failover {
     const copies = replicas.filter((node) => !learners.includes(node));
     const records: KeyChange[] = [
       put(METADATA_KEYS.epoch, 5),
-      put(METADATA_KEYS.settings, { id: 'c', shardCount: shards, replicas: 3, createdAtMs: 0 }),
+      put(METADATA_KEYS.settings, {
+        id: 'c',
+        shardCount: shards,
+        replicas: copies.length,
+        createdAtMs: 0,
+      }),
       put(METADATA_KEYS.tenant('shop'), tenantSchema.parse({ ...TENANT, ack })),
       ...[dead, ...replicas].map((node) => put(METADATA_KEYS.node(node), recordOf(node))),
       ...slots.map((range, id) =>
@@ -407,7 +412,7 @@ describe('a promotion', () => {
     expect(promoted(failover.step(200))).toEqual([replicas[needed - 1]]);
   });
 
-  test('does not wait for a replica that is dead', () => {
+  test('waits for a dead replica that may have acknowledged writes, but not for ever', () => {
     const failover = new Failover({ ack: 'replica' });
     failover.step();
     failover.report(replicas[0], [{ epoch: 3, offset: 1 }]);
@@ -421,7 +426,10 @@ describe('a promotion', () => {
         modRevision: asRevision(2),
       },
     ]);
-    expect(promoted(failover.step(200))).toEqual([replicas[1]]);
+    expect(promoted(failover.step(GONE_AFTER_MS - 201))).toEqual([]);
+    const step = failover.step(1);
+    expect(promoted(step)).toEqual([replicas[1]]);
+    expect(step.commit?.events[0].words).toContain('may lack writes that replicas acknowledged');
   });
 
   test('never takes a copy that is not whole, be it a learner’s or a replica’s', () => {

@@ -1,21 +1,19 @@
 /**
  * Failover: gives the shards of dead primaries to their best replicas.
  *
- * Seal: all that hold such a shard are asked to take nothing more of an earlier epoch, and to say
- * how far they are; from then on that is final. Choose: for each shard the whole copy that is
- * furthest, by (epoch, offset), of a replica or of a learner that is as good (candidates.ts). Commit: all
- * shards in one new epoch, with a receipt each; thousands of them in several. A map that has changed meanwhile, or a node that has
- * come back, is a conflict, and all is looked at anew.
+ * 1. Fence (`seal` in the protocol). Each holder of such a shard stops accepting frames of earlier epochs,
+ *    and reports its position, which is then final.
+ * 2. Choose the complete copy with the highest (epoch, offset), among the candidates of `candidates.ts`.
+ * 3. Commit all shards in one new epoch, with a receipt each. If the map has changed or a node has returned
+ *    meanwhile, the commit fails and the decision is made again.
  *
- * A shard is not decided until enough replicas have answered to have every write that a tenant was
- * promised; those that are dead do not count. Nor while one that lives owes its answer, and had more by its
- * last heartbeat than any that has answered: it is late, and the others may have been away for long. One that
- * has sent this leader no heartbeat since it came back, or for seconds, may have more, too. So may one whose
- * copy is being made anew.
+ * A shard is not decided:
+ * - while a live node has not answered, and may be ahead of those that have;
+ * - while its reachable copies are not proven to have every acknowledged write (`proof.ts`), or there are
+ *   none, and a dead node may still have them. This lasts for the failover wait at most, counted only
+ *   while some node is up. The shard then gets its best copy or restarts empty, and the receipt says so.
  *
- * A shard of which no copy is left that lives begins empty, after a while in which any node that had one may
- * come back with its memory. That while begins when any node lives, and whoever has come back is asked first.
- * A shard without a primary was that of a node which has come back without it.
+ * A shard without a primary belonged to a node that has restarted or was removed.
  */
 import {
   busyMs,
@@ -23,7 +21,6 @@ import {
   GONE_AFTER_MS,
   asEpoch,
   METADATA_KEYS,
-  type Ack,
   type Epoch,
   type LeaseTimes,
   type NodeId,
@@ -33,7 +30,7 @@ import {
   type ShardId,
 } from '../../../cluster/index.ts';
 import { invariant } from '../../../runtime/index.ts';
-import { type ClusterState, type Fleet, keepTime } from '../../fleet/index.ts';
+import { type Fleet, keepTime } from '../../fleet/index.ts';
 import { emptyStart, receiptOf, RECEIPTS_PER_COMMIT, type Promotion } from './receipt.ts';
 import {
   Change,
@@ -45,20 +42,25 @@ import {
 } from '../../change/index.ts';
 import { candidatesFor } from './candidates.ts';
 import { EmptiestNodes } from './emptiest-nodes.ts';
+import { failoverWaitMs, Proofs } from './proof.ts';
 import type { Candidate, ControllerRules } from '../../rules.ts';
 
-/** Who has not answered by then is not waited for, where nothing promised depends on it. */
+/** After this, a decision no longer waits for answers that no guarantee depends on. */
 const ANSWER_US = 150_000;
 const REPEAT_SEAL_US = 500_000;
-/** A shard without a copy that lives begins empty after this. */
+/** How long a live node has to answer, and the least that a shard waits before it restarts empty. */
 const LOST_US = GONE_AFTER_MS * 1000;
 
-/** What is known of a shard that is to have another primary. */
+/** What is known of a shard that needs a new primary. */
 interface Asked {
   readonly shard: Shard;
   readonly candidates: readonly NodeId[];
-  /** Of those that have answered. */
+  /** The positions of the candidates that have answered. */
   readonly positions: ReadonlyMap<NodeId, Candidate>;
+  /** Whether they include every write that replicas have acknowledged. */
+  readonly isProven: boolean;
+  /** Whether a dead node may still return with its copy, within the failover wait. */
+  readonly isWaiting: boolean;
 }
 
 interface Seal {
@@ -135,31 +137,36 @@ export class PromotionLoop implements ControllerLoop {
     };
   }
 
-  /** Until time is up, all or none: those that died together are promoted together. */
+  /** Until `ANSWER_US` has passed, all or none: shards that failed together are promoted together. */
   #choose(fleet: Fleet, lost: readonly Shard[], seal: Seal, nowUs: number): Promotion[] {
     const isOver = isTimeUp(seal, nowUs);
-    const ack = strongestAck(fleet.state);
+    const proofs = new Proofs(fleet, this.#rules);
+    const waitUs = this.#rules.failoverWaitMs(failoverWaitMs(fleet.state)) * 1000;
     const promotions: Promotion[] = [];
     const emptiest = new EmptiestNodes(fleet);
     for (const shard of lost) {
       const candidates = candidatesFor(shard, fleet, this.#rules);
-      const asked = { shard, candidates, positions: positionsOf(fleet, shard, candidates, seal) };
+      const positions = positionsOf(fleet, shard, candidates, seal);
+      const isProven = proofs.isProven(shard, (node) => positions.get(node));
+      const isInWait = nowUs - (this.#lostSinceUs.get(shard.id) ?? nowUs) < waitUs;
+      const isWaiting = isInWait && proofs.survivors(shard).length > 0;
+      const asked = { shard, candidates, positions, isProven, isWaiting };
+      const owesProof = (node: NodeId): boolean => !fleet.isDown(node) && !positions.has(node);
+      const mayPromote = isProven || !(isWaiting || proofs.acknowledgers(shard).some(owesProof));
       const found =
-        this.#bestOf(fleet, asked, seal, ack, nowUs) ?? this.#empty(fleet, emptiest, asked, nowUs);
+        (mayPromote ? this.#bestOf(fleet, asked, seal, nowUs) : undefined) ??
+        this.#empty(fleet, emptiest, asked, nowUs);
       if (found !== undefined) promotions.push(found);
       else if (!isOver && candidates.some((node) => fleet.isLive(node))) return [];
     }
     return promotions;
   }
 
-  /** Undefined: not yet, or nobody. */
-  #bestOf(fleet: Fleet, asked: Asked, seal: Seal, ack: Ack, nowUs: number): Promotion | undefined {
-    const { shard, candidates, positions } = asked;
-    const hasAnswered = (node: NodeId): boolean => positions.has(node);
-    const isHeard = isTimeUp(seal, nowUs)
-      ? this.#isEnough(fleet, shard, candidates, ack, hasAnswered)
-      : candidates.every((node) => !fleet.isLive(node) || hasAnswered(node));
-    if (!isHeard) return undefined;
+  /** Undefined: not yet, or there is no complete copy. */
+  #bestOf(fleet: Fleet, asked: Asked, seal: Seal, nowUs: number): Promotion | undefined {
+    const { shard, candidates, positions, isProven } = asked;
+    const isLate = (node: NodeId): boolean => fleet.isLive(node) && !positions.has(node);
+    if (!isTimeUp(seal, nowUs) && candidates.some(isLate)) return undefined;
     let best: { node: NodeId; candidate: Candidate } | undefined;
     for (const [node, candidate] of positions) {
       if (!this.#rules.isWhole(candidate)) continue;
@@ -170,14 +177,22 @@ export class PromotionLoop implements ControllerLoop {
     if (best === undefined || this.#isOutdone(fleet, asked, best.candidate, nowUs))
       return undefined;
     const { epoch, offset, lagMs } = best.candidate;
-    // It said so some time after it was asked.
+    // The answer is at most this old.
     const sinceMs = Math.ceil((nowUs - seal.askedAtUs) / 1000);
-    return { shard, to: best.node, epoch, offset, lagMs: lagMs + sinceMs, isEmpty: false };
+    return {
+      shard,
+      to: best.node,
+      epoch,
+      offset,
+      lagMs: lagMs + sinceMs,
+      isEmpty: false,
+      isProven,
+    };
   }
 
   /**
-   * Whether a node that is to answer yet had a better copy by its last heartbeat, or may have: it has sent
-   * none for long, or its copy is being made anew, and a heartbeat does not tell how far the one before was.
+   * Whether a node that has not answered may have a better copy: its last heartbeat said so, or is too old
+   * to tell, or was sent during a full sync, which hides the position of the copy that it replaces.
    */
   #isOutdone(fleet: Fleet, asked: Asked, best: Candidate, nowUs: number): boolean {
     const toldMs = heldMs(this.#times) + busyMs(this.#times);
@@ -189,34 +204,10 @@ export class PromotionLoop implements ControllerLoop {
     });
   }
 
-  /** Whether it lives, by the store, and has not said how far its copy is, though it may still do so. */
+  /** Whether the node was not declared dead, has not answered, and still has time to. */
   #owesAnswer(fleet: Fleet, { positions }: Asked, node: NodeId, nowUs: number): boolean {
     const sinceUs = this.#livingSinceUs.get(node) ?? nowUs;
     return !fleet.isDown(node) && !positions.has(node) && nowUs < sinceUs + LOST_US;
-  }
-
-  /**
-   * Whether those that have answered have every write that must be kept, where the dead do not
-   * count. Of those that leave each is needed.
-   */
-  #isEnough(
-    fleet: Fleet,
-    shard: Shard,
-    candidates: readonly NodeId[],
-    ack: Ack,
-    hasAnswered: (node: NodeId) => boolean,
-  ): boolean {
-    if (ack === 'primary') return true;
-    const isCounted = (node: NodeId): boolean => !fleet.isDown(node);
-    const replicas = shard.replicas.filter(isCounted);
-    const copies = (fleet.state.settings?.replicas ?? 0) + 1;
-    const needed = this.#rules.reportsNeeded({ ...shard, replicas }, ack, copies);
-    return (
-      replicas.filter(hasAnswered).length >= needed &&
-      shard.learners.every(
-        (node) => !candidates.includes(node) || !isCounted(node) || hasAnswered(node),
-      )
-    );
   }
 
   #empty(
@@ -228,7 +219,8 @@ export class PromotionLoop implements ControllerLoop {
     const { shard, candidates } = asked;
     const mayHaveIt = (node: NodeId): boolean =>
       fleet.mayComeBack(node) || this.#owesAnswer(fleet, asked, node, nowUs);
-    if (candidates.some(mayHaveIt)) return undefined;
+    const hasCopy = [...asked.positions.values()].some((it) => this.#rules.isWhole(it));
+    if (hasCopy || asked.isWaiting || candidates.some(mayHaveIt)) return undefined;
     // The primary may have saved the shard. A live replica would keep it from registering.
     const isSaved = shard.primary !== null && fleet.state.stops.has(shard.primary);
     if (isSaved && candidates.every((node) => fleet.isDown(node))) return undefined;
@@ -260,21 +252,30 @@ export class PromotionLoop implements ControllerLoop {
       })),
     );
     for (const promotion of promotions) {
-      const { shard, to, isEmpty } = promotion;
+      const { shard, to } = promotion;
       const { id, primary, replicas } = shard;
       // Those that are dead, and were not asked, may be coming back at the same time.
       const nodes = [...(primary === null ? [] : [primary]), to, ...replicas];
       change.restsOn(...nodes.map((node) => METADATA_KEYS.node(node)));
-      const receipt = receiptOf(fleet, promotion, { epoch, atMs: wallMs }, this.#times);
+      const receipt = receiptOf(
+        { fleet, rules: this.#rules, times: this.#times, wallMs },
+        promotion,
+        epoch,
+      );
       change.put(METADATA_KEYS.receipt(epoch, id), receipt);
       change.event({
         operation: 'shard.failover',
         subject: `shard ${id}`,
-        words: `from ${fleet.nameOf(primary)} to ${fleet.nameOf(to)}${isEmpty ? ', which starts empty' : ''}`,
+        words: `from ${fleet.nameOf(primary)} to ${fleet.nameOf(to)}${caveatOf(promotion)}`,
       });
     }
     return change;
   }
+}
+
+function caveatOf({ isEmpty, isProven }: Promotion): string {
+  if (isEmpty) return ', which starts empty';
+  return isProven ? '' : ', which may lack writes that replicas acknowledged';
 }
 
 function isLost(fleet: Fleet, { primary }: Shard): boolean {
@@ -335,18 +336,4 @@ function positionsOf(
     if (position !== undefined) found.set(node, position);
   }
   return found;
-}
-
-/**
- * What a promotion has to keep. Where a tenant bounds what is not replicated, the bound counts from
- * the replica that is furthest: so each that lives must have been heard, as with `replica`.
- */
-function strongestAck({ tenants }: ClusterState): Ack {
-  let strongest: Ack = 'primary';
-  for (const { ack, maxUnreplicated } of tenants.values()) {
-    const isBounded = maxUnreplicated.ms !== undefined || maxUnreplicated.bytes !== undefined;
-    if (ack === 'replica' || isBounded) return 'replica';
-    if (ack === 'quorum') strongest = ack;
-  }
-  return strongest;
 }

@@ -1,14 +1,16 @@
 /**
- * What a failover may have cost, by what the old primary and the new one had said last. Pure.
+ * The receipt of a failover, from the last reports of the old and the new primary. Pure.
  *
- * How many writes and bytes are at risk is an estimate: what the old primary acknowledged after its last
- * heartbeat nobody has counted. For how long it may have done so is a bound.
+ * `msAtRisk` is a bound. The counts are only estimates, because the old primary can have acknowledged any
+ * number of writes after its last heartbeat. `receipt-bounds.ts` adds their bound if it returns.
  */
 import {
   asEpoch,
   grantedMs,
+  hasFeature,
   heldMs,
   LAG_UNKNOWN_MS,
+  type DeposedReport,
   type Epoch,
   type LeaseTimes,
   type NodeId,
@@ -17,6 +19,7 @@ import {
   type ShardReport,
 } from '../../../cluster/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
+import type { ControllerRules } from '../../rules.ts';
 
 /** A node that becomes the primary of a shard. */
 export interface Promotion {
@@ -29,6 +32,15 @@ export interface Promotion {
   readonly lagMs: number;
   /** It has nothing, and no other has more. */
   readonly isEmpty: boolean;
+  /** It has every write that replicas have acknowledged. */
+  readonly isProven: boolean;
+}
+
+export interface ReceiptContext {
+  readonly fleet: Fleet;
+  readonly rules: ControllerRules;
+  readonly times: LeaseTimes;
+  readonly wallMs: number;
 }
 
 /** Receipts in one commit: with its shard, each takes about a kilobyte of the megabytes allowed. */
@@ -36,17 +48,24 @@ export const RECEIPTS_PER_COMMIT = 2000;
 
 /** A node takes a shard of which no copy is left. */
 export function emptyStart(shard: Shard, to: NodeId): Promotion {
-  return { shard, to, epoch: asEpoch(0), offset: 0, lagMs: LAG_UNKNOWN_MS, isEmpty: true };
+  return {
+    shard,
+    to,
+    epoch: asEpoch(0),
+    offset: 0,
+    lagMs: LAG_UNKNOWN_MS,
+    isEmpty: true,
+    isProven: false,
+  };
 }
 
-/** @param times after a lease the old primary acknowledged nothing more */
+/** @param epoch the map epoch that the promotion starts */
 export function receiptOf(
-  fleet: Fleet,
+  { fleet, rules, times, wallMs: atMs }: ReceiptContext,
   promotion: Promotion,
-  { epoch, atMs }: { readonly epoch: Epoch; readonly atMs: number },
-  times: LeaseTimes,
+  epoch: Epoch,
 ): Receipt {
-  const { shard, to, offset, isEmpty } = promotion;
+  const { shard, to, offset, isEmpty, isProven } = promotion;
   const { primary } = shard;
   const report = primary === null ? undefined : lastWordsOf(fleet, primary, shard);
   const heardAgoMs = primary === null ? 0 : fleet.heardAgoMs(primary);
@@ -62,7 +81,7 @@ export function receiptOf(
     { heardAgoMs: heardAgoMs ?? 0, endedAgoMs },
     times,
   );
-  return {
+  const receipt: Receipt = {
     epoch,
     shard: shard.id,
     kind: 'failover',
@@ -75,6 +94,23 @@ export function receiptOf(
     msAtRisk,
     ...(isEmpty ? { isEmpty } : {}),
   };
+  if (isEmpty || !hasFeature(fleet.state.featureVersion, 'countedReceipts')) return receipt;
+  const completed = {
+    ...receipt,
+    ...(isProven ? {} : { isUnproven: true as const }),
+    ...(promotion.epoch === shard.epoch ? { oldEpoch: shard.epoch } : {}),
+  };
+  return withBound(completed, rules, undefined) ?? completed;
+}
+
+/** The receipt with the bound of its loss. Undefined: the report, if there is one, gives none. */
+export function withBound(
+  receipt: Receipt,
+  rules: ControllerRules,
+  report: DeposedReport | undefined,
+): Receipt | undefined {
+  const bound = rules.lossBound(receipt, report);
+  return bound && { ...receipt, offsetOld: receipt.offsetNew + bound.bytes, bound };
 }
 
 /** The old primary's last word on the shard, of its present epoch. */

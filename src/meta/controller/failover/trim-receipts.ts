@@ -16,9 +16,9 @@ export class TrimLoop implements ControllerLoop {
   readonly name = 'trim';
 
   step({ state }: Fleet, { wallMs }: LoopTime): LoopStep {
-    if (state.receiptKeys.size <= RECEIPTS_MAX) return NO_STEP;
+    if (state.receipts.keys.size <= RECEIPTS_MAX) return NO_STEP;
     const change = new Change(state, wallMs);
-    for (const key of [...state.receiptKeys].sort().slice(0, DROPPED)) change.delete(key);
+    for (const key of [...state.receipts.keys].sort().slice(0, DROPPED)) change.delete(key);
     return { commit: change };
   }
 }

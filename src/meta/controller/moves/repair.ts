@@ -3,8 +3,8 @@
  * those of nodes that are drained; copies that are too many. A shard that is being moved is left
  * until it is done.
  *
- * A node that died is waited for, since it may come back with its memory; while the shards of a
- * failover have one copy less. So nothing is copied because a process was started anew.
+ * A node that has died is awaited for a while, and keeps its place in the plan: only the moves that involve it
+ * wait. So a restart copies nothing to other nodes, and one dead node delays no unrelated repair.
  */
 import {
   ROOM_AFTER_MS,
@@ -14,6 +14,7 @@ import {
   takesShards,
   type NodeId,
   type PlannedMove,
+  type Shard,
   type ShardId,
   type ShardMap,
 } from '../../../cluster/index.ts';
@@ -53,10 +54,10 @@ export class RepairLoop implements ControllerLoop {
     this.#shortages.look(fleet, nowUs);
     const short = this.#shortages.lasting(nowUs);
     const { unreached } = fleet;
-    const seen = [revision, ...unreached].join(' ');
+    const awaited = awaitedNodes(fleet);
+    const seen = [revision, ...unreached, '/', ...awaited].join(' ');
     if (seen === this.#seen && short.length === 0) return NO_STEP;
-    const waitUntilUs = Math.max(this.#notBeforeUs, waitsUntilUs(fleet));
-    if (nowUs < waitUntilUs) return { wakeAtUs: waitUntilUs };
+    if (nowUs < this.#notBeforeUs) return { wakeAtUs: this.#notBeforeUs };
     const copies = settings.replicas + 1;
     if (short.length === 0 && isWhole(state, copies)) return this.#rest(seen);
 
@@ -65,14 +66,18 @@ export class RepairLoop implements ControllerLoop {
     const memory = new FreeMemory(fleet, wallMs, short);
     const { moves } = planMoves({
       map: without(mapAfter(map, openMoves), short),
-      nodes: [...state.nodes.values()].map((node) =>
-        memory.isShort(node.id) ? { ...node, weight: node.weight * SHORT_WEIGHT } : node,
-      ),
+      nodes: [...state.nodes.values()].map((node) => ({
+        ...node,
+        state: awaited.has(node.id) && !node.isDraining ? 'up' : node.state,
+        weight: memory.isShort(node.id) ? node.weight * SHORT_WEIGHT : node.weight,
+      })),
       replicas: settings.replicas,
       unreached,
       scope: 'repair',
     });
-    const wanted = replacing(moves, short, map, copies).filter(({ shard }) => !busy.has(shard));
+    const wanted = replacing(moves, short, map, copies).filter(
+      (move) => !busy.has(move.shard) && !involves(move, map.shards[move.shard], awaited),
+    );
     const begun = wanted
       .flatMap((move) => (memory.take(move) ? move : (memory.elsewhere(move) ?? [])))
       .slice(0, MOVES_MAX);
@@ -96,9 +101,15 @@ export class RepairLoop implements ControllerLoop {
   }
 }
 
-/** Until when any node that has died is waited for. */
-function waitsUntilUs({ members }: Fleet): number {
-  return Math.max(0, ...Array.from(members.values(), ({ awaitedUntilUs = 0 }) => awaitedUntilUs));
+/** Dead nodes that are not given up yet. */
+function awaitedNodes(fleet: Fleet): ReadonlySet<NodeId> {
+  return new Set([...fleet.members.keys()].filter((id) => fleet.isDown(id) && !fleet.isGone(id)));
+}
+
+/** Whether the move needs one of the nodes, or drops a copy in the belief that theirs is there. */
+function involves({ from, to }: PlannedMove, shard: Shard, nodes: ReadonlySet<NodeId>): boolean {
+  const needed = to === null ? replicaSet(shard) : [shard.primary, from, to];
+  return needed.some((node) => node !== null && nodes.has(node));
 }
 
 /** The map as it would be without copies for which there is no room. */

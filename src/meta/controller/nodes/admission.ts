@@ -20,7 +20,6 @@ import {
   hasFeature,
   plural,
   nodeIdOfName,
-  type LeaseTimes,
   type NodeFacts,
   type NodeId,
   type NodeRecord,
@@ -29,27 +28,29 @@ import {
   type ShardChange,
 } from '../../../cluster/index.ts';
 import type { ClusterState, Fleet } from '../../fleet/index.ts';
-import { candidatesFor, emptyStart, receiptOf, RECEIPTS_PER_COMMIT } from '../failover/index.ts';
+import {
+  candidatesFor,
+  emptyStart,
+  Proofs,
+  receiptOf,
+  RECEIPTS_PER_COMMIT,
+  type ReceiptContext,
+} from '../failover/index.ts';
 import type { Change } from '../../change/index.ts';
-import type { ControllerRules } from '../../rules.ts';
 
-export interface AdmissionView {
-  readonly fleet: Fleet;
-  readonly rules: ControllerRules;
-  readonly times: LeaseTimes;
-  readonly wallMs: number;
-}
+export type AdmissionView = ReceiptContext;
 
 /**
  * @param change gets what is to be written; nothing where the node is registered as it is
  * @returns why it is refused
  */
 export function admit(
-  { fleet, rules, times, wallMs }: AdmissionView,
+  view: AdmissionView,
   facts: NodeFacts,
   change: Change,
   saved?: SavedShards,
 ): CachectlError | undefined {
+  const { fleet, rules, wallMs } = view;
   const { state } = fleet;
   const { id, name, bootId } = facts;
   if (id !== nodeIdOfName(name)) {
@@ -80,20 +81,21 @@ export function admit(
   const lost = state.map.shards.filter(({ primary }) => primary === id);
   const hasCopy = (shard: Shard, isWith: (node: NodeId) => boolean): boolean =>
     candidatesFor(shard, fleet, rules).some(isWith);
-  // One that is silent and not declared dead among them.
-  const waiting = lost.find((shard) => hasCopy(shard, (node) => !fleet.isDown(node)));
+  // A shard in its failover wait does not keep the node out: it goes on waiting without a primary.
+  const proofs = new Proofs(fleet, rules);
+  const waiting = lost.find((shard) => proofs.canFailOverNow(shard));
   // Until it is replaced, the shards of a node that is not fenced do not fail over.
   if (waiting === undefined || !isFenced) {
-    const mayHaveIt = (node: NodeId): boolean => !fleet.isDown(node) || fleet.mayComeBack(node);
+    const mayHaveIt = (node: NodeId): boolean => !fleet.isDown(node) || fleet.mayHaveSurvived(node);
     const unreplicated = lost.filter((shard) => !hasCopy(shard, (node) => !fleet.isDown(node)));
     const resumed = new Set(resumable(state, unreplicated, saved));
     const awaiting = new Set(lost.filter((it) => !resumed.has(it) && hasCopy(it, mayHaveIt)));
     replace(change, state, record, facts, { awaiting, resumed });
     const emptied = lost.filter((shard) => !resumed.has(shard) && !awaiting.has(shard));
-    const at = { epoch: asEpoch(state.map.epoch + 1), atMs: wallMs };
+    const epoch = asEpoch(state.map.epoch + 1);
     for (const shard of emptied.slice(0, RECEIPTS_PER_COMMIT)) {
-      const receipt = receiptOf(fleet, emptyStart(shard, id), at, times);
-      change.put(METADATA_KEYS.receipt(at.epoch, shard.id), receipt);
+      const receipt = receiptOf(view, emptyStart(shard, id), epoch);
+      change.put(METADATA_KEYS.receipt(epoch, shard.id), receipt);
     }
     return undefined;
   }
@@ -216,6 +218,9 @@ function write(
   // Whoever has been declared dead, and does not count, may be coming back at the same time.
   change.restsOn(...renewed.flatMap(({ replicas }) => replicas.map(METADATA_KEYS.node)));
   change.put(key, record);
+  if (before?.state === 'down' && hasFeature(state.featureVersion, 'failoverSettings')) {
+    change.put(METADATA_KEYS.failback(record.id), {});
+  }
   // Witnesses refuse a process that was declared dead until it has a newer map.
   const isFenceLifted = isResumed && state.witnesses.current.version > 0;
   if (changes.length + renewed.length > 0 || isFenceLifted) {

@@ -45,6 +45,7 @@ export class DeathLoop implements ControllerLoop {
         for (const one of [key, departure, METADATA_KEYS.epoch]) change.restsOn(one);
         change.delete(key);
         change.delete(departure);
+        change.delete(METADATA_KEYS.failback(record.id));
         change.event({ operation: 'node.remove', subject, words: 'it left permanently' });
         continue;
       }

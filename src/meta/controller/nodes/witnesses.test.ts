@@ -43,7 +43,12 @@ test('witnesses cover all zones, and a choice is not changed by choosing again',
       const earlier = chooseWitnesses(nodes.slice(0, count), NO_WITNESSES);
       const members = chooseWitnesses(nodes, { version: 1, members: earlier });
       const chosen = nodes.filter(({ bootId }) => bootsOf(members).has(bootId));
-      expect(chosen).toHaveLength(Math.min(nodes.length, WITNESSES_MAX));
+      const machinesOf = (some: NodeRecord[]) => new Set(some.map(({ machine }) => machine)).size;
+      const isTolerant = machinesOf(nodes) >= 4;
+      const eligible = isTolerant ? machinesOf(nodes) : nodes.length;
+      expect(chosen).toHaveLength(Math.min(eligible, WITNESSES_MAX));
+      // So the loss of a machine is the loss of one witness.
+      expect(isTolerant && machinesOf(chosen) < chosen.length).toBe(false);
       expect(new Set(chosen.map(({ zone }) => zone))).toEqual(
         new Set(nodes.map(({ zone }) => zone)),
       );

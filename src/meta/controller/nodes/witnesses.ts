@@ -8,6 +8,7 @@ import {
   hasFeature,
   isProxy,
   METADATA_KEYS,
+  TOLERANT_FROM,
   WITNESSES_MAX,
   type NodeDetailsCall,
   type NodeId,
@@ -113,7 +114,12 @@ export class WitnessLoop implements ControllerLoop {
 const isMember = ({ members }: WitnessSet, bootId: string): boolean =>
   members.some((member) => member.bootId === bootId);
 
-/** Takes from each zone in turn, and from each machine of a zone. Present members are preferred. */
+/**
+ * Takes from each zone in turn, and from each machine of a zone. Present members are preferred.
+ *
+ * Nodes can do without one witness, so each machine has only one if there are enough machines for that
+ * tolerance. With fewer machines all processes are used, which tolerates the loss of one process.
+ */
 export function chooseWitnesses(
   nodes: readonly NodeRecord[],
   current: WitnessSet,
@@ -123,7 +129,9 @@ export function chooseWitnesses(
     (one, other) => isNew(one) - isNew(other) || (one.id < other.id ? -1 : 1),
   );
   const byMachine = interleave(preferred, ({ machine }) => machine);
-  return interleave(byMachine, ({ zone }) => zone)
+  const machines = new Set(nodes.map(({ machine }) => machine)).size;
+  const eligible = machines >= TOLERANT_FROM ? byMachine.slice(0, machines) : byMachine;
+  return interleave(eligible, ({ zone }) => zone)
     .slice(0, WITNESSES_MAX)
     .map(({ id, bootId }) => ({ id, bootId }));
 }

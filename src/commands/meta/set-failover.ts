@@ -1,0 +1,56 @@
+import { Flags } from '@oclif/core';
+import { duration } from '../../cluster/setting-kinds.ts';
+import { FAILOVER_WAIT_RANGE_MS } from '../../cluster/timing.ts';
+import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
+import { failoverText } from '../frame/admin/failover-text.ts';
+import { badValue } from '../frame/input/kinds.ts';
+
+const waitFlag = Flags.custom<number | 'forever'>({
+  helpValue: '<duration>|forever',
+  parse: (text) => {
+    const kind = duration(FAILOVER_WAIT_RANGE_MS);
+    const value = text.toLowerCase() === 'forever' ? 'forever' : kind.parse(text);
+    if (value === undefined) throw badValue('--wait', text, `${kind.form}, or forever`);
+    return Promise.resolve(value);
+  },
+});
+
+export default class MetaSetFailover extends AdminCommand {
+  static override summary = 'Set how long a failover waits, and whether shards fail back.';
+  static override description =
+    'A shard waits if it has no reachable copy, or if only unreachable nodes may have writes that ' +
+    'were acknowledged with --ack replica or quorum. It serves no tenant meanwhile. A change also ' +
+    'applies to shards that are already waiting. `cachectl status` shows both settings.';
+  static override examples = [
+    '<%= config.bin %> meta set-failover --wait 5m',
+    '<%= config.bin %> meta set-failover --wait forever',
+    '<%= config.bin %> meta set-failover --failback off',
+  ];
+  static override flags = {
+    wait: waitFlag({
+      summary: 'From 10s, the default, to 7d; or forever.',
+      atLeastOne: ['wait', 'failback'],
+    }),
+    failback: Flags.string({
+      summary:
+        'Whether a node that returns or restarts gets its share of the shards back. Default: on.',
+      options: ['on', 'off'],
+    }),
+    ...adminFlags,
+  };
+
+  async run(): Promise<void> {
+    const { flags } = await this.parse(MetaSetFailover);
+    const done = await this.ask(flags, 'meta.set-failover', {
+      ...(flags.wait === undefined ? {} : { waitMs: flags.wait }),
+      ...(flags.failback === undefined ? {} : { failback: flags.failback === 'on' }),
+    });
+    const text = failoverText(done);
+    await this.print({
+      kind: 'FailoverSet',
+      data: done,
+      view: `Failover: ${text}.`,
+      names: [text],
+    });
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * Whether the copies that a failover can reach provably have every write that replicas acknowledged.
+ * docs/durability.md states the rule. Pure.
+ *
+ * Each such write is on W replicas, so it is on a reachable one if fewer than W are missing. The most
+ * up-to-date reachable copy then has them all. Being declared dead excuses no copy, and neither does
+ * having left the shard.
+ */
+import {
+  changedTenant,
+  FAILOVER_WAIT_RANGE_MS,
+  type Ack,
+  type NodeId,
+  type Shard,
+  type ShardPosition,
+  type Tenant,
+} from '../../../cluster/index.ts';
+import type { ClusterState, Fleet } from '../../fleet/index.ts';
+import { CONTROLLER_RULES, type ControllerRules } from '../../rules.ts';
+import { candidatesFor, leavingFrom } from './candidates.ts';
+
+/** The cluster's failover wait. Infinity: until an operator ends it. */
+export function failoverWaitMs({ settings }: ClusterState): number {
+  const waitMs = settings?.failoverWaitMs ?? FAILOVER_WAIT_RANGE_MS.min;
+  return waitMs === 'forever' ? Infinity : waitMs;
+}
+
+/** Valid for one `Fleet`. */
+export class Proofs {
+  readonly #fleet: Fleet;
+  readonly #rules: ControllerRules;
+  readonly #replicasWanted: number;
+  readonly #missingAllowed: number;
+
+  constructor(fleet: Fleet, rules: ControllerRules = CONTROLLER_RULES) {
+    const { state } = fleet;
+    this.#fleet = fleet;
+    this.#rules = rules;
+    this.#replicasWanted = state.settings?.replicas ?? 0;
+    const copies = this.#replicasWanted + 1;
+    this.#missingAllowed = Math.min(
+      ...Array.from(acksInUse(state), (ack) => rules.missingAllowed(ack, copies)),
+    );
+  }
+
+  /** The nodes whose acknowledgements the primary may have counted. */
+  acknowledgers(shard: Shard): readonly NodeId[] {
+    if (shard.learners.length === 0) return shard.replicas;
+    const leaving = leavingFrom(this.#fleet.state, shard);
+    return [...shard.replicas, ...shard.learners.filter((node) => leaving.has(node))];
+  }
+
+  /** @param positionOf where a reachable node's copy is */
+  isProven(shard: Shard, positionOf: (node: NodeId) => ShardPosition | undefined): boolean {
+    const acknowledgers = this.acknowledgers(shard);
+    const positions = acknowledgers.flatMap((node) => {
+      const position = positionOf(node);
+      return position !== undefined && this.#isIntact(node, position) ? [position] : [];
+    });
+    const baseline = this.#fleet.baselines.of(shard) ?? Infinity;
+    const isPastBaseline = positions.some(
+      ({ epoch, offset }) => epoch === shard.epoch && offset >= baseline,
+    );
+    const vacant = isPastBaseline ? 0 : Math.max(0, this.#replicasWanted - shard.replicas.length);
+    return acknowledgers.length - positions.length + vacant <= this.#missingAllowed;
+  }
+
+  /** Whether the shard has a replica to promote without a wait, judging by heartbeats. */
+  canFailOverNow(shard: Shard): boolean {
+    const fleet = this.#fleet;
+    const { id, epoch } = shard;
+    // A node that this leader has not heard yet is about to answer, or to be declared dead.
+    const expected = (node: NodeId): ShardPosition | undefined =>
+      fleet.isDown(node) ? undefined : (fleet.copyOf(node, id) ?? { shard: id, epoch, offset: 0 });
+    const candidates = candidatesFor(shard, fleet, this.#rules);
+    return candidates.some((node) => !fleet.isDown(node)) && this.isProven(shard, expected);
+  }
+
+  /** The shard's unreachable nodes that may still have their data. */
+  survivors(shard: Shard): NodeId[] {
+    const fleet = this.#fleet;
+    const candidates = candidatesFor(shard, fleet, this.#rules);
+    const nodes = shard.primary === null ? candidates : [shard.primary, ...candidates];
+    return nodes.filter((node) => fleet.mayHaveSurvived(node));
+  }
+
+  /** A replica that has discarded data during a full sync reports offset 0. */
+  #isIntact(node: NodeId, { shard, epoch, offset }: ShardPosition): boolean {
+    return epoch > 0 && (offset > 0 || this.#fleet.copyOf(node, shard)?.isCaughtUp !== false);
+  }
+}
+
+/** Also those that a rollout has given to some nodes only. */
+function acksInUse({ tenants, tenantRollouts }: ClusterState): ReadonlySet<Ack> {
+  const acks = new Set<Ack>(['primary']);
+  for (const tenant of tenants.values()) {
+    acks.add(ackOf(tenant));
+    const rollout = tenantRollouts.get(tenant.name);
+    if (rollout === undefined || rollout.phase === 'done' || rollout.phase === 'rolled-back') {
+      continue;
+    }
+    acks.add(ackOf(changedTenant(tenant, rollout.changes)));
+  }
+  return acks;
+}
+
+/** A limit on unreplicated writes is measured at the most up-to-date replica, as `replica` is. */
+function ackOf({ ack, maxUnreplicated: { ms, bytes } }: Tenant): Ack {
+  return ms === undefined && bytes === undefined ? ack : 'replica';
+}

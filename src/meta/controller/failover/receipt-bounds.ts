@@ -1,0 +1,35 @@
+/** Completes the receipts of failovers with the counts that their old primaries report on returning. */
+import { METADATA_KEYS } from '../../../cluster/index.ts';
+import {
+  Change,
+  type ControllerLoop,
+  type LoopStep,
+  type LoopTime,
+  NO_STEP,
+} from '../../change/index.ts';
+import type { Fleet } from '../../fleet/index.ts';
+import type { ControllerRules } from '../../rules.ts';
+import { RECEIPTS_PER_COMMIT, withBound } from './receipt.ts';
+
+export class ReceiptBoundLoop implements ControllerLoop {
+  readonly name = 'receipt-bounds';
+  readonly #rules: ControllerRules;
+
+  constructor(rules: ControllerRules) {
+    this.#rules = rules;
+  }
+
+  step({ state, members }: Fleet, { wallMs }: LoopTime): LoopStep {
+    const reports = [...members.values()].flatMap(({ heartbeat }) => heartbeat?.deposed ?? []);
+    const completed = reports.flatMap((report) => {
+      const receipt = state.receipts.openFor(report.shard, report.epoch);
+      return (receipt && withBound(receipt, this.#rules, report)) ?? [];
+    });
+    if (completed.length === 0) return NO_STEP;
+    const change = new Change(state, wallMs);
+    for (const receipt of completed.slice(0, RECEIPTS_PER_COMMIT)) {
+      change.put(METADATA_KEYS.receipt(receipt.epoch, receipt.shard), receipt);
+    }
+    return { commit: change };
+  }
+}
