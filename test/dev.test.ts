@@ -78,7 +78,7 @@ describe.skipIf(!hasTerminal)('cachectl dev on a terminal', () => {
     session.press('k');
     await session.until(/n\d was killed/);
     await session.until(
-      /\d+ shards of n\d failed over \d+\.\d\d s after it was killed; at most \d+ writes?/,
+      /\d+ shards of n\d failed over \d+\.\d\d s after it was killed; at risk: an unknown number/,
     );
     session.press('r');
     await session.until(/n\d restarted with empty memory/);
