@@ -117,6 +117,35 @@ const FAULTS: Readonly<
     summary: 'A replica of shard 7 is 1m 0s behind.',
     labels: { shard: '7' },
   },
+  CachectlLinkDown: {
+    series: { 'cachectl_link_down{kind="replication",from="n1",to="n2"}': '_x10 1x10' },
+    summary: 'The replication link from n1 to n2 is down.',
+    labels: { kind: 'replication', from: 'n1', to: 'n2' },
+  },
+  CachectlTenantCutOff: {
+    series: {
+      'cachectl_link_down_tenant{kind="proxy",from="p1",to="n2",tenant="shop"}': '_x10 1x10',
+    },
+    summary: 'Requests of tenant shop fail on the proxy link from p1 to n2.',
+    labels: { kind: 'proxy', from: 'p1', to: 'n2', tenant: 'shop' },
+  },
+  CachectlTenantCannotWrite: {
+    series: { 'cachectl_unwritable_shards{tenant="shop"}': '_x10 21x10' },
+    summary: 'Tenant shop cannot write to 21 shards.',
+    labels: { tenant: 'shop' },
+  },
+  CachectlTenantRefused: {
+    series: {
+      'cachectl_refusing_requests{reason="memory-quota",member="n1",tenant="mail"}': '5x20',
+      'cachectl_refusing_requests{reason="OOM",member="n1",tenant="shop"}': '_x10 5+5x10',
+    },
+    summary: 'The cluster keeps refusing requests (OOM) of tenant shop.',
+    labels: { reason: 'OOM', tenant: 'shop' },
+  },
+  CachectlHealthUnknown: {
+    series: { cachectl_members_unreported: '0x9 2x10' },
+    summary: '2 nodes or proxies count as up but do not report.',
+  },
   CachectlDataLost: {
     series: { 'cachectl_loss_time_seconds{tenant="shop",kind="memory"}': '-1000x9 150x10' },
     summary: 'Tenant shop is losing data unexpectedly (memory).',

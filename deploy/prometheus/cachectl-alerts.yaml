@@ -85,6 +85,46 @@ groups:
           summary: A replica of shard {{ $labels.shard }} is {{ $value | humanizeDuration }} behind.
           description: A failover to it would lose the writes of that period.
 
+      - alert: CachectlLinkDown
+        expr: max by (kind, from, to) (cachectl_link_down) == 1
+        for: 30s
+        labels: { severity: ticket }
+        annotations:
+          summary: The {{ $labels.kind }} link from {{ $labels.from }} to {{ $labels.to }} is down.
+          description: Both ends reach the meta leader, but not each other. Run `cachectl status` for the effect.
+
+      - alert: CachectlTenantCutOff
+        expr: max by (tenant, kind, from, to) (cachectl_link_down_tenant) == 1
+        for: 30s
+        labels: { severity: page }
+        annotations:
+          summary: Requests of tenant {{ $labels.tenant }} fail on the {{ $labels.kind }} link from {{ $labels.from }} to {{ $labels.to }}.
+          description: Repair the network between the two, or check whether one is overloaded.
+
+      - alert: CachectlTenantCannotWrite
+        expr: max by (tenant) (cachectl_unwritable_shards) > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: Tenant {{ $labels.tenant }} cannot write to {{ $value }} shards.
+          description: Too few replicas are in sync for its `--ack` or its limit on unreplicated writes. Run `cachectl doctor`.
+
+      - alert: CachectlTenantRefused
+        expr: max by (tenant, reason) (cachectl_refusing_requests{reason!="memory-quota"}) > 0
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: The cluster keeps refusing requests ({{ $labels.reason }}){{ with $labels.tenant }} of tenant {{ . }}{{ end }}.
+          description: The cause is not the tenant's quota. Run `cachectl status` for the nodes and the remedy.
+
+      - alert: CachectlHealthUnknown
+        expr: max(cachectl_members_unreported) > 0
+        for: 30s
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $value }} nodes or proxies count as up but do not report.'
+          description: It is unknown whether they serve. Run `cachectl status` for their names.
+
       - alert: CachectlDataLost
         expr: time() - max by (tenant, kind) (cachectl_loss_time_seconds) < 600
         labels: { severity: ticket }

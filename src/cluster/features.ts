@@ -38,6 +38,8 @@ const INTRODUCED_IN = Object.freeze({
   failoverSettings: 3,
   /** A deposed primary reports what its replicas lacked, and receipts store that count. */
   countedReceipts: 3,
+  /** Heartbeats list broken links and refused requests: see `data-path.ts`. */
+  dataPathReports: 3,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

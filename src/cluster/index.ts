@@ -4,14 +4,14 @@
  * Reading order:
  * - Where a key belongs: `ids.ts` with `id-schemas.ts`, and `slots.ts`.
  * - Who serves it: `shard-map.ts` and `witnesses.ts`, with `map-changes.ts` (what is sent of it).
- * - The other records of a cluster: `node-record.ts` with `boot-id.ts`, `tenant.ts`, `user.ts` with `access-rules.ts`, `rule-names.ts` and `connect-rules.ts`, `secret-hash.ts`, `admin-token.ts`, `objective.ts`, `move.ts` with
+ * - The other records of a cluster: `node-record.ts` with `boot-id.ts`, `tenant.ts` with `replicas-needed.ts`, `user.ts` with `access-rules.ts`, `rule-names.ts` and `connect-rules.ts`, `secret-hash.ts`, `admin-token.ts`, `objective.ts`, `move.ts` with
  *   `move-phase.ts`, `receipt.ts`, `loss.ts`, `interruptions.ts`, `guardrail.ts` with `priority.ts`, `function-library.ts`, `cross-slot.ts`, `hot-key-record.ts`, `config-document.ts` with
  *   `live-settings.ts`, `cluster-settings.ts` with `features.ts`, `health.ts`, `load-history.ts`, `usage-record.ts`, `audit-event.ts`, `certificate-dates.ts`.
  *   `metadata-keys.ts` says where they are kept, and `newer.ts` how those of a newer release are read.
  * - What is decided: `placement/` (who should serve what), `quota-shares.ts` and `memory-shares.ts`
  *   (what each node may use of a tenant's quota), `hit-curve.ts` (what other memory would bring), `workload.ts` (the shape of its traffic), `rollout.ts` with `rollout-gates.ts`
  *   and `tenant-rollout.ts` (when nodes get new settings).
- * - How parts speak to each other: `wire.ts` (nodes and the meta leader) with `restore.ts`, `warm-restart.ts`, `timing.ts`
+ * - How parts speak to each other: `wire.ts` (nodes and the meta leader) with `data-path.ts`, `restore.ts`, `warm-restart.ts`, `timing.ts`
  *   (how long they wait), `errors.ts` (what can go wrong), `metric.ts` (what each measures), `trace.ts` (commands
  *   that clients trace).
  * - How people write things: `quantities.ts` (sizes, durations, addresses), `setting-kinds.ts`,
@@ -63,6 +63,14 @@ export {
   type WitnessRecord,
   type WitnessSet,
 } from './witnesses.ts';
+export {
+  FAULTS_REPORTED_MAX,
+  type LinkKind,
+  type RefusalReason,
+  type ReportedLink,
+  type ReportedRefusal,
+} from './data-path.ts';
+export { replicasForAck, replicasNeeded } from './replicas-needed.ts';
 export { formatHealth, HEALTH_COMMAND, parseHealth, type ServingHealth } from './health.ts';
 export { FEATURE_VERSION, FIRST_FEATURE_VERSION, hasFeature } from './features.ts';
 export {
@@ -81,6 +89,7 @@ export {
   LEASE_RANGE_MS,
   LEASE_TIMES,
   ROOM_AFTER_MS,
+  STALE_AFTER_MS,
   THROTTLE_AGAIN_MS,
   TOGETHER_WITHIN_MS,
   TIMING,

@@ -87,6 +87,9 @@ export const GONE_AFTER_MS = 10_000;
 /** The failover waits that an operator can set, besides `forever`. The shortest is the default. */
 export const FAILOVER_WAIT_RANGE_MS = Object.freeze({ min: GONE_AFTER_MS, max: 7 * 86_400_000 });
 
+/** A link, replica or member without a sign of life for this long is not healthy. */
+export const STALE_AFTER_MS = 2000;
+
 /** Where copies had no room, there may be some again after this: nodes clear what has left them. */
 export const ROOM_AFTER_MS = 10_000;
 

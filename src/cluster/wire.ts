@@ -10,6 +10,7 @@ import { z } from 'zod';
 import { certificateDatesSchema } from './certificate-dates.ts';
 import { configValuesSchema } from './config-document.ts';
 import { CROSS_SLOT_KINDS_MAX, crossSlotCountSchema } from './cross-slot.ts';
+import { dataPathSchema } from './data-path.ts';
 import { functionsPushSchema } from './function-library.ts';
 import {
   epochSchema,
@@ -173,6 +174,8 @@ export const heartbeatCallSchema = z.strictObject({
   heldUpMs: count.optional(),
   /** The node answers `CLUSTERDOWN`. Absent, and refused, as `measures` is. */
   hasNoLease: z.boolean().optional(),
+  /** Absent if there is no fault, and below feature version 3. */
+  dataPath: dataPathSchema.optional(),
   /** The node serves no client until it has loaded its saved shards. */
   isLoading: z.boolean().optional(),
   /** Shards that the node has just lost in a failover. From feature version 3. */

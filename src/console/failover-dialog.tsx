@@ -44,7 +44,7 @@ export function FailoverDialog({ shard, close }: Props) {
                   checked={copy.node === to}
                   onChange={() => setTo(copy.node)}
                 />
-                {copy.name}: {copyState(copy)}, {roughTime(lagOf(copy) ?? 0)} behind
+                {copy.name}: {copyState(copy)}, {describeLag(lagOf(copy))}
               </label>
             ))}
           </fieldset>
@@ -68,3 +68,6 @@ export function FailoverDialog({ shard, close }: Props) {
     </Dialog>
   );
 }
+
+const describeLag = (lagMs: number | undefined): string =>
+  lagMs === undefined ? 'lag unknown' : `${roughTime(lagMs)} behind`;

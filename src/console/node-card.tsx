@@ -14,11 +14,11 @@ interface Props {
 export function markOfNode(node: NodeView): MarkKind {
   const state = stateOf(node);
   if (state === 'up' || state === 'proxy') return 'well';
+  if (state === 'unknown') return 'warn';
   return state === 'draining' ? 'busy' : 'bad';
 }
 
 export function NodeCard({ node, held, isChosen }: Props) {
-  const lag = lagOfNode(held);
   return (
     <a class="node" href={addressOf({ node: node.id })} aria-current={isChosen}>
       <span class="line">
@@ -39,9 +39,7 @@ export function NodeCard({ node, held, isChosen }: Props) {
           {node.isAlive && `${roughSize(node.usedBytes)}/${roughSize(node.memoryBytes)}`}
         </span>
       </span>
-      <span class="line quiet">
-        {node.isAlive && (lag > 0 ? `up to ${roughTime(lag)} behind` : 'up to date')}
-      </span>
+      <span class="line quiet">{node.isAlive && describeLag(held)}</span>
     </a>
   );
 }
@@ -59,6 +57,9 @@ function Cells({ held }: Pick<Props, 'held'>) {
   );
 }
 
-function lagOfNode(held: readonly Held[]): number {
-  return Math.max(0, ...held.map(({ copy }) => (copy.isAlive ? (lagOf(copy) ?? 0) : 0)));
+function describeLag(held: readonly Held[]): string {
+  const lags = held.filter(({ copy }) => copy.role === 'replica').map(({ copy }) => lagOf(copy));
+  const worstMs = Math.max(0, ...held.map(({ copy }) => lagOf(copy) ?? 0));
+  if (worstMs > 0) return `up to ${roughTime(worstMs)} behind`;
+  return lags.includes(undefined) ? 'lag unknown' : 'up to date';
 }

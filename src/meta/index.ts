@@ -17,6 +17,7 @@
  * - `group/` is the peers themselves, and `external/` has their metadata in a store that others run;
  *   `migration/` moves them between the two.
  *   `peer.ts` puts all this together, with `open-peer.ts`, `shared-port.ts`, `directory.ts`, `held-calls.ts` (while nobody leads), `token-holders.ts` and `roles.ts` (what tokens allow), `raft-counts.ts` and `metrics.ts`.
+ * - `data-path-metrics.ts` has the leader's metrics of links and refusals.
  */
 export { openMetaPeer, type MetaPeerOpening } from './open-peer.ts';
 export type { CallHandler, CallTable, MetaPeer, MetaPeerOptions } from './peer.ts';

@@ -15,6 +15,7 @@ import {
 } from '../cluster/index.ts';
 import type { PeerStatus } from '../raft/index.ts';
 import type { TlsFacts } from '../runtime/index.ts';
+import { DATA_PATH_METRICS } from './data-path-metrics.ts';
 import type { ObjectiveStatus } from './objectives/index.ts';
 import type { MetaPeer } from './peer.ts';
 
@@ -122,6 +123,7 @@ export const META_METRICS: readonly Row[] = [
         ({ primary }) => primary === null || state.nodes.get(primary)?.state === 'down',
       ).length,
   ),
+  ...DATA_PATH_METRICS,
   gauge('moves', 'Shard moves, by phase.', movesByPhase, ['phase']),
   gauge('receipts', 'Failover receipts retained.', ({ peer }) => peer.state.receipts.keys.size),
   counter(

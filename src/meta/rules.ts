@@ -11,6 +11,7 @@ import {
   heldMs,
   type Ack,
   type DeposedReport,
+  STALE_AFTER_MS,
   type LeaseTimes,
   type LossBound,
   type ReachedPosition,
@@ -73,6 +74,8 @@ export interface ControllerRules {
   mayJoin(report: ShardReport, shard: Shard, silentMs: number): boolean;
   /** The target of a planned switch has all that its predecessor ever acknowledged. */
   hasAll(reached: ShardPosition, final: ShardPosition): boolean;
+  /** Whether a replica that was last level with its primary this long ago is unhealthy. */
+  isStale(lagMs: number): boolean;
   /** A proxy's weight when spare quota is divided; that of a node is the shards that it leads. */
   proxyWeight(shardsLed: number, primaries: number): number;
   /** How many times its demand a member is given beyond it, of a quota that allows `times`. */
@@ -119,6 +122,7 @@ export const CONTROLLER_RULES: ControllerRules = Object.freeze({
     lagMs <= JOIN_LAG_MS + silentMs,
   hasAll: (reached: ShardPosition, final: ShardPosition) =>
     reached.epoch === final.epoch && reached.offset >= final.offset,
+  isStale: (lagMs: number) => lagMs > STALE_AFTER_MS,
   // Requests are counted where the client is connected: as much as an average primary.
   proxyWeight: (shardsLed: number, primaries: number) =>
     Math.ceil(shardsLed / Math.max(1, primaries)),

@@ -6,6 +6,7 @@ import type { Call } from './command/call.ts';
 import type { Command } from './command/command.ts';
 import type { Session } from './connection/session.ts';
 import type { NodeParts } from './node-parts.ts';
+import type { SilentNode } from './reports/data-path.ts';
 
 export interface FrontCounts {
   /** Requests that wait for a shard. */
@@ -38,10 +39,9 @@ export interface Front {
   /** Whether requests for keys can be carried out. */
   readonly isReady: boolean;
   readonly isDraining: boolean;
-  /** Shards whose requests fail. Without `probeNodes`, only those that the map shows. */
+  /** Shards whose requests fail. */
   readonly unservedShards: number;
-  /** From now on the primaries are asked regularly whether they serve. */
-  probeNodes(): void;
+  readonly silentNodes: readonly SilentNode[];
   /** Lets clients go as they have nothing under way, and calls back once they have left, or after a while. */
   drain(done: () => void): void;
   /** A client is gone. */

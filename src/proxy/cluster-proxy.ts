@@ -68,7 +68,6 @@ export class ClusterProxy implements Front {
   readonly #nears: NearCaches;
   readonly #feeds: Feeds;
   readonly #probes: NodeProbes;
-  #isProbing = false;
   /** Connections with something to be sent. */
   #written: Link[] = [];
   /** The time of this turn of the event loop; 0: nobody has looked. */
@@ -126,8 +125,8 @@ export class ClusterProxy implements Front {
     return this.#probes.unservedShards(this.#node.runtime.clock.monotonicUs());
   }
 
-  probeNodes(): void {
-    this.#isProbing = true;
+  get silentNodes(): Front['silentNodes'] {
+    return this.#probes.silentNodes(this.#node.runtime.clock.monotonicUs());
   }
 
   get isReady(): boolean {
@@ -495,7 +494,7 @@ export class ClusterProxy implements Front {
     if (nowUs - this.#lookedUs < LOOK_MS * 1000) return;
     this.#lookedUs = nowUs;
     this.#nears.look(nowUs);
-    if (this.#isProbing && this.#isInformed()) this.#probes.look(nowUs);
+    if (this.#isInformed()) this.#probes.look(nowUs);
     this.#feeds.look();
     if (nowUs - this.#tidiedUs < TIDY_US) return;
     this.#tidiedUs = nowUs;

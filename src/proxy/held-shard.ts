@@ -69,13 +69,14 @@ export class HeldShard {
   }
 
   /** Answers those that have waited for long enough. */
-  expire(nowUs: number): void {
+  expire(nowUs: number, onFailed: () => void): void {
     for (const list of [this.#sentBack, this.#others]) {
       let overdue = 0;
       while (overdue < list.length && this.#isOverdue(list[overdue].sinceUs, nowUs)) overdue++;
       for (const request of list.splice(0, overdue)) {
         this.#leave(request);
         this.#budget.failed++;
+        onFailed();
         giveError(request, this.#trouble() + HELD_IN_VAIN);
       }
     }

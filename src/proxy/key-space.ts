@@ -12,7 +12,7 @@
 import type { MapNode, NodeId } from '../cluster/index.ts';
 import { CARRY_AGAIN, type Routing } from '../node/index.ts';
 import { encodeRequest } from '../resp/index.ts';
-import { HeldShard, type HoldBudget } from './held-shard.ts';
+import { HeldShard, HOLD_MS, type HoldBudget } from './held-shard.ts';
 import { Link, type Destination, type LinkOwner, type LostRequests } from './link.ts';
 import { livingAmong } from './node-links.ts';
 import type { ProxyRuntime } from './outlive.ts';
@@ -40,6 +40,8 @@ export interface KeySpaceHost {
   onWritten(link: Link): void;
   /** Requests wait: `look` is to be called until none does. */
   onHeld(): void;
+  /** A request has failed because its node did not serve it. */
+  onFailed(waitedUs?: number): void;
   /** A connection was lost: what its node would have told unasked is not known. */
   onDeaf?(): void;
 }
@@ -99,8 +101,13 @@ export class KeySpace implements LinkOwner {
   /** Why a request for the shard would be in vain; to be asked before `submit`. */
   refusalOf(shard: number, nowUs: number): string | undefined {
     const link = this.routeTo(shard);
-    if (link === undefined) return this.#heldShard(shard, NO_PRIMARY).refusal(nowUs);
-    return link.isFull ? `ERR ${link.name}: too many requests are in flight` : undefined;
+    if (link?.isFull === false) return undefined;
+    const refusal =
+      link === undefined
+        ? this.#heldShard(shard, NO_PRIMARY).refusal(nowUs)
+        : `ERR ${link.name}: too many requests are in flight`;
+    if (refusal !== undefined) this.#host.onFailed();
+    return refusal;
   }
 
   /** Sends a request, or keeps it for now. */
@@ -148,7 +155,7 @@ export class KeySpace implements LinkOwner {
     this.#stalls.look(this.#links, nowUs);
     for (const [shard, held] of this.#held) {
       // A proxy that has stood still since then tries once more.
-      held.expire(lookedUs);
+      held.expire(lookedUs, () => this.#host.onFailed(HOLD_MS * 1000));
       if (nowUs >= held.againAtUs) this.#tryAgain(shard, held);
     }
   }
@@ -199,6 +206,7 @@ export class KeySpace implements LinkOwner {
       if (request.effect === READS) keep(request);
       else {
         this.#host.budget.failed++;
+        this.#host.onFailed();
         giveError(request, `ERR ${words}: outcome unknown, the command may have been executed`);
       }
     }

@@ -230,6 +230,12 @@ export class KeySpaces {
       },
       onWritten: (link: Link) => this.#host.onWritten(link),
       onHeld: () => this.#host.onHeld(),
+      onFailed: (waitedUs?: number) => {
+        const { dataPath, tenants } = this.#cluster();
+        const { domain } = sight;
+        if (!tenants.hasDomain(domain.id)) return;
+        dataPath.refused('unreachable', tenants.namespaceOf(domain).tenant, waitedUs);
+      },
     };
     return new KeySpace(host, this.#nextId++);
   }

@@ -24,6 +24,9 @@ const PROBES_PER_SECOND = 100;
 /** Until then requests are queued rather than refused, as in any failover. */
 const TOLERATED_US = HOLD_MS * 1000 - EVERY_US;
 
+/** A node that has not answered a probe for this long is reported to the leader. */
+const SILENT_US = 1_000_000;
+
 class Probe implements LinkOwner {
   readonly underWay: UnderWay;
   /** Infinity: all shards of the node. */
@@ -31,6 +34,8 @@ class Probe implements LinkOwner {
   /** When the trouble began. One that has never served gets no grace. */
   #troubleSinceUs: number | undefined = -Infinity;
   #askedAtUs = -Infinity;
+  /** When the oldest probe since the last answer was sent. */
+  #unansweredSinceUs: number | undefined;
   #link: Link | undefined;
   readonly #host: NodeProbesHost;
 
@@ -43,6 +48,12 @@ class Probe implements LinkOwner {
     return nowUs - (this.#troubleSinceUs ?? nowUs) >= TOLERATED_US ? this.#unserved : 0;
   }
 
+  /** The time that the node spends in a long script does not count. */
+  silentUs(node: MapNode, nowUs: number): number {
+    if (this.#unansweredSinceUs === undefined || node.state === 'down') return 0;
+    return Math.min(nowUs - this.#unansweredSinceUs, this.#host.destinationOf(node).sinceBusyUs());
+  }
+
   look(node: MapNode, nowUs: number, everyUs: number): void {
     this.#link?.look(nowUs);
     const isDue = nowUs >= this.#askedAtUs + (this.#unserved > 0 ? EVERY_US : everyUs);
@@ -52,15 +63,17 @@ class Probe implements LinkOwner {
 
   #ask(node: MapNode, nowUs: number): void {
     this.#askedAtUs = nowUs;
+    this.#unansweredSinceUs ??= nowUs;
     const link = (this.#link ??= new Link(
       this.#host.runtime,
       this.#host.destinationOf(node),
       this,
     ));
     // A node of an earlier release answers with an error: it is reachable, and no more is known.
-    const taker = whenWhole(NOBODY, (reply) =>
-      this.#found(parseHealth(Buffer.from(reply).toString())?.shardsUnserved ?? 0, nowUs),
-    );
+    const taker = whenWhole(NOBODY, (reply) => {
+      this.#unansweredSinceUs = undefined;
+      this.#found(parseHealth(Buffer.from(reply).toString())?.shardsUnserved ?? 0, nowUs);
+    });
     encodeRequest(link.out, [HEALTH_COMMAND]);
     link.add(taker, 0, NO_SHARD, READS, 1, nowUs);
     link.flush();
@@ -103,6 +116,13 @@ export class NodeProbes {
       unserved += Math.min(shards, found ?? 0);
     }
     return unserved;
+  }
+
+  silentNodes(nowUs: number): Array<{ node: NodeId; forMs: number }> {
+    return [...this.#host.routing.nodes.values()].flatMap((node) => {
+      const silentUs = this.#probes.get(node.bootId)?.silentUs(node, nowUs) ?? 0;
+      return silentUs > SILENT_US ? [{ node: node.id, forMs: Math.floor(silentUs / 1000) }] : [];
+    });
   }
 
   /** To be called some times a second. */

@@ -19,6 +19,7 @@ import {
   type AuditEvent,
 } from '../../cluster/index.ts';
 import { certificateProblems } from './certificates.ts';
+import { dataPathStatus } from './data-path.ts';
 import { notFound, type Reading, type ReadHandlers } from './handlers.ts';
 import { failoverSettingsOf, failoverWaitProblem } from './failover.ts';
 import { guardrailWarnings } from './guardrails.ts';
@@ -31,6 +32,7 @@ import { readObjectives } from './objectives.ts';
 import { isUneven } from './rebalance.ts';
 import {
   epochOf,
+  isReplicated,
   readSurroundings,
   shardView,
   unreachedBy,
@@ -115,13 +117,15 @@ function status(context: Reading): ClusterStatus {
   const { pending } = context.fleet.state.restore ?? {};
   const restore = pending === undefined ? {} : { restore: { missing: pending.missing } };
   const ofAck = ackProblem(context.fleet.state.tenants.values(), settings?.replicas ?? 0);
+  const dataPath = dataPathStatus(context);
   const serving = [
     ...servingProblems({ nodes, proxies, leaseMs, ...restore }),
     ...[failoverWaitProblem(context.fleet) ?? [], ofAck ?? []].flat(),
+    ...dataPath.problems,
   ];
   const problems = [
     ...(ofGroup === undefined ? [] : [ofGroup]),
-    ...problemsOf(peers, nodes, shards),
+    ...problemsOf(peers, nodes, shards, surroundings),
     ...serving.map(({ finding, remedy }) => `${finding}. ${remedy}`),
     ...apart.map(unreachedWords),
   ];
@@ -138,6 +142,7 @@ function status(context: Reading): ClusterStatus {
       ...lossWarnings(context),
       ...receiptWarnings(context),
       ...guardrailWarnings(context),
+      ...dataPath.warnings,
       ...openNodes(context, members),
       ...(moves.length === 0 ? idleNodes(context, nodes, surroundings) : []),
       ...burningBudgets(context),
@@ -151,6 +156,7 @@ function status(context: Reading): ClusterStatus {
     ...(certificates === undefined ? {} : { certificates }),
     losses: readLosses(context),
     unreached: apart.map(({ name }) => name),
+    ...dataPath.fields,
     epoch: epochOf(draft),
     revision,
     leader: peers.find(({ role }) => role === 'leader')?.name ?? null,
@@ -186,6 +192,7 @@ function* problemsOf(
   peers: readonly PeerView[],
   nodes: readonly NodeView[],
   shards: readonly ShardView[],
+  { replicas }: Surroundings,
 ): Iterable<string> {
   if (nodes.length === 0) yield 'no node has joined yet';
   else if (shards.length === 0) yield 'no shard has been assigned to a node yet';
@@ -202,7 +209,10 @@ function* problemsOf(
     shards.filter((shard) => shard.health === health).map(({ id }) => String(id));
   const down = named('down');
   if (down.length > 0) yield `${countOf(down.length, 'shard')} unavailable: ${few(down)}`;
-  const degraded = named('degraded');
+  // The others are degraded because their primary is silent, which `servingProblems` reports.
+  const degraded = shards
+    .filter(({ health, copies }) => health === 'degraded' && !isReplicated(copies, replicas))
+    .map(({ id }) => String(id));
   if (degraded.length > 0) {
     yield `${countOf(degraded.length, 'shard')} under-replicated: ${few(degraded)}`;
   }

@@ -12,6 +12,8 @@
  *   `shard-views.ts` says how shards and moves are; `words.ts`, `serving.ts` and `key-words.ts` say such things to
  *   people, and `redaction.ts` keeps secrets out of records.
  * `audit.ts` generates the event of a change, and `certificates.ts` the warnings about certificates.
+ * - `data-path.ts`, with `data-path-views.ts` and `data-path-problems.ts`, adds broken links and refused
+ *   requests to `status`.
  */
 export { adminCalls } from './calls.ts';
 export { receiptView } from './receipts.ts';

@@ -36,15 +36,18 @@ test('a new leader that still waits for the nodes does not call the cluster heal
   world.run(300);
   expect(status()).toMatchObject({
     health: 'degraded',
+    shards: { healthy: 0 },
     problems: [expect.stringContaining('unknown whether they serve: a, b, c.')],
   });
 });
 
-test('a node counts as silent only after the lease that the cluster has', () => {
+test("a node counts as silent after the cluster's lease, or after two seconds", () => {
   const status = servingCluster().status();
   const nodes = status.nodes.map((node) => ({ ...node, heardAgoMs: 2000 }));
   expect([...servingProblems({ nodes, leaseMs: 1000 })]).toHaveLength(1);
   expect([...servingProblems({ nodes, leaseMs: 3000 })]).toEqual([]);
+  const later = nodes.map((node) => ({ ...node, heardAgoMs: 2100 }));
+  expect([...servingProblems({ nodes: later, leaseMs: 5000 })]).toHaveLength(1);
 });
 
 test('a cluster without replicas is not healthy while a tenant waits for one', () => {

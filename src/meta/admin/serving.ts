@@ -1,6 +1,6 @@
 /** Why requests are not served, or may not be, with the remedy: for `status` and `doctor`. */
 import { few } from '../../cluster/few.ts';
-import { grantedMs, LEASE_TIMES, TIMING, withLease } from '../../cluster/timing.ts';
+import { grantedMs, LEASE_TIMES, STALE_AFTER_MS, TIMING, withLease } from '../../cluster/timing.ts';
 import type { Tenant } from '../../cluster/index.ts';
 import type { ClusterStatus, NodeView } from './views.ts';
 
@@ -21,7 +21,9 @@ export function* servingProblems({
   }
   const members = [...nodes, ...proxies];
   // After this, a node without a new lease refuses requests.
-  const silentMs = grantedMs(withLease(LEASE_TIMES, leaseMs)) + TIMING.leaseDueMs;
+  const leasedMs = grantedMs(withLease(LEASE_TIMES, leaseMs)) + TIMING.leaseDueMs;
+  // A long lease delays the failover of a dead node, but must not hide it.
+  const silentMs = Math.min(leasedMs, STALE_AFTER_MS);
   const named = (matches: (node: NodeView) => boolean) =>
     members.filter(matches).map(({ name }) => name);
   const stopped = named(({ isStopped }) => isStopped === true);

@@ -17,6 +17,7 @@ import {
   type Shard,
 } from '../../cluster/index.ts';
 import type { Draft, Stored } from '../change/index.ts';
+import { isReporting, isStale } from '../fleet/index.ts';
 import type { Reading } from './handlers.ts';
 import type { CopyView, MoveView, ShardView } from './views.ts';
 
@@ -73,15 +74,14 @@ export function shardView(
   const copies = holders(shard).map((node) => copyView(context, shard, node, nodes));
   const report = shard.primary === null ? undefined : context.fleet.copyOf(shard.primary, shard.id);
   const primary = copies.find(({ role }) => role === 'primary');
-  const isWhole =
-    shard.replicas.length >= replicas &&
-    copies.every(({ role, isAlive, isCaughtUp }) => role === 'learner' || (isAlive && isCaughtUp));
+  const isWhole = isReplicated(copies, replicas);
   const { hasNoLease, isLoading } =
     (primary && context.fleet.members.get(primary.node)?.heartbeat) ?? {};
   const isServed = primary?.isAlive === true && hasNoLease !== true && isLoading !== true;
+  const isKnown = primary !== undefined && isReporting(context.fleet, primary.node);
   return {
     ...shard,
-    health: isServed ? (isWhole ? 'healthy' : 'degraded') : 'down',
+    health: isServed ? (isWhole && isKnown ? 'healthy' : 'degraded') : 'down',
     bytes: report?.bytes ?? 0,
     items: report?.items ?? 0,
     opsPerSecond: report?.opsPerSecond ?? 0,
@@ -90,18 +90,27 @@ export function shardView(
   };
 }
 
+/** @param wanted replicas that each shard is to have */
+export function isReplicated(copies: readonly CopyView[], wanted: number): boolean {
+  const replicas = copies.filter(({ role }) => role === 'replica');
+  return replicas.length >= wanted && replicas.every((copy) => copy.isAlive && copy.isCaughtUp);
+}
+
 function copyView(context: Reading, shard: Shard, node: NodeId, nodes: Nodes): CopyView {
   const report = context.fleet.copyOf(node, shard.id);
   const role = roleOf(shard, node) ?? 'learner';
+  const isAlive = context.fleet.mayHoldLease(node);
+  const isBehind = role !== 'primary' && isAlive && isStale(context.fleet, shard, node);
   return {
     node,
     name: nodes.get(node)?.name ?? node,
     role,
-    isAlive: context.fleet.mayHoldLease(node),
+    isAlive,
     offset: report?.offset ?? null,
     lagBytes: report?.lagBytes ?? null,
     lagMs: report === undefined || report.lagMs === LAG_UNKNOWN_MS ? null : report.lagMs,
-    isCaughtUp: role === 'primary' || (report?.isCaughtUp ?? false),
+    isCaughtUp: role === 'primary' || (report?.isCaughtUp === true && !isBehind),
+    ...(isBehind ? { isStale: true } : {}),
     isLacking: report?.isLacking ?? false,
   };
 }

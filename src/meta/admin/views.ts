@@ -29,6 +29,7 @@ import {
   lossRecordSchema,
   usagePartSchema,
 } from '../../cluster/index.ts';
+import { dataPathFields } from './data-path-views.ts';
 
 const count = z.int().min(0);
 
@@ -154,13 +155,16 @@ const copyViewSchema = z.strictObject({
   lagBytes: count.nullable(),
   lagMs: count.nullable(),
   isCaughtUp: z.boolean(),
+  isStale: z.literal(true).optional().meta({
+    description: 'A complete replica that has not been level with its primary for two seconds.',
+  }),
   /** The node has no room for a part of it. */
   isLacking: z.boolean(),
 });
 
 const shardHealthSchema = z.enum(['healthy', 'degraded', 'down']);
 
-/** `degraded`: it has fewer copies than it is to have, or one is not caught up. */
+/** `degraded`: a replica is missing or not caught up, or the primary has not reported. */
 export const shardViewSchema = shardSchema.extend({
   health: shardHealthSchema,
   bytes: count,
@@ -287,6 +291,7 @@ export const statusSchema = z.strictObject({
   losses: z.array(lossViewSchema),
   /** Names of the nodes that none of the others reaches. */
   unreached: z.array(z.string()),
+  ...dataPathFields,
   epoch: epochSchema,
   revision: revisionSchema,
   leader: z.string().nullable(),

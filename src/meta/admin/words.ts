@@ -38,8 +38,11 @@ export function roughLatency(durationUs: number): string {
   return ms < 10 ? `${ms.toFixed(ms < 1 ? 2 : 1)}ms` : roughTime(ms);
 }
 
-export function stateOf({ state, isAlive, isDraining, memoryBytes }: NodeView): string {
+export function stateOf(node: NodeView): string {
+  const { state, isAlive, isDraining, memoryBytes, heardAgoMs, hasNoLease } = node;
   if (!isAlive || state === 'down') return isDraining ? 'down, draining' : 'down';
+  if (heardAgoMs === null) return 'unknown';
+  if (hasNoLease === true) return 'no lease';
   // A proxy has no place for shards.
   return memoryBytes === 0 ? 'proxy' : state;
 }
@@ -70,8 +73,10 @@ export function lagOf({
   return lagBytes === 0 && lagMs < UNHEARD_MS ? 0 : lagMs;
 }
 
-export function copyState({ isAlive, isCaughtUp, isLacking }: CopyView): string {
+export function copyState({ isAlive, isCaughtUp, isLacking, isStale, offset }: CopyView): string {
   if (!isAlive) return 'down';
+  if (offset === null) return 'unknown';
+  if (isStale === true) return 'stale';
   if (isLacking) return 'no room';
   return isCaughtUp ? 'caught up' : 'copying';
 }

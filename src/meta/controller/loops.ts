@@ -2,7 +2,14 @@
 import type { LeaseTimes, NodeDetailsCall, NodeId } from '../../cluster/index.ts';
 import type { ControllerLoop } from '../change/index.ts';
 import type { ControllerRules } from '../rules.ts';
-import { AbsenceLoop, FailbackLoop, MoveLoop, PlacingLoop, RepairLoop } from './moves/index.ts';
+import {
+  AbsenceLoop,
+  CutReplicaLoop,
+  FailbackLoop,
+  MoveLoop,
+  PlacingLoop,
+  RepairLoop,
+} from './moves/index.ts';
 import {
   BootstrapLoop,
   LeaseLengthLoop,
@@ -43,6 +50,7 @@ export function makeLoops(
     new PlacingLoop(initialNodes, initialNodesMs),
     new MoveLoop(rules),
     new RepairLoop(),
+    new CutReplicaLoop(),
     new FailbackLoop(),
     new LeaseLengthLoop(times, rules),
     new QuotaLoop(times, rules),

@@ -31,12 +31,13 @@ import {
   type ShardId,
   type ShardReport,
 } from '../../cluster/index.ts';
-import { CONTROLLER_RULES } from '../rules.ts';
+import { CONTROLLER_RULES, type ControllerRules } from '../rules.ts';
 import type { Answers } from './answers.ts';
 import { Baselines } from './baselines.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { Fences, type Fenced, type FencesHost } from './fences.ts';
 import type { Leases } from './leases.ts';
+import { LinkTimes } from './link-times.ts';
 import { unreachedNodes } from './unreached.ts';
 
 export type Life = 'live' | 'found-dead' | 'expiring' | 'dead';
@@ -77,6 +78,8 @@ type Answered = Pick<Answers, 'to'>;
 interface FleetSources extends Pick<Fleet, 'fences' | 'baselines'> {
   readonly heard: Heard;
   readonly answers: Answered;
+  readonly links: LinkTimes;
+  readonly rules: Pick<ControllerRules, 'isStale'>;
 }
 
 /** To be asked in the turn of the event loop in which it was made, and not later. */
@@ -88,6 +91,8 @@ export class Fleet {
   readonly members: ReadonlyMap<NodeId, Member>;
   readonly fences: Fenced;
   readonly baselines: Pick<Baselines, 'of'>;
+  readonly rules: FleetSources['rules'];
+  readonly #links: LinkTimes;
   readonly #heard: Heard;
   readonly #answers: Answered;
   readonly #nowUs: number;
@@ -97,11 +102,13 @@ export class Fleet {
   constructor(
     state: ClusterState,
     members: ReadonlyMap<NodeId, Member>,
-    { heard, answers, fences, baselines }: FleetSources,
+    { heard, answers, fences, baselines, links, rules }: FleetSources,
     nowUs: number,
   ) {
     this.baselines = baselines;
     this.fences = fences;
+    this.rules = rules;
+    this.#links = links;
     this.state = state;
     this.revision = state.revision;
     this.members = members;
@@ -179,6 +186,16 @@ export class Fleet {
     return new Set(members.map(({ record }) => record.id));
   }
 
+  /** How long `from` has been unable to connect to `to` for replication, while both were up; 0: it can. */
+  cutMs(from: NodeId, to: NodeId): number {
+    return this.#links.cutMs(from, to, this.#nowUs);
+  }
+
+  /** Infinity unless this leader has seen the shard's primary take over in a planned switch. */
+  sinceSwitchMs(shard: ShardId): number {
+    return this.#links.sinceSwitchMs(shard, this.#nowUs);
+  }
+
   /** False where all nodes are down. */
   get isAnyUp(): boolean {
     return isAnyUp(this.state);
@@ -238,16 +255,19 @@ export class FleetWatch {
   readonly #downSinceUs = new Map<NodeId, number>();
   readonly #unreachedSinceUs = new Map<NodeId, number>();
   readonly #foundAgainAtUs = new Map<NodeId, number>();
+  readonly #links = new LinkTimes();
+  readonly #rules: FleetSources['rules'];
   #sinceUs: number | undefined;
 
   constructor(
     state: ClusterState,
     heard: Heard,
     answers: Answered,
-    terms: Pick<FencesHost, 'rules' | 'promiseMs'> = DEFAULT_TERMS,
+    terms: Pick<FencesHost, 'promiseMs'> & { readonly rules: ControllerRules } = DEFAULT_TERMS,
   ) {
     this.fences = new Fences({ state, leases: heard, ...terms });
     this.#state = state;
+    this.#rules = terms.rules;
     this.#heard = heard;
     this.#answers = answers;
   }
@@ -284,7 +304,16 @@ export class FleetWatch {
     }
     const { fences } = this;
     fences.look(nowUs);
-    const sources = { heard, answers: this.#answers, fences, baselines: this.#baselines };
+    const links = this.#links;
+    links.look(this.#state.map, nodes.keys(), heard, nowUs);
+    const sources = {
+      heard,
+      answers: this.#answers,
+      fences,
+      baselines: this.#baselines,
+      links,
+      rules: this.#rules,
+    };
     const fleet = new Fleet(this.#state, members, sources, nowUs);
     this.#baselines.update(this.#state, (...copy) => fleet.copyOf(...copy));
     return fleet;

@@ -25,6 +25,7 @@ import { Handovers } from './handovers.ts';
 import { isIoredis } from './ioredis.ts';
 import type { BusyNodes } from '../cluster/busy-nodes.ts';
 import { CLUSTER_ERRORS, type Routing } from '../cluster/routing.ts';
+import type { DataPath } from '../reports/data-path.ts';
 import type { TenantLimits } from '../tenants/tenant-limits.ts';
 import type { Tenants } from '../tenants/tenants.ts';
 
@@ -66,6 +67,7 @@ export interface CarrierHost {
   readonly routing: Routing;
   readonly tenants: Tenants;
   readonly busyNodes: BusyNodes;
+  readonly dataPath: DataPath;
   readonly limits: Pick<TenantLimits, 'allowsRequest' | 'isWithinQuota' | 'charge'>;
 }
 
@@ -266,12 +268,18 @@ export class Carriers {
       if (carried instanceof Uint8Array && isError(carried)) refusal ??= carried;
     };
     for (let before = 1; before < requests; before++) carrier.carry(() => {}, onQueued);
+    const { dataPath } = this.#host;
+    dataPath.awaits('forwarding', successor.id, session.namespace?.tenant);
+    const note = (carried: Carried): void => {
+      if (carried instanceof Uint8Array) dataPath.answered('forwarding', successor.id);
+    };
     if (session.replyMode !== 'on') {
-      carrier.carry(write, () => {});
+      carrier.carry(write, note);
       return;
     }
     session.awaitReply((done) => {
       carrier.carry(write, (carried) => {
+        note(carried);
         if (carried === 'unsent') done(errorOf(redirection));
         else done(carried === 'unknown' ? undefined : (refusal ?? carried));
       });

@@ -30,12 +30,8 @@ import type { Session } from '../connection/session.ts';
 import type { SessionOutput } from '../connection/session-output.ts';
 import { Guardrails } from '../guardrails/index.ts';
 import { Carriers, DepartedNodes, LastClients } from '../client-compat/index.ts';
-import {
-  HeartbeatReport,
-  HotKeyReports,
-  RegularReports,
-  type NodeReport,
-} from '../reports/index.ts';
+import { DataPath, HeartbeatReport, HotKeyReports, RegularReports } from '../reports/index.ts';
+import type { NodeReport } from '../reports/index.ts';
 import { Entrance, Secrets, Shedding, TenantLimits, Tenants } from '../tenants/index.ts';
 import { BusyNodes } from './busy-nodes.ts';
 import { BusyNotice } from './busy-notice.ts';
@@ -87,6 +83,7 @@ export class Cluster implements MetaLinkHandler {
   readonly publications: Publications;
   readonly guardrails: Guardrails;
   readonly busyNodes: BusyNodes;
+  readonly dataPath: DataPath;
   readonly stopping: Stopping;
   /** The cluster's clock at the batch under way. */
   nowUs = 0;
@@ -132,6 +129,7 @@ export class Cluster implements MetaLinkHandler {
     this.self = nodeIdOfName(options.name);
     this.stopping = new Stopping(node, () => this.#beginParting());
     this.busyNodes = new BusyNodes(node.runtime.clock);
+    this.dataPath = new DataPath(this, node);
     this.#witness = new Witness(node.runtime, options.witnessRules ?? WITNESS_RULES);
     this.routing = new Routing(this.self, options.routingRules, options.speaksTls);
     this.tenants = new Tenants(node.engine, node.defaultDomain);
@@ -165,7 +163,7 @@ export class Cluster implements MetaLinkHandler {
       node.clients.accept(connection, { isToReplica: true }),
     );
     this.#carriers = new Carriers(this.#runtime, this, node.scripts);
-    this.publications = new Publications(this.#runtime, this.routing, this.busyNodes);
+    this.publications = new Publications(this.#runtime, this);
     this.#regularReports = new RegularReports(this, node, this.clockUs());
     this.#earshot = new Earshot({
       self: this.self,
@@ -428,7 +426,8 @@ export class Cluster implements MetaLinkHandler {
 
   report(): NodeReport {
     this.#busyNotice.heartbeatSent(this.#node.runtime.clock.monotonicUs());
-    const report = { ...this.#report.next(this.featureVersion), ...this.#node.functions.report };
+    const extras = { ...this.#node.functions.report, ...this.dataPath.report() };
+    const report = { ...this.#report.next(this.featureVersion), ...extras };
     if (this.#node.warmRestart?.isLoading === true) return { ...report, isLoading: true };
     const isRefusing = !this.isOpenNow() && this.leaseDueMs() === 0;
     return isRefusing ? { ...report, hasNoLease: true } : report;

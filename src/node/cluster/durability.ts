@@ -5,7 +5,15 @@
  * A quorum is counted by the copies that a shard is to have, not by those that it has: with too few
  * of them the tenant's writes are refused, rather than acknowledged by a majority of what is left.
  */
-import { replicaSet, TIMING, type Ack, type ShardId, type Tenant } from '../../cluster/index.ts';
+import {
+  replicaSet,
+  replicasForAck,
+  replicasNeeded,
+  TIMING,
+  type Ack,
+  type ShardId,
+  type Tenant,
+} from '../../cluster/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import type { HeldShard, Replication } from '../replication/index.ts';
 import type { Routing } from './routing.ts';
@@ -69,21 +77,13 @@ function isNeeded({ routing, tenants, durability }: EndingNode, others: number):
   const { copiesWanted } = durability;
   let needed = 0;
   for (const { record } of tenants.all()) {
-    const { ack, replicas, maxUnreplicated } = record;
-    const { ms, bytes } = maxUnreplicated;
-    const isBounded = replicas > 0 && (ms !== undefined || bytes !== undefined);
-    needed = Math.max(needed, neededFor(ack, copiesWanted), isBounded ? 1 : 0);
+    needed = Math.max(needed, replicasNeeded(record, copiesWanted));
   }
   if (needed === 0 || others <= needed) return false;
   return map.shards.some((shard) => {
     const members = replicaSet(shard);
     return members.includes(self) && members.length - 1 <= needed;
   });
-}
-
-function neededFor(ack: Ack, copiesWanted: number): number {
-  if (ack === 'primary') return 0;
-  return ack === 'replica' ? 1 : Math.floor(copiesWanted / 2);
 }
 
 /** After this long without an acknowledgement its outcome is unknown, and the client is let go. */
@@ -132,7 +132,7 @@ export class Durability {
   }
 
   replicasNeeded(ack: Ack): number {
-    return neededFor(ack, this.copiesWanted);
+    return replicasForAck(ack, this.copiesWanted);
   }
 
   areAcked(writes: Writes, ack: Ack): boolean {

@@ -14,6 +14,8 @@ import { slotOfChannel } from '../slots.ts';
 import type { ChannelKind } from '../watching/subscriptions.ts';
 import { Carrier } from '../client-compat/carrier.ts';
 import { CARRY } from '../client-compat/carriers.ts';
+import type { DataPath } from '../reports/data-path.ts';
+import type { Tenants } from '../tenants/index.ts';
 import type { BusyNodes } from './busy-nodes.ts';
 import type { Routing } from './routing.ts';
 
@@ -37,10 +39,17 @@ interface Line {
   bytes: number;
 }
 
+interface PublishingHost {
+  readonly routing: Routing;
+  readonly busyNodes: BusyNodes;
+  readonly dataPath: DataPath;
+  readonly tenants: Tenants;
+}
+
 export class Publications {
+  readonly #host: PublishingHost;
   readonly #runtime: Runtime;
   readonly #routing: Routing;
-  readonly #busyNodes: BusyNodes;
   /** By the other node's boot. */
   readonly #lines = new Map<string, Line>();
   /** Nodes that could not be reached, and until when they are left alone. */
@@ -50,10 +59,10 @@ export class Publications {
   /** Messages lost since the start, by the tenant's number. */
   readonly #lostOf = new Map<number, number>();
 
-  constructor(runtime: Runtime, routing: Routing, busyNodes: BusyNodes) {
-    this.#busyNodes = busyNodes;
+  constructor(runtime: Runtime, host: PublishingHost) {
+    this.#host = host;
     this.#runtime = runtime;
-    this.#routing = routing;
+    this.#routing = host.routing;
   }
 
   spread({ tenant, kind, channel, message }: Publication): void {
@@ -96,6 +105,8 @@ export class Publications {
   }
 
   #send(node: MapNode, tenant: number, request: Uint8Array): void {
+    const { dataPath, tenants } = this.#host;
+    dataPath.awaits('pubsub', node.id, tenants.withNumber(tenant)?.tenant);
     if (this.#runtime.clock.monotonicUs() < (this.#unreached.get(node.id) ?? 0)) {
       this.#lose(tenant);
       return;
@@ -115,6 +126,7 @@ export class Publications {
         line.bytes -= length;
         if (carried === 'unsent') this.#leaveAlone(node);
         if (typeof carried === 'string') this.#lose(tenant);
+        else dataPath.answered('pubsub', node.id);
       },
     );
   }
@@ -135,7 +147,7 @@ export class Publications {
         this.#runtime,
         this.#routing.endpoints.wayTo(node),
         greeting,
-        () => this.#busyNodes.sinceBusyUs(node.id),
+        () => this.#host.busyNodes.sinceBusyUs(node.id),
         end,
       );
       line = { carrier, messages: 0, bytes: 0 };

@@ -9,6 +9,7 @@ import { refuse } from '../admission/refuse.ts';
 import type { Carriers } from '../client-compat/index.ts';
 import type { Call } from '../command/call.ts';
 import type { Command } from '../command/command.ts';
+import type { DataPath } from '../reports/data-path.ts';
 import type { HeldBack } from './held-back.ts';
 import { redirect, redirectionFor, sharesShard, sharesSlot, slotAt } from './key-slots.ts';
 import { sendBack } from './proxied.ts';
@@ -20,6 +21,7 @@ export interface RouterHost {
   /** Whether the node may act as a primary in the current batch. */
   readonly isOpen: boolean;
   readonly routing: Routing;
+  readonly dataPath: Pick<DataPath, 'refused'>;
   readonly options: { readonly replicaLagMsMax: number };
   leaseDueMs(nowUs: number): number;
 }
@@ -134,7 +136,9 @@ export class Router {
         if (this.#carriers.takeOver(call, command, { slot, redirection, isWhole })) return false;
         const coming = this.#carriers.comingShard(call, slot);
         const isKept = coming !== undefined && this.#heldBack.add(call, command, coming, !isOpen);
-        return isKept ? false : refuse(call, command, redirection);
+        if (isKept) return false;
+        if (verdict.text.startsWith('CLUSTERDOWN')) this.#countDown(call);
+        return refuse(call, command, redirection);
       }
     }
   }
@@ -145,7 +149,14 @@ export class Router {
     const isHopeless = !isOpen && this.#host.leaseDueMs(nowUs) === 0;
     const mayWait = !isHopeless && !call.session.origin.routesItself;
     if (!mayWait || !this.#heldBack.add(call, command, shard, !isOpen)) {
+      this.#countDown(call);
       call.fail(CLUSTER_ERRORS.down);
     }
+  }
+
+  /** A proxy retries what a node refuses, and reports the requests that fail in the end. */
+  #countDown({ session }: Call): void {
+    if (session.origin.routesItself) return;
+    this.#host.dataPath.refused('CLUSTERDOWN', session.namespace?.tenant);
   }
 }

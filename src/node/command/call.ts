@@ -13,6 +13,7 @@ import {
 } from '../../resp/index.ts';
 import { invariant, type OutputBuffer } from '../../runtime/index.ts';
 import type { Command } from './command.ts';
+import type { DataPath } from '../reports/data-path.ts';
 import { ERRORS } from './errors.ts';
 import { parseInt64, parseInteger } from './numbers.ts';
 import { Arguments } from './request.ts';
@@ -49,7 +50,9 @@ export interface CallHost {
   ): void;
   changes: number;
   /** Undefined: the node stands alone. */
-  readonly cluster: { changed: CallHost['keyChanged'] } | undefined;
+  readonly cluster:
+    | { changed: CallHost['keyChanged']; readonly dataPath: Pick<DataPath, 'refusedForMemory'> }
+    | undefined;
   countError(text: string): void;
   readonly stats: { readonly crossSlots: Pick<CrossSlots, 'add'> };
 }
@@ -277,6 +280,17 @@ export class Call extends Arguments {
    * byte, as `text()` gives arguments. Line ends become spaces, except at the end, where they go.
    */
   fail(text: string): void {
+    if (text === ERRORS.noRoom) this.refusedForMemory();
+    this.failAsScript(text);
+  }
+
+  /** Counts the request for the cluster's health. */
+  refusedForMemory(): void {
+    this.#node.cluster?.dataPath.refusedForMemory(this.session.namespace?.tenant);
+  }
+
+  /** The same for a text that a script has chosen, which says nothing about the node's health. */
+  failAsScript(text: string): void {
     this.failed = true;
     this.#node.countError(text);
     this.session.namespace?.tenant.service?.failed(text);

@@ -116,6 +116,7 @@ export class Steps {
    */
   carryOut(call: Call, transaction: Transaction): void {
     if (!this.memory.admitsTransaction(call, transaction)) {
+      call.refusedForMemory();
       call.fail(abortedBy(ERRORS.noRoom));
       return;
     }

@@ -8,6 +8,7 @@ import {
   type SystemError,
 } from '../../runtime/index.ts';
 import type { NodeStats } from '../monitoring/stats.ts';
+import type { DataPath } from '../reports/data-path.ts';
 import type { NodeSettings } from '../settings.ts';
 import { Session, type SessionHost } from './session.ts';
 import { INPUT_FULL_REPLY, MAX_CLIENTS_REPLY, TurnedAway } from './turned-away.ts';
@@ -23,7 +24,13 @@ export interface ClientsHost extends SessionHost {
     >;
   readonly sessions: Map<number, Session>;
   readonly cluster: SessionHost['cluster'] &
-    ({ readonly entrance: { releasePlace(session: Session): void } } | undefined);
+    (
+      | {
+          readonly entrance: { releasePlace(session: Session): void };
+          readonly dataPath: Pick<DataPath, 'refused'>;
+        }
+      | undefined
+    );
   /** Puts a new client where it belongs; or says why it is not let in. */
   admit(session: Session): string | undefined;
   /** A client is gone: whoever keeps something for it lets go. */
@@ -49,6 +56,7 @@ export class Clients {
     const node = this.#node;
     if (node.sessions.size - this.#lingering.size >= node.settings.clientsMax) {
       node.stats.connectionsBeyondMax++;
+      node.cluster?.dataPath.refused('max-clients', undefined);
       this.#out.append(MAX_CLIENTS_REPLY);
       this.#turnAway(connection);
       return;

@@ -2,7 +2,9 @@
  * Which other nodes this one cannot connect to.
  *
  * Whoever joins is tried at once, at the address that it has announced: before it leads anything that
- * others would have to follow. Once it was reached there, only links that follow it can tell more.
+ * others would have to follow. Once it was reached there, only links that follow it can tell more. A
+ * link that was lost is probed until it works again, even if no shard needs it any more: otherwise the
+ * leader would place replicas across it again.
  */
 import { formatAddress, type NodeId } from '../../cluster/index.ts';
 import type { Address } from '../../runtime/index.ts';
@@ -26,6 +28,8 @@ export class Reach {
   readonly #host: ReachHost;
   /** Where each node was reached last, and when. */
   readonly #reached = new Map<NodeId, { readonly place: string; readonly atUs: number }>();
+  /** Followed nodes that were lost at the last report. */
+  #lost: readonly NodeId[] = [];
   readonly #attempts = new Map<NodeId, FollowerLink>();
 
   constructor(host: ReachHost) {
@@ -43,6 +47,7 @@ export class Reach {
     for (const [node, { place }] of this.#reached) {
       if (placeOf(node) !== place) this.#reached.delete(node);
     }
+    for (const node of this.#lost) if (!links.has(node)) this.#reached.delete(node);
     for (const [node, attempt] of this.#attempts) {
       if (links.has(node) || placeOf(node) !== formatAddress(attempt.address)) this.#end(node);
     }
@@ -59,7 +64,8 @@ export class Reach {
     const lostAtUs = this.#host.nowUs() - LOST_US;
     const isLost = (node: NodeId): boolean =>
       (this.#reached.get(node)?.atUs ?? -Infinity) <= lostAtUs;
-    return [...this.#attempts.keys(), ...[...this.#host.links.keys()].filter(isLost)];
+    this.#lost = [...this.#host.links.keys()].filter(isLost);
+    return [...this.#attempts.keys(), ...this.#lost];
   }
 
   close(): void {

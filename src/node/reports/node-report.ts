@@ -11,6 +11,7 @@ export type NodeReport = Pick<
   | 'memoryBytes'
   | 'measures'
   | 'unreached'
+  | 'dataPath'
   | 'hasNoLease'
   | 'isLoading'
   | 'deposed'

@@ -209,7 +209,7 @@ export class LuaToReply {
 
 /** @param text with its code, and perhaps the dash that begins an error on the wire */
 export function writeFailure(call: Call, text: string): void {
-  call.fail(text.replace(/^-/, ''));
+  call.failAsScript(text.replace(/^-/, ''));
 }
 
 /** Cut off; what 64 bits do not hold is the least that they do, as processors have it. */

@@ -222,7 +222,7 @@ export class Scripts {
       if (error instanceof RangeError) machine?.host.outOfMemory(call);
       if (error instanceof ScriptEnded) this.#node.steps.stopped(call, 'time');
       out.length = replyStart;
-      call.fail(this.#wordsOf(error));
+      call.failAsScript(this.#wordsOf(error));
       return undefined;
     }
   }

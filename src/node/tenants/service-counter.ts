@@ -70,7 +70,10 @@ function followed(tenant: TenantState): Record<Followed, number> {
   return { operations: tenant.operations, hits, misses };
 }
 
-function hasMemoryLimit({ record, namespaces }: TenantState): boolean {
-  const records = [record, ...[...namespaces.values()].map((namespace) => namespace.record)];
-  return records.some(({ maxMemoryBytes }) => maxMemoryBytes !== undefined);
+export function hasMemoryLimit({ record, namespaces }: TenantState): boolean {
+  if (record.maxMemoryBytes !== undefined) return true;
+  for (const namespace of namespaces.values()) {
+    if (namespace.record.maxMemoryBytes !== undefined) return true;
+  }
+  return false;
 }

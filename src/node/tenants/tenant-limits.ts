@@ -9,6 +9,7 @@ import type { Routing } from '../cluster/routing.ts';
 import type { Call } from '../command/call.ts';
 import type { Command } from '../command/command.ts';
 import type { NamespaceRules } from '../guardrails/namespace-rules.ts';
+import type { DataPath } from '../reports/data-path.ts';
 import { refusesForQuota } from './quota-waits.ts';
 import type { TenantState } from './tenant-state.ts';
 import type { Tenants } from './tenants.ts';
@@ -19,6 +20,7 @@ export interface TenantLimitsHost {
   readonly tenants: Tenants;
   readonly routing: Routing;
   readonly durability: Durability;
+  readonly dataPath: Pick<DataPath, 'refused'>;
 }
 
 export class TenantLimits {
@@ -73,7 +75,9 @@ export class TenantLimits {
     const { routing, durability } = this.#host;
     if (!command.isWrite || !routing.isPrimaryOf(slot)) return true;
     const refusal = durability.refusal(tenant.record, [slot]);
-    return refusal === undefined || refuse(call, command, refusal);
+    if (refusal === undefined) return true;
+    this.#host.dataPath.refused('NOREPLICAS', tenant);
+    return refuse(call, command, refusal);
   }
 
   /** Quotas apply where the client is connected, because its bytes are counted there. */
@@ -83,6 +87,7 @@ export class TenantLimits {
     if (!tenant.isActive) tenants.wake(tenant, nowUs);
     if (!refusesForQuota(call, tenant, this.#host)) return true;
     tenant.byFamily.refused[command.family]++;
+    if (tenant.isShed) this.#host.dataPath.refused('OVERLOADED', tenant);
     return false;
   }
 

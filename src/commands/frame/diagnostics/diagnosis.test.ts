@@ -4,6 +4,7 @@ import {
   asRevision,
   asShardId,
   CachectlError,
+  FEATURE_VERSION,
   nodeIdOfName,
   tenantSettingsSchema,
 } from '../../../cluster/index.ts';
@@ -79,6 +80,8 @@ const HEALTHY: Facts = {
     warnings: [],
     losses: [],
     unreached: [],
+    links: [],
+    featureVersion: FEATURE_VERSION,
     epoch: asEpoch(1),
     revision,
     leader: 'm1',
@@ -221,6 +224,37 @@ describe('a diagnosis', () => {
     });
     expect(checks.filter(({ result }) => result !== 'ok')).toEqual([]);
     expect(checks.find(({ check }) => check === 'copies')?.finding).toContain('without replicas');
+  });
+
+  test('names a broken link and the tenants that it affects', () => {
+    const link = { kind: 'replication', from: 'n2', to: 'n1', forMs: 4000, tenants: ['shop'] };
+    const status = {
+      ...HEALTHY.status,
+      links: [link],
+      unwritable: [{ tenant: 'shop', shards: 1 }],
+    };
+    expect(diagnose({ ...HEALTHY, status }).filter(({ result }) => result !== 'ok')).toMatchObject([
+      { check: 'network', result: 'failure', finding: expect.stringMatching(/n2 to n1.*shop/) },
+      { check: 'requests', result: 'failure', finding: expect.stringContaining('tenant shop') },
+    ]);
+  });
+
+  test('calls nothing ok that rests on a report which has not come', () => {
+    const nodes = [node('n1'), node('n2', { heardAgoMs: null })];
+    const shards = [{ ...shard, copies: [copy, { ...copy, name: 'n3', lagMs: null }] }];
+    const checks = found({ status: { ...HEALTHY.status, nodes }, shards }).map(
+      ({ check }) => check,
+    );
+    expect(checks).toEqual([
+      'nodes',
+      'network',
+      'requests',
+      'replication lag',
+      'quotas',
+      'cross-slot',
+    ]);
+    const older = { ...HEALTHY.status, links: undefined, featureVersion: 2 };
+    expect(found({ status: older }).map(({ check }) => check)).toEqual(['network', 'requests']);
   });
 
   test('warns of proxies that have stopped', () => {

@@ -5,6 +5,7 @@
  * check that could not be made: nothing is ok for lack of data.
  */
 import { CachectlError } from '../../../cluster/errors.ts';
+import { FIRST_FEATURE_VERSION, hasFeature } from '../../../cluster/features.ts';
 import { few, plural } from '../../../cluster/few.ts';
 import { isLoopback } from '../../../cluster/loopback.ts';
 import type {
@@ -15,8 +16,13 @@ import type {
   TenantLoadView,
   TenantView,
 } from '../../../meta/admin/index.ts';
-import { ackProblem, servingProblems } from '../../../meta/admin/serving.ts';
 import { certificateProblems } from '../../../meta/admin/certificates.ts';
+import {
+  linkProblems,
+  refusalProblems,
+  unwritableProblems,
+} from '../../../meta/admin/data-path-problems.ts';
+import { ackProblem, servingProblems, type ServingProblem } from '../../../meta/admin/serving.ts';
 import { refusalOf } from '../../../meta/admin/words.ts';
 import { lagOf, roughSize, roughTime } from '../admin/admin-views.ts';
 import { crossSlotAdvice } from './cross-slot-advice.ts';
@@ -67,6 +73,7 @@ export function diagnose(facts: Facts): Check[] {
     nodes(facts),
     proxies(facts),
     network(facts),
+    requests(facts),
     copies(facts),
     lag(facts),
     balance(facts),
@@ -98,11 +105,28 @@ const failure = (check: string, finding: string, remedy: string): Check => ({
   remedy,
 });
 
+const OLDER_PEERS = 'unknown: the meta peers are older than this CLI';
+const UPGRADE_THEM = 'Upgrade them: see docs/production.md.';
 const NO_NODE_UP = 'no node is up';
 const unknown = (check: string, reason: string): Check =>
   warning(check, `unknown: ${reason}`, 'Fix the failed checks, then run doctor again.');
 
 const upNodes = ({ nodes: all }: ClusterStatus): NodeView[] => all.filter(({ isAlive }) => isAlive);
+
+/** The members that are up, but have not sent this leader a heartbeat yet. */
+function unreported({ nodes: all, proxies: fronts = [] }: ClusterStatus): string | undefined {
+  const silent = [...all, ...fronts].filter((one) => one.isAlive && one.heardAgoMs === null);
+  if (silent.length === 0) return undefined;
+  return `no report yet from ${few(silent.map(({ name }) => name))}`;
+}
+
+/** One failure for several problems, with the remedy for the first. */
+function failureOf(check: string, problems: readonly ServingProblem[]): Check {
+  return failure(check, problems.map(({ finding }) => finding).join('; '), problems[0].remedy);
+}
+
+const reportsDataPath = ({ featureVersion = FIRST_FEATURE_VERSION }: ClusterStatus): boolean =>
+  hasFeature(featureVersion, 'dataPathReports');
 
 /** Why the nodes cannot be compared with each other. A cluster of one node needs no comparison. */
 function tooFewUp(status: ClusterStatus): string | undefined {
@@ -115,6 +139,12 @@ function tooFewUp(status: ClusterStatus): string | undefined {
 function okWhereUp(check: string, finding: string, status: ClusterStatus): Check {
   const down = status.nodes.filter(({ isAlive }) => !isAlive).map(({ name }) => name);
   return ok(check, down.length === 0 ? finding : `${finding} (not checked: ${few(down)})`);
+}
+
+/** The same for a check that rests on heartbeats. */
+function okIfReported(check: string, finding: string, status: ClusterStatus): Check {
+  const reason = unreported(status);
+  return reason === undefined ? okWhereUp(check, finding, status) : unknown(check, reason);
 }
 
 function peers({ status }: Facts): Check {
@@ -174,6 +204,8 @@ function nodes({ status }: Facts): Check {
 function proxies({ status, stoppedProxies }: Facts): Check {
   const check = 'proxies';
   const up = status.proxies?.filter(({ isAlive }) => isAlive).length ?? 0;
+  const [problem] = servingProblems({ ...status, nodes: [], restore: undefined });
+  if (problem !== undefined) return failure(check, problem.finding, problem.remedy);
   if (stoppedProxies.length === 0) return ok(check, up === 0 ? 'none registered' : `${up} up`);
   const finding = `${up} up; stopped in the last hour: ${few(stoppedProxies)}`;
   return warning(check, finding, 'Restart them, unless they were replaced or removed on purpose.');
@@ -181,20 +213,46 @@ function proxies({ status, stoppedProxies }: Facts): Check {
 
 function network({ status }: Facts): Check {
   const check = 'network';
-  const { unreached } = status;
-  const reason = tooFewUp(status);
-  if (reason !== undefined) return unknown(check, reason);
-  if (status.nodes.length === 1) return ok(check, 'there is only one node');
-  if (unreached.length === 0) {
-    return okWhereUp(check, 'each node is reachable from other nodes', status);
+  const { unreached, links = [], cuts = [] } = status;
+  const problems = linkProblems(links);
+  if (unreached.length > 0) {
+    problems.unshift({
+      finding: `unreachable from other nodes: ${few(unreached)}`,
+      remedy:
+        'Open their replication ports to the other nodes, or start them with a reachable ' +
+        '--announce-host.',
+    });
   }
-  const remedy =
-    'Open their replication ports to the other nodes, or start them with a reachable ' +
-    '--announce-host.';
-  return failure(check, `unreachable from other nodes: ${few(unreached)}`, remedy);
+  if (problems.length > 0) return failureOf(check, problems);
+  const reason = tooFewUp(status) ?? unreported(status);
+  if (reason !== undefined) return unknown(check, reason);
+  if (cuts.length > 0) {
+    const finding = few(cuts.map(({ from, to }) => `${from} cannot reach ${to}`));
+    return warning(check, finding, 'Repair the network: a failover may need these links.');
+  }
+  if (status.nodes.length === 1 && status.proxies === undefined) {
+    return ok(check, 'there is only one node');
+  }
+  if (status.links === undefined) return warning(check, OLDER_PEERS, UPGRADE_THEM);
+  const checked = reportsDataPath(status) ? 'links' : 'replication links';
+  return okWhereUp(check, `all ${checked} in use are working`, status);
 }
 
-function copies({ status, shards, replicas, tenants }: Facts): Check {
+function requests({ status }: Facts): Check {
+  const check = 'requests';
+  const problems = [...unwritableProblems(status.unwritable), ...refusalProblems(status.refusals)];
+  if (problems.length > 0) return failureOf(check, problems);
+  if (upNodes(status).length === 0) return unknown(check, NO_NODE_UP);
+  if (status.shards.down > 0) return unknown(check, 'not all shards are served');
+  if (!reportsDataPath(status)) {
+    const remedy = 'Once all processes are upgraded, run: cachectl upgrade finalize';
+    return warning(check, 'unknown: refusals are reported from feature version 3', remedy);
+  }
+  return okIfReported(check, 'no node or proxy keeps refusing requests', status);
+}
+
+function copies(facts: Facts): Check {
+  const { status, shards, replicas, tenants } = facts;
   const check = 'copies';
   if (shards.length === 0) {
     const remedy = 'Start as many nodes as the cluster was created for.';
@@ -214,26 +272,39 @@ function copies({ status, shards, replicas, tenants }: Facts): Check {
     const state = replicas === 0 ? 'served, without replicas' : 'fully replicated';
     return ok(check, `${shards.length} of ${shards.length} shards are ${state}`);
   }
+  const unheard = unreported(status);
+  if (unheard !== undefined) return unknown(check, unheard);
+  const finding = `replicas are missing or out of sync in shards ${few(degraded)}`;
+  return failure(check, finding, replicaRemedy(facts));
+}
+
+function replicaRemedy({ status, shards, replicas }: Facts): string {
   const fit = status.nodes.filter(({ isAlive, state }) => isAlive && state === 'up').length;
-  const isFull = shards.some((shard) => shard.copies.some(({ isLacking }) => isLacking));
-  const remedy =
-    fit <= replicas
-      ? `${replicas + 1} nodes are needed, but only ${fit} can take shards: start more.`
-      : isFull
-        ? 'The nodes do not have enough memory for replicas: add nodes, or increase their --memory.'
-        : status.nodes.some(({ refused = [] }) => refused.length > 0)
-          ? 'A node rejects metadata that it does not support, so it takes no shards: see the versions check.'
-          : 'Replicas are being created. See: cachectl move list';
-  return failure(check, `replicas are missing or out of sync in shards ${few(degraded)}`, remedy);
+  const all = shards.flatMap((shard) => shard.copies);
+  if (fit <= replicas) {
+    return `${replicas + 1} nodes are needed, but only ${fit} can take shards: start more.`;
+  }
+  if (all.some(({ isLacking }) => isLacking)) {
+    return 'The nodes do not have enough memory for replicas: add nodes, or increase their --memory.';
+  }
+  if (status.nodes.some(({ refused = [] }) => refused.length > 0)) {
+    return 'A node rejects metadata that it does not support, so it takes no shards: see the versions check.';
+  }
+  return all.some(({ isStale }) => isStale === true)
+    ? 'Replicas do not keep up with their primaries: see the network check.'
+    : 'Replicas are being created. See: cachectl move list';
 }
 
 function lag({ status, shards, replicas }: Facts): Check {
   const check = 'replication lag';
   let worstMs: number | undefined;
   let where = '';
+  const unmeasured = new Set<string>();
   for (const shard of shards) {
     for (const copy of shard.copies) {
-      const lagMs = copy.role === 'replica' && copy.isAlive ? lagOf(copy) : undefined;
+      if (copy.role !== 'replica' || !copy.isAlive) continue;
+      const lagMs = lagOf(copy);
+      if (lagMs === undefined) unmeasured.add(copy.name);
       if (lagMs === undefined || lagMs <= (worstMs ?? -1)) continue;
       worstMs = lagMs;
       where = `${copy.name} in shard ${shard.id}`;
@@ -243,11 +314,12 @@ function lag({ status, shards, replicas }: Facts): Check {
     return replicas === 0 ? ok(check, 'no replicas') : unknown(check, 'no replica reports its lag');
   }
   if (worstMs < LAG_WARNING_MS) {
+    if (unmeasured.size > 0) return unknown(check, `not measured on ${few([...unmeasured])}`);
     return okWhereUp(check, worstMs === 0 ? 'none' : `${roughTime(worstMs)} at most`, status);
   }
   const remedy =
-    'A failover now would lose that much of the recent writes. Check the load and the network ' +
-    'of the node, or rebalance the shards: cachectl rebalance';
+    'A failover now would lose that much of the recent writes. Check the load of the node, and ' +
+    'its network link to the primary.';
   const tell = worstMs < LAG_FAILURE_MS ? warning : failure;
   return tell(check, `${roughTime(worstMs)} on ${where}`, remedy);
 }
@@ -273,10 +345,7 @@ interface Quota {
 
 function quotas({ status, tenants, usage }: Facts): Check {
   const check = 'quotas';
-  if (usage === undefined) {
-    const remedy = 'Upgrade them: see docs/production.md.';
-    return warning(check, 'unknown: the meta peers are older than this CLI', remedy);
-  }
+  if (usage === undefined) return warning(check, OLDER_PEERS, UPGRADE_THEM);
   if (upNodes(status).length === 0) return unknown(check, NO_NODE_UP);
   const byName = new Map(usage.map((one) => [one.tenant, one]));
   const near = tenants
@@ -284,7 +353,7 @@ function quotas({ status, tenants, usage }: Facts): Check {
     .filter(({ part }) => part >= QUOTA_WARNING)
     .toSorted((one, other) => other.part - one.part);
   const [worst] = near;
-  if (worst === undefined) return okWhereUp(check, 'no tenant is near a quota', status);
+  if (worst === undefined) return okIfReported(check, 'no tenant is near a quota', status);
   const finding = few(near.map(({ tenant, words }) => `${tenant} ${words}`));
   const remedy = `Raise the limit: cachectl tenant update ${worst.tenant}`;
   const isOver = near.some(({ refuses, part }) => refuses && part > 1);
@@ -326,7 +395,12 @@ function crossSlots({ status, nowMs }: Facts): Check {
   const counts = members.flatMap((member) => member.crossSlots ?? []);
   const advice = crossSlotAdvice(counts, nowMs);
   if (advice !== undefined) return warning(check, advice.finding, advice.remedy);
-  return okWhereUp(check, 'no CROSSSLOT errors were reported in the last hour', status);
+  const finding = 'no CROSSSLOT errors were reported in the last hour';
+  // Error counts come every five seconds, together with those of clients.
+  const pending = members.filter(({ isAlive, clients }) => isAlive && clients === undefined);
+  const except =
+    pending.length === 0 ? '' : ` (no counts yet: ${few(pending.map(({ name }) => name))})`;
+  return okIfReported(check, finding + except, status);
 }
 
 function versions({ status, versions: found }: Facts): Check {

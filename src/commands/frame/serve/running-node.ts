@@ -154,7 +154,6 @@ export async function runNodeHttp(
   // The first takes longest, and clients would wait meanwhile.
   await metrics.answer(undefined);
   http.serve({ metrics, source });
-  node.front?.probeNodes();
   node.cluster?.tellDetails({ httpPort: http.address.port });
   const stopBoth = async () => {
     await http.close();

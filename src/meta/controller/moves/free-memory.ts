@@ -1,6 +1,7 @@
 /** How much room nodes have for copies, by what they say. */
 import {
   ROOM_AFTER_MS,
+  STALE_AFTER_MS,
   holders,
   takesShards,
   type NodeId,
@@ -35,8 +36,8 @@ export class FreeMemory {
   }
 
   /**
-   * Whether the move can be: its target has room, and where nobody joins, somebody is left who has all.
-   * The room that it takes is gone for the next.
+   * Whether the move can be: its target has free memory and reaches the primary or, without a target, a
+   * complete replica remains. The memory is reserved for the move.
    */
   take({ shard: id, from, to }: PlannedMove): boolean {
     const shard = this.#fleet.state.map.shards[id];
@@ -45,6 +46,8 @@ export class FreeMemory {
       return rest.length === 0 || rest.some((node) => !this.#isLacking(node, id));
     }
     if (holders(shard).includes(to)) return !this.#isLacking(to, id);
+    if (shard.primary !== null && this.#fleet.cutMs(to, shard.primary) > STALE_AFTER_MS)
+      return false;
     const bytes = this.#bytesOf(id);
     if (this.isShort(to) || this.#freeBytes(to) < bytes) return false;
     this.#takenBytes.set(to, (this.#takenBytes.get(to) ?? 0) + bytes);

@@ -50,7 +50,7 @@ export interface MoveView {
   isGone(node: NodeId): boolean;
   /** May be given shards. */
   takesShards(node: NodeId): boolean;
-  /** For how long none of the others has reached it; 0: one does. */
+  /** How long no other node has reached it, or it has not reached the shard's primary; else 0. */
   unreachedMs(node: NodeId): number;
   /** What a node says of the copy that it has had since it joined. */
   reportOf(node: NodeId): ShardReport | undefined;
@@ -95,7 +95,8 @@ const WAIT: MoveDecision = { kind: 'wait' };
 
 /** Why a move was aborted: by this it is known that another to the same node would end so, too. */
 export const NO_ROOM = 'the target does not have enough free memory';
-const UNREACHED = 'other nodes cannot reach the target at its announced address';
+const UNREACHED =
+  'other nodes cannot reach the target at its announced address, or it cannot reach the primary';
 
 export function decideMove(move: Move, view: MoveView): MoveDecision {
   switch (move.phase) {

@@ -199,7 +199,11 @@ export class MoveLoop implements ControllerLoop {
         const record = state.nodes.get(node);
         return record !== undefined && takesShards(record);
       },
-      unreachedMs: (node) => fleet.members.get(node)?.unreachedMs ?? 0,
+      unreachedMs: (node) =>
+        Math.max(
+          fleet.members.get(node)?.unreachedMs ?? 0,
+          shard.primary === null ? 0 : fleet.cutMs(node, shard.primary),
+        ),
       reportOf: (node) => fleet.copyOf(node, shard.id, node === to ? joinsAt : undefined),
       leftAt: memory?.leftAt,
       answerOf: (node) =>
