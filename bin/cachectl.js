@@ -1,9 +1,10 @@
 #!/usr/bin/env node
 /**
- * The command. Runs here where this Node is new enough, and otherwise on the Node that comes with
- * it. A checkout runs from its sources, an installed package from `program`.
+ * The command. Runs on this Node if it is supported, and otherwise on the included
+ * one. A checkout runs from its sources, an installed package from `program`.
  */
 import './first-signals.js';
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import * as module from 'node:module';
 import { dirname, join } from 'node:path';
@@ -11,6 +12,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
 import { canReplaceProcess, launch } from './launch.js';
 import { findOwnNode } from './own-node.js';
+import { hasStreamBinding } from './stream-binding.js';
 
 if (process.env['NO_COLOR'] || process.env['TERM'] === 'dumb') {
   // It would win over both.
@@ -22,6 +24,9 @@ process.env['OCLIF_DISABLE_ENGINE_WARNING'] = 'true';
 
 const NODE_MAJOR_MIN = 24;
 const nodeMajor = Number(process.versions.node.split('.')[0]);
+const [v8Major, v8Minor] = process.versions.v8.split('.').map(Number);
+/** Newer than V8 14.6, which the included Node has. */
+const isNewerV8 = v8Major > 14 || (v8Major === 14 && v8Minor > 6);
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const sources = join(root, 'src', 'commands', 'frame', 'main.ts');
@@ -62,11 +67,32 @@ if (servesClients) servingFlags.push('--max-inlined-bytecode-size-cumulative=200
  * the heap.
  */
 const simulationFlags = simulates ? ['--min-semi-space-size=64', '--max-semi-space-size=64'] : [];
-if (simulates && nodeMajor >= 26)
+// V8 14.8 has removed this flag.
+if (simulates && nodeMajor >= 26 && !isNewerV8) {
   simulationFlags.push('--external-memory-accounted-in-global-limit');
-const nodeFlags = [...servingFlags, ...simulationFlags];
+}
+const nodeFlags = supported([...servingFlags, ...simulationFlags]);
 
-if (nodeMajor >= NODE_MAJOR_MIN) {
+/**
+ * Node exits on an unknown flag, and V8 removes flags without notice.
+ *
+ * @param {string[]} flags
+ */
+function supported(flags) {
+  if (!isNewerV8 || flags.length === 0) return flags;
+  const { stdout } = spawnSync(process.execPath, ['--v8-options'], { encoding: 'utf8' });
+  const known = new Set(stdout?.match(/(?<=^ +)--[\w-]+/gm));
+  return flags.filter((flag) => known.has(flag.split('=')[0]));
+}
+
+/** Prevents a loop if the included Node lacks the binding too. */
+const FELL_BACK = 'CACHECTL_USES_INCLUDED_NODE';
+const needsFallback = nodeMajor >= NODE_MAJOR_MIN && !process.env[FELL_BACK] && !hasStreamBinding();
+const fallback = needsFallback ? await findNode() : undefined;
+
+if (fallback !== undefined) {
+  launch(fallback, [...nodeFlags, ...command], { ...thrifty, [FELL_BACK]: '1' });
+} else if (nodeMajor >= NODE_MAJOR_MIN) {
   const isReady = nodeFlags.every((flag) => process.execArgv.includes(flag));
   // Only in place of this process: a child would take more than is saved.
   if (!isReady && canReplaceProcess && process.channel === undefined) {

@@ -64,3 +64,27 @@ test('a child does not outlive the one that was killed, and what it starts is le
   expect(await lines.next()).toMatchObject({ value: 'told to end, and its own child runs' });
   expect((await lines.next()).done).toBe(true);
 });
+
+/** Runs the command on a Node that `pretend` has changed, and returns what it would execute. */
+function relaunchOf(pretend: string, ...args: string[]): string {
+  const record = `process.execve = (_, args) => { console.log(args.join(' ')); process.exit(0); };`;
+  const preload = `data:text/javascript,${encodeURIComponent(record + pretend)}`;
+  const command = join(import.meta.dirname, '../bin/cachectl.js');
+  const run = spawnSync(process.execPath, ['--import', preload, command, ...args]);
+  return String(run.stdout).replace(/--import \S+/, '');
+}
+
+test('a later V8 is started only with flags that it has', () => {
+  const versions = `{ ...process.versions, node: '27.0.0', v8: '15.2.0.0' }`;
+  const pretend = `Object.defineProperty(process, 'versions', { value: ${versions} });`;
+  const relaunch = relaunchOf(pretend, 'sim', 'run', 'absent.yaml');
+  expect(relaunch).toContain('--max-semi-space-size');
+  expect(relaunch).not.toContain('--external-memory');
+});
+
+test.each([
+  'process.binding = undefined;',
+  "delete process.binding('tcp_wrap').TCP.prototype.__proto__.useUserBuffer;",
+])('the included Node takes over from one with: %s', (pretend) => {
+  expect(relaunchOf(pretend, 'version')).toMatch(/node_modules\S+node .*cachectl\.js version/);
+});

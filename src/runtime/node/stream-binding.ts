@@ -37,7 +37,7 @@ interface StreamBinding {
   kLastWriteWasAsync: number;
 }
 
-/** What is called on each connection's handle: one that is missing would leave clients unanswered. */
+/** Used on each connection's handle. `bin/stream-binding.js` checks the same list at launch. */
 const HANDLE_MEMBERS = [
   'useUserBuffer',
   'readStart',
