@@ -10,7 +10,7 @@ import { formatAddress } from '../../cluster/index.ts';
 import { SystemError, type Address, type ClientRuntime, type Done } from '../../runtime/index.ts';
 import type { ExternalStore, ExternalWrite, StoredValue, WriteOutcome } from './external-store.ts';
 import type { HttpResponse } from './http-client.ts';
-import { HttpMembers, quoteResponse } from './http-members.ts';
+import { HttpMembers, quoteResponse, TOO_MANY_REQUESTS } from './http-members.ts';
 
 export interface ConsulOptions {
   readonly members: readonly Address[];
@@ -21,6 +21,8 @@ export interface ConsulOptions {
 
 const READ_MS = 200;
 const WRITE_MS = 1000;
+/** Pause before a rate-limited request is sent again. */
+const LIMITED_PAUSE_MS = 50;
 
 const STATUS = { ok: 200, forbidden: 403, absent: 404, rolledBack: 409, tooLarge: 413 };
 const CONFLICT: WriteOutcome = { kind: 'conflict' };
@@ -38,6 +40,7 @@ export class ConsulStore implements ExternalStore {
   readonly #prefix: string;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #members: HttpMembers;
+  #isClosed = false;
 
   constructor(runtime: Pick<ClientRuntime, 'network' | 'timers'>, options: ConsulOptions) {
     const { members, prefix, user } = options;
@@ -71,15 +74,34 @@ export class ConsulStore implements ExternalStore {
     const changes = [operation('delete', key), ...(value ? [operation('set', key, value)] : [])];
     const body = JSON.stringify([...checks, ...changes]);
     const request = { method: 'PUT', path: '/v1/txn', headers: this.#headers, body } as const;
-    this.#members.call(request, WRITE_MS, (error, response) => {
-      const outcome = error ?? outcomeOf(response, checks.length, value === undefined);
-      if (outcome instanceof SystemError) done(outcome, CONFLICT);
-      else done(undefined, outcome);
-    });
+    const send = (attemptsLeft: number): void => {
+      this.#members.call(request, WRITE_MS, (error, response) => {
+        // Only a rate-limited write is known not to have been executed.
+        if (response.status === TOO_MANY_REQUESTS && attemptsLeft > 1) {
+          this.#afterPause(
+            () => send(attemptsLeft - 1),
+            (closed) => done(closed, CONFLICT),
+          );
+          return;
+        }
+        const outcome = error ?? outcomeOf(response, checks.length, value === undefined);
+        if (outcome instanceof SystemError) done(outcome, CONFLICT);
+        else done(undefined, outcome);
+      });
+    };
+    send(this.#members.all.length + 1);
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#members.close();
+  }
+
+  #afterPause(retry: () => void, onClosed: (error: SystemError) => void): void {
+    this.#timers.after(LIMITED_PAUSE_MS, () => {
+      if (this.#isClosed) onClosed(new SystemError('ECANCELED', 'the store is closed'));
+      else retry();
+    });
   }
 
   #readFrom(attemptsLeft: number, key: string, done: Done<StoredValue | undefined>): void {
@@ -93,7 +115,9 @@ export class ConsulStore implements ExternalStore {
       } else if (response.status === STATUS.absent && response.body === '') {
         done(undefined, undefined);
       } else if (attemptsLeft > 1 && error?.code !== 'ECANCELED') {
-        this.#readFrom(attemptsLeft - 1, key, done);
+        const retry = (): void => this.#readFrom(attemptsLeft - 1, key, done);
+        if (response.status !== TOO_MANY_REQUESTS) retry();
+        else this.#afterPause(retry, (closed) => done(closed, undefined));
       } else done(error ?? errorOf(response), undefined);
     });
   }

@@ -1,6 +1,7 @@
 /**
  * The members of a store that speaks HTTP. Calls go to the member that answered last. One that does not
- * answer in time may be cut off from the others, so the next call goes to another.
+ * answer in time may be cut off from the others, so the next call goes to another. The same
+ * applies to one that is at its rate limit.
  */
 import type { Address, ClientRuntime, Done } from '../../runtime/index.ts';
 import { HttpClient, type HttpRequest, type HttpResponse } from './http-client.ts';
@@ -8,6 +9,7 @@ import { HttpClient, type HttpRequest, type HttpResponse } from './http-client.t
 /** While no member answers in time, timeouts double, up to this factor. */
 const SLOWNESS_MAX = 8;
 const QUOTED_MAX = 200;
+export const TOO_MANY_REQUESTS = 429;
 
 export class HttpMembers {
   readonly all: readonly HttpClient[];
@@ -21,7 +23,8 @@ export class HttpMembers {
   call(request: HttpRequest, timeoutMs: number, done: Done<HttpResponse>): void {
     const asked = this.#current;
     this.all[asked].call(request, timeoutMs * this.#slowness, (error, response) => {
-      const isWell = error === undefined && response.status < 500;
+      const isWell =
+        error === undefined && response.status < 500 && response.status !== TOO_MANY_REQUESTS;
       if (isWell) this.#slowness = Math.max(1, this.#slowness / 2);
       else if (asked === this.#current) {
         this.#current = (asked + 1) % this.all.length;
