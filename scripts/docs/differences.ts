@@ -83,6 +83,8 @@ Every stop after a write is [reported](durability.md#data-loss-events).
 - Each tenant has its own script cache of 16 MiB. Above 128 MiB for all tenants, the largest cache is dropped, and its clients get \`NOSCRIPT\`.
 - \`AUTH\` and \`HELLO\` are refused in a transaction, which belongs to one tenant and one protocol version.
 - In a cluster, a script cannot flush a database.
+- \`server\` is another name for \`redis\`, as in Valkey. Valkey's constants, such as \`server.VALKEY_VERSION\`, are not defined.
+- Read-only scripts and functions can call \`PFCOUNT\`, which Redis refuses.
 - \`pairs\` returns nothing for \`_G\` and for libraries such as \`string\`.
 
 ## The Redis test suite

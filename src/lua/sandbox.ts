@@ -43,11 +43,13 @@ export class Sandbox {
   readonly #handler: number;
   readonly #globals: number;
   readonly #shared: SharedTables;
+  /** Second names of libraries, with their first. */
+  readonly #aliases = new Map<string, string>();
   #isCollectorChanged = false;
   /** Undo what a script may have set. */
   readonly #forget: ReadonlyArray<() => void>;
 
-  /** @param libraries what scripts find beside those of all sandboxes, by name */
+  /** @param libraries additional libraries by name; one with two names is one table */
   constructor(
     limits: LuaLimits,
     libraries: (lua: LuaMachine) => Readonly<Record<string, LuaLibrary>>,
@@ -65,7 +67,14 @@ export class Sandbox {
       cmsgpack: messagePackLibrary(lua, shared),
       ...libraries(lua),
     };
+    const firstNames = new Map<LuaLibrary, string>();
     for (const [name, members] of Object.entries(own)) {
+      const first = firstNames.get(members);
+      if (first !== undefined) {
+        this.#aliases.set(name, first);
+        continue;
+      }
+      firstNames.set(members, name);
       lua.newTable();
       setMembers(lua, members);
       lua.setGlobal(name);
@@ -84,7 +93,7 @@ export class Sandbox {
     lua.prepend('collectgarbage', () => {
       this.#isCollectorChanged = true;
     });
-    this.#globals = this.#shareTables(shared, [...Object.keys(own), 'cjson']);
+    this.#globals = this.#shareTables(shared, [...firstNames.values(), 'cjson']);
     lua.finishWrapping();
   }
 
@@ -108,6 +117,10 @@ export class Sandbox {
       lua.getField(-1, name);
       shared.share();
       lua.setField(-2, name);
+    }
+    for (const [alias, name] of this.#aliases) {
+      lua.getField(-1, name);
+      lua.setField(-2, alias);
     }
     // Methods of strings are found there.
     lua.pushText('');
@@ -180,6 +193,11 @@ export class Sandbox {
     refuseOthers();
     setMembers(lua, library);
     this.#shared.share();
+    for (const [alias, first] of this.#aliases) {
+      if (first !== name) continue;
+      lua.pushCopy(-1);
+      lua.setField(-3, alias);
+    }
     lua.setField(-2, name);
     return lua.keep();
   }

@@ -308,6 +308,15 @@ test('whatever is thrown while a script runs is its error, and the next gets a f
   expect(logged.map((words) => words.split('\n')[0])).toEqual([told, told]);
 });
 
+test('`server` is another name for `redis`, in scripts and in functions', async () => {
+  expect(await run("return {server.call('PING'), server == redis}")).toBe('*2\r\n+PONG\r\n:1\r\n');
+  expect(await run('server.call = nil')).toContain('readonly table');
+  const code = "server.register_function('ping', function() return server.call('PING') end)";
+  await client.ask('FUNCTION', 'LOAD', `#!lua name=valkey\n${code}`);
+  expect(String(await client.ask('FCALL', 'ping', '0'))).toBe('+PONG\r\n');
+  await client.ask('FUNCTION', 'DELETE', 'valkey');
+});
+
 test('one script leaves nothing for the next', async () => {
   const changes = [
     ...['KEYS.left = 1', 'pcall(table.insert, string, "x")', 'pcall(rawset, _G, "left", 1)'],

@@ -276,6 +276,8 @@ export class Scripts {
     let redis: LuaLibrary = {};
     const sandbox = new Sandbox(limits, (lua) => ({
       redis: (redis = redisLibrary(lua, host)),
+      // Valkey's name for it.
+      server: redis,
       os: systemLibrary(lua, host),
     }));
     const { lua } = sandbox;
