@@ -8,6 +8,7 @@ import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest }
 import { CachectlError, ERRORS, formatAddress, isLoopback } from '../../cluster/index.ts';
 import type { RpcOutcome } from '../../rpc/index.ts';
 import type { Address } from '../../runtime/index.ts';
+import { bindHostOf } from '../../runtime/node/bind-host.ts';
 import { ADMIN_TIMEOUT_MS, OPERATIONS, type Operation } from '../admin/index.ts';
 import { httpShapeOf, openApiDocument, type HttpShape } from '../admin/openapi.ts';
 import type { MetadataStore } from '../store/index.ts';
@@ -106,7 +107,7 @@ export async function startHttp(peer: HttpPeer, options: HttpOptions): Promise<R
   );
   options.secure?.(server.server);
   try {
-    await server.listen({ host: listen.host, port: listen.port });
+    await server.listen({ host: bindHostOf(listen.host), port: listen.port });
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     const words = `cannot listen on ${formatAddress(listen)}: ${reason}`;

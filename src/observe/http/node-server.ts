@@ -7,6 +7,7 @@ import {
   type ServingHealth,
 } from '../../cluster/index.ts';
 import type { Address } from '../../runtime/index.ts';
+import { bindHostOf } from '../../runtime/node/bind-host.ts';
 import type { MetricsPage } from './metrics-page.ts';
 
 const CONNECTIONS_MAX = 100;
@@ -50,7 +51,7 @@ export async function startNodeHttp(options: NodeHttpOptions): Promise<RunningNo
         'This is the --http address. Stop the process that uses the port, or choose another.';
       reject(new CachectlError('ERR_CACHECTL_LISTEN', message, { cause, hint }));
     });
-    server.listen(listen.port, listen.host, resolve);
+    server.listen({ host: bindHostOf(listen.host), port: listen.port }, resolve);
   });
   const bound = server.address();
   const port = typeof bound === 'object' && bound !== null ? bound.port : listen.port;

@@ -5,7 +5,7 @@
  * Reading order:
  * - `clock.ts` with `sleep.ts`, `random.ts` and `disk.ts`.
  * - The network of servers: `stream-binding.ts` and `connection.ts`, which make it fast, with
- *   `coalescing.ts`, `waiting-output.ts` and `early-input.ts`; then `network.ts`. `cuttable-network.ts`
+ *   `coalescing.ts`, `waiting-output.ts` and `early-input.ts`; then `network.ts` (with `bind-host.ts`). `cuttable-network.ts`
  *   shows a partition.
  * - `tls/`: the same network with TLS.
  * - `client.ts`: what a client needs, by documented interfaces alone, with `socket-connection.ts`.

@@ -9,6 +9,7 @@ import {
   type Listener,
   type Network,
 } from '../ports.ts';
+import { bindHostOf } from './bind-host.ts';
 import { connectionOver, toSystemError } from './connection.ts';
 
 /** Connections that wait to be accepted; the kernel caps it at its own limit. */
@@ -63,7 +64,7 @@ export function listenOn(server: Server, address: Address, handler: ListenHandle
   const { host, port } = address;
   // A port that the system picks is for this process alone.
   const reusePort = listening.isShared && port !== 0;
-  server.listen({ host, port, backlog: BACKLOG, reusePort }, () => {
+  server.listen({ host: bindHostOf(host), port, backlog: BACKLOG, reusePort }, () => {
     handler.onListening(listenerOver(server));
   });
 }

@@ -1,5 +1,6 @@
 import { accessSync, constants, mkdirSync } from 'node:fs';
 import { isIP } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CachectlError, isLoopback } from '../../../cluster/index.ts';
 import { adminCalls } from '../../../meta/admin/index.ts';
@@ -59,7 +60,12 @@ const DEFAULT_LISTEN: Address = { host: '127.0.0.1', port: 7500 };
  * and for a router's elsewhere, so the peer listens on all interfaces.
  */
 function listenFor({ host, port }: Address): Address {
-  return isIP(host) !== 0 || isLoopback(host) ? { host, port } : { host: '0.0.0.0', port };
+  if (isIP(host) !== 0 || isLoopback(host)) return { host, port };
+  const external = Object.values(networkInterfaces())
+    .flat()
+    .filter((one) => one?.internal === false);
+  const isIpv6Only = external.length > 0 && external.every((one) => one?.family === 'IPv6');
+  return { host: isIpv6Only ? '::' : '0.0.0.0', port };
 }
 
 /**

@@ -56,8 +56,8 @@ function environmentOf(role: ProcessRole, { admin, join, metrics }: Tokens): str
 
 function configOf(machine: Machine, role: ProcessRole, layout: ClusterLayout): string {
   const { host } = machine;
-  // On the machine itself, its name often resolves to a loopback address.
-  const listenHost = isIP(host) !== 0 || isLoopback(host) ? host : '0.0.0.0';
+  // On the machine itself, its name often resolves to a loopback address. `::` accepts IPv4 too.
+  const listenHost = isIP(host) !== 0 || isLoopback(host) ? host : '::';
   const listen = formatAddress({ host: listenHost, port: PORTS[role].main });
   const member = {
     'tls-listen': listen,
