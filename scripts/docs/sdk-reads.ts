@@ -68,6 +68,18 @@ Each caller gets its own copy of the value. The default codec is JSON, and the r
 
 With JSON, a \`Map\`, \`Set\`, \`RegExp\` or typed array causes a process warning (\`CachectlWarning\`) that names the field. A value with a \`BigInt\` cannot be stored: \`put\` rejects, and \`getOrSet\` warns and returns it uncached.
 
+## Keys of wrapped functions
+
+With a string as \`key\`, \`wrap\` appends the arguments, and different arguments get different keys. Give each function its own \`key\`.
+
+| Argument | In the key |
+| --- | --- |
+| JSON values, \`Date\`, \`Buffer\` | As \`JSON.stringify\` writes it. An \`undefined\` property counts as absent. |
+| \`undefined\`, \`NaN\`, \`-0\`, \`Map\`, \`Set\`, \`RegExp\`, typed arrays, \`URL\`, \`URLSearchParams\`, \`Headers\`, class instances, and strings in the exact format of \`toISOString\` | In an internal form that includes the type |
+| Functions, symbols, \`BigInt\`, circular values, and objects with private, non-enumerable or symbol fields and no \`toJSON\` | Refused with \`ERR_CACHECTL_VALUE\` |
+
+Pass a function as \`key\` for refused arguments, and to delete keys by name. Do not change an argument until the call has resolved.
+
 ## Load context
 
 \`\`\`ts
@@ -100,15 +112,15 @@ const articles = await cache.getOrSetMany({
 });
 \`\`\`
 
-Values are returned in key order, with \`undefined\` where the source has none. Missing keys are loaded together, up to 1,000 at a time. The options are those of \`getOrSet\`; \`load\` receives the keys and \`{ signal }\`.
+The keys in the result of \`load\` can be strings or numbers. Values are returned in key order, with \`undefined\` where the source has none. Missing keys are loaded together, up to 1,000 at a time. The options are those of \`getOrSet\`; \`load\` receives the keys and \`{ signal }\`.
 
 ## Invalidation
 
-After you change the source, call \`delete(key)\` or \`invalidateTags(tags)\`. Loads that started earlier cannot store their results.
+After you change the source, call \`delete(key)\` or \`invalidateTags(tags)\`. Loads that started earlier cannot store their results, and later reads in any process do not share them.
 
 - If loads read from lagging database replicas, \`delete(key, { holdOff: '2s' })\` deletes the key again after that delay.
-- \`delete(key, { keepTrying: true })\` retries until it succeeds, as \`invalidateTags\` always does. Do not use it for keys that others may acquire meanwhile, such as locks.
-- Each tag is a small key in the cache, which expires some time after the values that use it.
+- \`delete(key, { keepTrying: true })\` retries until it succeeds, as \`invalidateTags\` always does. Until then, this client does not read the invalidated value. Do not use it for keys that others may acquire meanwhile, such as locks.
+- Each tag is a small key in the cache, which expires some time after the values that use it. If it is evicted, they are reloaded.
 
 ## Other methods
 

@@ -55,7 +55,10 @@ export const REAL_PROCESS: readonly string[] = [
   'src/sim/promises.ts',
   'src/sdk/connect.ts',
   'src/sdk/fastify.ts',
+  'src/sdk/fastify-keys.ts',
   'src/sdk/next.ts',
+  'src/sdk/next-marks.ts',
+  'src/sdk/next-renders.ts',
   'src/sdk/node-version.ts',
   'src/sdk/otel.ts',
 ];

@@ -4,7 +4,7 @@ import { invariant } from '../runtime/invariant.ts';
 const HIGH = 2 ** 32;
 // One for all: to make one takes longer than most of what they are used for.
 const encoder = new TextEncoder();
-const decoder = new TextDecoder();
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** Without a `DataView`: it would move each short array off the heap, which costs more than the rest. */
 export class ByteWriter {

@@ -9,7 +9,15 @@ import type { ClientRuntime } from '../runtime/index.ts';
 import { type CallSettings, type Key, NO_SETTINGS } from './call-options.ts';
 import { CHANNELS, tellCall } from './channels.ts';
 import { type ClientEvent, Events } from './events.ts';
-import { type Argument, Attempts, changesValue, Gates, READS, Router } from './nodes/index.ts';
+import {
+  type Argument,
+  Attempts,
+  changesValue,
+  Gates,
+  READS,
+  Router,
+  wireKey,
+} from './nodes/index.ts';
 import type { Settings } from './options.ts';
 import { PORTION_MAX } from './portions.ts';
 import { isLoadedElsewhere, NearCache } from './reads/index.ts';
@@ -77,7 +85,9 @@ export class Calls {
   }
 
   /** For reads and writes through to a source: a burst of them waits for its turn. */
-  ask(key: string, args: readonly Argument[]): Promise<Reply> {
+  ask(key: Key, args: readonly Argument[]): Promise<Reply> {
+    const sent = wireKey(key);
+    if (sent !== key) return this.ask(sent, args.with(1, sent));
     const known = this.near?.answer(args);
     if (known !== undefined) {
       this.count++;
@@ -100,12 +110,18 @@ export class Calls {
   call<T>(
     key: Key,
     args: readonly Argument[],
-    { signal, timeoutMs = this.#timeoutMs }: CallSettings,
+    settings: CallSettings,
     read: (reply: Reply) => T | CachectlError,
     resolve: (value: T) => void,
     reject: (error: CachectlError) => void,
   ): void {
     checkBytes('key', key);
+    const sent = wireKey(key);
+    if (sent !== key) {
+      this.call(sent, args.with(1, sent), settings, read, resolve, reject);
+      return;
+    }
+    const { signal, timeoutMs = this.#timeoutMs } = settings;
     if (signal?.aborted === true) throw signal.reason;
     const caller =
       signal === undefined ? { resolve, reject } : untilAborted(signal, { resolve, reject });

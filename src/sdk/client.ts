@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** The client for services: the verbs, over the router. */
 import { CachectlError, type ErrorCode } from '../cluster/errors.ts';
+import type { Reply } from '../resp/index.ts';
 import type { ClientRuntime } from '../runtime/index.ts';
 import {
   type CallOptions,
@@ -22,11 +23,12 @@ import { codecs, type Codec, encodeWith, type Jsonified } from './codecs.ts';
 import type { ClientEvent, Listener } from './events.ts';
 import { endLoads, keysOf } from './keys-of.ts';
 import { CacheNamespace, type FillDefaults } from './namespace.ts';
-import type { Argument, NodeStatus } from './nodes/index.ts';
+import { type Argument, type NodeStatus, wireKey } from './nodes/index.ts';
 import { type CacheOptions, type Settings, readOptions } from './options.ts';
 import { inPortions, PORTION_MAX } from './portions.ts';
 import {
   CachedValues,
+  checkUnchanged,
   type FillOptions,
   jsonOf,
   type Lookup,
@@ -120,7 +122,10 @@ export class CacheClient implements AsyncDisposable {
       onPush: (push) => this.#reader.onPush(push),
       onLate: (args, reply) => this.#reader.onLate(args, reply),
     });
-    const ask = (key: string, args: readonly Argument[]) => this.#calls.ask(key, args);
+    const ask = (key: string, args: readonly Argument[]): Promise<Reply> => {
+      const overdue = args[0] === 'DEL' ? undefined : this.#writes.deleteOverdue(key);
+      return overdue?.then(() => this.#calls.ask(key, args)) ?? this.#calls.ask(key, args);
+    };
     this.#values = new CachedValues(runtime, ask, settings.callsPerNodeMax);
     this.#reader = new Reader(runtime, this.#values);
     this.#writes = new CacheWrites(runtime, this.#values, this.#reader, settings.timeoutMs);
@@ -167,7 +172,10 @@ export class CacheClient implements AsyncDisposable {
         resolve(value);
       };
       const settings = readCallOptions('get', options);
-      this.#calls.call(key, ['GET', key], settings, bytesOf, onValue, onError);
+      const send = () => this.#calls.call(key, ['GET', key], settings, bytesOf, onValue, onError);
+      const overdue = this.#writes.deleteOverdue(key);
+      if (overdue === undefined) send();
+      else overdue.then(send, onError).catch(reject);
     });
   }
 
@@ -192,7 +200,11 @@ export class CacheClient implements AsyncDisposable {
       const args: Argument[] = ['SET', key, value];
       if (options !== NO_OPTIONS) args.push(...conditionsOf(options));
       this.#changes(key);
-      this.#calls.call(key, args, settings, storedOf, resolve, reject);
+      // Otherwise the retry of an earlier deletion would remove this value.
+      const send = () => this.#calls.call(key, args, settings, storedOf, resolve, reject);
+      const overdue = this.#writes.deleteOverdue(key);
+      if (overdue === undefined) send();
+      else overdue.then(send).catch(reject);
     });
   }
 
@@ -231,9 +243,19 @@ export class CacheClient implements AsyncDisposable {
   /** Returns how many of the keys existed. If it rejects, some may have been deleted. */
   async deleteMany(keys: readonly Key[], options: DeleteOptions = NO_OPTIONS): Promise<number> {
     checkKeys(keys);
-    readDeleteOptions(options);
-    const deleted = await this.#inPortions(keys, (key) => this.delete(key, options));
-    return deleted.filter(Boolean).length;
+    const { keepTrying } = readDeleteOptions(options);
+    if (keepTrying) for (const key of keys) checkText('key', key);
+    let sent = 0;
+    try {
+      const deleted = await this.#inPortions(keys, (key) => {
+        sent++;
+        return this.delete(key, options);
+      });
+      return deleted.filter(Boolean).length;
+    } catch (error) {
+      if (keepTrying) for (const key of keys.slice(sent)) this.#writes.removeLater(String(key));
+      throw error;
+    }
   }
 
   /** Increments an integer value and returns the result. A missing key counts as 0. */
@@ -358,9 +380,14 @@ export class CacheClient implements AsyncDisposable {
     const { key } = options;
     if (typeof key !== 'function') checkText('key', key);
     return async (...args) => {
-      const name = typeof key === 'function' ? key(...args) : `${key}:${jsonOf(args)}`;
+      const json = typeof key === 'function' ? undefined : jsonOf(args);
+      const name = typeof key === 'function' ? key(...args) : `${key}:${json}`;
       checkText('key', name);
-      return this.#reader.read(name, { ...options, load: () => load(...args) }, settings);
+      const loadArgs = (): unknown => {
+        if (json !== undefined) checkUnchanged(args, json);
+        return load(...args);
+      };
+      return this.#reader.read(name, { ...options, load: loadArgs }, settings);
     };
   }
 
@@ -487,6 +514,7 @@ export class CacheClient implements AsyncDisposable {
       if (deleted === before) break;
     }
     this.#reader.forgetAll(prefix);
+    this.#calls.router.checkAllSlotsServed();
     return deleted;
   }
 
@@ -500,7 +528,7 @@ export class CacheClient implements AsyncDisposable {
       // The call says so.
       return undefined;
     }
-    const value = near.get(key);
+    const value = near.get(wireKey(key));
     if (value === undefined) return undefined;
     this.#calls.count++;
     this.#hits++;
@@ -511,7 +539,7 @@ export class CacheClient implements AsyncDisposable {
   #changes(key: Key): void {
     checkBytes('key', key);
     this.#reader.forget(key);
-    this.#calls.near?.forget(key);
+    this.#calls.near?.forget(wireKey(key));
   }
 
   #inPortions<Item, Result>(

@@ -47,8 +47,8 @@ export function lossOf(
   value: unknown,
   encoded: Uint8Array | string,
 ): string | undefined {
-  if (codec === text && typeof value === 'string' && !value.isWellFormed()) {
-    return `codecs.text() replaces the lone surrogates of a string; ${USE_V8}`;
+  if (typeof encoded === 'string' && !encoded.isWellFormed()) {
+    return `UTF-8 replaces the lone surrogates of a string; ${USE_V8}`;
   }
   if (codec !== json) return undefined;
   // Searching the text is much cheaper than walking the value.

@@ -211,3 +211,23 @@ test('what cannot be is refused when a route is made', async () => {
   const other = fastify();
   await expect(other.register(cachePlugin, {} as never)).rejects.toMatchObject({ code });
 });
+
+test('a key function that reads the query chooses its parameters, and its key deletes all', async () => {
+  const app = fastify();
+  await app.register(cachePlugin, { cache: await new MemoryCache().connect(PATIENT) });
+  let runs = 0;
+  const page = ({ query }: FastifyRequest): string => `page ${Object(query).page}`;
+  app.get('/list', { config: { cache: { key: page } } }, () => ++runs);
+  app.get('/invoices/:id', { config: { cache: { key: () => 'user' } } }, () => ++runs);
+  const ask = async (...urls: string[]): Promise<string> => {
+    let bodies = '';
+    for (const url of urls) bodies += (await app.inject(url)).body;
+    return bodies;
+  };
+  expect(await ask('/list?page=1', '/list?page=1&utm=a', '/list?page=2')).toBe('112');
+  const invoices = ['/invoices/1', '/invoices/2', '/invoices/2?pdf'];
+  expect(await ask(...invoices, ...invoices)).toBe('345345');
+  await app.cache.delete('routes:user');
+  expect(await ask(...invoices.toReversed())).toBe('678');
+  await app.close();
+});

@@ -16,6 +16,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteHandlerMethod } from 'fastify';
 import type { CacheClient } from './client.ts';
 import { codecs } from './codecs.ts';
+import { type RequestKey, requestKeyOf } from './fastify-keys.ts';
 import {
   changedHeaders,
   type HeaderValues,
@@ -38,7 +39,11 @@ export interface CachePluginOptions {
 
 /** A route's `config.cache`: how long its responses are cached, and under which key. */
 export interface RouteCacheOptions extends FillDefaults {
-  /** Returns the cache key of a request. Default: the URL with its query. */
+  /**
+   * Returns the cache key of a request. Default: the URL with its query. Requests for different
+   * hosts or paths never share a response, nor do different queries unless this function reads
+   * `url` or `query`.
+   */
   readonly key?: (request: FastifyRequest) => string;
 }
 
@@ -56,6 +61,8 @@ interface Answer {
   readonly headers: HeaderValues;
   readonly payload: string | Uint8Array;
   readonly variant: Variant;
+  /** See `fastify-keys.ts`. Responses that earlier releases stored have none. */
+  readonly scope?: string;
   /** Part of the keys of the other variants, so that deleting this response's key ends them all. */
   readonly id: string;
 }
@@ -68,6 +75,7 @@ type PayloadTaker = (payload: unknown) => void;
 const codec = codecs.v8<Answer>();
 const NOT_SHARED = 'the response is not cacheable';
 const NOT_MODIFIED = 304;
+const STEPS_MAX = 2;
 
 /** Responses that earlier releases stored have no variant, and may be personal. */
 const schema: StandardSchema = {
@@ -147,7 +155,7 @@ function withCache(
   const suffix = Object.entries(constraints).map(([name, value]) => ` ${name}=${String(value)}`);
   return async function cached(this: FastifyInstance, request, reply) {
     if (request.method === 'GET') {
-      const name = key === undefined ? request.url + suffix.join('') : key(request);
+      const name = requestKeyOf(request, key, suffix.join(''));
       const found = await findVariant(answers, name, fill, reply);
       if (found !== undefined) return send(reply, found);
     }
@@ -157,27 +165,37 @@ function withCache(
   };
 }
 
-/** The first variant of a response is stored under the key, and says by which headers the others are. */
+/**
+ * The first response is stored under the key. Those for other scopes or `Vary` headers are stored
+ * under keys that contain its id, so that deleting the key invalidates them all.
+ */
 async function findVariant(
   answers: CacheNamespace,
-  key: string,
+  name: RequestKey,
   fill: FillDefaults,
   reply: FastifyReply,
 ): Promise<Found | undefined> {
   const { headers } = reply.request;
-  const first = await find(answers, key, fill, reply);
-  if (first === undefined || matches(first.value.variant, headers)) return first;
-  const { id, variant } = first.value;
-  const names = variant.map(([name]) => name);
-  const hash = createHash('sha256').update(JSON.stringify([id, variantFor(names, headers)]));
-  const other = await find(answers, `${key} ${hash.digest('base64url')}`, fill, reply);
-  return other !== undefined && matches(other.value.variant, headers) ? other : undefined;
+  const { key, scope } = name;
+  let found = await find(answers, name, fill, reply);
+  // One step finds the scope's own first response, and another its variant.
+  for (let step = 0; found !== undefined; step++) {
+    const { id, variant } = found.value;
+    const isInScope = found.value.scope === scope;
+    if (isInScope && matches(variant, headers)) return found;
+    if (step === STEPS_MAX) break;
+    const names = isInScope ? variant.map(([header]) => header) : [];
+    const identity = JSON.stringify([id, scope, variantFor(names, headers)]);
+    const hash = createHash('sha256').update(identity).digest('base64url');
+    found = await find(answers, { key: `${key} ${hash}`, scope }, fill, reply);
+  }
+  return undefined;
 }
 
 /** Undefined: this request is to run the handler, for itself at least. */
 function find(
   answers: CacheNamespace,
-  key: string,
+  { key, scope }: RequestKey,
   fill: FillDefaults,
   reply: FastifyReply,
 ): Promise<Found | undefined> {
@@ -189,7 +207,7 @@ function find(
     schema,
     load: async ({ skip }) => {
       begun.resolve(undefined);
-      const answer = await record(reply);
+      const answer = await record(reply, scope);
       if (answer.status >= 400) skip();
       return answer;
     },
@@ -199,7 +217,7 @@ function find(
 }
 
 /** The response of the handler that is about to run; rejects where it may not be shared. */
-function record(reply: FastifyReply): Promise<Answer> {
+function record(reply: FastifyReply, scope: string): Promise<Answer> {
   const { request, raw } = reply;
   const { promise, resolve, reject } = withResolvers<Answer>();
   const fromHooks = structuredClone(reply.getHeaders());
@@ -220,7 +238,7 @@ function record(reply: FastifyReply): Promise<Answer> {
     }
     const isEncoded = made.headers['content-encoding'] !== undefined;
     const variant = variantOf(sent['vary'], request.headers, isEncoded);
-    resolve({ ...made, variant, id: randomUUID() });
+    resolve({ ...made, variant, scope, id: randomUUID() });
   };
   // No hook is certain to be the last before the headers are sent, and onResponse waits for a slow client.
   const writeHead = raw.writeHead.bind(raw);

@@ -11,8 +11,8 @@
  * goes through `calls.ts`, and `replies.ts` reads its answer. Then the three rooms, each with its own
  * reading order: `nodes/` (which node, and the way there), `reads/` (through to a source), `writes/` (that a
  * source sees, too). `codecs.ts` with `json-fields.ts` says what a value is in bytes, `channels.ts`, `events.ts` and `otel.ts`
- * what the client tells of itself, `keyv.ts` is a storage for Keyv, `next.ts`
- * has cache handlers for Next.js, and `fastify.ts` with `http-caching.ts` is a plugin for Fastify. `connect.ts` is the package's entry and puts the real runtime below,
+ * what the client tells of itself, `keyv.ts` is a storage for Keyv, `next.ts` with `next-marks.ts` and `next-renders.ts`
+ * has cache handlers for Next.js, and `fastify.ts` with `fastify-keys.ts` and `http-caching.ts` is a plugin for Fastify. `connect.ts` is the package's entry and puts the real runtime below,
  * once `node-version.ts` has found that new enough; everything else runs in the simulator as well. What all
  * share is in `values.ts` (checks of what callers pass in), `portions.ts`, `promises.ts` and `signals.ts`.
  */

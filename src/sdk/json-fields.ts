@@ -11,7 +11,13 @@ function unsupportedTypeOf(value: unknown): string | undefined {
   if (types.isSet(value)) return 'Set';
   if (types.isRegExp(value)) return 'RegExp';
   if (types.isAnyArrayBuffer(value)) return 'ArrayBuffer';
-  return types.isTypedArray(value) ? value[Symbol.toStringTag] : undefined;
+  if (value instanceof Error) return 'Error';
+  if (types.isTypedArray(value)) return value[Symbol.toStringTag];
+  if (typeof value !== 'object' || value === null || Object.keys(value).length > 0)
+    return undefined;
+  // Built-ins such as Headers and promises have a tag, and no fields.
+  const tag: unknown = Reflect.get(value, Symbol.toStringTag);
+  return typeof tag === 'string' ? tag : undefined;
 }
 
 /**

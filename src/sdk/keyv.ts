@@ -22,6 +22,13 @@ interface Entry {
 const NAMESPACE = 'keyv';
 /** Below whatever a client allows to be under way to one node, unless that is very little. */
 const ENTRIES_AT_ONCE = 100;
+/** Keyv reports a failed deletion like that of a missing key, so its caller would not retry. */
+const KEEP_TRYING = { keepTrying: true } as const;
+const OUTAGES: ReadonlySet<string> = new Set([
+  'ERR_CACHECTL_CONNECT',
+  'ERR_CACHECTL_TIMEOUT',
+  'ERR_CACHECTL_OVERLOADED',
+]);
 const text = codecs.text();
 
 export class KeyvStorage {
@@ -29,6 +36,8 @@ export class KeyvStorage {
   #name = NAMESPACE;
   #isOfVersion6 = false;
   #keys: CacheNamespace;
+  #isClearOverdue = false;
+  #retrying: Promise<boolean> | undefined;
   /** Has Keyv emit an error; undefined: it belongs to none. */
   #emit: ((error: unknown) => void) | undefined;
 
@@ -70,25 +79,26 @@ export class KeyvStorage {
   }
 
   async get(key: string): Promise<string | undefined> {
-    return textOf(await this.#keys.get(key));
+    return textOf((await this.#read([key]))[0]);
   }
 
   async getMany(keys: readonly string[]): Promise<Array<string | undefined>> {
-    return (await this.#keys.getMany(keys)).map(textOf);
+    return (await this.#read(keys)).map(textOf);
   }
 
   async has(key: string): Promise<boolean> {
-    return (await this.#keys.get(key)) !== undefined;
+    return (await this.#read([key]))[0] !== undefined;
   }
 
   async hasMany(keys: readonly string[]): Promise<boolean[]> {
-    return (await this.#keys.getMany(keys)).map((value) => value !== undefined);
+    return (await this.#read(keys)).map((value) => value !== undefined);
   }
 
   async set(key: string, value: unknown, ttlMs?: number): Promise<boolean> {
     if (typeof value !== 'string') {
       throw refuse('the value', value, 'text', "Leave Keyv's serialization on.");
     }
+    if (this.#isClearOverdue && !(await this.#retryClear())) return false;
     return this.#unlessAway(this.#keys.set(key, value, lifeOf(ttlMs)), false);
   }
 
@@ -97,13 +107,20 @@ export class KeyvStorage {
   }
 
   async delete(key: string): Promise<boolean> {
-    return this.#unlessAway(this.#keys.delete(key), false);
+    return this.#unlessAway(this.#keys.delete(key, KEEP_TRYING), false);
   }
 
   /** For Keyv 6, whether each key existed; otherwise whether any did. */
   deleteMany(keys: readonly string[]): Promise<boolean>;
   async deleteMany(keys: readonly string[]): Promise<boolean | boolean[]> {
-    const deleting = inPortions(keys, ENTRIES_AT_ONCE, (key) => this.#keys.delete(key));
+    let sent = 0;
+    const deleting = inPortions(keys, ENTRIES_AT_ONCE, (key) => {
+      sent++;
+      return this.#keys.delete(key, KEEP_TRYING);
+    }).catch(async (error: unknown) => {
+      await this.#keys.deleteMany(keys.slice(sent), KEEP_TRYING);
+      throw error;
+    });
     const existed = await this.#unlessAway(
       deleting,
       keys.map(() => false),
@@ -111,9 +128,29 @@ export class KeyvStorage {
     return this.#isOfVersion6 ? existed : existed.includes(true);
   }
 
-  /** Deletes only the keys of this namespace. */
+  /** Deletes only the keys of this namespace. After an outage, the next read or write repeats it. */
   async clear(): Promise<void> {
-    await this.#unlessAway(this.#keys.clear(), 0);
+    const clearing = this.#keys.clear().then(
+      () => void (this.#isClearOverdue = false),
+      (error: unknown) => {
+        // A server that refuses SCAN would refuse every retry.
+        this.#isClearOverdue = error instanceof CachectlError && OUTAGES.has(error.code);
+        throw error;
+      },
+    );
+    await this.#unlessAway(clearing, undefined);
+  }
+
+  #retryClear(): Promise<boolean> {
+    this.#retrying ??= this.clear()
+      .then(() => !this.#isClearOverdue)
+      .finally(() => (this.#retrying = undefined));
+    return this.#retrying;
+  }
+
+  async #read(keys: readonly string[]): Promise<Array<Uint8Array | undefined>> {
+    if (this.#isClearOverdue && !(await this.#retryClear())) return keys.map(() => undefined);
+    return this.#keys.getMany(keys);
   }
 
   /** Closes the client, including for its other users. */

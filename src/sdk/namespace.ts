@@ -22,7 +22,7 @@ import {
   type ReadManyOptions,
   type ReadThroughOptions,
 } from './reads/index.ts';
-import { checkText, definedOf } from './values.ts';
+import { checkText, checkUnicode, definedOf } from './values.ts';
 import type { CacheStore, StoreOptions } from './writes/index.ts';
 
 /** Default options for all reads of a namespace. */
@@ -177,7 +177,7 @@ export class CacheNamespace {
 
   /** A namespace within this one. */
   namespace(name: string, defaults: FillDefaults = {}): CacheNamespace {
-    checkText('name', name);
+    checkUnicode('name', name);
     readFillOptions('namespace', defaults);
     const prefix = `${this.#prefix}${name}:`;
     return new CacheNamespace(this.#cache, this.#clear, prefix, this.#withDefaults(defaults));

@@ -6,22 +6,18 @@
  * `cacheHandler`: pages, route handlers and `fetch`. Next.js knows both by their methods, so nothing of it is
  * needed here.
  *
- * A value has the tags that Next.js names, as `getOrSet` has them. Beside them the cache keeps when a tag was
- * revalidated: for values that were rendered meanwhile, for paths, and for `revalidateTag(tag, 'max')`, after
- * which an old value is given while a new one is made.
+ * An entry is valid if its render began after the last revalidation of each of its tags and of the
+ * request's path: see `next-marks.ts`.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { codecs } from './codecs.ts';
 import type { CacheCalls, CacheNamespace } from './namespace.ts';
+import { type Durations, TagMarks, valueTagOf } from './next-marks.ts';
+import { RenderStarts } from './next-renders.ts';
 import { refuse } from './values.ts';
 
 type Cache = Pick<CacheCalls, 'namespace'>;
-
-interface Durations {
-  /** Seconds. */
-  readonly expire?: number;
-}
 
 /** Times are in seconds, except `timestamp`, which is in Unix milliseconds. */
 export interface UseCacheEntry {
@@ -42,12 +38,6 @@ export interface UseCacheHandler {
   updateTags(tags: string[], durations?: Durations): Promise<void>;
 }
 
-/** When a tag was revalidated: milliseconds since 1970. */
-interface TagMark {
-  readonly staleMs?: number;
-  readonly expiredMs?: number;
-}
-
 interface Kept<Value> {
   readonly value: Value;
   readonly tags: readonly string[];
@@ -59,77 +49,63 @@ type Found<Value> = Kept<Value> & { readonly isStale: boolean };
 const DAY_S = 86_400;
 /** How long a value is kept if Next.js names no end, or a later one. */
 const LIFE_S_MAX = 30 * DAY_S;
-/** Longer than any value that it is about. */
-const MARK_LIFE_MS = (LIFE_S_MAX + DAY_S) * 1000;
-/** Of those that are never done, the oldest are forgotten. */
-const MAKINGS_MAX = 10_000;
 /** Next.js reads another clock, which may differ from `Date.now()` by a little. */
 const STALE_MARGIN_MS = 500;
 const TAGS_HEADER = 'x-next-cache-tags';
 
 class NextValues {
-  readonly #keys: Promise<CacheNamespace>;
+  readonly #opened: Promise<{ readonly keys: CacheNamespace; readonly marks: TagMarks }>;
 
   constructor(given: Cache | Promise<Cache>, name: string) {
-    this.#keys = Promise.resolve(given).then((cache) => {
-      if (typeof cache?.namespace === 'function') return cache.namespace(name);
-      throw refuse('the cache', cache, 'a client returned by connect(), or its promise');
+    const createdMs = Date.now();
+    this.#opened = Promise.resolve(given).then(async (cache) => {
+      if (typeof cache?.namespace !== 'function') {
+        throw refuse('the cache', cache, 'a client returned by connect(), or its promise');
+      }
+      const keys = cache.namespace(name);
+      const marks = new TagMarks(keys);
+      await marks.open(createdMs);
+      return { keys, marks };
     });
-    // Whoever asks first is told.
-    this.#keys.catch(() => {});
+    // Each call reports the error.
+    this.#opened.catch(() => {});
   }
 
   async find<Value>(key: string, softTags: readonly string[]): Promise<Found<Value> | undefined> {
-    const keys = await this.#keys;
+    const { keys, marks } = await this.#opened;
     const { state, value: bytes } = await keys.lookup(`value:${key}`);
-    if (state !== 'hit' || bytes === undefined) return undefined;
-    const kept = codecs.v8<Kept<Value>>().decode(bytes);
-    const marks = await this.#marksOf([...kept.tags, ...softTags]);
-    if (isExpired(marks, kept.timestampMs)) return undefined;
-    const isStale = marks.some(({ staleMs = 0 }) => staleMs > kept.timestampMs);
-    return { ...kept, isStale };
+    if (state === 'hit' && bytes !== undefined) {
+      const kept = codecs.v8<Kept<Value>>().decode(bytes);
+      const validity = await marks.validityOf([...kept.tags, ...softTags], kept.timestampMs);
+      if (validity !== 'expired') return { ...kept, isStale: validity === 'stale' };
+    }
+    await marks.prepare(softTags);
+    return undefined;
   }
 
-  /** What was revalidated while the value was made is not kept. */
+  /** Stores an entry, unless one of its tags expired during the render. */
   async keep(key: string, kept: Kept<unknown>, lifeS: number): Promise<void> {
-    const keys = await this.#keys;
-    if (!(lifeS > 0) || isExpired(await this.#marksOf(kept.tags), kept.timestampMs)) return;
+    const { keys, marks } = await this.#opened;
+    if (!(lifeS > 0) || (await marks.validityOf(kept.tags, kept.timestampMs)) === 'expired') return;
     await keys.put({
       key: `value:${key}`,
       value: kept,
       codec: codecs.v8<Kept<unknown>>(),
-      tags: kept.tags.map(tagOf),
+      tags: kept.tags.map(valueTagOf),
       ttl: Math.min(lifeS, LIFE_S_MAX) * 1000,
       jitter: 0,
     });
   }
 
   async remove(key: string): Promise<void> {
-    await (await this.#keys).delete(`value:${key}`);
+    const { keys } = await this.#opened;
+    await keys.delete(`value:${key}`, { keepTrying: true });
   }
 
-  /** @param durations given: old values are good while new ones are made, for so long */
   async revalidate(tags: readonly string[], durations: Durations | undefined): Promise<void> {
     if (tags.length === 0) return;
-    const keys = await this.#keys;
-    const nowMs = Date.now();
-    const { expire } = durations ?? {};
-    const soft = {
-      staleMs: nowMs,
-      ...(expire === undefined ? {} : { expiredMs: nowMs + expire * 1000 }),
-    };
-    const mark = JSON.stringify(durations === undefined ? { expiredMs: nowMs } : soft);
-    const marks = tags.map((tag) => [`tag:${tag}`, mark] as const);
-    await keys.setMany(marks, { ttl: MARK_LIFE_MS });
-    if (durations === undefined) await keys.invalidateTags(tags.map(tagOf));
-  }
-
-  async #marksOf(tags: readonly string[]): Promise<TagMark[]> {
-    if (tags.length === 0) return [];
-    const found = await (await this.#keys).getMany(tags.map((tag) => `tag:${tag}`));
-    return found.flatMap((bytes) => {
-      return bytes === undefined ? [] : [codecs.json<TagMark>().decode(bytes)];
-    });
+    const { marks } = await this.#opened;
+    await marks.revalidate(tags, durations);
   }
 }
 
@@ -236,9 +212,11 @@ export function incrementalCacheHandler(
 ): IncrementalCacheHandler {
   const values = new NextValues(cache, `${name}:pages`);
   type Stored = Omit<IncrementalEntry, 'lastModified'>;
-  /** When the making of values began that are not there yet. */
-  const begunMs = new Map<string, number>();
+  /** For a render that is stored by another handler than the one that missed it. */
+  const sharedStarts = new RenderStarts();
   return class {
+    /** Next.js constructs a handler for each request. */
+    readonly #starts = new RenderStarts();
     readonly #serverDistDir: string | undefined;
 
     constructor({ serverDistDir }: HandlerOptions = {}) {
@@ -252,13 +230,10 @@ export function incrementalCacheHandler(
     async get(path: string, context: IncrementalContext = {}) {
       const { tags = [], softTags = [] } = context;
       const key = this.#keyOf(path, context.kind === 'FETCH');
-      const nowMs = Date.now();
       const found = await values.find<Stored>(key, [...tags, ...softTags]);
-      if (found === undefined || found.isStale) {
-        begunMs.set(key, nowMs);
-        const [oldest] = begunMs.keys();
-        if (oldest !== undefined && begunMs.size > MAKINGS_MAX) begunMs.delete(oldest);
-      }
+      const isMiss = found === undefined || found.isStale;
+      this.#starts.onRead(key, isMiss);
+      if (isMiss) sharedStarts.onRead(key, isMiss);
       if (found === undefined) return null;
       const entry = { ...found.value, lastModified: found.timestampMs };
       return found.isStale ? asStale(entry, context) : entry;
@@ -268,12 +243,12 @@ export function incrementalCacheHandler(
       const key = this.#keyOf(path, context.fetchCache === true || value?.kind === 'FETCH');
       const { cacheControl } = context;
       const header = value?.headers?.[TAGS_HEADER];
-      const tags =
-        typeof header === 'string' ? header.split(',') : (value?.tags ?? context.tags ?? []);
+      const own = typeof header === 'string' ? header.split(',') : (value?.tags ?? []);
+      const tags = [...new Set([...own, ...(context.tags ?? [])])];
       const stored: Stored | undefined =
         value === null ? undefined : { value, ...(cacheControl ? { cacheControl } : {}) };
-      const timestampMs = begunMs.get(key) ?? Date.now();
-      begunMs.delete(key);
+      const sharedMs = sharedStarts.onWrite(key);
+      const timestampMs = this.#starts.onWrite(key) ?? sharedMs ?? Date.now();
       const storing =
         stored === undefined
           ? values.remove(key)
@@ -332,16 +307,4 @@ function asStale(entry: IncrementalEntry, context: IncrementalContext): Incremen
     cacheControl: { ...entry.cacheControl, revalidate: 1 },
     lastModified: agedBy(1),
   };
-}
-
-/** Tags of Next.js, apart from those of the service itself. */
-function tagOf(tag: string): string {
-  return `next:${tag}`;
-}
-
-function isExpired(marks: readonly TagMark[], timestampMs: number): boolean {
-  const nowMs = Date.now();
-  return marks.some(
-    ({ expiredMs }) => expiredMs !== undefined && expiredMs <= nowMs && expiredMs >= timestampMs,
-  );
 }

@@ -101,3 +101,54 @@ test('an option that is undefined leaves the default of its namespace', async ()
     for (const key of names) expect((await keys.lookup(key)).state).toBe('miss');
   }
 });
+
+test('keys and tags that differ only in a lone surrogate are separate', async () => {
+  const near = { maxBytes: 1 << 20 };
+  const client = await new MemoryCache().connect({ timeout: '10s', near });
+  onTestFinished(() => client.close());
+  const cache = client.namespace('n');
+  const keys = ['a\uD800', 'a\uD801', 'a\uDC00\uD800', 'a\uFFFD', 'a\u{10000}'];
+  const read = (key: string, value: number) =>
+    cache.getOrSet({ key, tags: [key], load: () => value });
+  for (const [at, key] of keys.entries()) await cache.set(`raw ${key}`, `${at}`);
+  for (let round = 0; round < 3; round++) {
+    for (const [at, key] of keys.entries()) {
+      expect(await read(key, at + round)).toBe(at);
+      expect(String(await cache.get(`raw ${key}`))).toBe(`${at}`);
+    }
+  }
+  await cache.invalidateTags([keys[0]]);
+  await cache.delete(keys[1]);
+  expect(await Promise.all(keys.map((key) => read(key, -1)))).toEqual([-1, -1, 2, 3, 4]);
+  expect(await cache.clear()).toBe(2 * keys.length);
+  expect(() => client.namespace(keys[0])).toThrow(/lone surrogates/);
+});
+
+test('a batch loader may return numeric ids, and any other type is refused', async () => {
+  const client = await connect();
+  for (const cache of [client, client.namespace('n')]) {
+    const load = () => [[1, 'one'] as const, [2n, 'two'] as const];
+    const values = await cache.getOrSetMany({ keys: ['1', '2', '3'], load });
+    expect(values).toEqual(['one', 'two', undefined]);
+    const byObject = cache.getOrSetMany({ keys: ['4'], load: () => [[{ id: 4 }, 1]] as never });
+    await expect(byObject).rejects.toMatchObject({ code: 'ERR_CACHECTL_VALUE' });
+  }
+});
+
+test('a result is not stored under the key of arguments that have changed since', async () => {
+  const orders = (await connect()).wrap(({ user }: { user: string }) => user, { key: 'orders' });
+  const query = { user: 'ada' };
+  const reading = orders(query);
+  query.user = 'bob';
+  await expect(reading).rejects.toMatchObject({ code: 'ERR_CACHECTL_VALUE' });
+  expect(await orders({ user: 'ada' })).toBe('ada');
+});
+
+test('clear() fails in a client that has never reached the cache', async () => {
+  const memory = new MemoryCache();
+  memory.cutOff();
+  await using cache = await memory.connect({ optional: true, connectTimeout: 50 });
+  await expect(cache.namespace('n').clear()).rejects.toMatchObject({
+    code: 'ERR_CACHECTL_CONNECT',
+  });
+});

@@ -52,6 +52,12 @@ export function checkText(name: string, value: unknown): void {
   if (typeof value !== 'string') throw refuse(name, value, 'text');
 }
 
+/** For text that is stored or matched as UTF-8, which cannot represent a lone surrogate. */
+export function checkUnicode(name: string, value: unknown): void {
+  checkText(name, value);
+  if (!String(value).isWellFormed()) throw refuse(name, value, 'text without lone surrogates');
+}
+
 export function checkFunction(name: string, value: unknown): void {
   if (typeof value !== 'function') throw refuse(name, value, 'a function');
 }

@@ -50,3 +50,18 @@ class KeyBytes {
 }
 
 export const keyBytes = new KeyBytes();
+
+/**
+ * A key as it is sent. UTF-8 would replace every lone surrogate with U+FFFD, and so merge different
+ * keys. Such a string is sent as WTF-8, which encodes a surrogate like any other code point.
+ */
+export function wireKey(key: Argument): Argument {
+  if (typeof key !== 'string' || key.isWellFormed()) return key;
+  return Buffer.concat(
+    Array.from(key, (character) => {
+      if (character.isWellFormed()) return Buffer.from(character);
+      const code = character.charCodeAt(0);
+      return Buffer.of(0xe0 | (code >> 12), 0x80 | ((code >> 6) & 0x3f), 0x80 | (code & 0x3f));
+    }),
+  );
+}

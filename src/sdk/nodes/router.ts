@@ -161,6 +161,13 @@ export class Router {
     return [...this.#topology.nodes];
   }
 
+  /** @throws {CachectlError} `ERR_CACHECTL_CONNECT` if `primaries` do not have all keys */
+  checkAllSlotsServed(): void {
+    if (this.#topology.coversAllSlots) return;
+    this.#map.soonAfterTrouble();
+    throw new CachectlError('ERR_CACHECTL_CONNECT', 'no node is known to serve some of the slots');
+  }
+
   /** Asks one node, whatever it serves. */
   callNode(
     node: Address,

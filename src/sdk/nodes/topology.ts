@@ -21,6 +21,10 @@ export class Topology {
     return this.#nodes;
   }
 
+  get coversAllSlots(): boolean {
+    return !this.#owners.includes(NOBODY);
+  }
+
   /** Undefined where no node is known to serve the slot. */
   ownerOf(slot: number): Address | undefined {
     return this.#nodes[this.#owners[slot]];

@@ -16,6 +16,9 @@ const DISCARD_TRIES = 10;
 const DISCARD_PAUSE_MS = 5;
 const WARNINGS_MAX = 20;
 
+/** Whether a token was still valid after its load. Undefined if the cache failed; never rejects. */
+export type TokenCheck = Promise<boolean | void>;
+
 export class CachedValues {
   readonly leases: LeaseProtocol;
   readonly tags: Tags;
@@ -24,7 +27,7 @@ export class CachedValues {
   readonly #runtime: ClientRuntime;
   readonly #ask: Ask;
   /** Stores under way that no caller waits for. */
-  readonly #storing = new Set<Promise<void>>();
+  readonly #storing = new Set<Promise<unknown>>();
   readonly #warned = new Set<string>();
 
   /** @param callsMax that may be under way to a node */
@@ -76,6 +79,14 @@ export class CachedValues {
     return stored instanceof Uint8Array ? stored : undefined;
   }
 
+  /** Whether the key's node answers now. */
+  isReachable(key: string): Promise<boolean> {
+    return this.#ask(key, ['PTTL', key]).then(
+      () => true,
+      () => false,
+    );
+  }
+
   /** Stores a value, whatever the cache has of the key. */
   async put(key: string, encoded: Uint8Array | string, settings: FillSettings): Promise<void> {
     const tags = await this.tags.versions(settings.tags, settings);
@@ -104,11 +115,12 @@ export class CachedValues {
     encoded: Uint8Array,
     tags: TagVersions,
     settings: FillSettings,
-  ): void {
-    this.#inBackground(key, async () => {
+  ): TokenCheck {
+    return this.#inBackground(key, async () => {
       try {
         const isStored = await this.fill(key, token, encoded, tags, settings);
         if (!isStored) this.fillsOutdated++;
+        return isStored;
       } catch (error) {
         this.giveBack(key, token);
         throw error;
@@ -127,13 +139,12 @@ export class CachedValues {
     tags: TagVersions,
     settings: FillSettings,
     isReplacing: boolean,
-  ): void {
+  ): TokenCheck {
     const { negativeTtlMs } = settings;
     if (!isReplacing && (token === '' || negativeTtlMs === 0)) {
-      this.giveBack(key, token);
-      return;
+      return this.release(key, token);
     }
-    this.#inBackground(key, async () => {
+    return this.#inBackground(key, async () => {
       this.#prolong(key, tags, settings);
       const livesMs = Math.max(1, negativeTtlMs);
       const note = pack('', tags, { ...settings, graceMs: 0, compressAbove: Infinity });
@@ -146,13 +157,18 @@ export class CachedValues {
         isStored = await this.leases.setAbsent(key, token, new Uint8Array(), 1);
       }
       if (!isStored) this.fillsOutdated++;
+      return isStored;
     });
   }
 
   /** Others may load the key. */
   giveBack(key: string, token: string | undefined): void {
-    if (token === undefined || token === '') return;
-    this.#inBackground(key, () => this.leases.drop(key, token));
+    if (token !== undefined && token !== '') void this.release(key, token);
+  }
+
+  /** Like `giveBack`, for a token that was used for a load. */
+  release(key: string, token: string): TokenCheck {
+    return this.#inBackground(key, () => this.leases.drop(key, token));
   }
 
   /** The cache has failed, and no caller is told. */
@@ -187,7 +203,7 @@ export class CachedValues {
 
   /** Has the versions of its tags live as long as the value, which would end with them. */
   #prolong(key: string, tags: TagVersions, settings: FillSettings): void {
-    this.#inBackground(key, () => this.tags.prolong(tags, settings));
+    void this.#inBackground(key, () => this.tags.prolong(tags, settings));
   }
 
   #livesMs({ ttlMs, jitter, graceMs }: FillSettings): number {
@@ -195,10 +211,11 @@ export class CachedValues {
     return Math.max(1, Math.round(ttlMs * (1 - jitter * draw)) + graceMs);
   }
 
-  #inBackground(key: string, run: () => Promise<void>): void {
+  #inBackground<Result>(key: string, run: () => Promise<Result>): Promise<Result | void> {
     const storing = run()
       .catch((error: unknown) => this.trouble(key, 'store', error))
       .finally(() => this.#storing.delete(storing));
     this.#storing.add(storing);
+    return storing;
   }
 }

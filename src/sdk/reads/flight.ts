@@ -7,7 +7,7 @@ import type { ClientRuntime, Timer } from '../../runtime/index.ts';
 import { CHANNELS, type ReadOutcome } from '../channels.ts';
 import { codecs, type Codec, encodeWith } from '../codecs.ts';
 import { withResolvers } from '../promises.ts';
-import type { CachedValues } from './cached-values.ts';
+import type { CachedValues, TokenCheck } from './cached-values.ts';
 import { Fill, type FillEffect, type FillInput } from './fill.ts';
 import type { LoadTimes } from './load-times.ts';
 import { Load } from './load.ts';
@@ -71,6 +71,8 @@ export class Flight {
   /** What is loaded is kept by these. */
   #kept: FillSettings;
   #alarm: Timer | undefined;
+  #tokenCheck: TokenCheck | undefined;
+  #isOutdated: Promise<boolean> | undefined;
   #onAsked: (() => void) | undefined;
 
   constructor(
@@ -95,6 +97,28 @@ export class Flight {
 
   get result(): Promise<Payload | undefined> {
     return this.#result.promise;
+  }
+
+  get hasBegunLoading(): boolean {
+    return this.#load !== undefined;
+  }
+
+  /** Whether the key or a tag may have been invalidated during the load. Call after `result`. */
+  isOutdated(): Promise<boolean> {
+    this.#isOutdated ??= this.#checkOutdated();
+    return this.#isOutdated;
+  }
+
+  async #checkOutdated(): Promise<boolean> {
+    // A load without a token proves nothing. Its result is shared only while the cache is down.
+    if (this.#tokenCheck === undefined) {
+      return !this.isHit && (await this.#host.values.isReachable(this.key));
+    }
+    const [isTokenValid, areTagsCurrent] = await Promise.all([
+      this.#tokenCheck,
+      this.#host.values.tags.areCurrent(this.#tags).catch(() => true),
+    ]);
+    return isTokenValid === false || !areTagsCurrent;
   }
 
   /** @param onAsked is called once the cache has answered, before anything is loaded */
@@ -153,14 +177,22 @@ export class Flight {
         );
         break;
       case 'store':
-        if (effect.value.bytes === undefined) values.giveBack(key, effect.token);
-        else values.fillSoon(key, effect.token, effect.value.bytes, this.#tags, this.#kept);
+        this.#tokenCheck =
+          effect.value.bytes === undefined
+            ? values.release(key, effect.token)
+            : values.fillSoon(key, effect.token, effect.value.bytes, this.#tags, this.#kept);
         break;
       case 'negate':
-        values.forgetSoon(key, effect.token, this.#tags, this.#kept, effect.isReplacing);
+        this.#tokenCheck = values.forgetSoon(
+          key,
+          effect.token,
+          this.#tags,
+          this.#kept,
+          effect.isReplacing,
+        );
         break;
       case 'drop':
-        values.giveBack(key, effect.token);
+        this.#tokenCheck = values.release(key, effect.token);
         break;
       case 'pause':
         if (effect.token !== '') pauses.add(key, effect.token);

@@ -8,7 +8,7 @@
  * `load-times.ts` says how early to load again, `pauses.ts` spares a source that has failed, and
  * `arguments-key.ts` makes keys for `wrap`. `near-cache.ts` keeps values in this process.
  */
-export { jsonOf } from './arguments-key.ts';
+export { checkUnchanged, jsonOf } from './arguments-key.ts';
 export { CachedValues } from './cached-values.ts';
 export { isLoadedElsewhere } from './lease-protocol.ts';
 export { NearCache, type NearSettings } from './near-cache.ts';

@@ -91,9 +91,9 @@ export class LeaseProtocol {
     return (await this.#ask(key, args)) === 1;
   }
 
-  /** Others may load. */
-  async drop(key: string, token: string): Promise<void> {
-    if (token !== '') await this.#ask(key, ['LEASE.DROP', key, token]);
+  /** Releases a token, so that others may load. Returns false if it was no longer valid. */
+  async drop(key: string, token: string): Promise<boolean> {
+    return token === '' || (await this.#ask(key, ['LEASE.DROP', key, token])) !== 0;
   }
 
   /** By the value's own grace, where it says it. Undefined: the node has to be asked again. */

@@ -12,11 +12,14 @@ export interface LoadManyContext {
   readonly signal: PlatformSignal;
 }
 
-/** Asks the source for all these keys. What is missing in its answer, the source does not have. */
+/** Keys with their values. A numeric key stands for its text, as database ids often do. */
+type Rows<Value> = Iterable<readonly [key: string | number | bigint, value: Value]>;
+
+/** Loads all these keys. A key that is missing from the result has no value in the source. */
 export type LoadMany<Value> = (
   keys: readonly string[],
   context: LoadManyContext,
-) => Promise<Iterable<readonly [string, Value]>> | Iterable<readonly [string, Value]>;
+) => Promise<Rows<Value>> | Rows<Value>;
 
 type Answer = Promise<ReadonlyMap<string, unknown>>;
 
@@ -67,10 +70,20 @@ async function askSource(
 }
 
 /** @throws where it is no list of pairs, which a loader in plain JavaScript may give */
-export function mapOf<Value>(found: Iterable<readonly [string, Value]>): Map<string, Value> {
+export function mapOf<Value>(found: Rows<Value>): Map<string, Value> {
   const given: unknown = found;
   const isIterable = typeof given === 'object' && given !== null && Symbol.iterator in given;
   const pairs = isIterable ? [...found] : [];
-  if (isIterable && pairs.every((pair: unknown) => Array.isArray(pair))) return new Map(pairs);
+  if (isIterable && pairs.every((pair: unknown) => Array.isArray(pair))) {
+    return new Map(pairs.map(([key, value]) => [textOf(key), value]));
+  }
   throw refuse('the result of the batch loader', given, 'a Map, or a list of pairs');
+}
+
+/** Any other key would match no requested key, and its row would be reported as absent. */
+function textOf(key: unknown): string {
+  if (typeof key === 'string') return key;
+  if (typeof key === 'number' || typeof key === 'bigint') return String(key);
+  const hint = 'Return each value under the key that was requested.';
+  throw refuse("a key in the batch loader's result", key, 'text or a number', hint);
 }

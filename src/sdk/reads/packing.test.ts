@@ -45,3 +45,11 @@ test('no text ends with a grace by chance', () => {
   const marked = Buffer.concat([deflateRawSync('a'), markOf(1_000 * 365 * 86_400_000)]);
   expect(markedGraceMs(marked)).toBe(1_000 * 365 * 86_400_000);
 });
+
+test('a value that ends like a grace mark keeps its end', () => {
+  const bytes = Buffer.concat([Buffer.from('copied from another key'), markOf(5)]);
+  for (const graceMs of [0, 1000]) {
+    const packed = pack(bytes, {}, { compressAbove: Infinity, graceMs, endsItself: false });
+    expect(bytes.equals(unpack(packed).bytes)).toBe(true);
+  }
+});

@@ -36,7 +36,9 @@ export function pack(
   const hasTags = Object.keys(tags).length > 0;
   const isCompressed = bytes.length > compressAbove;
   // What is behind compressed data is not read either.
-  const mark = graceMs > 0 && (endsItself || isCompressed) ? markOf(graceMs) : NOTHING;
+  const isMarked = graceMs > 0 && (endsItself || isCompressed);
+  // A value that ends like a mark needs a real one, or `unpack` would remove its end.
+  const mark = isMarked || markedGraceMs(bytes) !== undefined ? markOf(graceMs) : NOTHING;
   if (!hasTags && !isCompressed && bytes[0] !== HEAD) {
     return mark.length === 0 ? bytes : Buffer.concat([bytes, mark]);
   }

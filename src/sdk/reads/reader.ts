@@ -96,19 +96,14 @@ export class Reader {
     onFacts?: (facts: ReadFacts) => void,
   ): Promise<unknown> {
     if (this.#isClosed) throw closedError();
-    // Nobody waits for what would be loaded.
-    if (options.signal?.aborted === true) throw options.signal.reason;
-    const codec = options.codec ?? codecs.json<unknown>();
-    let flight = this.#flights.get(key);
-    if (flight?.codec === codec) {
-      onAsked?.();
-    } else {
-      flight = new Flight(this.#host, key, options, settings);
-      this.#flights.set(key, flight);
-      this.#working.add(flight);
-      flight.start(onAsked);
+    let flight = this.#join(key, options, settings, onAsked);
+    // Another process may have invalidated the key between the start of that load and this call.
+    const isLate = flight.hasBegunLoading;
+    let payload = await resultOf(flight, options.signal);
+    if (isLate && (await flight.isOutdated()) && !this.#isClosed) {
+      flight = this.#join(key, options, settings, undefined);
+      payload = await resultOf(flight, options.signal);
     }
-    const payload = await resultOf(flight, options.signal);
     if (flight.isHit) this.stats.hits++;
     else this.stats.misses++;
     onFacts?.({
@@ -226,6 +221,26 @@ export class Reader {
     await Promise.allSettled(Array.from(this.#working, ({ result }) => result));
     this.#host.pauses.close();
     await this.#values.whenStored();
+  }
+
+  #join(
+    key: string,
+    options: FillOptions<unknown>,
+    settings: FillSettings,
+    onAsked: (() => void) | undefined,
+  ): Flight {
+    // An aborted caller starts no load.
+    if (options.signal?.aborted === true) throw options.signal.reason;
+    const shared = this.#flights.get(key);
+    if (shared?.codec === (options.codec ?? codecs.json<unknown>())) {
+      onAsked?.();
+      return shared;
+    }
+    const flight = new Flight(this.#host, key, options, settings);
+    this.#flights.set(key, flight);
+    this.#working.add(flight);
+    flight.start(onAsked);
+    return flight;
   }
 
   #part(flight: Flight): void {

@@ -126,8 +126,15 @@ function versionMs(lives: Lives): number {
   return Math.min(DURATION_MS_MAX, 2 * valueMs(lives) + lives.loadTimeoutMs);
 }
 
+const KEY_PREFIX = 'cachectl:tag:';
+
 function keyOf(tag: string): string {
-  return `cachectl:tag:${tag}`;
+  return `${KEY_PREFIX}${tag}`;
+}
+
+/** The tag whose version is stored under this key, if any. */
+export function tagIn(key: string): string | undefined {
+  return key.startsWith(KEY_PREFIX) ? key.slice(KEY_PREFIX.length) : undefined;
 }
 
 function textOf(reply: Reply): string {

@@ -10,6 +10,7 @@ import type { TagVersions } from '../reads/packing.ts';
 import type { FillSettings } from '../reads/read-options.ts';
 import type { Reader } from '../reads/reader.ts';
 import { isStoredAs } from '../reads/stored-value.ts';
+import { tagIn } from '../reads/tags.ts';
 import { NewestWrites } from './newest-writes.ts';
 import { UntilDone } from './until-done.ts';
 
@@ -54,6 +55,21 @@ export class CacheWrites {
   removeLater(key: string): void {
     this.#removals.add(key, undefined);
   }
+
+  /**
+   * Completes a failed deletion of a key or of a tag's version before the key is used again, so
+   * that this client never reads what it has invalidated. Returns undefined if none is pending.
+   */
+  deleteOverdue(key: string | Uint8Array): Promise<void> | undefined {
+    if (typeof key !== 'string') return undefined;
+    const tag = tagIn(key);
+    return tag === undefined
+      ? this.#removals.runNow(key, this.#deleteKey)
+      : this.#invalidations.runNow(tag, this.#deleteTag);
+  }
+
+  readonly #deleteKey = (key: string): Promise<void> => this.#values.remove(key);
+  readonly #deleteTag = (tag: string): Promise<void> => this.#values.tags.invalidate([tag]);
 
   /** Where it fails, it is tried again later. */
   async invalidateTags(tags: readonly string[]): Promise<void> {
@@ -182,7 +198,8 @@ export class CacheWrites {
     const keys = [...this.#again.keys()];
     for (const timer of this.#again.values()) timer.cancel();
     this.#again.clear();
-    await Promise.all(keys.map((key) => this.removeSoon(key)));
+    const retries = [this.#removals.flush(), this.#invalidations.flush()];
+    await Promise.all([...retries, ...keys.map((key) => this.removeSoon(key))]);
     this.#removals.close();
     this.#invalidations.close();
   }

@@ -22,6 +22,7 @@ import {
   checkFunction,
   checkNames,
   checkText,
+  checkUnicode,
   definedOf,
   type Duration,
   readChoice,
@@ -239,6 +240,7 @@ export class CacheStore<Value> {
       throw new CachectlError('ERR_CACHECTL_CLOSED', 'the client has been closed');
     const { write = 'aside', save, behind } = this.#options;
     if (write === 'behind') {
+      if (behind?.journal !== undefined) checkUnicode('key', key);
       // What cannot be written is refused before anybody has it.
       const kept = this.#early.keep(value);
       if (kept.bytes !== undefined) this.#cache.warnOfLoss(key, this.#codec, value, kept.bytes);

@@ -11,7 +11,10 @@ export class UntilDone<About = undefined> {
   readonly #timers: ClientRuntime['timers'];
   readonly #run: (key: string, about: About) => Promise<void>;
   /** Each `add` makes an entry of its own: a try that began before it does not end it. */
-  readonly #keys = new Map<string, { readonly about: About }>();
+  readonly #keys = new Map<
+    string,
+    { readonly about: About; running?: Promise<void> | undefined }
+  >();
   #timer: Timer | undefined;
   #pauseMs = PAUSE_MS_FIRST;
   #isClosed = false;
@@ -33,6 +36,21 @@ export class UntilDone<About = undefined> {
   /** Nothing is to be done for the key any more. */
   delete(key: string): void {
     this.#keys.delete(key);
+  }
+
+  /** Retries a pending key now, with `run` as the action. Returns undefined if it is not pending. */
+  runNow(key: string, run: (key: string) => Promise<void>): Promise<void> | undefined {
+    const entry = this.#keys.size === 0 ? undefined : this.#keys.get(key);
+    if (entry === undefined) return undefined;
+    entry.running ??= run(key)
+      .then(() => void (this.#keys.get(key) === entry && this.#keys.delete(key)))
+      .finally(() => (entry.running = undefined));
+    return entry.running;
+  }
+
+  /** Makes one more attempt without the pause. It does not reject. */
+  async flush(): Promise<void> {
+    if (this.#keys.size > 0) await this.#runSome();
   }
 
   close(): void {
