@@ -36,7 +36,7 @@ const usage = (message: string, hint?: string): CachectlError =>
 export default class Export extends TransferCommand {
   static override summary = 'Copy keys to an RDB file, a backup of a tenant, or a Redis server.';
   static override description =
-    'Keeps databases, TTLs and function libraries. Copies one namespace, named by --tenant TENANT/NAMESPACE, and warns if others have keys; --all-namespaces backs up the whole tenant. Each key is consistent, but the copy is not a point-in-time snapshot. Asks before it overwrites a file or writes to a server that has keys. The Redis password is read from the URL or from CACHECTL_REDIS_PASSWORD. Exits with 5 if anything was skipped, or if --verify finds a difference.';
+    'Keeps databases, TTLs and function libraries. Copies one namespace, named by --tenant TENANT/NAMESPACE, and warns if others have keys; --all-namespaces backs up the whole tenant. Each key is consistent, but the copy is not a point-in-time snapshot. Asks before it overwrites a file or writes to a server that has keys. The Redis password is read from the URL or from CACHECTL_REDIS_PASSWORD. Exits with 5 if anything was skipped or kept, or if --verify finds a difference.';
   static override examples = [
     '<%= config.bin %> export dump.rdb',
     '<%= config.bin %> export shop.rdb --tenant shop --format valkey-9',
@@ -49,7 +49,7 @@ export default class Export extends TransferCommand {
   static override args = {
     target: Args.string({
       description:
-        'RDB file, or redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE] of a server or of any node of a cluster. Use rediss:// for TLS.',
+        'RDB file, or redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE] of a server, a Sentinel or any node of a cluster. Use rediss:// for TLS.',
       required: true,
       ignoreStdin: true,
     }),

@@ -39,7 +39,7 @@ const usage = (message: string): CachectlError => new CachectlError('ERR_CACHECT
 export default class Import extends TransferCommand {
   static override summary = 'Copy keys from a Redis server, an RDB file, an AOF or a backup.';
   static override description =
-    'Keeps databases, TTLs and function libraries, and never writes to the source. Asks before it writes to a target that has keys. To split a shared server into tenants, use --match and --map-db. A backup of `export --all-namespaces` is restored with all its namespaces, and missing ones are created. The Redis password is read from the URL or from CACHECTL_REDIS_PASSWORD. Exits with 5 if anything was skipped, if --verify finds a difference, or if --check finds an obstacle.';
+    'Keeps databases, TTLs and function libraries, and never writes to the source. Asks before it writes to a target that has keys. To split a shared server into tenants, use --match and --map-db. A backup of `export --all-namespaces` is restored with all its namespaces, and missing ones are created. The Redis password is read from the URL or from CACHECTL_REDIS_PASSWORD. Exits with 5 if anything was skipped or kept, if --verify finds a difference, or if --check finds an obstacle.';
   static override examples = [
     '<%= config.bin %> import redis://old:6379 --check',
     '<%= config.bin %> import dump.rdb',
@@ -53,7 +53,7 @@ export default class Import extends TransferCommand {
   static override args = {
     source: Args.string({
       description:
-        'RDB file, AOF or AOF directory, backup of a tenant, or redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE] of a server or of any node of a cluster. Use rediss:// for TLS.',
+        'RDB file, AOF or AOF directory, backup of a tenant, or redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE] of a server, a Sentinel or any node of a cluster. Use rediss:// for TLS.',
       required: true,
       ignoreStdin: true,
     }),

@@ -12,6 +12,9 @@ import type { UnderWay } from './sent-requests.ts';
 
 const UNUSED_US = 60_000_000;
 const VERSIONS = 2;
+/** The key spaces of a database for clients without `CLIENT NO-TOUCH`. */
+const TOUCHING_SPACES = 2 * VERSIONS;
+const NO_TOUCH = ['CLIENT', 'NO-TOUCH', 'ON'];
 const ARRAY_MARK = 0x2a;
 export const TRACKING = ['CLIENT', 'TRACKING', 'ON'];
 
@@ -39,7 +42,7 @@ export interface Sight {
 }
 
 interface Database extends Sight {
-  /** For each version of the protocol, and then the same for clients that track what they read. */
+  /** For each version of the protocol, and then the same for clients that track what they read; then all again for `CLIENT NO-TOUCH`. */
   readonly spaces: Array<KeySpace | undefined>;
   /** By version, less 2. */
   readonly nodeLinks: Array<NodeLinks | undefined>;
@@ -59,13 +62,14 @@ export class KeySpaces {
 
   /** That of the client now. Nodes remember what is read by clients that track it, and nothing else. */
   of(session: Session): KeySpace {
-    const { version, isTracking } = session;
+    const { version, isTracking, noTouch } = session;
     const database = this.#databaseOf(session);
-    const place = isTracking ? version : version - 2;
+    const place = (isTracking ? version : version - 2) + (noTouch ? TOUCHING_SPACES : 0);
     return (database.spaces[place] ??= this.#open(
       database,
       version,
       isTracking ? this.#trackingIn(database.domain) : undefined,
+      noTouch,
     ));
   }
 
@@ -213,7 +217,12 @@ export class KeySpaces {
     };
   }
 
-  #open(sight: Sight, version: RespVersion, hearing: Hearing | undefined): KeySpace {
+  #open(
+    sight: Sight,
+    version: RespVersion,
+    hearing: Hearing | undefined,
+    noTouch = false,
+  ): KeySpace {
     const { node } = this.#host;
     const host = {
       ...(hearing === undefined ? {} : { onDeaf: () => hearing.onDeaf() }),
@@ -223,7 +232,8 @@ export class KeySpaces {
       budget: this.budget,
       underWay: this.#host.underWay,
       destinationOf: (it: MapNode): Destination => {
-        const destination = this.destinationIn(it, sight, version);
+        const plain = this.destinationIn(it, sight, version);
+        const destination = noTouch ? { ...plain, greeting: [...plain.greeting, NO_TOUCH] } : plain;
         if (hearing === undefined) return destination;
         const greeting = [...destination.greeting, ...hearing.orders];
         return { ...destination, greeting, onPush: (push) => hearing.onPush(it.bootId, push) };

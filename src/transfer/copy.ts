@@ -4,6 +4,7 @@ import type { RdbFileWriter } from '../rdb/index.ts';
 import type { Source } from './contracts.ts';
 import type { SlotSet } from './servers/index.ts';
 import { FileSink, ServerWriter } from './sinks/index.ts';
+import { ServerSource } from './sources/index.ts';
 import type { Tally } from './tally.ts';
 import type { Target } from './target.ts';
 
@@ -19,7 +20,9 @@ export async function copyToServer(
   tally: Tally,
   stop: AbortSignal,
 ): Promise<void> {
-  const writer = new ServerWriter(target.server, tally);
+  const writer = new ServerWriter(target.server, tally, {
+    keepsExpired: source instanceof ServerSource,
+  });
   const changed = target.server.changes.watch();
   let slots: SlotSet | undefined;
   for (let pass = 1; pass <= PASSES_MAX; pass++) {

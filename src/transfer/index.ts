@@ -4,13 +4,18 @@
  * What it guarantees:
  * - It is an ordinary client of both sides, and never writes to the source.
  * - It copies the state of keys, never commands, so every write can be repeated.
+ * - It limits what the source has to buffer, so that reading does not make it evict keys.
  * - A key that is not copied is reported, and a failover of either side loses none.
+ * - It deletes a key of the target only with proof that it was deleted on the source.
+ * - It succeeds only with proof that it has covered the whole source.
  *
  * Reading order: `contracts.ts` (sources and sinks), `selection.ts` and `tally.ts` (results); then the operations:
- * `copy.ts` with `target.ts`, `mirror.ts` (`--live`), `verify.ts` and `check/` (imported on demand). They are built from
- * `sources/`, `sinks/` and `servers/`, with `in-flight.ts` and `key-set.ts`.
+ * `copy.ts` with `target.ts` and `abilities.ts`; `mirror.ts` (`--live`) with `deletions.ts`, `recent-loss.ts`
+ * and `cutover.ts`; `verify.ts`; and `check/` (imported on demand). They are built from `sources/`, `sinks/`
+ * and `servers/`, with `in-flight.ts` and `key-set.ts`.
  */
 export type { LocalRuntime } from '../memory/local-node.ts';
+export { requireAbilities } from './abilities.ts';
 export type { CheckResult } from './check/index.ts';
 export type { Source } from './contracts.ts';
 export { copyToFile, copyToServer } from './copy.ts';

@@ -1,14 +1,16 @@
 /**
  * A live copy: makes the target equal to the source, and keeps it so.
  *
- * Changes only mark keys as dirty. A round clears the marks, reads the keys again and replaces or deletes
- * them. Rounds and scan steps never overlap, so the last write of a key is from a read that followed its
- * last change. Where changes or writes may have been lost, the slots are scanned again on both sides.
+ * Changes only mark keys as dirty. A round clears the marks, reads the keys again and replaces them, or hands
+ * them to `Deletions`. Rounds and scan steps never overlap, so the last write of a key is from a read that
+ * followed its last change. Where changes or writes may have been lost, the slots are scanned again on both sides.
  */
 import type { RdbEntry } from '../rdb/index.ts';
 import { SLOT_COUNT } from '../cluster/index.ts';
-import { STEP_MS, type Sink } from './contracts.ts';
-import { ChangeFeed, sleep, sumOf, volatileKeys, type SlotSet } from './servers/index.ts';
+import type { Sink } from './contracts.ts';
+import { compareCounts, noteUnheardSlots, requireAllKeys } from './cutover.ts';
+import { Deletions, type DeletionOptions, type Key } from './deletions.ts';
+import { sleep, type ChangeFeed, type SlotSet } from './servers/index.ts';
 import { LARGE_BYTES, ServerWriter } from './sinks/index.ts';
 import type { ServerSource } from './sources/index.ts';
 import type { Tally } from './tally.ts';
@@ -26,10 +28,6 @@ const BUSY_KEY_BYTES_PER_MS = 2048;
  */
 const UNANNOUNCED_MS = 5000;
 const UNANNOUNCED_FACTOR = 10;
-/** So many writes without one keyspace notification mean that notifications are disabled. */
-const SILENT_WRITES_MAX = 100;
-/** Redis counts expired keys until it reaps them, which can be this share of those with a TTL. */
-const UNREAPED_SHARE = 0.25;
 
 export class Mirror {
   /** Whether the first scan is complete. */
@@ -41,6 +39,7 @@ export class Mirror {
   readonly #tally: Tally;
   readonly #feed: ChangeFeed;
   readonly #writer: ServerWriter;
+  readonly #deletions: Deletions;
   readonly #sink: Sink;
   /** Keys are Latin-1 strings here. They are without a database, as the feed reports them. */
   #dirty = new Set<string>();
@@ -51,32 +50,34 @@ export class Mirror {
   readonly #databases = new Set<number>();
   #unannouncedDueMs = 0;
   #libraries = '';
-  readonly #writesBefore: number;
+  /** Keys that the current round has not found on the source. */
+  readonly #missing: Key[] = [];
+  /** When the oldest mark may have been made. */
+  #markedSinceMs = 0;
+  /** Each returns the slots of one side that have to be scanned again. */
+  #watches: ReadonlyArray<() => SlotSet | undefined> = [];
 
-  constructor(source: ServerSource, target: Target, tally: Tally) {
+  constructor(source: ServerSource, target: Target, tally: Tally, options: DeletionOptions) {
     this.#source = source;
     this.#target = target;
     this.#tally = tally;
-    this.#writesBefore = this.#sourceWrites;
-    this.#feed = new ChangeFeed(source.server, {
-      changed: (key) => {
-        if (source.selection.matches(key)) this.#mark(key.toString('latin1'));
-      },
-      invalidated: () => {
-        source.wasInvalidated = true;
-        source.server.changes.noteAll();
-      },
-    });
-    const writer = (this.#writer = new ServerWriter(target.server, tally, { isMirror: true }));
+    const feed = (this.#feed = source.follow((key) => this.#mark(key.toString('latin1'))));
+    const writer = (this.#writer = new ServerWriter(target.server, tally, { keepsExpired: true }));
+    this.#deletions = new Deletions({ source, feed, target, writer, tally }, options);
     this.#sink = {
       put: (entry) => {
         this.#note(entry);
         writer.put(entry);
       },
-      remove: (database, key) => writer.remove(database, key),
+      remove: (database, key) => void this.#missing.push({ database, key }),
       backPressure: () => writer.backPressure(),
       flush: () => writer.flush(),
     };
+  }
+
+  /** False if changes can go unnoticed until the cutover, which then scans everything again. */
+  get hearsAll(): boolean {
+    return this.#feed.isComplete;
   }
 
   /** Keys that have changed and are not copied yet. */
@@ -90,76 +91,88 @@ export class Mirror {
    * @throws the reason of `stop`, if it comes before the first scan is complete
    */
   async run(stop: AbortSignal, onSync: () => void): Promise<void> {
+    const source = this.#source;
     await this.#feed.sync();
-    const watches = [this.#source, this.#target].map(({ server }) => server.changes.watch());
-    await this.#source.check();
+    if (!this.hearsAll) {
+      this.#tally.warnings.add(
+        `${source.name} refuses CLIENT TRACKING, and keyspace notifications can miss changes, so the cutover copies all keys again`,
+      );
+    }
+    this.#watches = [source, this.#target].map(({ server }) => server.changes.watch());
+    await source.check();
     await this.#scan(undefined, stop);
     this.hasScanned = true;
-    for (let hasRecounted = false; ;) {
-      const isLast = stop.aborted;
-      await this.#round(isLast);
-      await this.#target.check();
-      if (isLast && (await this.#isTargetShort())) {
-        if (!hasRecounted) this.#target.noteLoss();
-        else
-          this.#tally.warnings.add('the target still has fewer keys than the source: run --verify');
-        hasRecounted = true;
+    while (!stop.aborted) {
+      if (!(await this.#step(false))) continue;
+      if (!this.isInSync) {
+        const lag = await source.catchUp(false);
+        if (lag !== undefined) throw lag;
+        if (!(await this.#step(false))) continue;
+        onSync();
       }
-      const changed = watches.map((watch) => watch()).filter((slots) => slots !== undefined);
-      if (changed.length > 0) {
-        this.isInSync = false;
-        const isChanged = (slot: number) => Number(changed.some((slots) => slots[slot] === 1));
-        await this.#scan(Uint8Array.from({ length: SLOT_COUNT }, (_, slot) => isChanged(slot)));
-        continue;
-      }
-      if (isLast) return;
-      if (!this.isInSync) onSync();
       this.isInSync = true;
-      await sleep(this.#source.server.endpoint.runtime, ROUND_PAUSE_MS);
+      await sleep(source.server.endpoint.runtime, ROUND_PAUSE_MS);
     }
+    await this.#cutOver();
   }
 
   get #nowMs(): number {
     return this.#source.server.endpoint.runtime.clock.monotonicUs() / 1000;
   }
 
-  get #sourceWrites(): number {
-    return sumOf(this.#source.infos.values(), 'rdb_changes_since_last_save');
+  /** Copies the last changes, and fails unless both sides are then known to have the same keys. */
+  async #cutOver(): Promise<void> {
+    const [source, target, tally] = [this.#source, this.#target, this.#tally];
+    const drain = async (): Promise<void> => {
+      for (let isDone = false; !isDone;) isDone = await this.#step(true);
+    };
+    const isAnnounced = (key: Buffer): boolean => this.#isDirty(key);
+    const lag = await source.catchUp(true);
+    await noteUnheardSlots(source.server, this.#feed);
+    await drain();
+    if (lag !== undefined) throw lag;
+    const { missing, extra } = await compareCounts(source, target);
+    if (missing > tally.skipped.count + this.backlog) {
+      target.noteLoss();
+      await drain();
+      await requireAllKeys(source, target, tally, async (keys) => {
+        await this.#feed.sync();
+        return keys.filter((key) => !isAnnounced(key));
+      });
+    }
+    if (extra > tally.kept.count + this.backlog) {
+      await this.#deletions.sweep({ doubt: 'the cutover', isAnnounced });
+    }
   }
 
-  /** Once the writers have stopped, both sides have equally many keys. */
-  async #isTargetShort(): Promise<boolean> {
-    const source = this.#source;
-    if (this.#target.hasEvicted) return false;
-    // The target first: a key that expires between the two counts is then not missing.
-    const found = await this.#target.countSelected(source);
-    let missing = 0;
-    const share = source.selection.hasPatterns ? 0 : UNREAPED_SHARE;
-    for (const [database, count] of await source.countSelected()) {
-      const unreaped = volatileKeys(source.infos.values(), database) * share;
-      missing += Math.max(0, count - unreaped - (found.get(database) ?? 0));
-    }
-    return missing > this.#tally.skipped.count + this.backlog;
+  /** One round, and a scan of the slots that need one. Returns whether there were none. */
+  async #step(isLast: boolean): Promise<boolean> {
+    await this.#round(isLast);
+    await this.#target.check();
+    const changed = this.#watches.map((watch) => watch()).filter((slots) => slots !== undefined);
+    if (changed.length === 0 && this.#source.suspicion === undefined) return true;
+    this.isInSync = false;
+    const isChanged = (slot: number) =>
+      Number(changed.length === 0 || changed.some((slots) => slots[slot] === 1));
+    await this.#scan(Uint8Array.from({ length: SLOT_COUNT }, (_, slot) => isChanged(slot)));
+    return false;
   }
 
   /** @param slots undefined: the first scan, of all slots */
   async #scan(slots: SlotSet | undefined, stop?: AbortSignal): Promise<void> {
-    const tally = this.#tally;
+    const [source, tally] = [this.#source, this.#tally];
+    const { version } = source.server.changes;
     this.#libraries = '';
     this.#unannouncedDueMs = 0;
     // First, so that the target has room. An empty target costs nothing.
     await this.#target.check();
-    let stepMs = this.#nowMs;
-    for await (const { keys } of this.#target.surplus(this.#source, slots)) {
-      for (const key of keys) this.#mark(key.toString('latin1'));
-      if (this.#nowMs - stepMs < STEP_MS && this.#dirtyBytes < DIRTY_BYTES_MAX / 8) continue;
-      await this.#round(false);
-      stop?.throwIfAborted();
-      stepMs = this.#nowMs;
-    }
+    const isAnnounced = (key: Buffer): boolean => this.#isDirty(key);
+    await this.#deletions.sweep({ slots, isFirst: slots === undefined, isAnnounced, stop });
+    // If more slots have changed meanwhile, their sweep needs the suspicion too.
+    if (source.server.changes.version === version) source.suspicion = undefined;
     await this.#round(false);
     tally.isUpdating = slots !== undefined;
-    for await (const _ of this.#source.read(this.#sink, slots)) {
+    for await (const _ of source.read(this.#sink, slots)) {
       await this.#writer.flush();
       await this.#target.check();
       await this.#round(false);
@@ -170,12 +183,11 @@ export class Mirror {
 
   async #round(isLast: boolean): Promise<void> {
     const source = this.#source;
-    const hasWrites = this.#sourceWrites - this.#writesBefore > SILENT_WRITES_MAX;
-    await this.#feed.sync();
-    if (hasWrites) this.#feed.requireActivity();
     const startMs = this.#nowMs;
+    await this.#feed.sync();
     const isFull = isLast || startMs >= this.#unannouncedDueMs;
     const names = this.#takeDirty(isLast, isFull && (isLast || this.isInSync));
+    const isHoldingMarks = this.backlog > 0;
     // After the marks are taken, so that a new database is known and a flush is not copied.
     await source.check();
     for (const database of [...source.keys.keys(), ...this.#target.keysOf(source).keys()]) {
@@ -185,10 +197,17 @@ export class Mirror {
     const keys = names.map((name) => Buffer.from(name, 'latin1'));
     for (const database of this.#databases) await source.readAgain(this.#sink, database, keys);
     await this.#writer.flush();
+    const waiting = await this.#deletions.settle(this.#missing.splice(0), this.#markedSinceMs);
+    for (const { key } of waiting) this.#mark(key.toString('latin1'));
+    if (!isHoldingMarks && waiting.length === 0) this.#markedSinceMs = startMs;
     if (!isFull) return;
     await this.#copyLibraries();
     const pauseMs = Math.max(UNANNOUNCED_MS, (this.#nowMs - startMs) * UNANNOUNCED_FACTOR);
     this.#unannouncedDueMs = this.#nowMs + pauseMs;
+  }
+
+  #isDirty(key: Buffer): boolean {
+    return this.#dirty.has(key.toString('latin1'));
   }
 
   #takeDirty(isLast: boolean, withStreams: boolean): string[] {
@@ -217,6 +236,7 @@ export class Mirror {
   }
 
   #note(entry: RdbEntry): void {
+    this.#deletions.noteCopied(entry);
     if (entry.type === 'stream') this.#streams.add(entry.keyBytes().toString('latin1'));
     if (entry.size <= LARGE_BYTES) return;
     const untilMs = this.#nowMs + entry.size / BUSY_KEY_BYTES_PER_MS;

@@ -65,6 +65,8 @@ export class Tally {
   expired = 0;
   libraries = 0;
   readonly skipped = new Findings();
+  /** Keys that a live copy has left on the target, although the source does not have them. */
+  readonly kept = new Findings();
   readonly differences = new Findings();
   readonly warnings = new Set<string>();
 

@@ -3,8 +3,10 @@ import { CachectlError } from '../cluster/index.ts';
 import type { Source } from './contracts.ts';
 import {
   countSelected,
+  growthOf,
   keysByDatabase,
   readInfos,
+  requireCounts,
   scan,
   sumOf,
   type Info,
@@ -59,11 +61,8 @@ export class Target {
     await server.probe();
     this.#infos = await readInfos(server);
     if (this.#hasLostKeys(before)) this.noteLoss();
-    const hasEvicted = [...this.#infos].some(
-      ([node, info]) =>
-        sumOf([info], 'evicted_keys') > sumOf([before.get(node) ?? info], 'evicted_keys'),
-    );
-    if (!hasEvicted) return;
+    if (growthOf(before, this.#infos, 'evicted_keys') === 0) return;
+    server.budget.shrink();
     this.hasEvicted = true;
     const message = `${server.name} is full, and has evicted keys`;
     if (this.#allowsEviction) {
@@ -102,6 +101,7 @@ export class Target {
     source: Source,
     slots?: Uint8Array,
   ): AsyncGenerator<{ database: number; keys: Buffer[] }, void> {
+    requireCounts(this.server, this.#infos);
     for (const database of this.keysOf(source).keys()) {
       for await (const keys of scan(this.server, database, slots)) {
         yield { database, keys: await source.lacks(database, keys) };

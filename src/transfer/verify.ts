@@ -25,12 +25,20 @@ export async function verify(
     if (source.readAgain === undefined || suspects.length >= RECHECKED_MAX) report(difference);
     else suspects.push({ ...difference, key: Buffer.from(difference.key) });
   });
+  const changed = server.changes.watch();
   for await (const _ of source.read(comparer)) {
     await comparer.flush();
+    await target.check();
     stop.throwIfAborted();
   }
   tally.isUpdating = true;
-  await target.check();
+  // A failover of the target can have lost keys that were already compared.
+  const slots = changed();
+  for await (const _ of slots === undefined ? [] : source.read(comparer, slots)) {
+    await comparer.flush();
+    await target.check();
+    stop.throwIfAborted();
+  }
   for await (const { database, keys } of target.surplus(source)) {
     for (const key of keys) suspect({ reason: 'only on the target', database, key });
     stop.throwIfAborted();

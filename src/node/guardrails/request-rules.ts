@@ -51,6 +51,12 @@ export class RequestRules {
     return rules.all().length === 0 ? undefined : rules;
   }
 
+  /** The enforced limits; `Infinity` where there is none. */
+  get sizesMax(): { readonly keyBytes: number; readonly valueBytes: number } {
+    const enforced = (limit: Limit): number => (limit?.mode === 'enforce' ? limit.value : Infinity);
+    return { keyBytes: enforced(this.#keySize), valueBytes: enforced(this.#valueSize) };
+  }
+
   all(): Array<MetRule<unknown>> {
     const rules = [this.#keySize, this.#valueSize, this.#pipeline, this.#scan, this.#denied];
     return rules.filter((rule) => rule !== undefined);

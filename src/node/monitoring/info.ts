@@ -144,6 +144,7 @@ function memory(node: NodeParts, session: Session): readonly Field[] {
   const report = node.engine.report();
   const { residentBytes: resident, systemMemoryBytes } = node.processFacts();
   const peak = Math.max(node.stats.memoryPeakBytes, report.usedBytes);
+  const guarded = session.namespace?.rules?.requests?.sizesMax;
   return [
     ['used_memory', report.usedBytes],
     ['used_memory_human', human(report.usedBytes)],
@@ -160,6 +161,9 @@ function memory(node: NodeParts, session: Session): readonly Field[] {
     ['maxmemory_human', human(report.limitBytes)],
     ['maxmemory_policy', nearestRedisPolicy(domain.policyName)],
     ['eviction_policy', domain.policyName],
+    // A live export keeps larger keys on its target, because an import would have skipped them.
+    ['max_key_size', Math.min(node.settings.keyBytesMax, guarded?.keyBytes ?? Infinity)],
+    ['max_value_size', Math.min(node.settings.valueBytesMax, guarded?.valueBytes ?? Infinity)],
     ['mem_fragmentation_ratio', (resident / report.usedBytes).toFixed(2)],
     ['mem_clients_normal', clientBytes(node)],
     ['mem_clients_slaves', 0],

@@ -22,11 +22,12 @@ export class Batch {
     this.out = new OutputBuffer(capacity);
   }
 
-  /** The encoded start of a request with this many arguments after the key. */
+  /** The encoded start of a request with this many arguments after the key. A space precedes a subcommand. */
   static head(command: string, argumentCount: number): Uint8Array {
     const out = new OutputBuffer(64);
-    writeArrayHeader(out, 2 + argumentCount);
-    writeBulkText(out, command);
+    const words = command.split(' ');
+    writeArrayHeader(out, words.length + 1 + argumentCount);
+    for (const word of words) writeBulkText(out, word);
     return withView(out.view());
   }
 

@@ -25,7 +25,6 @@ export class ChangeFeed {
   readonly #listener: Listener;
   readonly #links = new Map<string, Link>();
   #usesNotifications = false;
-  #hasHeard = false;
 
   constructor(server: Server, listener: Listener) {
     this.#server = server;
@@ -43,10 +42,9 @@ export class ChangeFeed {
     }
   }
 
-  /** Call it after `sync`, if the source was written to before. Notifications can be disabled unnoticed. */
-  requireActivity(): void {
-    if (!this.#usesNotifications || this.#hasHeard) return;
-    throw this.#unavailable('it is written to, but sends no keyspace notifications');
+  /** False for keyspace notifications: their setting can be unreadable, or change without notice. */
+  get isComplete(): boolean {
+    return !this.#usesNotifications;
   }
 
   async #syncNode(node: Address): Promise<ReplyError | undefined> {
@@ -85,8 +83,8 @@ export class ChangeFeed {
 
   async #listen(link: Link): Promise<Reply> {
     const [, setting] = itemsOf(await link.ask('CONFIG', 'GET', 'notify-keyspace-events'));
-    const classes = setting === undefined ? 'EA' : (replyText(setting) ?? '');
-    if (classes.includes('E') && classes.includes('A')) {
+    const classes = setting === undefined ? undefined : (replyText(setting) ?? '');
+    if (classes === undefined || (classes.includes('E') && classes.includes('A'))) {
       return link.ask('PSUBSCRIBE', '__keyevent@*__:*');
     }
     return new ReplyError(`it refuses CLIENT TRACKING, and notify-keyspace-events is '${classes}'`);
@@ -94,7 +92,6 @@ export class ChangeFeed {
 
   /** `invalidate keys`, or `pmessage pattern channel key`. */
   #take(message: readonly Reply[]): void {
-    this.#hasHeard = true;
     const kind = replyText(message[0]);
     if (kind === 'pmessage') this.#listener.changed(bytesOf(message[3]));
     else if (kind !== 'invalidate') return;

@@ -21,15 +21,12 @@ import { isArray } from '../../sdk/nodes/topology.ts';
 
 export type Request = ReadonlyArray<Uint8Array | string>;
 
-/** Codes of the errors that a link makes up. No server sends a code in lower case. */
+/** The code of the error that a link makes up. No server sends a code in lower case. */
 export const LOST = 'lost';
-/** Followed by the length of a reply that was discarded, because its exchange was above its limit. */
-export const DISCARDED = 'discarded';
 
 interface Exchange {
   readonly count: number;
   readonly replies: Reply[];
-  bytesLeft: number;
   readonly resolve: (replies: Reply[]) => void;
 }
 
@@ -81,12 +78,8 @@ export class Link {
     return reply;
   }
 
-  /**
-   * Sends the `count` requests in `out`.
-   *
-   * @param bytesMax once the replies have this size, further strings are discarded
-   */
-  exchange(count: number, bytesMax = Infinity): Promise<Reply[]> {
+  /** Sends the `count` requests in `out`. */
+  exchange(count: number): Promise<Reply[]> {
     const { failure } = this;
     if (failure !== undefined) {
       this.out.clear();
@@ -94,7 +87,7 @@ export class Link {
     }
     return new Promise((resolve) => {
       if (this.#exchanges.length === 0) this.#heardUs = this.#runtime.clock.monotonicUs();
-      this.#exchanges.push({ count, replies: [], bytesLeft: bytesMax, resolve });
+      this.#exchanges.push({ count, replies: [], resolve });
       this.#timer ??= this.#runtime.timers.after(this.#timeoutMs, () => this.#checkSilence());
       this.#connection?.send(this.out);
     });
@@ -122,14 +115,7 @@ export class Link {
   }
 
   #add(exchange: Exchange, reply: Reply): void {
-    if (reply instanceof Uint8Array) {
-      const { length } = reply;
-      exchange.replies.push(
-        exchange.bytesLeft > 0 ? reply : new ReplyError(`${DISCARDED} ${length}`),
-      );
-      exchange.bytesLeft -= length;
-    } else exchange.replies.push(reply);
-    if (exchange.replies.length < exchange.count) return;
+    if (exchange.replies.push(reply) < exchange.count) return;
     this.#exchanges.take();
     exchange.resolve(exchange.replies);
   }

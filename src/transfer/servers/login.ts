@@ -30,7 +30,9 @@ export class Login {
   }
 }
 
-/** A server whose last save failed answers `PING` with `MISCONF`, but serves reads. */
+/** `PING` also fails after a failed save, when reads work, and during a load, which `readInfos` waits for. */
 function refusalIn(reply: Reply): ReplyError | undefined {
-  return reply instanceof ReplyError && reply.code !== 'MISCONF' ? reply : undefined;
+  return reply instanceof ReplyError && !['MISCONF', 'LOADING'].includes(reply.code)
+    ? reply
+    : undefined;
 }

@@ -1,20 +1,29 @@
-/** Reads keys with `DUMP`, in batches whose size follows the size of the values. */
+/** Reads keys with `DUMP`. It asks for their sizes first, so that the replies fit the server's `ReadBudget`. */
+import { CachectlError } from '../../cluster/index.ts';
 import { RdbEntry } from '../../rdb/index.ts';
 import { ReplyError, type Reply } from '../../resp/index.ts';
-import { Batch, indexesBelow } from './batch.ts';
-import { bytesOf, DISCARDED } from './link.ts';
+import { withView } from '../../runtime/index.ts';
+import { Batch } from './batch.ts';
+import { bytesOf, LOST } from './link.ts';
+import { isUnavailableCommand, type Retry } from './retry.ts';
 import type { Server } from './server.ts';
 
+const USAGE = Batch.head('MEMORY USAGE', 2);
+/** A sample misses the one large field of a hash. */
+const ALL_ELEMENTS = withView(Buffer.from('$7\r\nSAMPLES\r\n$1\r\n0\r\n'));
 const DUMP = Batch.head('DUMP', 0);
 const PEXPIRETIME = Batch.head('PEXPIRETIME', 0);
 const PTTL = Batch.head('PTTL', 0);
 const NO_KEY = -2;
 const NO_DEADLINE = -1;
-const KEYS_FIRST = 8;
-const KEYS_MAX = 1024;
-const BATCH_BYTES = 1024 * 1024;
-/** Sizes are not known in advance. Values beyond this are discarded, and requested again. */
-const BATCH_BYTES_MAX = 4 * BATCH_BYTES;
+/** So that the server works on one batch while another is on its way. */
+const BATCHES_IN_BUDGET = 4;
+/** The size assumed for a key that cannot be measured, unless the last batch had a larger one. */
+const ASSUMED_BYTES = 256 * 1024;
+/** For deadlines that are computed from a TTL. */
+const DEADLINE_ERROR_MS = 2000;
+const TOO_LARGE =
+  'too large to read without evicting keys (raise maxmemory, or pass --allow-eviction)';
 
 /**
  * @param entry undefined: the key does not exist. It is valid until the visitor has finished.
@@ -23,46 +32,113 @@ const BATCH_BYTES_MAX = 4 * BATCH_BYTES;
 type Visitor = (index: number, entry: RdbEntry | undefined) => Promise<void> | undefined;
 
 export class KeyReader {
-  /** False before Redis 7.0, where deadlines are computed from `PTTL`. */
-  readonly hasExactDeadlines: boolean;
+  /** Above 0 before Redis 7.0, where deadlines are computed from `PTTL`. */
+  readonly deadlineErrorMs: number;
+  /** False once the server has refused `MEMORY USAGE`. */
+  canMeasure = true;
   readonly #server: Server;
-  #keysMax = KEYS_FIRST;
+  #assumedBytes = ASSUMED_BYTES;
 
   constructor(server: Server) {
     this.#server = server;
-    this.hasExactDeadlines = Number.parseInt(server.info.get('redis_version') ?? '', 10) >= 7;
+    const isExact = Number.parseInt(server.info.get('redis_version') ?? '', 10) >= 7;
+    this.deadlineErrorMs = isExact ? 0 : DEADLINE_ERROR_MS;
   }
 
   /** Calls `visit` once for each key, in any order. */
   async read(database: number, keys: readonly Buffer[], visit: Visitor): Promise<void> {
+    const { budget, endpoint } = this.#server;
     const entry = new RdbEntry();
     entry.database = database;
-    const open = indexesBelow(keys.length);
-    while (open.length > 0) {
-      const indexes = open.splice(0, this.#keysMax);
-      const batch = new Batch(database, indexes.length * 96);
-      for (const index of indexes) {
-        batch.begin(DUMP, keys[index]);
-        batch.beginAgain(this.hasExactDeadlines ? PEXPIRETIME : PTTL);
-      }
-      const replies = await this.#server.run(batch, BATCH_BYTES_MAX);
-      let bytes = 0;
-      for (let at = 0; at < indexes.length; at++) {
-        const index = indexes[at];
-        const dump = replies[2 * at];
-        if (dump instanceof ReplyError && dump.code === DISCARDED) {
-          bytes += Number(dump.text.slice(DISCARDED.length));
-          open.push(index);
-          continue;
-        }
-        if (dump instanceof Uint8Array) bytes += dump.length;
+    const sizes = await this.#measure(database, keys);
+    const bytesMax = endpoint.allowsEviction === true ? Infinity : budget.valueBytesMax;
+    const open: number[] = [];
+    for (let index = 0; index < keys.length; index++) {
+      const size = sizes[index];
+      if (size === null) await visit(index, undefined);
+      else if (typeof size !== 'number' || size <= bytesMax) open.push(index);
+      else {
         entry.key.set(keys[index]);
-        const waiting = visit(index, this.#fill(entry, dump, replies[2 * at + 1]));
+        entry.deadlineMs = 0;
+        entry.refuse(TOO_LARGE);
+        await visit(index, entry);
+      }
+    }
+    for (const retry = this.#server.retry(); open.length > 0;) {
+      const { indexes, bytes } = this.#takeBatch(open, sizes);
+      const replies = await budget.spend(bytes, () => this.#dump(database, keys, indexes));
+      const lost = replies.find(
+        (it): it is ReplyError => it instanceof ReplyError && it.code === LOST,
+      );
+      if (lost !== undefined) {
+        open.unshift(...indexes);
+        await this.#afterLoss(retry, lost, bytes);
+        continue;
+      }
+      retry.progressed();
+      if (!this.canMeasure) {
+        this.#assumedBytes = Math.max(ASSUMED_BYTES, ...replies.map((it) => bytesOf(it).length));
+      }
+      for (let at = 0; at < indexes.length; at++) {
+        entry.key.set(keys[indexes[at]]);
+        const waiting = visit(indexes[at], this.#fill(entry, replies[2 * at], replies[2 * at + 1]));
         if (waiting !== undefined) await waiting;
       }
-      const fitting = Math.ceil((indexes.length * BATCH_BYTES) / (bytes + 1));
-      this.#keysMax = Math.min(fitting, this.#keysMax * 2, KEYS_MAX);
     }
+  }
+
+  /** For each key: its size, null if it does not exist, and anything else if that is unknown. */
+  async #measure(database: number, keys: readonly Buffer[]): Promise<readonly Reply[]> {
+    if (!this.canMeasure || keys.length === 0) return [];
+    const batch = new Batch(database, keys.length * 96);
+    for (const key of keys) {
+      batch.begin(USAGE, key);
+      batch.out.append(ALL_ELEMENTS);
+    }
+    try {
+      const sizes = await this.#server.run(batch);
+      if (sizes[0] instanceof ReplyError && isUnavailableCommand(sizes[0])) this.canMeasure = false;
+      return sizes;
+    } catch (error) {
+      if (!(error instanceof CachectlError) || error.code !== 'ERR_CACHECTL_AUTH') throw error;
+      this.canMeasure = false;
+      return [];
+    }
+  }
+
+  /** Removes at least one key from the start of `open`. */
+  #takeBatch(open: number[], sizes: readonly Reply[]): { indexes: number[]; bytes: number } {
+    const bytesMax = this.#server.budget.bytesMax / BATCHES_IN_BUDGET;
+    let [count, bytes] = [0, 0];
+    for (; count < open.length; count++) {
+      const size = sizes[open[count]];
+      const next = typeof size === 'number' ? size : this.#assumedBytes;
+      if (count > 0 && bytes + next > bytesMax) break;
+      bytes += next;
+    }
+    return { indexes: open.splice(0, count), bytes };
+  }
+
+  #dump(database: number, keys: readonly Buffer[], indexes: readonly number[]): Promise<Reply[]> {
+    const batch = new Batch(database, indexes.length * 96);
+    for (const index of indexes) {
+      batch.begin(DUMP, keys[index]);
+      batch.beginAgain(this.deadlineErrorMs === 0 ? PEXPIRETIME : PTTL);
+    }
+    return this.#server.run(batch, { returnsLost: true });
+  }
+
+  /** A server closes the connection when the replies exceed its `client-output-buffer-limit`. */
+  async #afterLoss(retry: Retry, lost: ReplyError, bytes: number): Promise<void> {
+    const server = this.#server;
+    const isLarge = bytes > server.budget.bytesMax;
+    server.budget.shrink();
+    await retry.after(lost).catch((error: unknown) => {
+      if (!isLarge || !(error instanceof CachectlError)) throw error;
+      const hint = `Check that it is running, and that its client-output-buffer-limit allows a reply of ${bytes} bytes.`;
+      throw new CachectlError(error.code, error.message, { hint });
+    });
+    await server.refresh();
   }
 
   #fill(entry: RdbEntry, dump: Reply, time: Reply): RdbEntry | undefined {
@@ -70,7 +146,7 @@ export class KeyReader {
     const error = dump instanceof ReplyError ? dump : time instanceof ReplyError ? time : undefined;
     entry.deadlineMs = 0;
     if (error !== undefined) {
-      if (/^ERR unknown command|^GUARD denied/.test(error.text)) throw this.#server.errorOf(error);
+      if (isUnavailableCommand(error)) throw this.#server.errorOf(error);
       entry.refuse(`unreadable: ${error.text}`);
       return entry;
     }
@@ -78,7 +154,8 @@ export class KeyReader {
     entry.measureDump(bytes, 0, bytes.length);
     if (time === NO_DEADLINE) return entry;
     const { clock } = this.#server.endpoint.runtime;
-    entry.expireAt(Number(time) + (this.hasExactDeadlines ? 0 : Math.floor(clock.wallUs() / 1000)));
+    const baseMs = this.deadlineErrorMs === 0 ? 0 : Math.floor(clock.wallUs() / 1000);
+    entry.expireAt(Number(time) + baseMs);
     return entry;
   }
 }

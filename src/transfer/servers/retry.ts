@@ -30,6 +30,10 @@ export function isTransient(reply: ReplyError): boolean {
   );
 }
 
+/** Whether the server lacks the command, or has disabled it. */
+export const isUnavailableCommand = ({ text }: ReplyError): boolean =>
+  /^ERR unknown (?:sub)?command|^GUARD denied/i.test(text);
+
 export const isFatal = ({ code }: ReplyError): boolean => FATAL.has(code);
 
 /** @param name the server, such as `the source 10.0.0.5:6379` */

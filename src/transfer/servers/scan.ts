@@ -3,10 +3,13 @@ import { CachectlError, SLOT_COUNT } from '../../cluster/index.ts';
 import { ReplyError } from '../../resp/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { bytesOf, itemsOf } from './link.ts';
+import { migrationsFrom } from './migrations.ts';
 import type { Server } from './server.ts';
 import { hasKey, type SlotSet } from './slot-changes.ts';
 
 const PAGE_KEYS = 1000;
+/** The length of the names is not known before the first page. */
+const FIRST_PAGE_KEYS = 100;
 const RESTARTS_MAX = 10;
 const NOT_SERVED = new ReplyError('CLUSTERDOWN Hash slot not served');
 
@@ -29,15 +32,11 @@ export async function* scan(
     const slots = pending.map(
       (isPending, slot) => isPending & Number(server.ownerOf(slot) === node),
     );
-    // A node also has the keys that it has received of a slot that is still migrating to it.
-    const wanted = slots.map((isOwn, slot) =>
-      server.ownerOf(slot) === node ? isOwn : (only?.[slot] ?? 1),
-    );
-    const filter = wanted.includes(0) ? wanted : undefined;
     const failure =
-      node === undefined ? NOT_SERVED : yield* scanNode(server, node, database, filter);
+      node === undefined ? NOT_SERVED : yield* scanSlots(server, node, database, slots);
     if (failure !== undefined) await retry.after(failure);
-    await server.refresh();
+    // In a Redis Cluster, other nodes learn only later that this one has given a slot away.
+    await server.refresh(failure === undefined && !server.isCachectl ? node : undefined);
     if (failure !== undefined) continue;
     retry.progressed();
     const again = changed();
@@ -52,25 +51,44 @@ export async function* scan(
   }
 }
 
+/** Keys move from a slot's primary to its importing node, so a scan in that order misses none. */
+async function* scanSlots(
+  server: Server,
+  node: Address,
+  database: number,
+  slots: SlotSet,
+): AsyncGenerator<Buffer[], ReplyError | undefined> {
+  let failure = yield* scanNode(server, node, database, slots.includes(0) ? slots : undefined);
+  const migrations = failure ?? (await migrationsFrom(server, node));
+  if (migrations instanceof ReplyError) return migrations;
+  for (const migration of migrations) {
+    const wanted = migration.slots.map((isMoving, slot) => isMoving & slots[slot]);
+    if (wanted.includes(1))
+      failure ??= yield* scanNode(server, migration.importer, database, wanted);
+  }
+  return failure;
+}
+
 async function* scanNode(
   server: Server,
   node: Address,
   database: number,
   slots: SlotSet | undefined,
 ): AsyncGenerator<Buffer[], ReplyError | undefined> {
-  let count = PAGE_KEYS;
+  let [count, countMax] = [FIRST_PAGE_KEYS, PAGE_KEYS];
   for (let cursor = '0'; ;) {
     const reply = await server.ask(node, database, ['SCAN', cursor, 'COUNT', `${count}`]);
     if (reply instanceof ReplyError) {
       if (!reply.text.startsWith('GUARD max-scan') || count === 1) return reply;
-      count >>= 1;
+      countMax = count >>= 1;
       continue;
     }
     const [next, keys] = itemsOf(reply);
     if (keys === undefined) return new ReplyError('ERR the reply to SCAN is invalid');
-    yield itemsOf(keys)
-      .map((key) => bytesOf(key))
-      .filter((key) => hasKey(slots, key));
+    const page = itemsOf(keys).map((key) => bytesOf(key));
+    const bytes = page.reduce((sum, key) => sum + key.length, 1);
+    count = Math.min(countMax, Math.ceil((count * server.budget.bytesMax) / 4 / bytes));
+    yield slots === undefined ? page : page.filter((key) => hasKey(slots, key));
     cursor = bytesOf(next).toString('latin1');
     if (cursor === '0') return undefined;
   }

@@ -21,6 +21,11 @@ export class SlotChanges {
   readonly #counts = new Uint32Array(SLOT_COUNT);
   #total = 0;
 
+  /** Grows with each change. */
+  get version(): number {
+    return this.#total;
+  }
+
   note(slot: number): void {
     this.#counts[slot]++;
     this.#total++;

@@ -34,7 +34,7 @@ export class Comparer implements Sink {
     this.#server = server;
     this.#reader = new KeyReader(server);
     this.#tally = tally;
-    this.#deadlineErrorMs = deadlineErrorMs;
+    this.#deadlineErrorMs = Math.max(deadlineErrorMs, this.#reader.deadlineErrorMs);
   }
 
   put(entry: RdbEntry): void {

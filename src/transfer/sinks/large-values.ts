@@ -18,7 +18,18 @@ import { Batch, type Request, type Server } from '../servers/index.ts';
 import { stagingKeyOf } from './staging-key.ts';
 
 const PIECE_BYTES = 256 * 1024;
-const ATTEMPTS = 3;
+/**
+ * How each attempt sends the entries of a stream. `XADD` refuses an entry that is retried after a later one,
+ * as happens to a pipeline at a rate quota. Transactions can be disabled, or exceed `max-pipeline`.
+ */
+const ATTEMPTS = ['pipelines', 'transactions', 'short transactions', 'single'] as const;
+type Attempt = (typeof ATTEMPTS)[number];
+const ENTRIES_MAX: Record<Attempt, number> = {
+  pipelines: Infinity,
+  transactions: 512,
+  'short transactions': 16,
+  single: 1,
+};
 const DAMAGED = 'damaged value';
 
 const COMMANDS = {
@@ -35,13 +46,13 @@ class Refusal extends Error {}
 /** Returns the reason, if the value could not be written. */
 export async function writeInPieces(server: Server, entry: RdbEntry): Promise<string | undefined> {
   const value = new PiecewiseValue(server, entry);
-  for (let attempt = 1; ; attempt++) {
+  for (let attempt = 0; ; attempt++) {
     try {
-      await value.write(attempt === 1);
+      await value.write(ATTEMPTS[attempt]);
       return undefined;
     } catch (error) {
       const isRefusal = error instanceof Refusal;
-      if (isRefusal && attempt < ATTEMPTS) continue;
+      if (isRefusal && attempt + 1 < ATTEMPTS.length) continue;
       await value.send('DEL').catch(() => {});
       if (isRefusal) return error.message;
       throw error;
@@ -60,11 +71,10 @@ class PiecewiseValue {
     this.#staging = stagingKeyOf(entry.keyBytes());
   }
 
-  /** @param isPipelined retries can reorder pipelined requests, which `XADD` refuses */
-  async write(isPipelined: boolean): Promise<void> {
+  async write(attempt: Attempt): Promise<void> {
     const { deadlineMs, type } = this.#entry;
     let lastElementMs = Infinity;
-    if (type === 'stream') await this.#writeStream(isPipelined);
+    if (type === 'stream') await this.#writeStream(attempt);
     else lastElementMs = await this.#writeCollection();
     if (deadlineMs !== 0) await this.send('PEXPIREAT', [`${deadlineMs}`]);
     await this.#replaceKey(Math.min(deadlineMs || Infinity, lastElementMs));
@@ -120,23 +130,24 @@ class PiecewiseValue {
     return lastMs;
   }
 
-  async #writeStream(isPipelined: boolean): Promise<void> {
+  async #writeStream(attempt: Attempt): Promise<void> {
     const entry = this.#entry;
     const reader = entry.open();
     const state = skipStreamNodes(reader) ? readStreamState(reader, entry.code) : undefined;
     if (state === undefined) throw new Refusal(DAMAGED);
     await this.send('RESTORE', ['0', dumpGroups(state), 'REPLACE']);
+    const isOrdered = attempt.endsWith('transactions');
     let batch = this.#batch();
     for (const node of streamNodesOf(entry.open())) {
       if (node === undefined) throw new Refusal(DAMAGED);
       for (const { id, content } of node) {
         batch.add('XADD', this.#staging, [idText(id), ...content]);
-        if (isPipelined && batch.out.length < PIECE_BYTES) continue;
-        await this.#run(batch);
+        if (batch.count < ENTRIES_MAX[attempt] && batch.out.length < PIECE_BYTES) continue;
+        await this.#run(batch, isOrdered);
         batch = this.#batch();
       }
     }
-    await this.#run(batch);
+    if (batch.count > 0) await this.#run(batch, isOrdered);
     await this.send('XSETID', [
       idText(state.lastId),
       ...['ENTRIESADDED', `${state.added}`, 'MAXDELETEDID', idText(state.deletedIdMax)],
@@ -155,8 +166,8 @@ class PiecewiseValue {
     return new Batch(this.#entry.database, 256);
   }
 
-  async #run(batch: Batch): Promise<Reply[]> {
-    const replies = await this.#server.run(batch);
+  async #run(batch: Batch, isOrdered = false): Promise<Reply[]> {
+    const replies = await (isOrdered ? this.#server.runInOrder(batch) : this.#server.run(batch));
     const error = replies.find((reply) => reply instanceof ReplyError);
     if (error === undefined) return replies;
     const lacksFieldTtls = /^ERR unknown command .HPEXPIREAT/.test(error.text);

@@ -1,6 +1,7 @@
 /**
  * Writes keys to a server as an ordinary client, so its quotas, guardrails and replication apply. Each
- * write replaces a whole key. A key that the server refuses is skipped; a full server is an error.
+ * write replaces a whole key. A key that the server refuses is skipped, and keeps its old value; a full
+ * server is an error.
  */
 import { appendDump, FOOTER_BYTES, Span, type RdbEntry } from '../../rdb/index.ts';
 import { ReplyError, writeBulk, writeBulkHeader, writeBulkInteger } from '../../resp/index.ts';
@@ -25,8 +26,7 @@ const PXAT = withView(Buffer.from('$4\r\nPXAT\r\n'));
 const RESTORE_END = withView(Buffer.from('\r\n$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n'));
 
 interface Options {
-  /** Whether a skipped or expired key is deleted, so that no older copy of it remains. */
-  readonly isMirror?: boolean;
+  /** Whether the server decides which keys have expired, instead of this machine's clock. */
   readonly keepsExpired?: boolean;
 }
 
@@ -53,9 +53,8 @@ export class ServerWriter implements Sink {
     const { type, deadlineMs } = entry;
     if (deadlineMs !== 0 && deadlineMs <= this.#nowMs) {
       this.#tally.expired++;
-      if (this.#options.isMirror === true) this.remove(entry.database, entry.keyBytes());
     } else if (type === 'unsupported') {
-      this.#skip(entry.description, entry.database, entry.keyBytes());
+      this.#tally.skipped.add(entry.description, entry.database, entry.keyBytes());
     } else if (type === 'string') {
       this.#putString(entry);
     } else if (entry.size > LARGE_BYTES || (type === 'timed hash' && !this.#server.isCachectl)) {
@@ -99,7 +98,7 @@ export class ServerWriter implements Sink {
     const { key, deadlineMs } = entry;
     const value = this.#value;
     if (!entry.open().locate(value)) {
-      this.#skip('damaged value', entry.database, entry.keyBytes());
+      this.#tally.skipped.add('damaged value', entry.database, entry.keyBytes());
       return;
     }
     const batch = this.#batchFor(entry.database);
@@ -115,7 +114,7 @@ export class ServerWriter implements Sink {
     const { key } = entry;
     const value = this.#value;
     if (!entry.open().locateRaw(value, entry.end - entry.start)) {
-      this.#skip('damaged value', entry.database, entry.keyBytes());
+      this.#tally.skipped.add('damaged value', entry.database, entry.keyBytes());
       return;
     }
     const batch = this.#batchFor(entry.database);
@@ -135,14 +134,7 @@ export class ServerWriter implements Sink {
     const refusal = await writing;
     if (this.#piecewise.get(name) === writing) this.#piecewise.delete(name);
     if (refusal === undefined) this.#tally.wrote(1);
-    else this.#skip(refusal, entry.database, entry.keyBytes());
-  }
-
-  #skip(reason: string, database: number, key: Buffer): void {
-    this.#tally.skipped.add(reason, database, key);
-    if (this.#options.isMirror !== true) return;
-    // A refusal of this is not reported again.
-    this.#tasks.add(this.#server.run(new Batch(database, 64).add('DEL', key)).then(() => {}));
+    else this.#tally.skipped.add(refusal, entry.database, entry.keyBytes());
   }
 
   #batchFor(database: number): Batch {
@@ -166,7 +158,8 @@ export class ServerWriter implements Sink {
     let written = 0;
     for (let index = 0; index < replies.length; index++) {
       const reply = replies[index];
-      if (reply instanceof ReplyError) this.#skip(reply.text, batch.database, batch.keyAt(index));
+      if (reply instanceof ReplyError)
+        this.#tally.skipped.add(reply.text, batch.database, batch.keyAt(index));
       else if (typeof reply === 'number') this.#tally.deleted += reply;
       else written++;
     }

@@ -41,6 +41,17 @@ export async function openFiles(
   if (base !== undefined && parts.length === 0) return base;
   if (files.length === 1 && !isAofStart(first.read(parts[0].start, 1).at(0))) {
     if (base === undefined) throw notSupported(first);
+    const rest = {
+      size: first.size - base.end,
+      read: (at: number, length: number) => first.read(base.end + at, length),
+    };
+    if (isRdbFile(rest)) {
+      tally.skipped.add(
+        'another RDB file follows the first: import each by itself',
+        NO_DATABASE,
+        Buffer.from(first.name),
+      );
+    }
     tally.warnings.add(`${first.name}: ignored ${first.size - base.end} bytes after the RDB data`);
     return base;
   }

@@ -1,7 +1,8 @@
 /**
  * What keys are read from.
  *
- * Reading order: `rdb-source.ts`, `server-source.ts` with `source-guard.ts`, and `aof-source.ts` with
+ * Reading order: `rdb-source.ts`, `server-source.ts` with `source-guard.ts`, `coverage.ts` and
+ * `replica-lag.ts`, and `aof-source.ts` with
  * `aof-commands.ts`, `aof-streams.ts` and `scratch-node.ts`.
  */
 export { openFiles } from './aof-source.ts';

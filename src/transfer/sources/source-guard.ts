@@ -1,11 +1,13 @@
 /**
- * Detects that a source has restarted, was flushed, or is a stale replica. Its keys are then no longer those that the user
- * meant to move, and following it would empty the target too.
+ * Tells from two samples of `INFO` whether a source still has the data that the user meant to move. After a
+ * restart or a flush it certainly does not. After a failover it may not.
  */
 import { CachectlError } from '../../cluster/index.ts';
-import { keysByDatabase, sumOf, type Info } from '../servers/index.ts';
+import type { Selection } from '../selection.ts';
+import { growthOf, keysByDatabase, sumOf, type Info } from '../servers/index.ts';
 
-const WIPING_COMMANDS = ['flushall', 'flushdb', 'swapdb'];
+/** A database that shrinks to this share while some database is flushed or swapped is that database. */
+const HIT_SHARE = 0.5;
 /** Without command statistics, a database that shrinks to this share in one step counts as flushed. */
 const FLUSHED_SHARE = 0.1;
 /** Without an invalidation of all keys either, it must have had this many. */
@@ -18,45 +20,76 @@ export interface Observation {
   readonly now: Infos;
   /** Whether the change feed has invalidated all keys in between. */
   readonly wasInvalidated: boolean;
-  readonly covers: (database: number) => boolean;
+  readonly selection: Selection;
 }
 
-/** @throws {CachectlError} */
+/** @throws {CachectlError} if the source has restarted, or a selected database was flushed or swapped */
 export function guardSource(name: string, observation: Observation): void {
-  for (const info of observation.now.values()) {
-    if (info.get('role') !== 'slave' || info.get('master_link_status') === 'up') continue;
-    const message = `${name} is a replica that is not in sync with its primary`;
-    throw new CachectlError('ERR_CACHECTL_FAILED', message, {
-      hint: 'Use the primary, or wait for master_link_status:up. To copy the replica as it is, promote it with REPLICAOF NO ONE.',
-    });
-  }
-  const event = eventIn(observation);
+  const event = restartIn(observation) ?? wipeIn(observation);
   if (event === undefined) return;
   throw new CachectlError('ERR_CACHECTL_FAILED', `${name} ${event}`, {
     hint: 'The target keeps what was copied. If the source has the right data, run the command again.',
   });
 }
 
-function eventIn({ before, now, wasInvalidated, covers }: Observation): string | undefined {
+/** A primary that is gone, unless its successor is known to have all writes that it had reported. */
+export function lostPrimaryIn({ before, now }: Observation): string | undefined {
+  const lost = [...before].find(
+    ([node, old]) => !now.has(node) && ![...now.values()].some((info) => continues(info, old)),
+  );
+  return lost?.[0];
+}
+
+/** The calls of commands that empty or replace a database. cachectl counts those of all tenants. */
+export function wipesIn(before: Infos, now: Infos): number {
+  return ['flushall', 'flushdb', 'swapdb'].reduce(
+    (sum, command) => sum + growthOf(before, now, `cmdstat_${command}`),
+    0,
+  );
+}
+
+/** A promoted replica keeps the replication ID of its former primary, and the offset where it took over. */
+function continues(successor: Info, old: Info): boolean {
+  const [id, offset] = [old.get('master_replid'), Number(old.get('master_repl_offset'))];
+  if (id === undefined) return false;
+  if (id === successor.get('master_replid2'))
+    return Number(successor.get('second_repl_offset')) > offset;
+  return (
+    id === successor.get('master_replid') && Number(successor.get('master_repl_offset')) >= offset
+  );
+}
+
+function restartIn({ before, now }: Observation): string | undefined {
   for (const [node, info] of now) {
-    const old = before.get(node);
-    if (old === undefined) continue;
-    const growth = (field: string): number => sumOf([info], field) - sumOf([old], field);
+    const old = before.get(node) ?? info;
     const isOther = ['run_id', 'process_id'].some((field) => info.get(field) !== old.get(field));
-    if (isOther || growth('uptime_in_seconds') < -1) return `has restarted (node ${node})`;
-    const command = WIPING_COMMANDS.find((it) => growth(`cmdstat_${it}`) > 0);
-    if (command !== undefined) return `has executed ${command.toUpperCase()}`;
-  }
-  const hasStatistics = [...now.values()].some((info) => info.has('cmdstat_info'));
-  // While a primary is being replaced, its keys are not counted.
-  const hasAllNodes = [...before.keys()].every((node) => now.has(node));
-  if ((hasStatistics && !wasInvalidated) || !hasAllNodes) return undefined;
-  const keys = keysByDatabase(now);
-  for (const [database, count] of keysByDatabase(before)) {
-    const hasShrunk = covers(database) && (keys.get(database) ?? 0) < count * FLUSHED_SHARE;
-    if (hasShrunk && (wasInvalidated || count >= FLUSHED_KEYS_MIN)) {
-      return `was flushed (database ${database})`;
-    }
+    const isYounger = sumOf([info], 'uptime_in_seconds') < sumOf([old], 'uptime_in_seconds') - 1;
+    if (isOther || isYounger) return `has restarted (node ${node})`;
   }
   return undefined;
+}
+
+function wipeIn({ before, now, wasInvalidated, selection }: Observation): string | undefined {
+  // While a primary is being replaced, its keys are not counted.
+  const keys = [...before.keys()].every((node) => now.has(node)) ? keysByDatabase(now) : undefined;
+  const shrunkTo = (share: number, countMin = 0): number | undefined =>
+    [...keysByDatabase(before)].find(
+      ([database, count]) =>
+        selection.covers(database) &&
+        count >= countMin &&
+        keys !== undefined &&
+        (keys.get(database) ?? 0) < count * share,
+    )?.[0];
+  const hasStatistics = [...now.values()].some(
+    (info) => info.has('cmdstat_info') && info.get('server_name') !== 'cachectl',
+  );
+  if (hasStatistics) {
+    const isHit = selection.databases === undefined || shrunkTo(HIT_SHARE) !== undefined;
+    const commands = isHit ? ['flushall', 'flushdb', 'swapdb'] : ['flushall'];
+    const command = commands.find((it) => growthOf(before, now, `cmdstat_${it}`) > 0);
+    if (command !== undefined) return `has executed ${command.toUpperCase()}`;
+    if (!wasInvalidated) return undefined;
+  }
+  const database = shrunkTo(FLUSHED_SHARE, wasInvalidated ? 0 : FLUSHED_KEYS_MIN);
+  return database === undefined ? undefined : `was flushed (database ${database})`;
 }

@@ -9,6 +9,7 @@ const BAR_CELLS = 20;
 
 /** There is one line for progress, and the outermost work has it. */
 let isLineTaken = false;
+let isPaused = false;
 
 export const isProgressShown = (): boolean =>
   process.stderr.isTTY && process.env['CI'] === undefined;
@@ -17,6 +18,17 @@ export const isProgressShown = (): boolean =>
 export function progressBar(share: number): string {
   const cells = Math.floor(share * BAR_CELLS);
   return `${'█'.repeat(cells)}${'░'.repeat(BAR_CELLS - cells)} ${Math.floor(share * 100)}%`;
+}
+
+/** Hides the progress line during a prompt. */
+export async function withoutProgress<T>(work: () => Promise<T>): Promise<T> {
+  isPaused = true;
+  if (isLineTaken) process.stderr.write('\r\u001B[K');
+  try {
+    return await work();
+  } finally {
+    isPaused = false;
+  }
 }
 
 /** @param words asked anew for each frame, so that they may count */
@@ -36,7 +48,7 @@ export async function withProgress<T>(
   };
   let next = timers.after(PATIENCE_MS, animate);
   function animate(): void {
-    show();
+    if (!isPaused) show();
     next = timers.after(FRAME_MS, animate);
   }
   try {

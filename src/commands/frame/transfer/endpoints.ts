@@ -20,10 +20,23 @@ const redisSettings = {
   'redis-ca': setting(filePath, undefined, "CA certificates for rediss://. Default: Node.js' own."),
   'redis-cert': setting(filePath, undefined, 'Client certificate for rediss://.'),
   'redis-key': setting(filePath, undefined, 'Private key of --redis-cert.'),
+  'sentinel-primary': setting(
+    word('name', /^\S+$/),
+    undefined,
+    'Name of the primary, if the URL is that of a Sentinel that monitors several.',
+  ),
+  'sentinel-password': {
+    ...setting(
+      word('text', /^.+$/s),
+      undefined,
+      "Password of the Sentinel, if it is not the primary's.",
+    ),
+    secret: true,
+  },
   timeout: setting(
     duration({ min: 1 }),
     10_000,
-    'How long a server may be unresponsive. A cluster gets three times this to fail over.',
+    'How long a server may be unresponsive. A cluster or a Sentinel gets three times this to fail over.',
   ),
 };
 
@@ -74,7 +87,11 @@ export async function redisEndpoint(
     seeds: [{ host, port: url.port === '' ? DEFAULT_PORT : Number(url.port) }],
     username: decoded(url.username),
     password: decoded(url.password) ?? values['redis-password'],
-    loginHint: 'Put the user in the URL, and the password there or in CACHECTL_REDIS_PASSWORD.',
+    sentinelPrimary: values['sentinel-primary'],
+    sentinelPassword: values['sentinel-password'],
+    allowsEviction: flags['allow-eviction'] === true,
+    loginHint:
+      'Put the user in the URL, and the password there or in CACHECTL_REDIS_PASSWORD. A Sentinel with its own password needs CACHECTL_SENTINEL_PASSWORD.',
     connectHint: isTls
       ? 'A private CA needs --redis-ca, and a server that requires client certificates needs --redis-cert and --redis-key.'
       : undefined,

@@ -6,6 +6,7 @@ import { clock, timers } from '../../../runtime/node/clock.ts';
 import {
   copyToServer,
   Mirror,
+  requireAbilities,
   type Selection,
   Server,
   ServerSource,
@@ -17,10 +18,10 @@ import {
 } from '../../../transfer/index.ts';
 import { BaseCommand, outputFlags } from '../base-command.ts';
 import { toCachectlError } from '../failure.ts';
-import { confirmOrRefuse, yesFlag } from '../input/confirm.ts';
+import { canPrompt, confirmOrRefuse, yesFlag } from '../input/confirm.ts';
 import { flagsOf } from '../input/settings.ts';
 import type { Report } from '../output/output.ts';
-import { progressBar, withProgress } from '../output/progress.ts';
+import { progressBar, withoutProgress, withProgress } from '../output/progress.ts';
 import { untilStopped } from '../serve/until-stopped.ts';
 import { endpointSettings } from './endpoints.ts';
 import { noteSelection, warnOfEviction } from './notices.ts';
@@ -47,7 +48,15 @@ export const transferFlags = {
   }),
   verify: Flags.boolean({ summary: 'Compare both sides by value instead of copying.' }),
   ...selectionFlags,
-  'allow-eviction': Flags.boolean({ summary: 'Continue when the target evicts keys.' }),
+  'allow-eviction': Flags.boolean({
+    summary:
+      'Continue when the target evicts keys, read values that can make the source evict, and with --live delete the keys that the source evicts.',
+  }),
+  'allow-deletion': Flags.boolean({
+    summary:
+      'With --live, also delete keys that the source may have lost or refused, and any share of the keys. --yes does not imply it.',
+    dependsOn: ['live'],
+  }),
   yes: yesFlag,
   ...flagsOf(endpointSettings),
   ...outputFlags,
@@ -57,6 +66,7 @@ interface Mode {
   readonly live: boolean;
   readonly verify: boolean;
   readonly 'allow-eviction': boolean;
+  readonly 'allow-deletion': boolean;
   readonly yes: boolean;
 }
 
@@ -146,7 +156,7 @@ export abstract class TransferCommand extends BaseCommand {
       await this.finish(this.reportOf(jobs, verifyReport), isEqual);
       return;
     }
-    if (mode.live) await this.#mirror(jobs);
+    if (mode.live) await this.#mirror(jobs, mode);
     else {
       await this.inTurn('Copied', jobs, async (job, stop) => {
         await copyToServer(job.source, job.target, job.tally, stop);
@@ -200,12 +210,13 @@ export abstract class TransferCommand extends BaseCommand {
   async #checkTarget({ tally, source, target, total }: Job, mode: Mode): Promise<string[]> {
     const existing = sumOfKeys(await target.countSelected(source));
     const counts = `${this.#labelOf(tally)}The source has ${counted(total, 'key')}, and the target ${counted(existing, 'key')}.`;
-    if (mode.live && total < existing * SOURCE_SHARE_MIN) {
+    if (mode.live && !mode['allow-deletion'] && total < existing * SOURCE_SHARE_MIN) {
       const message = `${counts} --live would delete most of the target, so nothing was changed`;
       throw new CachectlError('ERR_CACHECTL_FAILED', message, {
-        hint: 'Check that the source has its data. If it does, empty the target first, or select its keys with --match.',
+        hint: 'Check that the source has its data. If it does, pass --allow-deletion, or select its keys with --match.',
       });
     }
+    await requireAbilities(source, target.server, tally, mode.live);
     if (source instanceof ServerSource) warnOfEviction(source.server, target.server, this.tally);
     return existing > 0 ? [counts] : [];
   }
@@ -239,6 +250,7 @@ export abstract class TransferCommand extends BaseCommand {
     try {
       return await withProgress(words, () => work(stop.signal));
     } catch (thrown) {
+      this.#reportWarnings();
       const { code, message, hint, cause } = toCachectlError(thrown);
       const [deletions, skips] = [
         sum((it) => it.tally.deleted),
@@ -266,26 +278,37 @@ export abstract class TransferCommand extends BaseCommand {
     }
   }
 
-  /** Exits with 5 unless the result is good and nothing was skipped. */
+  /** Exits with 5 unless the result is good and nothing was skipped or kept. */
   protected async finish(report: Report, isGood = true): Promise<void> {
     this.#reportWarnings();
     await this.print(report);
-    if (!isGood || this.#tallies.some(({ skipped }) => skipped.count > 0))
+    if (!isGood || this.#tallies.some(({ skipped, kept }) => skipped.count + kept.count > 0))
       this.exit(EXIT.unhealthy);
   }
 
   /** All parts run at the same time, and cut over together. */
-  async #mirror(jobs: readonly Job[]): Promise<void> {
+  async #mirror(jobs: readonly Job[], mode: Mode): Promise<void> {
     const mirrors = jobs.map(({ source, target, tally }) => {
       invariant(source instanceof ServerSource, 'only a server can be followed');
-      return new Mirror(source, target, tally);
+      return new Mirror(source, target, tally, {
+        allowsDeletion: mode['allow-deletion'],
+        allowsEviction: mode['allow-eviction'],
+        confirm: (question) => confirmDeletion(`${this.#labelOf(tally)}${question}`),
+      });
     });
     const onSync = (own: Mirror): void => {
       if (mirrors.some((mirror) => mirror !== own && !mirror.isInSync)) return;
-      const count = jobs.reduce((sum, { tally }) => sum + tally.skipped.count, 0);
-      const skipped = count === 0 ? '' : ` Skipped ${count}.`;
+      const [skipped, kept] = (['skipped', 'kept'] as const).map((name) =>
+        jobs.reduce((sum, { tally }) => sum + tally[name].count, 0),
+      );
+      const state = [
+        mirrors.every(({ hearsAll }) => hearsAll) ? 'In sync.' : 'In sync as of the last scan.',
+        ...(skipped === 0 ? [] : [`Skipped ${skipped}.`]),
+        ...(kept === 0 ? [] : [`Kept ${counted(kept, 'key')} that the source does not have.`]),
+      ];
+      this.#reportWarnings();
       const clear = process.stderr.isTTY ? '\r\u001B[K' : '';
-      this.say(`${clear}In sync.${skipped} To cut over, stop the writers and press Ctrl-C.`);
+      this.say(`${clear}${state.join(' ')} To cut over, stop the writers and press Ctrl-C.`);
     };
     const status = (): string | undefined => {
       if (!mirrors.every(({ hasScanned }) => hasScanned)) return undefined;
@@ -326,6 +349,13 @@ export abstract class TransferCommand extends BaseCommand {
       }
     }
   }
+}
+
+/** `--yes` does not answer it: that was given before the keys disappeared. */
+async function confirmDeletion(question: string): Promise<boolean> {
+  if (!canPrompt()) return false;
+  const asking = withoutProgress(() => confirmOrRefuse(question, { yes: false }));
+  return asking.then(() => true).catch(() => false);
 }
 
 /** Idle connections count against the tenant's quota. */

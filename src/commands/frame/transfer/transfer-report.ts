@@ -10,8 +10,8 @@ export function counted(count: number, one: string, many = `${one}s`): string {
 export const sumOfKeys = (keys: ReadonlyMap<number, number>): number =>
   [...keys.values()].reduce((sum, count) => sum + count, 0);
 
-export function dataOf({ keys, updates, deleted, expired, libraries, skipped }: Tally) {
-  return { keys, updates, deleted, expired, libraries, skipped: skipped.all };
+export function dataOf({ keys, updates, deleted, expired, libraries, skipped, kept }: Tally) {
+  return { keys, updates, deleted, expired, libraries, skipped: skipped.all, kept: kept.all };
 }
 
 function findingLines(title: string, findings: readonly Finding[]): string[] {
@@ -33,16 +33,17 @@ const librariesOf = ({ libraries }: Tally): string =>
   libraries === 0 ? '' : ` and ${counted(libraries, 'function library', 'function libraries')}`;
 
 export function copyReport(kind: string, tally: Tally, durationMs: number): Report {
-  const { keys, updates, deleted, expired, skipped } = tally;
+  const { keys, updates, deleted, expired, skipped, kept } = tally;
   const lines = [
     `Copied ${counted(keys, 'key')}${librariesOf(tally)} in ${(durationMs / 1000).toFixed(1)} s.`,
     ...(updates === 0 ? [] : [`Applied ${counted(updates, 'update')}.`]),
     ...(deleted === 0 ? [] : [`Deleted ${counted(deleted, 'key')} that the source does not have.`]),
     ...(expired === 0 ? [] : [`Left out ${counted(expired, 'expired key')}.`]),
     ...findingLines('Skipped', skipped.all),
+    ...findingLines('Kept on the target, although the source does not have them', kept.all),
   ];
   const data = { ...dataOf(tally), durationMs: Math.round(durationMs) };
-  return { kind, data, view: lines.join('\n'), names: namesOf(skipped.all) };
+  return { kind, data, view: lines.join('\n'), names: namesOf([...skipped.all, ...kept.all]) };
 }
 
 /** One report for the namespaces of a transfer. Its data has each count in total, and by namespace. */
@@ -90,8 +91,9 @@ function joined(
 
 export function verifyReport(tally: Tally): Report {
   const { keys, libraries, differences, skipped } = tally;
-  const found =
-    differences.count === 0 ? 'no differences' : counted(differences.count, 'difference');
+  const equal =
+    skipped.count === 0 ? 'no differences' : 'these are equal, but others were left out';
+  const found = differences.count === 0 ? equal : counted(differences.count, 'difference');
   const lines = [
     `Compared ${counted(keys, 'key')}${librariesOf(tally)}: ${found}.`,
     ...findingLines('Differences', differences.all),
