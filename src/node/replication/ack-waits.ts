@@ -1,25 +1,25 @@
-/** Who waits until replicas have a write, by shard. */
+/** Callbacks that wait for replicas to acknowledge a write, by shard. */
 import type { NodeId } from '../../cluster/index.ts';
 import type { HeldShard } from './held-shard.ts';
 
 interface Wait {
   readonly offset: number;
   readonly count: number;
-  /** @param isAcked false where this node is no longer to acknowledge it */
+  /** @param isAcked false if this node can no longer confirm the write */
   readonly done: (isAcked: boolean) => void;
 }
 
 export class AckWaits {
   readonly #waits = new Map<HeldShard, Wait[]>();
 
-  /** Waits until `count` replicas have applied all before `offset`, or it is moot. */
+  /** Waits until `count` replicas have applied the stream up to `offset`, or until `end`. */
   add(held: HeldShard, offset: number, count: number, done: (isAcked: boolean) => void): void {
     const waits = this.#waits.get(held);
     if (waits === undefined) this.#waits.set(held, [{ offset, count, done }]);
     else waits.push({ offset, count, done });
   }
 
-  /** A follower of the shard has got further. */
+  /** Completes the waits that a follower's new offset satisfies. */
   acked(held: HeldShard): void {
     const waits = this.#waits.get(held);
     if (waits === undefined) return;
@@ -32,21 +32,21 @@ export class AckWaits {
   }
 
   /**
-   * Nobody waits for the shard any more.
+   * Removes all waits of a shard.
    *
-   * @param successor has taken it over with all that was written to it; undefined: nobody has
-   * @returns tells those who did whether enough have their writes
+   * @param successor the node that took over with every write; undefined if there is none
+   * @returns a function that reports to each waiter whether enough nodes have its write
    */
   end(held: HeldShard, successor: NodeId | undefined): (() => void) | undefined {
     const waits = this.#waits.get(held);
     if (waits === undefined) return undefined;
     this.#waits.delete(held);
-    const told = waits.map(({ count, offset, done }) => {
+    const reports = waits.map(({ count, offset, done }) => {
       const isAcked = successor !== undefined && held.replicasAt(offset, successor) >= count;
       return () => done(isAcked);
     });
     return () => {
-      for (const tell of told) tell();
+      for (const report of reports) report();
     };
   }
 }

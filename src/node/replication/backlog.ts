@@ -1,11 +1,10 @@
 /**
- * The recent past of each shard's stream, kept so that a replica that was away goes on where it was.
+ * The replication backlog: the tail of each shard's stream, from which a replica can resume.
  *
- * Positions in a stream are counted in bytes of effects since the shard was made. A backlog holds
- * whole effects in chunks, from some offset to the end. All backlogs of a node share one budget:
- * what is over it goes, the oldest chunk of the whole node first. Whoever still needed it takes a
- * full copy, so a slow replica costs no memory beyond the budget. One that is not slow was told
- * before: else a burst of writes would have all replicas drop what they have at one time.
+ * Offsets count bytes of effects since the shard was created. A backlog holds whole effects in
+ * chunks. All backlogs of a node share one budget; above it, the node's oldest chunk is dropped. A
+ * replica that still needed it gets a full sync, so a slow one costs no extra memory. Replicas that
+ * keep up are sent the chunk first, or a burst of writes would resync all of them at once.
  */
 import { copyBytes, giveBytes, invariant, takeBytes } from '../../runtime/index.ts';
 
@@ -16,10 +15,10 @@ const SPARE_MAX = 16;
 interface Chunk {
   readonly backlog: Backlog;
   readonly bytes: Uint8Array<ArrayBuffer>;
-  /** Where its first byte is in the stream. */
+  /** The stream offset of its first byte. */
   readonly offset: number;
   length: number;
-  /** Those of the pool that were begun before and after it. */
+  /** Its neighbors in the pool, in order of allocation. */
   older: Chunk | undefined;
   newer: Chunk | undefined;
 }
@@ -30,17 +29,17 @@ export class BacklogPool {
   bytesUsed = 0;
   #oldest: Chunk | undefined;
   #newest: Chunk | undefined;
-  /** Whole chunks that went, for those to come: else each would bring the collector nearer. */
+  /** Freed chunks of the maximum size, reused to reduce GC pressure. */
   readonly #spare: Array<Uint8Array<ArrayBuffer>> = [];
   readonly #onDrop: (backlog: Backlog, offset: number) => void;
 
-  /** @param onDrop told before a backlog's oldest chunk goes, and with it all before `offset` */
+  /** @param onDrop called before a backlog loses everything below `offset` */
   constructor(bytesMax: number, onDrop: (backlog: Backlog, offset: number) => void) {
     this.bytesMax = bytesMax;
     this.#onDrop = onDrop;
   }
 
-  /** A chunk for what comes at `offset`; what was in its memory before may still be there. */
+  /** Allocates a chunk that starts at `offset`. Its memory is not zeroed. */
   begin(backlog: Backlog, offset: number, capacity: number): Chunk {
     const spare = capacity === CHUNK_BYTES_MAX ? this.#spare.pop() : undefined;
     const bytes = spare ?? takeBytes(capacity, capacity);
@@ -53,7 +52,7 @@ export class BacklogPool {
     return chunk;
   }
 
-  /** Drops what is over the budget, but for the chunk that was begun last. */
+  /** Drops the oldest chunks while over the budget, but never the newest. */
   shrink(): void {
     let oldest = this.#oldest;
     while (oldest !== undefined && oldest !== this.#newest && this.bytesUsed > this.bytesMax) {
@@ -63,7 +62,7 @@ export class BacklogPool {
     }
   }
 
-  /** A backlog has dropped a chunk. */
+  /** Takes back a chunk that a backlog has dropped. */
   release({ bytes, older, newer }: Chunk): void {
     if (older === undefined) this.#oldest = newer;
     else older.newer = newer;
@@ -81,13 +80,13 @@ export class Backlog {
   /** After `append`: where the effect's bytes go. */
   bytes: Uint8Array = new Uint8Array(0);
   at = 0;
-  /** After `read`: what was found, in `readBytes[readStart, readEnd)`. */
+  /** After `read`: the effects are in `readBytes[readStart, readEnd)`. */
   readBytes: Uint8Array = this.bytes;
   readStart = 0;
   readEnd = 0;
   readonly #pool: BacklogPool;
   #chunks: Chunk[] = [];
-  /** The one that is being filled. */
+  /** The chunk being filled. */
   #last: Chunk | undefined;
 
   constructor(pool: BacklogPool, offset: number) {
@@ -100,7 +99,7 @@ export class Backlog {
     return this.#chunks.length === 0 ? this.end : this.#chunks[0].offset;
   }
 
-  /** Makes room for an effect of so many bytes, to be written at `bytes[at]` at once. */
+  /** Reserves `length` bytes for an effect, which the caller must write at `bytes[at]` now. */
   append(length: number): void {
     let last = this.#last;
     if (last === undefined || last.length + length > last.bytes.length) {
@@ -119,22 +118,22 @@ export class Backlog {
     copyBytes(source, start, this.bytes, this.at, end - start);
   }
 
-  /** Counts an effect that nobody will ask for. What came before it is then of no use, either. */
+  /** Advances the offset without storing the effect. Earlier effects become useless too. */
   skip(length: number): void {
-    invariant(length >= 0, 'the offset of a stream only grows');
+    invariant(length >= 0, 'a stream was skipped backwards');
     if (this.#chunks.length > 0) this.clear(this.end);
     this.end += length;
   }
 
-  /** Whether the stream from this offset on is all here. */
+  /** Whether the backlog has the whole stream from this offset on. */
   holds(offset: number): boolean {
     return offset >= this.start && offset <= this.end;
   }
 
   /**
-   * Finds effects from `offset` on: a whole number of them, at most a chunk.
+   * Finds whole effects from `offset` to the end of their chunk.
    *
-   * @returns false where there is none, or `offset` is not held
+   * @returns false if there are none, or `offset` is no longer held
    */
   read(offset: number): boolean {
     if (offset >= this.end || offset < this.start) return false;
@@ -153,21 +152,18 @@ export class Backlog {
     return true;
   }
 
-  /** Begins anew, with nothing, at this offset. */
+  /** Empties the backlog and restarts it at this offset. */
   clear(offset: number): void {
     while (this.#chunks.length > 0) this.dropFirst();
     this.end = offset;
   }
 
-  /**
-   * Nobody will ask for what comes before `offset`. Its memory is the next that is written to, while
-   * it is still in the processor's cache.
-   */
+  /** Drops chunks below `offset`, so that their memory is reused while still in the CPU cache. */
   trim(offset: number): void {
     while (this.#chunks.length > 1 && this.#chunks[1].offset <= offset) this.dropFirst();
   }
 
-  /** Drops the oldest chunk, where there is one. */
+  /** Drops the oldest chunk, if any. */
   dropFirst(): void {
     const first = this.#chunks.shift();
     if (first === undefined) return;
@@ -176,7 +172,7 @@ export class Backlog {
   }
 
   #begin(capacity: number): Chunk {
-    invariant(this.end >= this.start, 'the offsets of a backlog only grow');
+    invariant(this.end >= this.start, 'a backlog ends before its start');
     const chunk = this.#pool.begin(this, this.end, capacity);
     this.#chunks.push(chunk);
     this.#last = chunk;

@@ -1,14 +1,13 @@
 /**
- * A checksum of what nodes send each other: 32 bits, for what a network, a memory, or a mistake of a
- * program alters, not for what somebody means to.
+ * A 32-bit checksum for replication frames. It detects accidental corruption, not tampering.
  *
- * Four lanes, whose steps do not wait for each other, two words a step: nearly twice as fast as zlib's
- * `crc32` for 40 KB, and more for a short frame, since that is a call out of JavaScript. Each step can
- * be undone, so one altered word always shows; anything else is missed about once in 2^32.
+ * It uses four independent lanes of two words a step: nearly twice as fast as zlib's `crc32` for 40
+ * KB, and more for short frames, since it avoids a native call. Each step is invertible, so a
+ * single altered word is always detected; other errors are missed about once in 2^32.
  */
 import { viewOf } from '../../runtime/index.ts';
 
-/** 2^32 divided by the golden ratio: odd, with its bits all over. */
+/** 2^32 divided by the golden ratio: odd, with well-spread bits. */
 const FACTOR = 0x9e37_79b1;
 const STEP_BYTES = 32;
 
@@ -20,7 +19,7 @@ function mix(lane: number, first: number, second: number): number {
 /** The checksum of `bytes[start, end)`, from 0 to 2^32 - 1. */
 export function checksumOf(bytes: Uint8Array, start: number, end: number, seed: number): number {
   const view = viewOf(bytes);
-  // Seen to be 32-bit integers, or the loop would make them objects at each turn.
+  // `| 0` keeps these int32, or V8 would box them in each iteration.
   let a = seed | 0;
   let b = 1;
   let c = 2;

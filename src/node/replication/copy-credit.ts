@@ -1,7 +1,7 @@
-/** Bytes of a copy that may be sent now, where it is throttled. Pure. */
+/** The token bucket of a throttled full sync, in bytes. Pure. */
 export class CopyCredit {
   #bytes = 0;
-  /** When that was reckoned. */
+  /** The time of the last refill. */
   #atUs: number;
 
   constructor(nowUs: number) {
@@ -9,9 +9,9 @@ export class CopyCredit {
   }
 
   /**
-   * What has been earned and not spent: of a tenth of a second at most.
+   * Refills the bucket, up to a tenth of a second's worth, and returns the balance.
    *
-   * @param bytesPerSecond undefined: there is no limit
+   * @param bytesPerSecond undefined: no limit
    */
   left(bytesPerSecond: number | undefined, nowUs: number): number {
     if (bytesPerSecond === undefined) return Infinity;

@@ -1,9 +1,9 @@
 /**
- * What a walk over the records has found for followers, as effects, shard by shard, until it is sent.
+ * Encodes the records of a full sync as effects, and buffers them by shard until they are sent.
  *
- * A large collection is sent in pieces, a step for each: it is announced, then its elements follow as they
- * are by then, and at last it is said to be whole. What changes meanwhile is in the stream, which is
- * always sent before the next piece. So an element is never followed by an older state of it.
+ * A large collection is sent in pieces, one per step: an announcement, its elements in their
+ * current state, and an end marker. Concurrent changes are in the stream, which is always sent
+ * before the next piece, so an element is never followed by an older state of itself.
  */
 import type { ShardId } from '../../cluster/index.ts';
 import {
@@ -21,9 +21,9 @@ import { appendEdit, appendRecord } from './effects.ts';
 import type { KeySpaces } from './shard-records.ts';
 
 const ITEMS_BYTES = 48 * 1024;
-/** Those whose cursor is a rank. */
+/** Types whose cursor is a rank. */
 const IS_BY_RANK: ReadonlySet<CollectionType> = new Set([TYPE.list, TYPE.stream]);
-/** A collection above this is sent in pieces of no more than about so much. */
+/** A larger collection is sent in pieces of about this size. */
 export const PIECE_BYTES = 32 * 1024;
 
 interface Moved {
@@ -32,7 +32,7 @@ interface Moved {
   readonly key: Uint8Array;
 }
 
-/** A collection of which a part is still to be sent. */
+/** A collection with pieces still to send. */
 interface Partial extends Moved {
   readonly type: CollectionType;
   cursor: number;
@@ -43,7 +43,7 @@ export class CopyItems {
   readonly #pieceBytes: number;
   readonly #items = new Map<ShardId, OutputBuffer>();
   readonly #partial: Partial[] = [];
-  /** Collections that have got another key during the walk: each is added as it is at the next step. */
+  /** Collections renamed or copied during the walk. The next step adds their current state. */
   #moved: Moved[] = [];
   readonly #journal = new Journal();
 
@@ -53,17 +53,17 @@ export class CopyItems {
     this.#journal.isOn = true;
   }
 
-  /** Whether the walk has to wait for pieces of collections that it has passed. */
+  /** Whether collections that the walk has passed must be sent before it continues. */
   get hasPieces(): boolean {
     return this.#partial.length > 0 || this.#moved.length > 0;
   }
 
-  /** What is to be sent of a shard; undefined: nothing ever was. */
+  /** The buffered effects of a shard; undefined if there never were any. */
   of(shard: ShardId): OutputBuffer | undefined {
     return this.#items.get(shard);
   }
 
-  /** Its copy is not wanted any more, or begins anew. */
+  /** Discards a shard's state when its full sync is canceled or restarted. */
   drop(shard: ShardId): void {
     this.#items.delete(shard);
     this.#moved = this.#moved.filter((moved) => moved.shard !== shard);
@@ -71,11 +71,11 @@ export class CopyItems {
     this.#partial.splice(0, Infinity, ...others);
   }
 
-  /** Adds a record as it is now, or the announcement of a large collection; nothing of what has expired. */
+  /** Adds a record's current state, or announces a large collection. Skips expired records. */
   add(domain: Domain, ref: number, shard: ShardId): void {
     const { engine } = this.#spaces;
     const { arena, collections } = engine;
-    // What is being put together for a command is seen by nobody yet: the stream gives it its key.
+    // A collection that a command is still building looks expired until the stream renames it.
     const isBeingMade = arena.isCollection(ref) && arena.isCopy(ref);
     if (!isBeingMade && arena.isExpired(ref, engine.nowMs)) return;
     const namespace = this.#spaces.numberOf(domain);
@@ -103,9 +103,9 @@ export class CopyItems {
   }
 
   /**
-   * A collection has changed, of which a part may have been sent already.
+   * Tracks a change to a collection that may have been sent in part.
    *
-   * @param shard of which a copy is being made
+   * @param shard one whose full sync is in progress
    */
   edited(
     shard: ShardId,
@@ -116,23 +116,21 @@ export class CopyItems {
     edits: OutputBuffer,
   ): void {
     if (edits.length > 0 && isOfOther(edits.bytes[0])) {
-      // The other key may still be ahead of the walk, and the new one be behind it. It is not added
+      // The source key may still be ahead of the walk, and the new key behind it. It is not added
       // now: later changes in the stream would be sent first, and then be overwritten.
       this.#moved.push({ shard, domain, key: Uint8Array.from(bytes.subarray(start, end)) });
       return;
     }
     for (const partial of this.#partial) {
       if (!isOf(partial, domain, bytes, start, end)) continue;
-      // Another one has taken its place, and is sent by the stream.
+      // A new collection has replaced it, and the stream carries that one.
       if (beginsAnew(edits)) this.#partial.splice(this.#partial.indexOf(partial), 1);
       else if (IS_BY_RANK.has(partial.type)) partial.cursor = frontierAfter(partial.cursor, edits);
       return;
     }
   }
 
-  /**
-   * Adds the next piece of a large collection, of about so much; false where there is none to be sent.
-   */
+  /** Adds the next piece of a large collection, of about `bytesMax`; false if none is pending. */
   addPiece(bytesMax: number): boolean {
     const hasMoved = this.#addMoved();
     const partial = this.#partial.at(0);
@@ -142,7 +140,7 @@ export class CopyItems {
     const ref = engine.findCopy(domain, key, 0, key.length);
     const isThere = ref !== 0 && engine.arena.isCollection(ref);
     if (!isThere || engine.collections.typeOf(ref) !== partial.type) {
-      // It has gone since, and the stream has said so.
+      // It was removed or replaced, which the stream has already reported.
       this.#partial.shift();
       return true;
     }

@@ -1,4 +1,4 @@
-/** What has been appended to streams, gathered into the fewest `DATA` frames. */
+/** Batches new effects of several streams into as few `DATA` frames as possible. */
 import type { ShardId } from '../../cluster/index.ts';
 import { OutputBuffer } from '../../runtime/index.ts';
 import type { Backlog } from './backlog.ts';
@@ -6,12 +6,9 @@ import { writeFrame } from './frames.ts';
 import { ROW_BYTES, writeRow } from './rows.ts';
 
 const TABLE_BYTES = 128 * ROW_BYTES;
-/** A frame is not much longer than this, or than one effect. */
+/** The approximate limit of a frame, unless a single effect is larger. */
 const EFFECTS_BYTES = 48 * 1024;
-/**
- * From this length on effects have a frame of their own: gathered with others they would be copied
- * twice.
- */
+/** From this length on effects get their own frame: batching would copy them twice. */
 const ALONE_BYTES = 16 * 1024;
 
 export class DataFrames {
@@ -24,9 +21,9 @@ export class DataFrames {
   }
 
   /**
-   * Adds what a stream has from `offset` on, as much as goes into a frame.
+   * Adds a stream's effects from `offset` on, up to about one frame.
    *
-   * @returns the offset after it: the same where the backlog has nothing from there on
+   * @returns the offset after them; unchanged if the backlog has nothing there
    */
   add(shard: ShardId, epoch: number, offset: number, backlog: Backlog): number {
     const isAlone = backlog.end - offset >= ALONE_BYTES;
@@ -46,7 +43,7 @@ export class DataFrames {
     return end;
   }
 
-  /** Writes what was added. */
+  /** Writes the pending effects as a frame. */
   write(): void {
     if (this.#table.length > 0) this.#write([this.#effects.view()]);
   }

@@ -11,7 +11,7 @@ const REPORTED_US = 5_000_000;
 export class DeposedReports {
   #recent: Array<{ readonly report: DeposedReport; readonly untilUs: number }> = [];
 
-  /** To be called before the shard forgets its followers. */
+  /** Call before the shard forgets its followers. */
   add({ id: shard, epoch, backlog, writes, followers }: HeldShard, nowUs: number): void {
     const tails = [...followers.values()].flatMap(({ ackedOffset: offset, ackedWrites }) =>
       ackedWrites === undefined ? [] : [{ offset, writes: writes - ackedWrites }],

@@ -1,7 +1,6 @@
 /**
- * Applies what a primary has sent. Effects are read some dozens at a time, also beyond the part that
- * is being applied, so that the engine can fetch their records from memory all at once, as `Turn` has
- * it do for what clients have sent.
+ * Applies a primary's effects on a follower. It reads a few dozen effects ahead, even past the
+ * range being applied, so that the engine can prefetch their records, as `Turn` does for requests.
  */
 import { REPLICATED_VALUE_BYTES_MAX } from '../../cluster/index.ts';
 import {
@@ -24,21 +23,21 @@ import type { HeldShard } from './held-shard.ts';
 import type { KeySpaces } from './shard-records.ts';
 import { applyPatch, isValidPatch } from './string-patches.ts';
 
-/** Nobody sees what has expired, nor a collection that has not all of its elements yet. */
+/** An expiry time in the past, which hides a collection until all its elements have arrived. */
 const LONG_AGO = 1;
-/** What a change may take beside its elements, of which many short ones take about twice their length. */
+/** Overhead reserved for an edit. Many short elements also take about twice their length. */
 const CHANGE_BYTES = 4096;
 const SHORT_ONES_BYTES_MAX = 256 * 1024;
 const SPARE_SHARE = 1 / 8;
 
 export interface ReplicatedSpaces extends KeySpaces {
-  /** Whether this namespace was there and is gone, rather than not there yet. */
+  /** Whether this namespace was deleted, as opposed to not yet known. */
   wasRemoved(namespace: number): boolean;
 }
 
 export interface ApplierOptions {
   readonly spaces: ReplicatedSpaces;
-  /** A key was changed by a primary elsewhere. */
+  /** Called for each key that a remote primary has changed. */
   readonly onApplied: (domain: Domain, bytes: Uint8Array, start: number, end: number) => void;
 }
 
@@ -46,12 +45,12 @@ export class EffectApplier {
   readonly #spaces: ReplicatedSpaces;
   readonly #onApplied: ApplierOptions['onApplied'];
   readonly #reader = new EffectReader();
-  /** Where the next effect begins, if nothing is passed over. */
+  /** Where the next effect begins, unless some are skipped. */
   #at = 0;
-  /** The keys of the effects up to here were foreseen, and so many of those effects were applied. */
+  /** The end of the effects whose keys were prefetched, and how many of those were applied. */
   #foreseenEnd = 0;
   #place = 0;
-  /** Whether effects replace what an earlier copy had. */
+  /** Whether the effects replace the data of an earlier full sync. */
   #isRenewing = false;
 
   constructor({ spaces, onApplied }: ApplierOptions) {
@@ -59,14 +58,15 @@ export class EffectApplier {
     this.#onApplied = onApplied;
   }
 
-  /** What comes next is in other bytes. */
+  /** Call when the next effects are in another array. */
   begin(): void {
     this.#at = -1;
   }
 
   /**
-   * Whether `effects[start, end)` are well-formed, of this shard and of known namespaces. They are checked
-   * before the first is applied: refused effects are sent again, and list edits must not be applied twice.
+   * Whether `effects[start, end)` are well-formed, belong to this shard and name known namespaces.
+   * All are checked first: refused effects are sent again, and list edits must not be applied
+   * twice.
    */
   isValid(held: HeldShard, effects: Uint8Array, start: number, end: number): boolean {
     const reader = this.#reader;
@@ -84,7 +84,7 @@ export class EffectApplier {
       namespace = reader.namespace;
       const domain = this.#spaces.numbered(namespace);
       if (domain === undefined && !this.#spaces.wasRemoved(namespace)) return false;
-      // A table that names the wrong shard shows in the first effect of its row.
+      // The first effect is enough to detect a row that names the wrong shard.
       if (isOfShard || domain === undefined) continue;
       isOfShard = held.hasSlot(slotIn(domain, effects, reader.keyStart, reader.valueStart));
       if (!isOfShard) return false;
@@ -120,7 +120,7 @@ export class EffectApplier {
 
   #applyAll(held: HeldShard, effects: Uint8Array, start: number, end: number): void {
     const reader = this.#reader;
-    // The follower may have had no use for what came before.
+    // The follower may have skipped effects, which invalidates the prefetched keys.
     if (start !== this.#at) this.#foreseenEnd = start;
     let namespace: number | undefined;
     let domain: Domain | undefined;
@@ -128,7 +128,7 @@ export class EffectApplier {
     while (at < end) {
       if (at >= this.#foreseenEnd) this.#foresee(effects, at);
       const next = reader.next(effects, at, end);
-      invariant(next > at, 'effects are validated before they are applied');
+      invariant(next > at, 'an invalid effect is being applied');
       if (reader.namespace !== namespace) {
         namespace = reader.namespace;
         domain = this.#spaces.numbered(namespace);
@@ -146,7 +146,7 @@ export class EffectApplier {
     return this.#applyOne(domain, effects, place);
   }
 
-  /** @returns false where the string is not there, or there is no room */
+  /** @returns false if the string is missing, or memory is full */
   #patch(held: HeldShard, domain: Domain, effects: Uint8Array): boolean {
     const { engine } = this.#spaces;
     const { keyStart, keyLength, valueStart, deadlineMs } = this.#reader;
@@ -164,7 +164,7 @@ export class EffectApplier {
     return ref !== 0;
   }
 
-  /** Has the keys of the effects from `from` on looked up, as many as can be. */
+  /** Prefetches the keys of as many effects as possible, starting at `from`. */
   #foresee(effects: Uint8Array, from: number): void {
     const reader = this.#reader;
     const { foreseen } = this.#spaces.engine;
@@ -189,9 +189,9 @@ export class EffectApplier {
   }
 
   /**
-   * Applies what the reader has read.
+   * Applies the reader's current SET, SETEX or DEL.
    *
-   * @returns false where there is no room for it: it is a miss, should this node become its primary
+   * @returns false if memory is full: the key would be a miss if this node were promoted
    */
   #applyOne(domain: Domain, effects: Uint8Array, place: number): boolean {
     const { engine } = this.#spaces;
@@ -201,7 +201,7 @@ export class EffectApplier {
     const isOver = this.#reader.isRemoval || (isExpired && valueLength < PATCHED_BYTES_MIN);
     const isStored = !isOver && this.#store(domain, effects, place);
     if (!isStored) {
-      // It may have expired here, too, or be a copy that lacks something.
+      // `findCopy` also finds a record that has expired here, or a partial collection.
       const ref = engine.findCopy(domain, effects, keyStart, keyLength);
       if (ref !== 0) engine.remove(domain, ref);
     }
@@ -210,9 +210,9 @@ export class EffectApplier {
   }
 
   /**
-   * Does to a copy of a collection what was done to the collection.
+   * Replays edits on the replica of a collection.
    *
-   * @returns false where that is not there, or there is no room
+   * @returns false if the collection is missing, or memory is full
    */
   #edit(held: HeldShard, domain: Domain, effects: Uint8Array): boolean {
     const { engine } = this.#spaces;
@@ -224,7 +224,7 @@ export class EffectApplier {
     const found = engine.findCopy(domain, effects, keyStart, keyLength);
     const isNew = valueLength > 0 && effects[valueStart] === EDIT.begin;
     const isCurrent = found !== 0 && !(this.#isRenewing && isOutdated(engine, found));
-    // While a copy is under way it is still to come, with this change in it.
+    // During a full sync the collection is still to come, with this change in it.
     if (!isNew && !(isCurrent && arena.isCollection(found))) return !held.isWhole;
     const spareBytes = Math.min(valueLength, SHORT_ONES_BYTES_MAX) + valueLength * SPARE_SHARE;
     const ref = engine.reserveParts(domain, Math.ceil(valueLength + spareBytes) + CHANGE_BYTES)
@@ -250,7 +250,7 @@ export class EffectApplier {
     return ref !== 0;
   }
 
-  /** Gives a collection the key that it has now, or a copy of it. While a copy is under way, it is sent again. */
+  /** Renames or copies a collection. During a full sync the primary sends it again. */
   #becomeOther(held: HeldShard, domain: Domain, effects: Uint8Array): boolean {
     const { engine } = this.#spaces;
     const { keyStart, keyLength, valueStart, valueLength, deadlineMs } = this.#reader;
@@ -267,7 +267,7 @@ export class EffectApplier {
     const hasRoom =
       engine.reserveParts(domain, partBytes + CHANGE_BYTES) &&
       engine.reserve(domain, keyLength, CHANGE_BYTES);
-    // To make room may have moved it.
+    // Freeing memory may have moved it.
     const from = engine.findCopy(domain, effects, nameStart, nameLength);
     if (hasRoom && isThere(from)) {
       const ref = isSame
@@ -283,7 +283,7 @@ export class EffectApplier {
     return (hasRoom && isThere(from)) || !held.isWhole;
   }
 
-  /** @returns false where there is no room for it */
+  /** @returns false if memory is full */
   #store(domain: Domain, effects: Uint8Array, place: number): boolean {
     const { engine } = this.#spaces;
     const { keyStart, keyLength, valueStart, valueLength, deadlineMs } = this.#reader;

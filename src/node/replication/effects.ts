@@ -1,6 +1,6 @@
 /**
- * What a primary's stream consists of: the effects of commands, never the commands. Each says what a
- * key is from now on, whole, so that applying one twice changes nothing, and the last one counts.
+ * The encoding of a replication stream. It carries the effects of commands, never the commands.
+ * SET, SETEX and DEL give a key's entire new state, so they are idempotent and the last one wins.
  *
  *     SET    1 u8 | key length u24 | namespace u32 | value length u32 | key | value
  *     DEL    2 u8 | key length u24 | namespace u32 | key
@@ -8,8 +8,8 @@
  *     EDIT   4 u8 | key length u24 | namespace u32 | edits length u32 | deadline u64 | key | edits
  *     PATCH  5 u8 | key length u24 | namespace u32 | patch length u32 | deadline u64 | key | patch
  *
- * Numbers are big-endian; a deadline is in milliseconds since 1970. The last two hold only what has
- * changed: of a collection (`engine/collections/journal.ts`), and of a long string (`string-patches.ts`).
+ * Numbers are big-endian; a deadline is an expiry time in Unix milliseconds. EDIT is a delta of a
+ * collection (`engine/collections/journal.ts`), and PATCH of a long string (`string-patches.ts`).
  * Their deadline may be 0, for none.
  */
 import type { Engine } from '../../engine/index.ts';
@@ -39,7 +39,7 @@ export function bytesOfDel(keyLength: number): number {
   return DEL_HEADER_BYTES + keyLength;
 }
 
-/** Writes a value of `bytesOfSet` bytes at `at`; in `source` the value follows the key. */
+/** Writes a SET or SETEX of `bytesOfSet` bytes at `at`. In `source` the value follows the key. */
 export function writeSet(
   bytes: Uint8Array,
   at: number,
@@ -60,7 +60,7 @@ export function writeSet(
   copyBytes(source, keyStart, bytes, at + headerBytes, keyLength + valueLength);
 }
 
-/** Adds what a string is now, or only its `ranges` where nothing else has changed. */
+/** Appends a string's current value, or only `ranges` if nothing else has changed. */
 export function appendRecord(
   out: OutputBuffer,
   namespace: number,
@@ -97,7 +97,7 @@ export function bytesOfEdit(keyLength: number, editsLength: number): number {
   return SETEX_HEADER_BYTES + keyLength + editsLength;
 }
 
-/** Writes what has become of a collection, of `bytesOfEdit` bytes, at `at`. */
+/** Writes an EDIT of `bytesOfEdit` bytes at `at`. */
 export function writeEdit(
   bytes: Uint8Array,
   at: number,
@@ -118,7 +118,7 @@ export function writeEdit(
   copyBytes(edits.bytes, 0, bytes, keyAt + keyLength, edits.length);
 }
 
-/** Adds what has become of the collection of a record. */
+/** Appends an EDIT for the collection in a record. */
 export function appendEdit(
   out: OutputBuffer,
   namespace: number,
@@ -142,13 +142,13 @@ export function appendEdit(
   out.length += length;
 }
 
-/** The size of the effect for what has changed of a string; 0 where the whole value is no longer. */
+/** The size of a string's PATCH effect; 0 if the patch is no smaller than the value. */
 export function bytesOfPatchEffect(arena: Engine['arena'], ref: number, ranges: Ranges): number {
   const bytes = bytesOfPatch(ranges);
   return bytes < arena.valueLength(ref) ? bytesOfEdit(arena.keyLength(ref), bytes) : 0;
 }
 
-/** Writes that effect at `at`. */
+/** Writes a PATCH of `bytesOfPatchEffect` bytes at `at`. */
 export function writePatchEffect(
   bytes: Uint8Array,
   at: number,
@@ -183,7 +183,7 @@ export function writeDel(
   copyBytes(source, keyStart, bytes, at + DEL_HEADER_BYTES, keyLength);
 }
 
-/** Adds that a key is gone. */
+/** Appends a DEL. */
 export function appendRemoval(out: OutputBuffer, namespace: number, key: Uint8Array): void {
   const length = bytesOfDel(key.length);
   out.reserve(length);
@@ -191,13 +191,12 @@ export function appendRemoval(out: OutputBuffer, namespace: number, key: Uint8Ar
   out.length += length;
 }
 
-/** Goes through effects in place, without allocating. */
+/** Parses effects in place, without allocating. */
 export class EffectReader {
-  /** Whether the key is gone, instead of having a value. */
   isRemoval = false;
-  /** Whether what follows the key are changes of a collection, and no value. */
+  /** Whether the value holds edits of a collection. */
   isEdit = false;
-  /** The same for a string. */
+  /** Whether the value holds a patch of a string. */
   isPatch = false;
   namespace = 0;
   keyStart = 0;
@@ -210,7 +209,7 @@ export class EffectReader {
   /**
    * Reads the effect that begins at `at`.
    *
-   * @returns where the next one begins; -1 where there is no whole effect before `end`
+   * @returns where the next one begins; -1 if there is no whole effect before `end`
    */
   next(bytes: Uint8Array, at: number, end: number): number {
     if (at + DEL_HEADER_BYTES > end) return -1;
@@ -221,8 +220,8 @@ export class EffectReader {
     this.isEdit = kind === EDIT;
     this.isPatch = kind === PATCH;
     this.keyLength = first & KEY_LENGTH_MASK;
-    // All signed, since the sum of two that are not may exceed 32 bits: what is computed from it
-    // would be doubles to the compiler, and copying and hashing take a third longer.
+    // Read as signed: a sum of unsigned values may exceed 32 bits, so V8 would compute with
+    // doubles, and copying and hashing would take a third longer.
     this.namespace = view.getInt32(at + 4);
     this.valueLength = 0;
     this.deadlineMs = 0;

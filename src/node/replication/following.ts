@@ -1,19 +1,19 @@
 import type { CopyCredit } from './copy-credit.ts';
 import type { HeldShard } from './held-shard.ts';
 
-/** What one shard's follower is being sent. */
+/** The primary's send state for one shard and one follower. */
 export interface Following {
   readonly held: HeldShard;
   readonly epoch: number;
-  /** `announced`: a copy waits for the follower to be `READY`; nothing is sent meanwhile. */
+  /** `announced`: a full sync waits for the follower's `READY`; nothing is sent meanwhile. */
   state: 'announced' | 'streaming';
   /** The offset of the next effect to send. */
   cursor: number;
-  /** The number of the copy under way, or of the last; 0: none. */
+  /** The number of the current or last full sync; 0: none. */
   copy: number;
-  /** The walk under way has to see this shard; `waiting`: the next one. */
+  /** `walking`: the current walk covers this shard; `waiting`: the next one will. */
   walk: 'none' | 'waiting' | 'walking';
   readonly credit: CopyCredit;
-  /** When the follower was last told where the stream ends. */
-  toldAtUs: number;
+  /** When the follower was last sent the end of the stream. */
+  reportedAtUs: number;
 }

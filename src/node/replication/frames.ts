@@ -1,42 +1,39 @@
 /**
- * What two nodes say to each other about shards, on a connection that the follower opens. Both
- * sides send RESP arrays; the last element is a checksum of all bytes from the first element to the
- * end of the one before, since what one node tells another becomes its data.
+ * The replication protocol, on a connection that the follower opens. Both sides send RESP arrays.
+ * Since frames become the receiver's data, the last element is a checksum of all bytes from the
+ * first element to the end of the one before it.
  *
  * Follower to source:
  *
- *     HELLO version cluster node secret knows… who it is, and `collections` and `one-shard` if it knows
- *                                            these, and namespaces with all keys in one shard
- *     FOLLOW shard epoch at-epoch at-offset  wants the stream of the shard's primary of `epoch`
- *     LACKS shard                            has no room for a part of it, until its next copy
- *     READY shard copy at                    takes the copy from now on
- *     ACK at table                           how far it has applied which stream; see `rows.ts`.
- *                                            `at` is its clock, which the source says again
- *     STEPPED step worked                    has applied all of a copy up to this step, which took it
- *                                            so many microseconds
+ *     HELLO version cluster node secret knows…  identity, and features: `collections`, `one-shard`
+ *     FOLLOW shard epoch at-epoch at-offset     requests the stream of the primary of `epoch`
+ *     LACKS shard                               out of memory: data is missing until the next sync
+ *     READY shard copy at                       ready to receive the full sync numbered `copy`
+ *     ACK at table                              applied offsets (`rows.ts`); `at` is the follower's
+ *                                               clock, which the source echoes
+ *     STEPPED step worked                       applied this step of a sync, in `worked` µs
  *     UNFOLLOW shard
  *
  * Source to follower:
  *
  *     WELCOME version node
- *     STREAM shard epoch offset (epoch offset)…   goes on at `offset`; then the history's parts
- *     COPY shard epoch copy                       must begin anew: wants READY
- *     ITEMS step (shard copy effects)…            of copies; wants STEPPED
- *     COPIED shard copy offset at                 whole once all before `offset` is applied
- *     DATA table effects                          of the streams; see `rows.ts`
- *     ASK                                         wants an ACK at once
- *     TICK at (shard epoch offset copied total)…  the stream's end now, after all sent before, of
- *                                                 streams of which no DATA has told it just before.
- *                                                 What was written before `at` is in what was told;
- *                                                 0: not known
- *     REFUSED shard epoch words                   of the FOLLOW of that epoch; of HELLO with 0 0
+ *     STREAM shard epoch offset (epoch offset)…   resumes at `offset`; the stream's history follows
+ *     COPY shard epoch copy                       announces a full sync; expects READY
+ *     ITEMS step (shard copy effects)…            records of full syncs; expects STEPPED
+ *     COPIED shard copy offset at                 complete once applied up to `offset`
+ *     DATA table effects                          stream effects; see `rows.ts`
+ *     ASK                                         requests an immediate ACK
+ *     TICK at (shard epoch offset copied total)…  the current end of each stream that no recent
+ *                                                 DATA has reported. The reported offsets cover all
+ *                                                 writes made before `at`; 0: unknown
+ *     REFUSED shard epoch message                 refuses that epoch's FOLLOW, or with 0 0 a HELLO
  *
  * To a witness, on a connection without HELLO, and its answer (see `node/witness`):
  *
  *     PROMISE witness-boot boot map-epoch lease-ms at node
  *     PROMISED at
  *
- * Anything that does not check ends the connection.
+ * An invalid frame closes the connection.
  */
 import {
   ARGUMENT_BYTES_CEILING,
@@ -56,21 +53,21 @@ import { parseSmallInteger } from '../command/numbers.ts';
 import { checksumOf } from './checksum.ts';
 
 export const REPLICATION_VERSION = 8;
-/** A follower that does not say so is of a release without them. */
+/** A follower that omits this from `HELLO` runs a release without collections. */
 export const KNOWS_COLLECTIONS = 'collections';
-/** The same of namespaces that keep all keys in one shard. */
+/** Likewise for namespaces that keep all keys in one shard. */
 export const KNOWS_ONE_SHARD = 'one-shard';
 
-/** Memory follows what has arrived, not what was declared. */
+/** Memory is allocated as bytes arrive, not by the declared length. */
 export const FRAME_BYTES_MAX = ARGUMENT_BYTES_CEILING;
 
 const ARGUMENT_COUNT_MAX = 64 * 1024;
-/** Under load nearly each frame is cut somewhere: memory of its own would call the collector. */
+/** Under load nearly every frame spans reads: allocating for each would trigger GCs. */
 const CARRY_BYTES_KEPT = 512 * 1024;
 const LINE_END_BYTES = 2;
-/** No frame has so long a name. */
+/** Longer than any frame's name. */
 const NAME_BYTES_MAX = 32;
-/** What is given in pieces arrives as one. */
+/** An array of byte arrays is concatenated into one argument. */
 export type FrameArgument = string | number | Uint8Array | readonly Uint8Array[];
 
 /** Appends a frame. Its first argument is its name, in ASCII. */
@@ -88,7 +85,7 @@ export function writeFrame(out: OutputBuffer, args: readonly [string, ...FrameAr
   writeBulkInteger(out, checksumOf(out.bytes, start, end, args.length));
 }
 
-/** A frame that has arrived; good until the handler returns. */
+/** A received frame, valid until the handler returns. */
 export class Frame {
   name = '';
   readonly #request: RequestParser;
@@ -97,7 +94,7 @@ export class Frame {
     this.#request = request;
   }
 
-  /** Parts of the frame, less its checksum. */
+  /** The number of elements, without the checksum. */
   get count(): number {
     return this.#request.argumentCount - 1;
   }
@@ -106,14 +103,14 @@ export class Frame {
     return Buffer.from(this.bytes(index)).toString('utf8');
   }
 
-  /** A view, not a copy. Empty where there is no such argument. */
+  /** A view, not a copy. Empty if there is no such argument. */
   bytes(index: number): Uint8Array {
     if (index >= this.count) return new Uint8Array(0);
     const { argumentBytes, starts, ends } = this.#request;
     return argumentBytes.subarray(starts[index], ends[index]);
   }
 
-  /** A whole number that is not negative; NaN where the argument is none, or is missing. */
+  /** A non-negative integer; NaN if the argument is anything else, or missing. */
   number(index: number): number {
     if (index >= this.count) return NaN;
     const { argumentBytes, starts, ends } = this.#request;
@@ -121,19 +118,19 @@ export class Frame {
     return value >= 0 ? value : NaN;
   }
 
-  /** Undefined where the argument is no shard's number. */
+  /** Undefined if the argument is not a valid shard id. */
   shard(index: number): ShardId | undefined {
     const number = this.number(index);
     return number < SLOT_COUNT ? asShardId(number) : undefined;
   }
 
-  /** To be called first. */
+  /** Verifies the checksum and sets `name`. Call it first. */
   checks(): boolean {
     const { count } = this;
     if (count < 1) return false;
     const { argumentBytes, starts, ends } = this.#request;
-    const said = parseSmallInteger(argumentBytes, starts[count], ends[count]);
-    if (said !== checksumOf(argumentBytes, starts[0], ends[count - 1], count)) return false;
+    const expected = parseSmallInteger(argumentBytes, starts[count], ends[count]);
+    if (expected !== checksumOf(argumentBytes, starts[0], ends[count - 1], count)) return false;
     this.name = '';
     // Decoding a view of so few bytes costs more than all other checks of a short frame.
     const end = Math.min(ends[0], starts[0] + NAME_BYTES_MAX);
@@ -142,7 +139,7 @@ export class Frame {
   }
 }
 
-/** Takes frames out of a connection's bytes. */
+/** Parses a connection's bytes into frames. */
 export class FrameReader {
   readonly #reader: RequestReader;
   readonly #frame: Frame;
@@ -150,9 +147,8 @@ export class FrameReader {
   readonly #hasEnough: () => boolean;
 
   /**
-   * @param frameBytesMax of one frame
-   * @param onFrame gives words where the frame makes no sense
-   * @param hasEnough whether what comes after a frame is to wait for `goOn`
+   * @param onFrame returns an error message if the frame is invalid
+   * @param hasEnough whether to pause before the next frame, until `resume`
    */
   constructor(
     frameBytesMax: number,
@@ -171,21 +167,21 @@ export class FrameReader {
     this.#hasEnough = hasEnough;
   }
 
-  /** @returns why the connection is of no more use; undefined where it is */
+  /** @returns the reason to close the connection, if any */
   push(bytes: Uint8Array, start: number, end: number): string | undefined {
     this.#reader.push(bytes, start, end);
-    return this.goOn();
+    return this.resume();
   }
 
-  /** Goes on with what was left. */
-  goOn(): string | undefined {
+  /** Continues with the buffered bytes. */
+  resume(): string | undefined {
     while (!this.#hasEnough()) {
       const code = this.#reader.next();
       if (code === INCOMPLETE) break;
       if (code !== REQUEST) return this.#reader.request.errorText;
       if (!this.#frame.checks()) return 'corrupt or invalid frame';
-      const words = this.#onFrame(this.#frame);
-      if (words !== undefined) return words;
+      const message = this.#onFrame(this.#frame);
+      if (message !== undefined) return message;
     }
     this.#reader.finish();
     return undefined;

@@ -6,7 +6,7 @@ export interface GreetingHost {
   readonly clusterId: () => string | undefined;
   /** Whether a follower that presents this is a member of the cluster. */
   isCredential(text: string): boolean;
-  /** Whether this node, if it is the process with `witnessBootId`, gives the promise. */
+  /** Whether this node gives the promise. Only the process with `witnessBootId` may. */
   promise(witnessBootId: string, bootId: string, mapEpoch: number, leaseMs: number): boolean;
 }
 

@@ -1,8 +1,8 @@
 /**
- * One shard that this node holds, in whatever role: the stream it writes or follows, and how far.
+ * The replication state of one shard on this node: its role, its stream, and its position.
  *
- * Invariants: the backlog ends where the position does; `isWhole` means that the records are exactly
- * what the stream up to there makes of an empty shard; nothing of an epoch below `epochMin` is taken.
+ * Invariants: the backlog ends at the position. If `isWhole`, the records equal the stream up to
+ * there applied to an empty shard. No frame of an epoch below `epochMin` is accepted.
  */
 import {
   asEpoch,
@@ -30,11 +30,11 @@ const LEADING: ShardCopy = Object.freeze({ kind: 'leading', isClearing: false, i
 /** A node that follows this one, as the source sees it. */
 export interface Follower {
   readonly node: NodeId;
-  /** All before it is applied there. */
+  /** The follower has applied the stream up to here. */
   ackedOffset: number;
-  /** Has all that the stream had when its copy was made. */
+  /** Whether it has completed its full sync, or resumed, with no data missing. */
   isCaughtUp: boolean;
-  /** How much a full copy under way has copied. */
+  /** Bytes sent so far in the current full sync. */
   copiedBytes: number;
   /** The shard's count of writes at some offset up to `ackedOffset`. Undefined: none is known yet. */
   ackedWrites: number | undefined;
@@ -49,41 +49,41 @@ export class HeldShard {
   readonly slotLast: number;
   role: ShardRole;
   primary: NodeId | undefined;
-  /** The replicas that the map names: those that count for acknowledgement. */
+  /** The replicas in the shard map. Only they count for acknowledgements. */
   replicas: readonly NodeId[] = [];
-  /** The epoch of the primary that writes or is followed, by the map. */
+  /** The epoch of the shard's primary, according to the map. */
   epoch: Epoch;
-  /** The shard began empty then: what is of an epoch before is not to come back. */
+  /** The epoch at which the shard restarted empty. Older data must not return. */
   emptyAt: Epoch;
-  /** Nothing of a primary of an epoch below is taken: raised by a seal. */
+  /** The fence: primaries of lower epochs are ignored. Raised by `seal`. */
   epochMin: Epoch = asEpoch(0);
-  /** Whom the map names beside the primary. */
+  /** The replicas and learners in the map. */
   watchers: ReadonlySet<NodeId> = new Set();
-  /** Whether there is anybody who could go on from here, now or once this node is the primary. */
+  /** Whether another node could resume from this backlog, now or after a promotion. */
   isWatched = false;
-  /** The epoch at which `primary` was asked to be followed. */
+  /** The epoch for which `FOLLOW` was requested from `primary`. */
   followedSinceEpoch: Epoch | undefined;
   history: StreamHistory;
   readonly backlog: Backlog;
   #copy: ShardCopy;
   readonly marks = new TimeMarks();
-  /** Effects of commands since this node became the primary, and where the stream was then. */
+  /** Writes since this node became the primary, and the stream's offset at that time. */
   writes = 0;
   #writesFrom = 0;
-  /** Whether the stream has had changes of collections since this node holds the shard. */
+  /** Whether the stream has had collection edits since this node got the shard. */
   hasEdits = false;
-  /** The primary is storing saved records, which are not in the stream: nobody may follow yet. */
+  /** The primary is loading saved records, which bypass the stream: no node may follow yet. */
   isLoading = false;
-  /** Monotonic: since when this node has been the shard's primary. */
+  /** When this node became the shard's primary (monotonic). */
   leadsSinceUs = 0;
-  /** Monotonic: when another took its place last, or nobody, without all that was written here. */
+  /** When this node last lost the primary role without a complete handover (monotonic). */
   supersededAtUs = -Infinity;
   readonly followers = new Map<NodeId, Follower>();
-  /** Those that follow and do not know what a collection is. */
-  readonly #unknowing = new Set<NodeId>();
-  /** All before it is, or was, at some replica: what comes after is this node's alone. */
+  /** Followers whose release does not support collections. */
+  readonly #stringsOnly = new Set<NodeId>();
+  /** The stream up to here has reached some replica. The rest exists only on this node. */
   replicatedOffset = 0;
-  /** As a follower: when it was last known to have all that the primary had, and what it lacked. */
+  /** On a follower: when it was last known to be up to date, and its lag. */
   freshAtUs = -Infinity;
   lagBytes = 0;
   copiedBytes = 0;
@@ -105,17 +105,17 @@ export class HeldShard {
     return slot >= this.slotFirst && slot <= this.slotLast;
   }
 
-  /** Whether the records are all that they should be; not so while a copy is under way. */
+  /** False until a full sync completes. */
   get isWhole(): boolean {
     return this.#copy.kind !== 'copying' && this.#copy.kind !== 'renewing';
   }
 
-  /** Writes are held back, and the position stays. */
+  /** Whether writes are blocked, so that the position is fixed. */
   get isFrozen(): boolean {
     return this.#copy.kind === 'leading' && this.#copy.isFrozen;
   }
 
-  /** What is left of an earlier time is being removed: nothing can be served yet. */
+  /** Whether stale records are being removed. The shard cannot be served yet. */
   get isClearing(): boolean {
     return 'isClearing' in this.#copy && this.#copy.isClearing;
   }
@@ -130,9 +130,9 @@ export class HeldShard {
   }
 
   /**
-   * All that the stream had up to there is among the records, or what has replaced it. Of a copy that
-   * is being made anew it is where that was before: what the records are is then no state that the
-   * shard ever had, but nothing that was acknowledged is missing.
+   * The position up to which the records contain every write, or a later one to the same key.
+   * During a resync it is the position before the sync: the records may then match no state that
+   * the shard ever had, but no acknowledged write is missing.
    */
   get reached(): StreamPosition {
     const copy = this.#copy;
@@ -140,7 +140,7 @@ export class HeldShard {
     return copy.kind === 'lacking' ? this.history.positionAt(copy.from) : this.position;
   }
 
-  /** There was no room for something: nothing more is acknowledged until a new copy has it. */
+  /** Whether an effect did not fit in memory. Acknowledgements stop until the next full sync. */
   get isLacking(): boolean {
     return this.#copy.kind === 'lacking' || ('isLacking' in this.#copy && this.#copy.isLacking);
   }
@@ -149,13 +149,13 @@ export class HeldShard {
     this.#copy = lackingFrom(this.#copy, this.backlog.end);
   }
 
-  /** While a copy is made anew, something of the one before is gone until its successor is whole. */
+  /** Records that a resync has dropped old data before its replacement was complete. */
   forgo(): void {
     if (this.#copy.kind !== 'renewing') return;
     this.#copy = { ...this.#copy, kept: { epoch: this.#copy.kept.epoch, offset: 0 } };
   }
 
-  /** All of a copy has come. */
+  /** Call when a full sync has completed. */
   complete(): void {
     this.#copy = completed(this.#copy);
   }
@@ -164,29 +164,29 @@ export class HeldShard {
     this.#copy = clearing(this.#copy, isClearing);
   }
 
-  /** To be called for a shard that this node leads. */
+  /** Only affects a primary. */
   setFrozen(isFrozen: boolean): void {
     if (this.#copy.kind === 'leading') this.#copy = { ...this.#copy, isFrozen };
   }
 
-  /** Whether there is a copy, whole or half replaced, with which the shard could go on. */
+  /** Whether the shard could continue from the local data, complete or partly resynced. */
   get hasCopy(): boolean {
     return (this.isWhole || this.isBeingRenewed) && this.reached.epoch >= this.emptyAt;
   }
 
-  /** Whether a copy is being made anew while the one before is kept. */
+  /** Whether a full sync is replacing existing data. */
   get isBeingRenewed(): boolean {
     return this.#copy.kind === 'renewing';
   }
 
-  /** How long the effect of a write is, on average, in bytes; 0: there was none. */
+  /** The average size of a write's effect in bytes; 0 if there was no write. */
   get bytesAWrite(): number {
     return this.writes === 0 ? 0 : Math.ceil((this.backlog.end - this.#writesFrom) / this.writes);
   }
 
-  /** This node is the shard's primary from now on, since `epoch`. */
+  /** Makes this node the shard's primary for `epoch`. */
   lead(epoch: Epoch, nowUs: number): void {
-    invariant(epoch >= this.epoch, 'the epoch of a shard only grows');
+    invariant(epoch >= this.epoch, 'the epoch of a shard has decreased');
     if (this.role !== 'primary') this.#writesFrom = this.backlog.end;
     this.role = 'primary';
     this.leadsSinceUs = nowUs;
@@ -195,13 +195,13 @@ export class HeldShard {
     this.followedSinceEpoch = undefined;
     this.history.begin(epoch, this.backlog.end);
     this.followers.clear();
-    // What it began with has been acknowledged by others, or is all that is left.
+    // The initial data was acknowledged by other nodes, or is all that survives.
     this.replicatedOffset = this.backlog.end;
   }
 
-  /** This node follows the shard's primary of `epoch` from now on. */
+  /** Makes this node a follower of the primary of `epoch`. */
   follow(role: 'replica' | 'learner', epoch: Epoch): void {
-    invariant(epoch >= this.epoch, 'the epoch of a shard only grows');
+    invariant(epoch >= this.epoch, 'the epoch of a shard has decreased');
     this.role = role;
     this.epoch = epoch;
     this.writes = 0;
@@ -210,7 +210,7 @@ export class HeldShard {
     this.followers.clear();
   }
 
-  /** Its copy is to be made anew: of what is there all up to `kept` stays until it is replaced. */
+  /** Resets for a full sync. Existing data, valid up to `kept`, stays until it is replaced. */
   beginAnew(kept: StreamPosition): void {
     this.#copy = kept.epoch > 0 ? { kind: 'renewing', kept, isLacking: false } : EMPTY;
     this.isLoading = false;
@@ -221,7 +221,7 @@ export class HeldShard {
     this.history = new StreamHistory();
   }
 
-  /** A part of a copy is what the shard is from now on: nobody else has been where it is. */
+  /** Accepts incomplete data as the shard's state, with a new history that no follower shares. */
   settle(): void {
     const kept = this.#copy.kind === 'renewing' ? this.#copy.kept.offset : 0;
     const offset = Math.max(kept, this.backlog.end);
@@ -229,14 +229,14 @@ export class HeldShard {
     this.backlog.clear(offset);
   }
 
-  /** The stream to follow begins here. */
+  /** Adopts the primary's history, and continues at `offset`. */
   beginStream(parts: readonly StreamPosition[], offset: number): void {
-    invariant(!this.isWhole || offset === this.backlog.end, 'a replica resumes at its own offset');
+    invariant(!this.isWhole || offset === this.backlog.end, 'a replica resumes at a wrong offset');
     this.history = new StreamHistory(parts);
     if (this.backlog.end !== offset) this.backlog.clear(offset);
   }
 
-  /** Whom the map names from now on. What a new replica has is replicated. */
+  /** Takes the members from the map. A new replica's acknowledged offset counts as replicated. */
   setMembers(replicas: readonly NodeId[], learners: readonly NodeId[]): void {
     this.replicas = replicas;
     this.watchers = new Set([...replicas, ...learners]);
@@ -247,15 +247,15 @@ export class HeldShard {
     }
   }
 
-  /** Replicas that the map names, and that have all but the latest. */
+  /** The number of replicas in the map that are caught up. */
   get goodReplicas(): number {
     return this.replicasAt(0);
   }
 
   /**
-   * How many of the replicas that the map names have applied all before `offset`.
+   * How many of the map's replicas have applied the stream up to `offset`.
    *
-   * @param known has, be it a replica or not
+   * @param known a node that counts in any case, even if it is not a replica
    */
   replicasAt(offset: number, known?: NodeId): number {
     let count = known === undefined ? 0 : 1;
@@ -267,30 +267,30 @@ export class HeldShard {
     return count;
   }
 
-  /** Whether at least `count` of them have. */
+  /** Whether at least `count` replicas have applied the stream up to `offset`. */
   isAckedBy(count: number, offset: number): boolean {
     return count === 0 || this.replicasAt(offset) >= count;
   }
 
-  /** What all that follow have, and the replicas that do not come after it. */
+  /** The lowest offset acknowledged by a follower, at most `replicatedOffset`. */
   get slowestAck(): number {
     let slowest = this.replicatedOffset;
     for (const { ackedOffset } of this.followers.values()) slowest = Math.min(slowest, ackedOffset);
     return slowest;
   }
 
-  /** Whether a node can follow, as far as what the shard holds goes. */
+  /** Whether a node's release supports the data types in this shard. */
   mayFollow(node: NodeId, knowsCollections: boolean, hasCollections: boolean): boolean {
     const mayFollow = knowsCollections || !(hasCollections || this.hasEdits);
-    // One that gets no copy is none to be spared collections.
-    if (mayFollow && !knowsCollections) this.#unknowing.add(node);
-    else this.#unknowing.delete(node);
+    // A refused node gets no data, so it need not block the creation of collections.
+    if (mayFollow && !knowsCollections) this.#stringsOnly.add(node);
+    else this.#stringsOnly.delete(node);
     return mayFollow;
   }
 
-  /** A node that the map names for a copy, and that could not take a collection; undefined: there is none. */
-  get unknowingNode(): NodeId | undefined {
-    for (const node of this.#unknowing) if (this.watchers.has(node)) return node;
+  /** A follower in the map that does not support collections, if any. */
+  get stringsOnlyNode(): NodeId | undefined {
+    for (const node of this.#stringsOnly) if (this.watchers.has(node)) return node;
     return undefined;
   }
 
@@ -311,9 +311,9 @@ export class HeldShard {
     return follower;
   }
 
-  /** A follower has applied all before `offset`. */
+  /** Records that a follower has applied the stream up to `offset`. */
   acked(node: NodeId, offset: number): void {
-    invariant(offset <= this.backlog.end, 'a follower has no more than its source');
+    invariant(offset <= this.backlog.end, 'a follower is ahead of its primary');
     const follower = this.follower(node);
     follower.ackedOffset = Math.max(follower.ackedOffset, offset);
     if (offset >= follower.sampledOffset) {
@@ -328,7 +328,7 @@ export class HeldShard {
     this.backlog.trim(this.#neededFrom);
   }
 
-  /** Before it nothing is lacked by anybody whom the map names; 0 where one is not caught up. */
+  /** The lowest offset that a member still needs; 0 if one is not caught up. */
   get #neededFrom(): number {
     let from = this.backlog.end;
     for (const node of this.watchers) {

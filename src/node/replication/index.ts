@@ -1,22 +1,16 @@
 /**
- * Replication: what a shard's primary changes is sent, as effects, to the nodes that hold copies.
+ * Primary-backup replication, with one stream for each shard.
  *
- * Reading order:
- * - `shard-copy.ts`: what a node's copy of a shard is.
- * - `effects.ts` with `string-patches.ts` (what a stream consists of), `stream-history.ts` (which stream a copy is a part of),
- *   `backlog.ts` with `time-marks.ts` (its recent past), `held-shard.ts` (one shard on this node).
- * - `stream-writer.ts` (how a primary writes it) with `step-effects.ts` (transactions and scripts).
- * - `frames.ts`, `greeting.ts`, `rows.ts` and `data-frames.ts`: what nodes say to each other.
- * - `source-link.ts` with `following.ts`, and `follower-link.ts`: the two ends of a connection, with
- *   `paced-frames.ts`, `copy-items.ts` (what is sent of records), `copy-credit.ts`, `pacing.ts`, `link-facts.ts`,
- *   `source-rules.ts` and `reach.ts` (who can be reached).
- * - `effect-applier.ts` (what a copy does with what it is sent), `resync.ts` with
- *   `unfinished-keys.ts` (a full sync over existing data), `copy-retries.ts` (where there was no
- *   room), `ack-waits.ts` (who waits for replicas).
- * - `shard-records.ts` (walks over the engine) with `shard-tasks.ts` and `checksum.ts`.
- * - `shard-data.ts` (the records of held shards) and `replication.ts`, which ties all together.
+ * The primary appends the effect of each write to the shard's backlog before it replies. A follower
+ * opens one connection to each primary, and presents its position: an epoch and an offset. If that
+ * lies in the primary's history and backlog, the stream resumes. Otherwise the primary runs a full
+ * sync, interleaved with the stream, while writes continue.
  *
- * Beside them: `integers.ts`.
+ * Replication is asynchronous unless a write waits for acknowledgements. The effects of a
+ * transaction or script are applied together. A fenced follower ignores primaries of older epochs.
+ * A follower that runs out of memory stops acknowledging until it has synced again.
+ *
+ * Start with `replication.ts` (roles), `held-shard.ts` (one shard) and `frames.ts` (the protocol).
  */
 export { FrameReader, writeFrame, type Frame } from './frames.ts';
 export type { Follower, HeldShard } from './held-shard.ts';

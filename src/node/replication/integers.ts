@@ -1,10 +1,10 @@
-/** Integers above 32 bits in what nodes send to each other: unsigned, eight bytes, big-endian. */
+/** Unsigned 64-bit big-endian integers in replication frames. */
 
 const HIGH = 2 ** 32;
 
-/** A number holds 53 of the 64 bits exactly. */
+/** Exact up to 2^53. */
 export function putUint64(view: DataView, at: number, value: number): void {
-  // The remainder of a division of floats is a call; this is not.
+  // Avoids `%`, which on floats compiles to a function call.
   const high = Math.floor(value / HIGH);
   view.setUint32(at, high);
   view.setUint32(at + 4, value - high * HIGH);

@@ -1,24 +1,24 @@
 /**
- * Takes the frames of a connection as they come, but copies of records only for about half a millisecond in each
- * turn of the event loop: clients come in between. What is left waits, and the network with it. What a primary
- * writes is not held up by itself: a replica on a busy machine would fall behind without end.
+ * Processes a connection's frames, but spends only about half a millisecond per event loop turn on
+ * full sync records, so that clients are served in between. The connection is paused meanwhile.
+ * Stream frames are not paced: a replica on a busy machine would never catch up.
  */
 import { isRecoverable, type Connection, type Runtime } from '../../runtime/index.ts';
 import { FRAME_BYTES_MAX, FrameReader, type Frame } from './frames.ts';
 
-/** No frame is begun once copies took so long. */
+/** No further frame is started once full sync frames have taken this long. */
 const TURN_US = 500;
-/** Where no time goes by, as in the simulator. */
+/** The limit if the clock stands still, as in the simulator. */
 const FRAMES_A_TURN = 64;
 
 export interface FrameTaker {
-  /** Whether what the connection brings is still wanted. */
+  /** Whether the connection's frames are still wanted. */
   isOpen(): boolean;
-  /** Gives words where the frame makes no sense. */
+  /** Returns an error message if the frame is invalid. */
   take(frame: Frame): string | undefined;
-  /** The connection is of no more use. */
-  lose(words: string): void;
-  /** Parsing or taking a frame has thrown outside of the connection's own callback. */
+  /** Called when the connection must be closed. */
+  lose(message: string): void;
+  /** Called when parsing or handling a frame throws outside the connection's own callback. */
   fail(error: Error): void;
 }
 
@@ -27,11 +27,11 @@ export class PacedFrames {
   readonly #connection: Connection;
   readonly #taker: FrameTaker;
   readonly #reader: FrameReader;
-  /** Whether copies were taken in the turn under way. */
+  /** Whether this turn has handled a full sync frame. */
   #isCounting = false;
   #copyingUs = 0;
   #copyFrames = 0;
-  /** Whether what is left waits for the next turn. */
+  /** Whether the remaining frames wait for the next turn. */
   #isWaiting = false;
   #isEnding = false;
 
@@ -54,16 +54,16 @@ export class PacedFrames {
     this.#after(this.#reader.push(bytes, start, end));
   }
 
-  /** Nothing more comes: takes at once what is left, since nobody can send it again. */
+  /** Call at the end of input. Handles all buffered frames now, since they cannot be resent. */
   end(): void {
     this.#isEnding = true;
-    const words = this.#taker.isOpen() ? this.#takeRest() : undefined;
-    if (words !== undefined) this.#taker.lose(words);
+    const message = this.#taker.isOpen() ? this.#takeRest() : undefined;
+    if (message !== undefined) this.#taker.lose(message);
   }
 
   #takeRest(): string | undefined {
     try {
-      return this.#reader.goOn();
+      return this.#reader.resume();
     } catch (error) {
       if (!isRecoverable(error)) throw error;
       this.#taker.fail(error);
@@ -80,10 +80,10 @@ export class PacedFrames {
     }
     const { clock } = this.#runtime;
     const beganAtUs = clock.monotonicUs();
-    const words = this.#taker.take(frame);
+    const message = this.#taker.take(frame);
     this.#copyingUs += clock.monotonicUs() - beganAtUs;
     this.#copyFrames++;
-    return words;
+    return message;
   }
 
   #hasEnough(): boolean {
@@ -93,17 +93,17 @@ export class PacedFrames {
     return true;
   }
 
-  #after(words: string | undefined): void {
-    if (words !== undefined) this.#taker.lose(words);
+  #after(message: string | undefined): void {
+    if (message !== undefined) this.#taker.lose(message);
     else if (this.#isWaiting) this.#connection.pause();
   }
 
   readonly #endTurn = (): void => {
     this.#isCounting = false;
-    if (this.#isWaiting) this.#runtime.timers.defer(this.#goOn);
+    if (this.#isWaiting) this.#runtime.timers.defer(this.#resume);
   };
 
-  readonly #goOn = (): void => {
+  readonly #resume = (): void => {
     if (!this.#taker.isOpen()) return;
     this.#isWaiting = false;
     this.#after(this.#takeRest());

@@ -1,12 +1,11 @@
 /**
- * A node's part in replication: all shards it holds, in whatever role, and the links to other nodes.
+ * Manages the shards that a node holds, and its replication links. `applyMap` assigns the roles: a
+ * primary records the effect of each change and sends it to followers, which apply it.
  *
- * As a primary it writes down the effect of each change, and sends it to whoever follows; as a
- * follower it applies what it is sent. The map decides which; `applyMap` makes it so.
- *
- * Guarantees: an effect is in a shard's stream before any reply says that the command was carried
- * out; a follower that is whole has, at each offset, exactly what its primary had there, less what
- * has expired; no frame of a primary that was replaced changes a copy.
+ * Guarantees:
+ * - An effect is in the shard's stream before the command's reply is sent.
+ * - A synced follower has, at each offset, exactly its primary's data there, less expired keys.
+ * - No frame from a replaced primary changes a follower's data.
  */
 import {
   THROTTLE_AGAIN_MS,
@@ -52,25 +51,24 @@ import { StreamWriter } from './stream-writer.ts';
 
 export interface ReplicationOptions extends ApplierOptions {
   readonly runtime: Runtime;
-  /** Undefined until it is known: before, nobody is followed, and nobody may follow. */
+  /** Undefined until it is known. Until then the node neither follows nor accepts followers. */
   readonly clusterId: () => string | undefined;
   readonly nodeId: NodeId;
   /** What this node presents to another, and what it accepts, as proof of membership. */
   readonly credentialFor: (node: NodeId) => string;
   readonly isCredential: (text: string) => boolean;
   readonly backlogBytesMax: number;
-  /** Index buckets, about as many as records, that one step of a walk looks into. Default 512. */
+  /** Index buckets (about one record each) that a step of a walk scans. Default 512. */
   readonly walkBuckets?: number;
-  /** Collections above this are copied in pieces. Default 128 KiB. */
+  /** Larger collections are synced in pieces. Default `PIECE_BYTES`. */
   readonly pieceBytes?: number;
-  /** What the shard's records come to. */
+  /** The total size of the shard's records. */
   readonly bytesOf: (shard: ShardId) => number;
   readonly itemsOf: (shard: ShardId) => number;
-  /** Whether any of the shard's records is a collection's. */
   readonly hasCollections: (shard: ShardId) => boolean;
   /** Whether some namespace keeps all its keys in one of these slots. */
   readonly areHome: (slotFirst: number, slotLast: number) => boolean;
-  /** Monotonic, as of the batch under way. */
+  /** The monotonic time of the current batch. */
   readonly nowUs: () => number;
   /** Brings the engine's clock up to date, before effects are applied. */
   readonly onBatch: () => void;
@@ -80,14 +78,14 @@ export interface ReplicationOptions extends ApplierOptions {
   readonly sinceBusyUs?: FollowerHost['sinceBusyUs'];
   /** Answers other nodes as their witness. Absent: this node gives no promises. */
   readonly promise?: SourceHost['promise'];
-  /** Calls back at the end of the event loop's turn that is under way. */
+  /** Calls back at the end of the current event loop turn. */
   readonly afterReplies: (callback: () => void) => void;
-  /** Whether the node has too much to do: copies and what nobody waits for are to give way. */
+  /** Whether the node is overloaded, so that full syncs and background work must yield. */
   readonly isPressed: () => boolean;
   readonly rules?: Partial<ReplicationRules>;
 }
 
-/** Replaced by tests, which put mistakes in their place. */
+/** A seam for tests, which inject bugs here. */
 export interface ReplicationRules extends SourceRules, FollowerRules {
   /** Whether a removal goes into the stream. */
   streamsRemoval(held: HeldShard): boolean;
@@ -113,9 +111,9 @@ interface Expected {
 }
 
 export class Replication {
-  /** Told of a shard that can be served now that nothing is left of an earlier time. */
+  /** Called when a shard's stale records are gone, so that it can be served. */
   onCleared: ((held: HeldShard) => void) | undefined;
-  /** Told of copies that have become whole, shards that this node leads, and nodes that it reaches. */
+  /** Called when a full sync completes, this node becomes a primary, or reachability changes. */
   onProgress: (() => void) | undefined;
   readonly deposed = new DeposedReports();
   readonly #options: ReplicationOptions;
@@ -124,14 +122,14 @@ export class Replication {
   readonly #held = new Map<ShardId, HeldShard>();
   readonly #bySlot = new Array<HeldShard | undefined>(SLOT_COUNT).fill(undefined);
   readonly #sources = new Set<SourceLink>();
-  /** What this node's commands change goes here. */
+  /** Receives the changes that this node's commands make. */
   readonly writer: StreamWriter;
   readonly #links = new Map<NodeId, FollowerLink>();
   readonly #reach: Reach;
-  /** Each is good for a while, and repeated for as long as its move lasts. */
+  /** A throttle expires unless it is renewed, which happens for as long as its move lasts. */
   readonly #throttles = new Map<ShardId, { bytesPerSecond: number; untilUs: number }>();
   readonly #waits = new AckWaits();
-  /** What is expected of shards that are followed. */
+  /** Pending `whenAt` calls. */
   readonly #expected = new Map<ShardId, Expected>();
   readonly #data: ShardData;
   readonly #sourceHost: SourceHost;
@@ -194,7 +192,7 @@ export class Replication {
       sinceBusyUs: options.sinceBusyUs,
       onReached: () => this.onProgress?.(),
       onWhole: () => this.onProgress?.(),
-      onApplied: () => this.#tellArrived(),
+      onApplied: () => this.#reportArrived(),
     };
     this.#reach = new Reach({
       nodeId,
@@ -205,7 +203,7 @@ export class Replication {
     });
   }
 
-  /** Takes followers from now on; `done` gets the error where that fails. */
+  /** Starts to accept followers; `done` gets the error if that fails. */
   listen(address: Address, done: (error: SystemError | undefined) => void): void {
     let isListening = false;
     const { runtime } = this.#options;
@@ -235,7 +233,7 @@ export class Replication {
     else this.#listener.close(done);
   }
 
-  /** Where followers find it: the one that was given, where 0 was asked for. */
+  /** The bound port, which the system chose if 0 was requested. */
   get port(): number {
     return this.#listener?.address.port ?? 0;
   }
@@ -253,7 +251,7 @@ export class Replication {
     return this.#bySlot[slot];
   }
 
-  /** There may be other namespaces with all keys in one shard. */
+  /** Call when the set of one-shard namespaces may have changed. */
   namespacesChanged(): void {
     for (const source of this.#sources) source.namespacesChanged();
   }
@@ -262,7 +260,7 @@ export class Replication {
     return this.#pool.bytesUsed;
   }
 
-  /** Nodes of the map that this one is not connected to, and cannot be as far as it knows. */
+  /** Nodes in the map that this node has failed to connect to. */
   unreached(): NodeId[] {
     return this.#reach.unreached();
   }
@@ -278,7 +276,7 @@ export class Replication {
     return [...to, ...from];
   }
 
-  /** Takes up the roles that the map gives, and gives up all others. */
+  /** Assumes the roles that the map assigns to this node, and releases all other shards. */
   applyMap(map: ShardMap, addresses: NodeAddresses): void {
     const { nodeId } = this.#options;
     const wanted = new Set<NodeId>();
@@ -304,7 +302,7 @@ export class Replication {
     for (const shard of map.shards) this.#followAsMapped(shard, addresses);
     this.#reach.setNodes(addresses);
     this.#dropGoneFollowers(map);
-    // Some of the replicas that are new may have what is waited for.
+    // A new replica may already have acknowledged a pending write.
     this.#options.runtime.timers.defer(() => {
       for (const held of this.#held.values()) if (held.role === 'primary') this.#waits.acked(held);
     });
@@ -324,7 +322,7 @@ export class Replication {
     if (role === 'primary') {
       this.#lead(held, shard.epoch);
     } else if (held.role !== 'primary' && held.epoch === shard.epoch) {
-      // It goes on following as it did: only what it counts for is another thing.
+      // Between learner and replica only the role changes; the stream continues.
       held.role = role;
     } else {
       if (held.role === 'primary') this.#stepDown(held, shard);
@@ -334,7 +332,7 @@ export class Replication {
     return held;
   }
 
-  /** What its source has sent and was not taken yet is of no use from now on. */
+  /** Stops following. Frames of the shard that are still in flight are ignored. */
   #unfollow(held: HeldShard): void {
     if (held.primary !== undefined) this.#links.get(held.primary)?.unfollow(held.id);
     held.primary = undefined;
@@ -351,7 +349,7 @@ export class Replication {
     this.#data.lead(held, mustClear);
   }
 
-  /** What waits for replicas waits in vain: unless the shard was handed over with all of it. */
+  /** Writes that wait for replicas fail, unless the shard was handed over with all of them. */
   #stepDown(held: HeldShard, { primary, handedOver }: Shard): void {
     held.isLoading = false;
     const isHandedOver = primary !== null && handedOver === held.epoch;
@@ -361,9 +359,9 @@ export class Replication {
     }
     this.#dropSources(held);
     this.#data.assign(held);
-    const tell = this.#waits.end(held, isHandedOver ? primary : undefined);
-    // Whoever waits goes on with its next command: not before the whole map is taken up.
-    if (tell !== undefined) this.#options.runtime.timers.defer(tell);
+    const report = this.#waits.end(held, isHandedOver ? primary : undefined);
+    // A waiting client runs its next command, which must see the whole new map.
+    if (report !== undefined) this.#options.runtime.timers.defer(report);
   }
 
   #followAsMapped(shard: Shard, addresses: NodeAddresses): void {
@@ -385,7 +383,7 @@ export class Replication {
     link.follow(held);
   }
 
-  /** What is not held any more is removed, in steps. */
+  /** Gives up a shard. Its records are removed in the background. */
   #release(shard: Shard): void {
     const held = this.#held.get(shard.id);
     if (held === undefined) return;
@@ -397,7 +395,7 @@ export class Replication {
     this.#data.clear(held);
   }
 
-  /** What is held back another node may have begun to lead. */
+  /** Another node may already be the primary of a frozen shard. */
   #isHandingOver(): boolean {
     for (const { isFrozen } of this.#held.values()) if (isFrozen) return true;
     return false;
@@ -407,7 +405,7 @@ export class Replication {
     for (const source of this.#sources) source.drop(held.id);
   }
 
-  /** Nothing is waited for from nodes that the map no longer names for a shard. */
+  /** Drops followers that the map no longer lists for their shard. */
   #dropGoneFollowers(map: ShardMap): void {
     for (const shard of map.shards) {
       const held = this.#held.get(shard.id);
@@ -421,10 +419,9 @@ export class Replication {
   }
 
   /**
-   * The key in `bytes[start, end)`, of this slot, has a new value or deadline, or is gone, by a
-   * command. Writes down what it is now.
+   * Appends the new state of the key in `bytes[start, end)`, which a command has changed.
    *
-   * @param ref its record; 0: it is gone
+   * @param ref its record; 0 if it was deleted
    * @returns the shard, whose stream now ends after this change
    */
   changed(
@@ -443,43 +440,43 @@ export class Replication {
     return held;
   }
 
-  /** A record goes by itself: it has expired, or was evicted. */
+  /** Replicates an expiry or an eviction. */
   removed(domain: Domain, octets: Uint8Array, start: number, length: number): void {
     const held = this.#bySlot[slotIn(domain, octets, start, start + length)];
-    // While the position must stay only what has expired goes, which goes at the followers by itself.
+    // A frozen shard's position must not move. It only loses expired keys, as its followers do.
     if (held?.role !== 'primary' || held.isFrozen) return;
     this.writer.removed(held, domain, octets, start, length);
   }
 
-  /** Why a slot can have no collection yet; undefined: it can. */
+  /** The error for creating a collection in this slot; undefined if that is allowed. */
   refusalOfCollections(slot: number): string | undefined {
-    const node = this.#bySlot[slot]?.unknowingNode;
+    const node = this.#bySlot[slot]?.stringsOnlyNode;
     if (node === undefined) return undefined;
     return `ERR node ${node} replicates this key, and its release supports only strings: upgrade it first`;
   }
 
-  /** Whether this node decides when the key's record is evicted: not while its shard is held back. */
+  /** Whether this node may evict the key: it must be the primary, and the shard not frozen. */
   mayEvict(domain: Domain, octets: Uint8Array, start: number, end: number): boolean {
     const held = this.#bySlot[slotIn(domain, octets, start, end)];
     return held?.role === 'primary' && !held.isFrozen;
   }
 
-  /** The saved records of a shard that this node leads are its own from now on, or are removed. */
+  /** Ends the loading of a primary's saved records, and keeps or removes them. */
   endLoad(held: HeldShard, isKept: boolean): void {
     held.isLoading = false;
     this.#data.lead(held, !isKept);
   }
 
-  /** Writes to the shard are held back no longer. */
+  /** Unblocks writes to the shard. */
   thaw(shard: ShardId): void {
     const held = this.#held.get(shard);
     if (held?.role !== 'primary') return;
     held.setFrozen(false);
-    // Some of its records were taken out of the order of eviction meanwhile.
+    // Some of its records were taken out of the eviction order while it was frozen.
     this.#data.assign(held);
   }
 
-  /** Calls `done` once `count` replicas have applied all before `offset`, or it is moot. */
+  /** Calls `done` once `count` replicas have applied up to `offset`, or this node steps down. */
   whenAcked(
     held: HeldShard,
     offset: number,
@@ -494,7 +491,7 @@ export class Replication {
     this.writer.hurry();
   }
 
-  /** Takes nothing of a primary of an epoch below, and says up to where each shard has all. */
+  /** Fences the shards against primaries below `epoch`, and returns the position of each. */
   seal(shards: readonly ShardId[], epoch: Epoch): Array<StreamPosition & { shard: ShardId }> {
     return shards.map((shard) => {
       const held = this.#held.get(shard);
@@ -504,13 +501,13 @@ export class Replication {
     });
   }
 
-  /** Calls `done` once this node has all of the shard's stream up to there; not for an earlier call. */
+  /** Calls `done` once this node has the stream up to `at`. Replaces the shard's earlier call. */
   whenAt(shard: ShardId, at: StreamPosition, done: (position: StreamPosition) => void): void {
     this.#expected.set(shard, { at, done });
-    this.#tellArrived();
+    this.#reportArrived();
   }
 
-  #tellArrived(): void {
+  #reportArrived(): void {
     for (const [shard, { at, done }] of this.#expected) {
       const held = this.#held.get(shard);
       if (held === undefined || held.isLacking) continue;
@@ -521,7 +518,7 @@ export class Replication {
     }
   }
 
-  /** Bytes a second of copies of this shard that this node sends, for now; undefined: no limit. */
+  /** Temporarily limits the rate of this shard's outgoing full syncs; undefined: no limit. */
   setThrottle(shard: ShardId, bytesPerSecond: number | undefined): void {
     const untilUs = this.#options.runtime.clock.monotonicUs() + THROTTLE_US;
     if (bytesPerSecond === undefined) this.#throttles.delete(shard);
@@ -533,11 +530,11 @@ export class Replication {
     this.#sources.delete(link);
     const { node } = link;
     const others = [...this.#sources].filter((other) => other.node === node);
-    for (const other of others) other.askAnew();
+    for (const other of others) other.reannounce();
     if (node === undefined || others.length > 0) return;
     for (const held of this.#held.values()) {
       const follower = held.followers.get(node);
-      // It may come back, and go on; until then it counts for what it has acknowledged.
+      // A caught-up follower may reconnect and resume, so its acknowledgements still count.
       if (follower !== undefined && !follower.isCaughtUp) held.followers.delete(node);
     }
   }

@@ -1,14 +1,15 @@
 /**
- * A full sync of a shard of which this node already has data. The node may be promoted at any point of it.
+ * A full sync of a shard for which this node already has data. It may be promoted at any point.
  *
- * The effects are buffered, and applied only once they are committed. Committed effects are always applied
- * to the last one, with or without the primary; all others are discarded when the sync is abandoned.
+ * Effects are buffered, and applied only once committed. Committed effects are always applied in
+ * full, with or without the primary; the others are discarded if the sync is abandoned.
  *
- * - With enough free memory they are committed when all have arrived. A promoted node then has either
- *   the old state of the shard or the new one.
- * - Otherwise they are committed whenever no collection is unfinished. Each key is then either old or new.
- * - If a single collection does not fit, its old version is given up, and the node reports offset 0: any
- *   other replica is preferred, and the receipt of a failover shows the loss.
+ * - With enough free memory they are committed when all have arrived. A promoted node then has
+ *   either the old state of the shard or the new one.
+ * - Otherwise they are committed whenever no collection is unfinished. Each key is then either old
+ *   or new.
+ * - If a single collection does not fit, its old version is dropped, and the node reports offset 0:
+ *   any other replica is preferred, and the receipt of a failover shows the loss.
  *
  * The buffer counts against the engine's memory limit.
  */
@@ -21,7 +22,7 @@ import { UnfinishedKeys } from './unfinished-keys.ts';
 
 /** Records and buffers may take this share of the memory before a sync is applied key by key. */
 const ATOMIC_SHARE = 0.8;
-/** A turn of the event loop applies slices of this size for about so long, or so many of them. */
+/** Each event loop turn applies slices of this size, up to a time limit and a count. */
 const SLICE_BYTES = 4096;
 const TURN_US = 500;
 const SLICES_A_TURN = 16;
@@ -34,7 +35,7 @@ export interface ResyncHost {
   apply(effects: Uint8Array, start: number, end: number): void;
   /** Removes the old records that the sync has not replaced. */
   prune(done: () => void): void;
-  /** The sync has ended, in whatever way. */
+  /** Called when the sync ends, for any reason. */
   onEnd(): void;
 }
 
@@ -75,30 +76,30 @@ export class Resync {
     // At least as much as has arrived: the buffer drains however fast the primary writes.
     const until = Math.min(this.#committed, this.#applied + end - start);
     while (this.#applied < until) this.#applySlice();
-    this.#goOn();
+    this.#advance();
     return true;
   }
 
-  /** All records have arrived. Calls `done` once they have replaced the old ones, unless abandoned. */
+  /** Call after the last record. Calls `done` once the old ones are replaced, unless abandoned. */
   complete(done: () => void): void {
     if (this.#isAbandoned) return;
     this.#state = 'complete';
     this.#committed = this.#buffer.end;
     this.#done = done;
-    this.#goOn();
+    this.#advance();
   }
 
   /**
-   * Nothing more arrives. Calls `done` once the committed effects are applied, which may be at once; not
-   * that of an earlier call.
+   * Stops receiving. Calls `done`, possibly at once, when the committed effects are applied. It
+   * replaces the callback of an earlier call.
    */
   abandon(done: () => void): void {
     this.#isAbandoned = true;
     this.#done = done;
-    this.#goOn();
+    this.#advance();
   }
 
-  /** The shard's records are not wanted any more. */
+  /** Discards everything: the shard's records are no longer wanted. */
   cancel(): void {
     this.#done = undefined;
     this.#end();
@@ -122,7 +123,7 @@ export class Resync {
     this.#committed = isGivenUp ? this.#buffer.end : this.#finished;
   }
 
-  #goOn(): void {
+  #advance(): void {
     this.#charge(this.#buffer.end - this.#committed);
     if (this.#applied < this.#committed) {
       if (!this.#willStep) this.#host.runtime.timers.defer(this.#step);
@@ -144,12 +145,12 @@ export class Resync {
       this.#applySlice();
       if (clock.monotonicUs() >= untilUs) break;
     }
-    this.#goOn();
+    this.#advance();
   };
 
   #applySlice(): void {
     const buffer = this.#buffer;
-    invariant(buffer.read(this.#applied), 'committed effects are buffered');
+    invariant(buffer.read(this.#applied), 'committed effects are missing from the buffer');
     const { readBytes, readStart, readEnd } = buffer;
     const until = Math.min(
       readEnd,
@@ -158,7 +159,7 @@ export class Resync {
     let end = readStart;
     while (end < until) end = this.#reader.next(readBytes, end, readEnd);
     this.#applied += end - readStart;
-    invariant(this.#applied <= this.#committed, 'only committed effects are applied');
+    invariant(this.#applied <= this.#committed, 'an uncommitted effect is being applied');
     // Before the records are stored: they may need the memory that the buffer was charged.
     this.#charge(buffer.end - this.#committed);
     try {

@@ -1,12 +1,12 @@
 /**
- * Tables in frames that are sent often, with a row for each shard:
+ * The tables in `DATA` and `ACK` frames, with one big-endian row for each shard:
  *
  *     shard u32 | last u1 | number u31 | epoch u64 | offset u64
  *
- * Big-endian. A `DATA` says of each row's stream what comes beside the table: `number` bytes of
- * effects, which begin at `offset`; those of the next row follow. `last` says that the stream ends
- * with them, for now. An `ACK` says that all before `offset` is applied, and `number` is the copy it
- * began with. Where clients do not pipeline there is a row for nearly each effect.
+ * In `DATA`, a row describes the next `number` bytes of the frame's effects, which begin at
+ * `offset`. `last` means that they reach the current end of the stream. In `ACK`, the stream is
+ * applied up to `offset`, and `number` identifies the full sync that it started from. Without
+ * pipelining there is a row for nearly every effect.
  */
 import { asShardId, SLOT_COUNT, type ShardId } from '../../cluster/index.ts';
 import { viewOf, type OutputBuffer } from '../../runtime/index.ts';
@@ -17,7 +17,6 @@ export const ROW_BYTES = 24;
 const LAST = 0x8000_0000;
 const NUMBER_MASK = 0x7fff_ffff;
 
-/** Appends a row. */
 export function writeRow(
   table: OutputBuffer,
   shard: ShardId,
@@ -36,9 +35,9 @@ export function writeRow(
   table.length += ROW_BYTES;
 }
 
-/** Goes through a table, without allocating. */
+/** Parses a table without allocating. */
 export class RowReader {
-  /** Undefined where that is no shard's number. */
+  /** Undefined if the row has an invalid shard id. */
   shard: ShardId | undefined;
   number = 0;
   isLast = false;
@@ -47,7 +46,7 @@ export class RowReader {
   #table: Uint8Array = new Uint8Array(0);
   #at = 0;
 
-  /** @returns false where this is no table */
+  /** @returns false if the length is not a whole number of rows */
   begin(table: Uint8Array): boolean {
     this.#table = table;
     this.#at = 0;

@@ -1,21 +1,21 @@
-/** What a node's copy of a shard is. How far it is, `HeldShard` knows. */
+/** The state of a shard's data on this node. `HeldShard` has its position. */
 import type { StreamPosition } from './stream-history.ts';
 
 export type ShardCopy =
-  /** It is being made, and before it there was nothing. */
+  /** A full sync is in progress, with no earlier data. */
   | { readonly kind: 'copying'; readonly isLacking: boolean }
-  /** It is being made anew: of the one before all up to `kept` is there until it is replaced. */
+  /** A full sync is replacing earlier data, which is valid up to `kept`. */
   | { readonly kind: 'renewing'; readonly kept: StreamPosition; readonly isLacking: boolean }
-  /** Its records are exactly what the stream makes of an empty shard. */
+  /** The records equal the stream applied to an empty shard. */
   | { readonly kind: 'whole'; readonly isClearing: boolean }
-  /** Whole, but for what there was no room for: something from `from` on in the stream. */
+  /** Synced, but some effect at or after offset `from` did not fit in memory. */
   | { readonly kind: 'lacking'; readonly isClearing: boolean; readonly from: number }
-  /** This node writes the stream; while it is frozen, its position stays. */
+  /** This node writes the stream. While it is frozen, the position is fixed. */
   | { readonly kind: 'leading'; readonly isClearing: boolean; readonly isFrozen: boolean };
 
 export const EMPTY: ShardCopy = Object.freeze({ kind: 'copying', isLacking: false });
 
-/** A copy that is whole after all that was sent has come. */
+/** The state after a full sync has completed. */
 export function completed(copy: ShardCopy): ShardCopy {
   if (copy.kind !== 'copying' && copy.kind !== 'renewing') return copy;
   return copy.isLacking
@@ -23,13 +23,13 @@ export function completed(copy: ShardCopy): ShardCopy {
     : { kind: 'whole', isClearing: false };
 }
 
-/** There was no room for what came at `offset`. */
+/** The state after the effect at `offset` did not fit in memory. */
 export function lackingFrom(copy: ShardCopy, offset: number): ShardCopy {
   switch (copy.kind) {
     case 'copying':
       return { kind: 'copying', isLacking: true };
     case 'renewing':
-      // What the copy before had of it is gone, too.
+      // The key's old version is gone too.
       return { kind: 'renewing', kept: { epoch: copy.kept.epoch, offset: 0 }, isLacking: true };
     case 'whole':
       return { kind: 'lacking', isClearing: copy.isClearing, from: offset };
@@ -39,12 +39,12 @@ export function lackingFrom(copy: ShardCopy, offset: number): ShardCopy {
   }
 }
 
-/** What is left of an earlier time is being removed, or is gone. */
+/** The state after the removal of stale records has begun or ended. */
 export function clearing(copy: ShardCopy, isClearing: boolean): ShardCopy {
   return copy.kind === 'copying' || copy.kind === 'renewing' ? copy : { ...copy, isClearing };
 }
 
-/** The node writes the stream no more, and follows it. */
+/** The state after a primary has become a follower. */
 export function following(copy: ShardCopy): ShardCopy {
   return copy.kind === 'leading' ? { kind: 'whole', isClearing: copy.isClearing } : copy;
 }

@@ -1,6 +1,6 @@
 /**
- * The records of the shards that a node holds: effects that are applied to them, full syncs that replace
- * them, and the walks that a change of role needs.
+ * Manages the records of held shards: applies effects, runs full syncs, and starts the background
+ * walks that a change of role needs.
  *
  * A shard's resync ends before any other task on its records begins.
  */
@@ -64,7 +64,7 @@ export class ShardData {
     this.#applier.begin();
   }
 
-  /** @returns false where the effects are invalid: none of them is applied then */
+  /** @returns false if the effects are invalid, in which case none is applied */
   apply(held: HeldShard, effects: Uint8Array, start: number, end: number): boolean {
     if (!this.#applier.isValid(held, effects, start, end)) return false;
     const resync = this.#resyncs.get(held.id);
@@ -79,7 +79,7 @@ export class ShardData {
     return true;
   }
 
-  /** Prepares for a full sync. The old records stay until it replaces them, unless they are obsolete. */
+  /** Prepares for a full sync. Old records stay until it replaces them, unless obsolete. */
   beginSync(held: HeldShard, done: () => void): void {
     const isKept = this.hasCopy(held);
     held.beginAnew(isKept ? held.reached : NOTHING);
@@ -104,7 +104,7 @@ export class ShardData {
     if (mustClear || this.#resyncs.has(held.id)) held.setClearing(true);
   }
 
-  /** Makes the records this node's own to evict, or copies, by its role. */
+  /** Makes the records evictable on a primary, and not evictable on a follower. */
   assign(held: HeldShard): void {
     if (!this.#tasks.isClearing(held.id)) this.#begin(held, { kind: 'assign' });
   }

@@ -1,9 +1,8 @@
 /**
- * The records of shards in the engine: walking, clearing and comparing them, in steps that are short
- * enough to come between clients.
+ * Walks and digests the records of shards, in steps short enough to run between clients.
  *
- * The engine keeps records by key and not by slot, so each walk looks at all of a node's records;
- * several shards are better walked together than one after another.
+ * The engine indexes records by key and not by slot, so each walk scans all of a node's records.
+ * Walking several shards together is therefore cheaper than one after another.
  */
 import { SLOT_COUNT, type Shard, type ShardId } from '../../cluster/index.ts';
 import {
@@ -16,53 +15,53 @@ import {
 } from '../../engine/index.ts';
 import { slotIn } from '../slots.ts';
 
-/** Index buckets, about as many as records, that one step looks into. */
+/** Index buckets (about one record each) that a step scans. */
 export const WALK_BUCKETS = 512;
 
-/** Buckets whose records are fetched from memory together, since one load does not wait for another. */
+/** Buckets whose records are fetched together, so that the memory loads overlap. */
 const GATHERED_BUCKETS = 64;
 
-/** To copy elements of collections takes so many times as long as a string of their length. */
+/** The cost of copying a collection, relative to a string of the same size. */
 export const ELEMENTS_PRICE = 16;
 
-/** After a step a walk that is waited for rests this part of the time that the step took. */
+/** The pause after a step of an awaited walk, as a multiple of the step's duration. */
 export const RESTS_A_STEP = 0.5;
 
-/** What a node's key spaces are called in a stream, where they have numbers of the cluster's. */
+/** Maps a node's domains to the cluster-wide namespace numbers that streams use. */
 export interface KeySpaces {
   readonly engine: Engine;
   all(): Iterable<Domain>;
-  /** Undefined where there is no such namespace (any more). */
+  /** Undefined if there is no such namespace. */
   numbered(namespace: number): Domain | undefined;
   numberOf(domain: Domain): number;
 }
 
-/** Memory is short when less than this share is left of it, or of what a domain may have. */
-const ROOM_SHARE = 0.25;
+/** Memory is short when less than this share of the node's or a domain's limit is free. */
+const FREE_SHARE = 0.25;
 
-/** Whether records may have to be evicted before long, of the node's or of some domain's. */
+/** Whether the node, or one of its domains, may soon have to evict. */
 export function isMemoryShort({ engine, all }: KeySpaces): boolean {
-  if (engine.usedBytes > engine.memoryBytes * (1 - ROOM_SHARE)) return true;
+  if (engine.usedBytes > engine.memoryBytes * (1 - FREE_SHARE)) return true;
   for (const { account } of all()) {
-    if (account.isFullFor(account.bytesLimit * ROOM_SHARE)) return true;
+    if (account.isFullFor(account.bytesLimit * FREE_SHARE)) return true;
   }
   return false;
 }
 
-/** What would give way to copies, among the records that this node decides about. */
+/** The bytes that this node could evict to hold replica data. */
 export function evictableBytesOf(domains: Iterable<Domain>): number {
   let sum = 0;
   for (const { evictableBytes } of domains) sum += evictableBytes;
   return sum;
 }
 
-/** The part of the memory that copies could still have; below 0 where they have too much. */
+/** The share of memory still available to replica data; negative if overcommitted. */
 export function roomShareOf({ engine, all }: KeySpaces): number {
   const roomBytes = engine.memoryBytes - engine.usedBytes + evictableBytesOf(all());
   return roomBytes / engine.memoryBytes;
 }
 
-/** The shards to walk, by slot; undefined: its records are passed over. */
+/** The shards to walk, by slot; undefined: skip the slot's records. */
 export type ShardBySlot = ReadonlyArray<ShardId | undefined>;
 
 export function shardsBySlot(
@@ -73,7 +72,7 @@ export function shardsBySlot(
   return bySlot;
 }
 
-/** Goes once through all records of some slots. */
+/** An incremental scan of all records in some slots. */
 export class ShardWalk {
   readonly #spaces: KeySpaces;
   readonly #shardBySlot: ShardBySlot;
@@ -82,9 +81,7 @@ export class ShardWalk {
   readonly #records = new GatheredRecords();
   #cursor = 0;
 
-  /**
-   * @param visit may remove or replace the record that it is given, and no other; it may have expired
-   */
+  /** @param visit may remove or replace only the record it is given, which may have expired */
   constructor(
     spaces: KeySpaces,
     shardBySlot: ShardBySlot,
@@ -101,8 +98,8 @@ export class ShardWalk {
   }
 
   /**
-   * @param bytesMax of strings, about, or as much work: one bucket's records are seen in any case
-   * @returns whether all was seen
+   * @param bytesMax an approximate limit on work, in string bytes; at least one bucket is scanned
+   * @returns whether the walk is complete
    */
   step(bucketsMax: number, bytesMax = Infinity): boolean {
     let buckets = 0;
@@ -152,15 +149,15 @@ export class ShardWalk {
   }
 }
 
-/** What two copies of a shard are compared by. */
+/** A summary for comparing a shard's data between nodes. */
 export interface ShardDigest {
   readonly digest: number;
   readonly items: number;
 }
 
 /**
- * For each shard a number that two copies share if, and (but for 1 in 2^52) only if, they have the
- * same keys with the same values and deadlines. What has expired does not count.
+ * Digests each shard's keys, values and expiry times, ignoring expired keys. Equal data gives equal
+ * digests; different data collides about once in 2^52.
  */
 export function digestShards(
   spaces: KeySpaces,
@@ -190,7 +187,7 @@ export function digestShards(
 
 const HALF = 2 ** 26;
 
-/** The same for all collections of one type with the same elements; but in lists their order counts. */
+/** Digests a collection's type and elements. Their order matters only in lists. */
 function digestElements({ collections }: Engine, ref: number): number {
   const journal = new Journal();
   journal.isOn = true;

@@ -1,6 +1,6 @@
 /**
- * What is to be done with all records of a shard, in the background: a walk over the engine's records
- * serves all tasks that waited when it began, and takes a step now and then.
+ * Background tasks on all records of a shard. One incremental walk over the engine serves all tasks
+ * that were pending when it began.
  */
 import { asShardId, SLOT_COUNT, type ShardId } from '../../cluster/index.ts';
 import {
@@ -16,53 +16,53 @@ import { RESTS_A_STEP, ShardWalk, type KeySpaces } from './shard-records.ts';
 
 export interface ShardTask {
   /**
-   * `clear`: they are removed; `outdate`: they are about to be replaced by those of a new copy;
-   * `prune`: those that were not are removed; `assign`: they are this node's own now, to be evicted
-   * like others, or copies.
+   * - `clear`: remove the records.
+   * - `outdate`: mark them as about to be replaced by a full sync.
+   * - `prune`: remove those that the sync did not replace.
+   * - `assign`: make them evictable or not, according to this node's role.
    */
   readonly kind: 'clear' | 'outdate' | 'prune' | 'assign';
   /**
-   * Called at the end, unless another task has been begun for the shard. Absent: nothing waits for
-   * the task, so it is done at leisure.
+   * Called at the end, unless another task has replaced this one. Absent: the task runs at low
+   * priority.
    */
   readonly done?: () => void;
 }
 
 /**
- * What nothing waits for is begun so much later, where memory is not short: shards come and go by the
- * dozen while nodes are added, one walk serves all that came in the meantime, and by then those that
- * are still being copied have had the processor.
+ * The delay of low-priority tasks, unless memory is short. Dozens of shards move while nodes are
+ * added: one walk then serves many of them, and their full syncs get the CPU first.
  */
 const GATHER_US = 2_000_000;
-/** After a step that nothing waits for a walk rests so many times as long. */
-const RESTS_AT_LEISURE = 4;
+/** The pause after a low-priority step, as a multiple of its duration. */
+const RESTS_LOW_PRIORITY = 4;
 
 export interface ShardTasksOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly spaces: KeySpaces;
-  /** Index buckets that one step looks into. */
+  /** Index buckets that a step scans. */
   readonly walkBuckets: number;
   readonly itemsOf: (shard: ShardId) => number;
   readonly isPrimary: (shard: ShardId) => boolean;
-  /** Told of the key of each record that a copy no longer has. */
+  /** Called with the key of each pruned record. */
   readonly onPruned: (domain: Domain, key: Uint8Array, start: number, end: number) => void;
-  /** Whether what is cleared may be wanted soon, or evicted what is assigned. */
+  /** Whether cleared memory may be needed soon, or assigned records may have to be evicted. */
   readonly isMemoryShort: () => boolean;
-  /** Whether the node has too much to do: see `Turn.isPressed`. */
+  /** Whether the node is overloaded; see `Turn.isPressed`. */
   readonly isPressed: () => boolean;
 }
 
 export class ShardTasks {
-  /** By the map; -1 where it has none. */
+  /** From the shard map; -1 for a slot without a shard. */
   shardBySlot: Int16Array = new Int16Array(SLOT_COUNT).fill(-1);
   readonly #options: ShardTasksOptions;
   readonly #waiting = new Map<ShardId, ShardTask>();
-  /** Those of the walk under way. */
+  /** The tasks of the current walk. */
   #walking = new Map<ShardId, ShardTask>();
   #walk: ShardWalk | undefined;
-  /** When what is waiting and not waited for is to be begun. */
+  /** When the pending low-priority tasks start. */
   #gatheredAtUs = Infinity;
-  /** When the next step comes; Infinity: none is to come. */
+  /** When the next step runs; Infinity: none is scheduled. */
   #stepAtUs = Infinity;
   #timer: Timer | undefined;
   readonly #pacer = new Pacer();
@@ -75,7 +75,7 @@ export class ShardTasks {
     return this.#waiting.get(shard)?.kind === 'clear';
   }
 
-  /** Takes the place of whatever was to be done with the shard. */
+  /** Replaces the shard's pending task, if any. */
   begin(shard: ShardId, task: ShardTask): void {
     this.#walking.delete(shard);
     this.#waiting.set(shard, task);
@@ -89,7 +89,7 @@ export class ShardTasks {
     this.#timer?.cancel();
   }
 
-  /** Has the next step come at this time, if not sooner. */
+  /** Schedules the next step for this time, unless one is due sooner. */
   #stepAt(atUs: number): void {
     if (atUs >= this.#stepAtUs) return;
     this.#stepAtUs = atUs;
@@ -101,7 +101,7 @@ export class ShardTasks {
   }
 
   #stepNow(atUs: number): void {
-    // Another was asked for, sooner.
+    // Superseded by an earlier step.
     if (atUs !== this.#stepAtUs) return;
     const { clock } = this.#options.runtime;
     const beganAtUs = clock.monotonicUs();
@@ -114,7 +114,7 @@ export class ShardTasks {
       return;
     }
     const isAwaited = this.#isAwaited();
-    const rests = isAwaited ? RESTS_A_STEP : RESTS_AT_LEISURE;
+    const rests = isAwaited ? RESTS_A_STEP : RESTS_LOW_PRIORITY;
     const restUs = this.#pacer.after(nowUs - beganAtUs, rests);
     const givesWay = !isAwaited && this.#options.isPressed();
     this.#stepAt(nowUs + (givesWay ? Math.max(restUs, REST_US_PRESSED) : restUs));
@@ -124,7 +124,6 @@ export class ShardTasks {
     return this.#isAwaited() || this.#options.isMemoryShort();
   }
 
-  /** Whether anybody waits for a task. */
   #isAwaited(): boolean {
     for (const { done } of this.#waiting.values()) if (done !== undefined) return true;
     return false;
@@ -156,7 +155,7 @@ export class ShardTasks {
     if (this.#waiting.size === 0) this.#gatheredAtUs = Infinity;
   }
 
-  /** What has no records needs no walk, nor to wait for the one under way. */
+  /** An empty shard needs no walk, and need not wait for the current one. */
   #finishEmpty(): void {
     for (const [shard, task] of [...this.#waiting]) {
       if (this.#options.itemsOf(shard) === 0) this.#finish(shard, task);
@@ -172,7 +171,7 @@ export class ShardTasks {
 
   #do(domain: Domain, ref: number, shard: ShardId): void {
     const { engine } = this.#options.spaces;
-    // Undefined: something else is to be done with the shard by now.
+    // Undefined if the shard's task was replaced during the walk.
     const kind = this.#walking.get(shard)?.kind;
     if (kind === 'clear') engine.remove(domain, ref);
     else if (kind === 'outdate') markOutdated(engine, domain, ref);
@@ -181,7 +180,7 @@ export class ShardTasks {
     else if (kind === 'assign') domain.policy.disown?.(ref);
   }
 
-  /** What the new copy lacks was deleted since: whoever has read it here is told, as of each change. */
+  /** A key that the full sync did not send was deleted. Clients that track it are notified. */
   #prune(domain: Domain, ref: number): void {
     const { spaces, onPruned } = this.#options;
     const { arena } = spaces.engine;
@@ -197,7 +196,7 @@ export class ShardTasks {
   }
 }
 
-/** What has expired while it was a copy, and was kept, is found by the engine's sweep from now on. */
+/** Also registers the record with the expiry sweep: a follower may have kept it past its TTL. */
 function adopt({ arena }: Engine, domain: Domain, ref: number): void {
   domain.policy.adopt?.(ref);
   if (arena.hasDeadline(ref)) arena.deadlines.lower(ref, arena.deadline(ref));

@@ -1,13 +1,13 @@
 /**
- * The primary's side of a connection from a node that follows some of its shards.
+ * The primary's end of a connection from a node that follows some of its shards.
  *
- * Sends what the follower lacks, as fast as the connection takes it and no faster: between sends
- * nothing is kept but a cursor a shard, so a follower that is slow or silent costs nothing. Where its
- * cursor falls off the backlog it is sent a copy of the whole shard anew, while writes go on.
+ * It sends the stream as fast as the connection accepts it, and keeps only a cursor for each shard,
+ * so a slow or silent follower costs no memory. If a cursor falls off the backlog, the shard gets a
+ * full sync while writes continue.
  *
- * A copy is a walk over the records, sent on the same connection as the stream. A record is sent as
- * it is when the walk comes by, after all of the stream before. The copy is whole when the follower has
- * applied the stream up to where that was when the walk ended.
+ * A full sync is a walk over the records, sent on the same connection as the stream. Each record is
+ * sent in its current state, after all earlier effects. The sync is complete when the follower has
+ * applied the stream up to its offset at the end of the walk.
  */
 import { asNodeId, type NodeId, type ShardId } from '../../cluster/index.ts';
 import type { Domain } from '../../engine/index.ts';
@@ -39,41 +39,41 @@ import { RowReader } from './rows.ts';
 import type { SourceHost } from './source-rules.ts';
 import { ELEMENTS_PRICE, RESTS_A_STEP, shardsBySlot, ShardWalk } from './shard-records.ts';
 
-/** Sent ahead of what the network has taken. */
+/** The most that may be queued on the connection. */
 const QUEUED_BYTES_MAX = 1024 * 1024;
-/** Sent in one turn, so that other connections come in between. */
+/** The most sent in one turn, so that other connections are served too. */
 const TURN_BYTES = 512 * 1024;
 const ITEMS_BYTES = 48 * 1024;
-/** How long a step of a copy waits for the one before to be applied. */
+/** How long a step of a full sync waits for the previous one to be applied. */
 const STEP_US_MAX = 4000;
-/** The same of a piece of a large collection, of which there are many. */
+/** The same for the pieces of a large collection, which are numerous. */
 const PIECE_US_MAX = 1000;
 const TICK_MS = 50;
 /** Counted in ticks: a follower only answers, so it is silent while this node is stalled. */
 const SILENT_TICKS_MAX = 5000 / TICK_MS;
-/** A follower says little. */
-const HEARD_BYTES_MAX = 4 * 1024 * 1024;
+/** The limit on a frame from the follower. */
+const FOLLOWER_FRAME_BYTES_MAX = 4 * 1024 * 1024;
 
 const HAS_HOME = 'it holds a one-shard namespace, which the follower does not support';
 
 export class SourceLink {
-  /** Who follows; known after its `HELLO`. */
+  /** The follower's id, known after its `HELLO`. */
   node: NodeId | undefined;
   readonly #host: SourceHost;
   readonly #connection: Connection;
   readonly #reader: FrameReader;
   readonly #out = OutputBuffer.borrowing(64 * 1024);
   readonly #following = new Map<ShardId, Following>();
-  /** Those of which the follower has no room for a part. */
+  /** Shards for which the follower has reported `LACKS`. */
   readonly #lacking = new Set<ShardId>();
   readonly #items: CopyItems;
   readonly #data = new DataFrames(this.#out);
   readonly #rows = new RowReader();
-  /** Somebody waits for an acknowledgement of all that there is. */
+  /** Whether to send `ASK` after the pending effects. */
   #isAsking = false;
   #walk: ShardWalk | undefined;
   readonly #pacer = new Pacer();
-  /** The next step of the walk is not to come before this. */
+  /** The earliest time for the next step of the walk. */
   #restUntilUs = 0;
   #restTimer: Timer | undefined;
   #stepsSent = 0;
@@ -84,7 +84,7 @@ export class SourceLink {
   #willPump = false;
   #isClosed = false;
   #silentTicks = 0;
-  /** The follower's clock, as it was last told while this node led alone. */
+  /** The follower's clock, as last received while `leadsAlone` was true. */
   #followerUs = 0;
   #hasGreeted = false;
   #knowsCollections = false;
@@ -96,12 +96,12 @@ export class SourceLink {
     this.#items = new CopyItems(host.spaces, host.pieceBytes);
     this.#connection = connection;
     this.#sinceMs = Math.floor(host.runtime.clock.wallUs() / 1000);
-    this.#reader = new FrameReader(HEARD_BYTES_MAX, (frame) => this.#take(frame));
+    this.#reader = new FrameReader(FOLLOWER_FRAME_BYTES_MAX, (frame) => this.#take(frame));
     connection.start({
       onData: (bytes, start, end) => {
         this.#silentTicks = 0;
-        const words = this.#reader.push(bytes, start, end);
-        if (words !== undefined) this.close(words, true);
+        const message = this.#reader.push(bytes, start, end);
+        if (message !== undefined) this.close(message, true);
         else this.pump();
       },
       onInputError: ({ message, stack = message }) => {
@@ -126,7 +126,7 @@ export class SourceLink {
     return { sinceMs: this.#sinceMs, bytesAllocated: this.#out.bytes.length, bytesQueued };
   }
 
-  /** Sends what there is to send, once all that is ready now was served. */
+  /** Sends pending data at the end of this event loop turn. */
   pump(): void {
     if (this.#willPump || this.#isClosed) return;
     this.#willPump = true;
@@ -136,31 +136,31 @@ export class SourceLink {
     });
   }
 
-  close(words: string, hasMisspoken = false): void {
+  close(message: string, isProtocolError = false): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     const { runtime, onClose } = this.#host;
-    const isStranger = hasMisspoken && !this.#hasGreeted;
+    const isStranger = isProtocolError && !this.#hasGreeted;
     const event = isStranger
       ? 'this port is only for replication between nodes'
       : 'follower disconnected';
     const from = this.node ?? this.remote;
-    runtime.log.write(isStranger ? 'warn' : 'debug', event, { from, reason: words });
+    runtime.log.write(isStranger ? 'warn' : 'debug', event, { from, reason: message });
     this.#connection.destroy();
     onClose(this);
   }
 
-  /** This node no longer is the shard's primary, or of another epoch. */
-  drop(shard: ShardId, words = 'the shard has another primary'): void {
+  /** Stops streaming a shard, usually because its primary or epoch has changed. */
+  drop(shard: ShardId, message = 'the shard has another primary'): void {
     const following = this.#following.get(shard);
     if (following === undefined) return;
     this.#following.delete(shard);
     this.#items.drop(shard);
-    writeFrame(this.#out, ['REFUSED', shard, following.epoch, words]);
+    writeFrame(this.#out, ['REFUSED', shard, following.epoch, message]);
     this.#send();
   }
 
-  /** Namespaces may have come that the follower does not know, and would look for their keys elsewhere. */
+  /** Drops shards with a one-shard namespace if the follower would misplace their keys. */
   namespacesChanged(): void {
     if (this.#knowsOneShard) return;
     for (const shard of [...this.#following.keys()]) {
@@ -169,9 +169,10 @@ export class SourceLink {
   }
 
   /**
-   * Another connection of the node is gone, whose late word of before a restart may have been believed.
+   * Announces the streams again after another connection from the same node has closed. A late
+   * frame on it, from before the node restarted, may have overwritten the follower's state.
    */
-  askAnew(): void {
+  reannounce(): void {
     for (const following of this.#following.values()) {
       if (following.state === 'streaming' && following.walk === 'none')
         this.#writeStream(following);
@@ -214,9 +215,9 @@ export class SourceLink {
     if (!isPromise && frame.name !== 'HELLO') return 'the first frame is not HELLO';
     this.#hasGreeted = true;
     if (isPromise) {
-      const words = answerPromise(frame, this.#host, this.#out);
+      const message = answerPromise(frame, this.#host, this.#out);
       this.#send();
-      return words;
+      return message;
     }
     const reason = refusalOf(frame, this.#host);
     if (reason !== undefined) {
@@ -259,23 +260,23 @@ export class SourceLink {
       copy: 0,
       walk: 'none',
       credit: new CopyCredit(this.#host.runtime.clock.monotonicUs()),
-      toldAtUs: -Infinity,
+      reportedAtUs: -Infinity,
     };
     this.#following.set(held.id, following);
     const mayResume = this.#host.rules.mayResume(held, atEpoch, atOffset);
     follower.isCaughtUp = mayResume && !this.#lacking.has(shard);
-    // Held by both: it counts as acknowledged.
+    // Both nodes have the stream up to there, so it counts as acknowledged.
     follower.ackedOffset = follower.isCaughtUp ? Math.min(atOffset, held.backlog.end) : 0;
     if (mayResume) this.#writeStream(following);
     else this.#beginCopy(following);
     return undefined;
   }
 
-  #refuse(shard: ShardId, epoch: number, words: string): undefined {
-    writeFrame(this.#out, ['REFUSED', shard, epoch, words]);
+  #refuse(shard: ShardId, epoch: number, message: string): undefined {
+    writeFrame(this.#out, ['REFUSED', shard, epoch, message]);
   }
 
-  /** A write that needs this follower is refused from now on, rather than kept waiting. */
+  /** From now on a write that needs this follower is refused instead of waiting. */
   #takeLacks(frame: Frame): string | undefined {
     const shard = frame.shard(1);
     if (shard === undefined) return 'malformed LACKS frame';
@@ -322,7 +323,7 @@ export class SourceLink {
       const { shard, epoch, offset, number } = rows;
       const following = shard === undefined ? undefined : this.#following.get(shard);
       if (following === undefined || this.node === undefined) continue;
-      // What was said before the last copy, or of another epoch, is about another state.
+      // Ignore acknowledgements from another epoch, or from before the latest full sync.
       if (following.epoch !== epoch) continue;
       if (following.copy !== number || following.walk !== 'none') continue;
       if (following.state !== 'streaming') continue;
@@ -335,7 +336,7 @@ export class SourceLink {
     return undefined;
   }
 
-  /** Sends what there is to send, as far as the connection takes it. */
+  /** Sends pending data until the connection's queue is full. */
   pumpNow(): void {
     if (this.#isClosed) return;
     let budget = TURN_BYTES;
@@ -354,7 +355,7 @@ export class SourceLink {
         return;
       }
       if (this.#isWalkRunnable()) {
-        // A step a turn: clients come in between.
+        // One step a turn, so that clients are served in between.
         this.#send();
         this.pump();
         return;
@@ -363,7 +364,7 @@ export class SourceLink {
     this.#send();
   }
 
-  /** A collection of the shard has changed, of which a copy may be under way. */
+  /** Reports a collection's edits to the shard's full sync, if one is in progress. */
   edited(
     shard: ShardId,
     domain: Domain,
@@ -376,7 +377,7 @@ export class SourceLink {
     if (isCopied) this.#items.edited(shard, domain, bytes, start, end, edits);
   }
 
-  /** Sends what there is, and asks for an acknowledgement after it. */
+  /** Sends pending data, then requests an acknowledgement. */
   ask(): void {
     this.#isAsking = true;
     this.pumpNow();
@@ -388,7 +389,7 @@ export class SourceLink {
     writeFrame(this.#out, ['ASK']);
   }
 
-  /** All before `offset` is about to go: sends it, where the network keeps up. */
+  /** Sends the effects below `offset` before the backlog drops them, if the network keeps up. */
   sendAhead(backlog: Backlog, offset: number): void {
     if (this.#isClosed || this.#connection.bytesQueued >= QUEUED_BYTES_MAX) return;
     for (const following of this.#following.values()) {
@@ -399,7 +400,7 @@ export class SourceLink {
     if (this.#out.length > 0) this.pump();
   }
 
-  /** The live streams: what has been appended since the last time. */
+  /** Writes the new effects of all streams. */
   #writeData(): void {
     for (const following of this.#following.values()) {
       const { held, state } = following;
@@ -410,7 +411,7 @@ export class SourceLink {
     this.#data.write();
   }
 
-  /** Adds what a stream has to the next DATA. */
+  /** Adds a stream's unsent effects to the next `DATA` frame. */
   #collect(following: Following): void {
     const { held, epoch } = following;
     const { backlog } = held;
@@ -418,13 +419,13 @@ export class SourceLink {
       const next = this.#data.add(held.id, epoch, following.cursor, backlog);
       invariant(
         next >= following.cursor && next <= backlog.end,
-        'a cursor advances within its stream',
+        'a cursor moved backwards or past its stream',
       );
       if (next === following.cursor) return;
       following.cursor = next;
     }
     if (following.cursor === backlog.end) {
-      following.toldAtUs = this.#host.runtime.clock.monotonicUs();
+      following.reportedAtUs = this.#host.runtime.clock.monotonicUs();
     }
   }
 
@@ -444,7 +445,7 @@ export class SourceLink {
     return false;
   }
 
-  /** Copies that the follower makes room for are waited for: one walk then serves all of them. */
+  /** A walk waits for all announced syncs to be `READY`, so that it serves them together. */
   #isPreparing(): boolean {
     for (const { state } of this.#following.values()) if (state === 'announced') return true;
     return false;
@@ -464,8 +465,8 @@ export class SourceLink {
   }
 
   /**
-   * A walk serves all copies that waited when it began. It goes at the pace of the slowest; one that
-   * is paused leaves it, and is begun anew by a later walk.
+   * A walk serves all syncs that were waiting when it began, at the pace of the slowest. A paused
+   * sync leaves the walk, and restarts in a later one.
    */
   #stepWalk(): void {
     if (!this.#isCopying() || this.#isResting()) return;
@@ -476,7 +477,7 @@ export class SourceLink {
       for (const following of waiting) following.walk = 'walking';
       const shardBySlot = shardsBySlot(waiting.map(({ held }) => held));
       this.#walk = new ShardWalk(this.#host.spaces, shardBySlot, (domain, ref, shard) => {
-        // Not of one that left the walk, or is followed no more.
+        // The shard may have left the walk, or be no longer followed.
         if (this.#following.get(shard)?.walk !== 'walking') return;
         this.#items.add(domain, ref, shard);
       });
@@ -488,7 +489,7 @@ export class SourceLink {
     }
     const walking = followings.filter(({ walk }) => walk === 'walking');
     if (!walking.every((following) => this.#hasCredit(following))) return;
-    // What changes a collection must not come after what it has made of it.
+    // An edit must not arrive after a collection's state that already includes it.
     if (!walking.every(({ cursor, held }) => cursor === held.backlog.end)) return;
     const { clock } = this.#host.runtime;
     const beganAtUs = clock.monotonicUs();
@@ -506,7 +507,7 @@ export class SourceLink {
     }
   }
 
-  /** Returns whether all was seen, and added to what is to be sent. */
+  /** Returns whether the walk is complete and all pieces have been added. */
   #walkOn(walk: ShardWalk): boolean {
     const { bytes } = this.#stepSize;
     if (this.#items.addPiece(bytes / ELEMENTS_PRICE)) return walk.isDone && !this.#items.hasPieces;
@@ -524,7 +525,7 @@ export class SourceLink {
     return undefined;
   }
 
-  /** After a step, or the answer to it. */
+  /** Pauses the walk after a step, or after its `STEPPED`. */
   #rest(wantedUs: number): void {
     const restUs = this.#host.isPressed() ? Math.max(wantedUs, REST_US_PRESSED) : wantedUs;
     if (restUs === 0) return;
@@ -538,12 +539,11 @@ export class SourceLink {
   }
 
   /**
-   * Sends what a step of the walk has found. The next step comes when the follower has applied it, or
-   * after a while where the network is slow. So of the two nodes one works at a time, and where they
-   * share a machine with others they take a core, not all; and what is written meanwhile has little of
-   * the copy before it.
+   * Sends the records of one step. The next step runs when the follower has applied them, or after
+   * a timeout on a slow network. So the two nodes alternate, and together use one core of a shared
+   * machine; and new writes queue behind little sync data.
    *
-   * @returns whether there was anything
+   * @returns whether there were any
    */
   #writeItems(walking: readonly Following[]): boolean {
     const args: [string, ...FrameArgument[]] = ['ITEMS', this.#stepsSent + 1];
@@ -562,7 +562,7 @@ export class SourceLink {
     return true;
   }
 
-  /** Tells how far the streams are, after all that was sent of them. */
+  /** Periodically reports the end of each stream, and times out a silent follower. */
   #scheduleTick(): void {
     const { runtime } = this.#host;
     runtime.timers.after(TICK_MS, () => {
@@ -571,7 +571,7 @@ export class SourceLink {
         this.close('the follower timed out');
         return;
       }
-      // Who has not said yet who it is expects to be welcomed first.
+      // `WELCOME` must be the first frame that a follower receives.
       if (this.node !== undefined) this.#writeTick();
       this.pumpNow();
       this.#scheduleTick();
@@ -580,10 +580,10 @@ export class SourceLink {
 
   #writeTick(): void {
     const args: [string, ...number[]] = ['TICK', this.#followerUs];
-    const toldBeforeUs = this.#host.runtime.clock.monotonicUs() - TICK_MS * 1000;
-    for (const { held, epoch, state, copy, walk, toldAtUs } of this.#following.values()) {
+    const reportedBeforeUs = this.#host.runtime.clock.monotonicUs() - TICK_MS * 1000;
+    for (const { held, epoch, state, copy, walk, reportedAtUs } of this.#following.values()) {
       if (state !== 'streaming' || this.node === undefined) continue;
-      if (walk === 'none' && toldAtUs > toldBeforeUs) continue;
+      if (walk === 'none' && reportedAtUs > reportedBeforeUs) continue;
       const total = walk === 'none' || copy === 0 ? 0 : this.#host.bytesOf(held.id);
       args.push(held.id, epoch, held.backlog.end, held.follower(this.node).copiedBytes, total);
     }

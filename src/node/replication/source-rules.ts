@@ -1,4 +1,4 @@
-/** What a source of copies needs of its node, and by what rules it goes. */
+/** The dependencies of a `SourceLink`, and its rule for resuming a stream. */
 import { asEpoch, type NodeId, type ShardId } from '../../cluster/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import type { GreetingHost } from './greeting.ts';
@@ -6,9 +6,9 @@ import type { HeldShard } from './held-shard.ts';
 import type { KeySpaces } from './shard-records.ts';
 import type { SourceLink } from './source-link.ts';
 
-/** Replaced by tests, which put mistakes in their place. */
+/** A seam for tests, which inject bugs here. */
 export interface SourceRules {
-  /** Whether a follower at this position can go on with the stream. */
+  /** Whether a follower at this position can resume without a full sync. */
   mayResume(held: HeldShard, epoch: number, offset: number): boolean;
 }
 
@@ -23,22 +23,22 @@ export interface SourceHost extends GreetingHost {
   readonly spaces: KeySpaces;
   readonly nodeId: NodeId;
   readonly rules: SourceRules;
-  /** Index buckets that one step of a copy looks into. */
+  /** Index buckets that a step of a full sync scans. */
   readonly walkBuckets: number;
   readonly pieceBytes: number;
   held(shard: ShardId): HeldShard | undefined;
-  /** Bytes of the shard's records, as far as that is known. */
+  /** The size of the shard's records, if known. */
   bytesOf(shard: ShardId): number;
   hasCollections(shard: ShardId): boolean;
   /** Whether some namespace keeps all its keys in the shard. */
   isHome(shard: ShardId): boolean;
-  /** How many bytes a second copies of this shard may take; undefined: no limit. 0: paused. */
+  /** The rate limit of this shard's full syncs in bytes a second; undefined: none. 0: paused. */
   throttleOf(shard: ShardId): number | undefined;
-  /** Whether the node has too much to do: see `Turn.isPressed`. */
+  /** Whether the node is overloaded; see `Turn.isPressed`. */
   isPressed(): boolean;
-  /** Whether nobody else writes to the shards that this node leads. */
+  /** Whether no other node can be writing to the shards that this node leads. */
   leadsAlone(): boolean;
-  /** A follower has got further. */
+  /** Called when a follower acknowledges. */
   onAck(held: HeldShard): void;
   onClose(link: SourceLink): void;
 }

@@ -1,12 +1,12 @@
 /**
- * What a transaction or a script changes, to be written to the stream at its end, all at once: what a
- * frame brings a follower applies in one go, and a frame never ends within what was written so. Nobody
- * ever sees half of it, nor does a follower that becomes the primary.
+ * Collects the changes of a transaction or script, and writes them to the stream as one block. A
+ * frame never ends within a block, and a follower applies a frame at once. So no client sees half a
+ * transaction, even after a failover.
  *
- * Only what each key is in the end is written, however often it was changed. The exception is a large
- * collection that is renamed or copied: followers repeat that, so its earlier changes are written first.
+ * Only each key's final state is written. The exception is a large collection that is renamed or
+ * copied: followers replay that operation, so its earlier changes are written first.
  *
- * One object serves all steps, and reuses its buffers: creating them would take longer than a short script.
+ * One instance is reused with its buffers: allocating them would take longer than a short script.
  */
 import { REPLICATED_VALUE_BYTES_MAX } from '../../cluster/index.ts';
 import { beginsAnew, isOfOther, JournalReader, type Domain } from '../../engine/index.ts';
@@ -20,11 +20,11 @@ export interface ChangedKey {
   domain: Domain;
   readonly key: OutputBuffer;
   isCollection: boolean;
-  /** All that has become of the collection there, in order. */
+  /** The collection's edits, in order. */
   readonly edits: OutputBuffer;
-  /** All that was written of the long string there, if nothing else has happened to the key. */
+  /** The written ranges of a long string, if the key had no other kind of change. */
   ranges: number[] | undefined;
-  /** Another key of the shard with the same hash. */
+  /** The next key in this hash chain. */
   alike: ChangedKey | undefined;
 }
 
@@ -36,9 +36,9 @@ interface ChangedShard {
   readonly effects: OutputBuffer;
 }
 
-/** What one step may write to a stream: a frame with more of it would be taken by nobody. */
+/** The limit for one transaction or script: a follower would reject a larger frame. */
 const STEP_BYTES_MAX = REPLICATED_VALUE_BYTES_MAX;
-/** A string of which more ranges were written is sent whole. */
+/** A string with more written ranges is sent whole. */
 const RANGES_MAX = 65_536;
 const EDITS_BYTES = 256;
 const EDITS_BYTES_KEPT = 4096;
@@ -63,9 +63,9 @@ export class StepEffects {
   }
 
   /**
-   * The key in `bytes[start, end)` has changed.
+   * Records a change of the key in `bytes[start, end)`.
    *
-   * @param edits what has become of the collection there; undefined: it is a string, or gone
+   * @param edits the collection's edits; undefined for a string or a deletion
    */
   note(
     held: HeldShard,
@@ -94,7 +94,7 @@ export class StepEffects {
       return;
     }
     const isOther = edits.length > 0 && isOfOther(edits.bytes[0]);
-    // One that is new has nothing to do with what was there before.
+    // A new collection makes earlier edits irrelevant.
     if (isOther || beginsAnew(edits)) changed.edits.length = 0;
     changed.edits.append(edits.bytes, 0, edits.length);
     if (!isOther) return;
@@ -108,19 +108,19 @@ export class StepEffects {
   }
 
   /**
-   * Calls back with what the keys of each shard are now.
+   * Emits the final state of the changed keys, shard by shard.
    *
-   * @param tell is given each key before its effect is written
-   * @param write `effects` is undefined where there are more than a follower takes: it needs a copy
+   * @param report called for each key before its effect is written
+   * @param write `effects` is undefined if they exceed the frame limit: followers need a full sync
    */
   end(
-    tell: (held: HeldShard, changed: ChangedKey) => void,
+    report: (held: HeldShard, changed: ChangedKey) => void,
     write: (held: HeldShard, effects: OutputBuffer | undefined) => void,
   ): void {
     try {
       for (const [held, { keys, effects }] of this.#changed) {
         for (const changed of keys) {
-          tell(held, changed);
+          report(held, changed);
           this.#write(effects, changed);
         }
         write(held, effects.length > STEP_BYTES_MAX ? undefined : effects);
@@ -195,7 +195,7 @@ export class StepEffects {
     if (this.#spareShards.length < SPARE_SHARDS_MAX) this.#spareShards.push(shard);
   }
 
-  /** Appends the key's current state; its edits so far are then done with. */
+  /** Appends the key's current state, and clears its edits. */
   #write(effects: OutputBuffer, { domain, key, isCollection, edits, ranges }: ChangedKey): void {
     if (effects.length > STEP_BYTES_MAX) return;
     const { engine } = this.#spaces;

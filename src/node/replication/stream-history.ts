@@ -1,27 +1,27 @@
 /**
- * Which epoch's primary wrote which part of a shard's stream: so it can be told whether what a
- * replica has is the beginning of what a primary has, or went another way.
+ * Records which epoch's primary wrote which part of a shard's stream, to detect whether a replica's
+ * data is a prefix of the primary's or has diverged.
  *
- * An epoch has one primary, and a primary writes one stream. So a copy at offset o of epoch e is a
- * part of this stream where the stream has a part of epoch e, and o lies in it.
+ * An epoch has one primary, which writes one stream. So the position (e, o) is a prefix of this
+ * stream if the stream has a part of epoch e that contains offset o.
  */
 import { asEpoch, type Epoch } from '../../cluster/index.ts';
 import { invariant } from '../../runtime/index.ts';
 
-/** How far a copy is: the epoch that its last effect is of, and the offset after it. */
+/** A position in a stream: the epoch of the last effect, and the offset after it. */
 export interface StreamPosition {
   readonly epoch: Epoch;
   readonly offset: number;
 }
 
-/** The position of a node that has nothing of a shard. */
+/** The position of a node that has no data of a shard. */
 export const NOTHING: StreamPosition = Object.freeze({ epoch: asEpoch(0), offset: 0 });
 
-/** A copy that was away for more changes of the primary is made anew. */
+/** A replica that has missed more changes of primary needs a full sync. */
 const PARTS_MAX = 16;
 
 export class StreamHistory {
-  /** In the order of their starts, and so of their epochs. */
+  /** Ordered by offset, and therefore by epoch. */
   #parts: StreamPosition[];
 
   /** @param parts each with the offset at which it begins */
@@ -33,26 +33,29 @@ export class StreamHistory {
     return this.#parts;
   }
 
-  /** The epoch of what is written now; 0 where nothing was. */
+  /** The latest epoch; 0 for an empty history. */
   get epoch(): Epoch {
     return this.#parts.at(-1)?.epoch ?? asEpoch(0);
   }
 
-  /** A new primary goes on from `offset`. */
+  /** Records that a new primary continues from `offset`. */
   begin(epoch: Epoch, offset: number): void {
     if (epoch === this.epoch) return;
-    invariant(epoch > this.epoch, 'the epochs of a stream only grow');
-    invariant(offset >= (this.#parts.at(-1)?.offset ?? 0), 'the offsets of a stream only grow');
+    invariant(epoch > this.epoch, 'the epoch of a stream has decreased');
+    invariant(
+      offset >= (this.#parts.at(-1)?.offset ?? 0),
+      'an epoch begins before the previous one',
+    );
     this.#parts = [...this.#parts, { epoch, offset }].slice(-PARTS_MAX);
   }
 
-  /** The position there, in the epoch that wrote up to it. */
+  /** The position at `offset`, with the epoch that wrote the preceding bytes. */
   positionAt(offset: number): StreamPosition {
     const part = this.#parts.findLast((of) => of.offset < offset) ?? this.#parts.at(0);
     return part === undefined ? NOTHING : { epoch: part.epoch, offset };
   }
 
-  /** Whether a copy at this position is the beginning of this stream, which ends at `end`. */
+  /** Whether data at this position is a prefix of this stream, which ends at `end`. */
   includes({ epoch, offset }: StreamPosition, end: number): boolean {
     const index = this.#parts.findIndex((part) => part.epoch === epoch);
     if (index === -1) return false;

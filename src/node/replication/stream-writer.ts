@@ -1,4 +1,4 @@
-/** A primary's part in the streams of its shards: writes down what changes, and has it sent. */
+/** Appends a primary's changes to the streams of its shards, and schedules their sending. */
 import { FIRST_FEATURE_VERSION, hasFeature } from '../../cluster/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import { invariant, type OutputBuffer, type Timer } from '../../runtime/index.ts';
@@ -19,14 +19,14 @@ import { StepEffects, type ChangedKey } from './step-effects.ts';
 import type { Ranges } from './string-patches.ts';
 
 /**
- * A frame costs as much as several effects, at both ends: what comes within this time goes in one,
- * or what is so much, where it comes sooner.
+ * A frame costs both ends as much as several effects, so effects are batched up to this time or
+ * size.
  */
 const GATHER_MS = 2;
 const GATHER_BYTES = 64 * 1024;
 
 export class StreamWriter {
-  /** The cluster's: which effects all followers understand. */
+  /** The cluster's feature version, which determines the effects that all followers understand. */
   featureVersion = FIRST_FEATURE_VERSION;
   readonly #options: ReplicationOptions;
   readonly #rules: ReplicationRules;
@@ -34,7 +34,7 @@ export class StreamWriter {
   #pumpTimer: Timer | undefined;
   #gatheredBytes = 0;
   #willHurry = false;
-  /** Effects of a transaction or a script under way. */
+  /** Effects of the running transaction or script. */
   #step: StepEffects | undefined;
   readonly #stepEffects: StepEffects;
 
@@ -49,23 +49,23 @@ export class StreamWriter {
     this.#stepEffects = new StepEffects(options.spaces);
   }
 
-  /** What commands change from now on is written at the end, all at once. */
+  /** Collects the following changes, to be written as one block at the end. */
   beginStep(): void {
-    invariant(this.#step === undefined, 'one step at a time');
+    invariant(this.#step === undefined, 'transactions or scripts are nested');
     this.#step = this.#stepEffects;
   }
 
-  /** @returns the shards whose streams now end after what the step has changed */
+  /** @returns the shards whose streams now end after the block */
   endStep(): readonly HeldShard[] {
     const step = this.#step;
     this.#step = undefined;
     const written: HeldShard[] = [];
-    const tell = (held: HeldShard, { domain, key, isCollection, edits }: ChangedKey): void => {
+    const report = (held: HeldShard, { domain, key, isCollection, edits }: ChangedKey): void => {
       if (!isCollection) return;
       held.hasEdits = true;
-      this.#tellSources(held, domain, key.bytes, 0, key.length, edits);
+      this.#reportEdits(held, domain, key.bytes, 0, key.length, edits);
     };
-    step?.end(tell, (held, effects) => {
+    step?.end(report, (held, effects) => {
       const { backlog } = held;
       this.#noteGrowth(held);
       if (effects !== undefined && held.isWatched) {
@@ -79,7 +79,7 @@ export class StreamWriter {
     return written;
   }
 
-  /** A command has changed a key, whose record this is now; 0: it is gone. */
+  /** Appends a command's change of a key. `ref` is its record, or 0 if it was deleted. */
   changed(
     held: HeldShard,
     domain: Domain,
@@ -103,7 +103,7 @@ export class StreamWriter {
 
   removed(held: HeldShard, domain: Domain, bytes: Uint8Array, start: number, length: number): void {
     if (!this.#rules.streamsRemoval(held)) return;
-    // An eviction must not overtake the step's earlier changes.
+    // An eviction must not overtake the earlier changes of a transaction or script.
     if (this.#step?.hasChanged(held) === true) {
       this.#step.note(held, domain, bytes, start, start + length, undefined);
       return;
@@ -116,8 +116,8 @@ export class StreamWriter {
     this.#pumpSoon(effectBytes);
   }
 
-  /** A copy of the collection may be under way. */
-  #tellSources(
+  /** A full sync may be in the middle of this collection. */
+  #reportEdits(
     { id }: HeldShard,
     domain: Domain,
     bytes: Uint8Array,
@@ -128,7 +128,7 @@ export class StreamWriter {
     for (const source of this.#sources) source.edited(id, domain, bytes, start, end, edits);
   }
 
-  /** What has changed of a collection, and its deadline. */
+  /** Appends a collection's edits and expiry time. */
   #streamEdits(held: HeldShard, domain: Domain, ref: number, edits: OutputBuffer): void {
     const { arena } = this.#options.spaces.engine;
     const keyLength = arena.keyLength(ref);
@@ -136,7 +136,7 @@ export class StreamWriter {
     const { backlog } = held;
     held.hasEdits = true;
     const start = arena.keyStart(ref);
-    this.#tellSources(held, domain, arena.octets(ref), start, start + keyLength, edits);
+    this.#reportEdits(held, domain, arena.octets(ref), start, start + keyLength, edits);
     if (!this.#append(held, effectBytes)) return;
     writeEdit(
       backlog.bytes,
@@ -164,7 +164,7 @@ export class StreamWriter {
     }
   }
 
-  /** Makes room for an effect in the shard's backlog; false where nobody would read it. */
+  /** Reserves space for an effect in the backlog; false if the shard has no followers. */
   #append(held: HeldShard, effectBytes: number): boolean {
     this.#noteGrowth(held);
     if (held.isWatched) held.backlog.append(effectBytes);
@@ -193,12 +193,12 @@ export class StreamWriter {
     this.#pumpSoon(effectBytes);
   }
 
-  /** Also where nobody follows: tenants may bound for how long a write is this node's alone. */
+  /** Needed even without followers: a tenant may limit how long a write stays unreplicated. */
   #noteGrowth(held: HeldShard): void {
     held.marks.note(held.backlog.end, this.#options.nowUs());
   }
 
-  /** What a few turns bring for a shard goes in one frame. */
+  /** Batches the effects of a few turns into one frame. */
   #pumpSoon(bytes: number): void {
     if (this.#sources.size === 0) return;
     this.#gatheredBytes += bytes;
@@ -217,7 +217,7 @@ export class StreamWriter {
     for (const source of this.#sources) source.pumpNow();
   }
 
-  /** Somebody waits for replicas: what there is goes at the end of this turn, to be acknowledged. */
+  /** Sends pending effects at the end of this turn with an `ASK`, for a write that is waiting. */
   hurry(): void {
     if (this.#willHurry || this.#sources.size === 0) return;
     this.#willHurry = true;

@@ -1,10 +1,10 @@
 /**
- * What has changed of a long string, as the body of a PATCH effect (`effects.ts`):
+ * The delta of a long string, as the body of a PATCH effect (`effects.ts`):
  *
  *     length of the string u32 | any number of: offset u32 | count u32 | bytes
  *
- * The string is extended with zeros to that length, and never shortened. A patch without ranges changes
- * only the deadline. Applying a patch twice changes nothing.
+ * The string is extended with zeros to that length, and never shortened. A patch without ranges
+ * changes only the expiry time. Patches are idempotent.
  */
 import { type Domain, type Engine, fitsInPlace } from '../../engine/index.ts';
 import { copyBytes, viewOf } from '../../runtime/index.ts';
@@ -23,7 +23,7 @@ export function bytesOfPatch(ranges: Ranges): number {
   return bytes;
 }
 
-/** Writes what the ranges of a record's value hold now, `bytesOfPatch` bytes, at `start`. */
+/** Writes the current contents of a value's ranges at `start`: `bytesOfPatch` bytes. */
 export function writePatch(
   bytes: Uint8Array,
   start: number,
@@ -44,7 +44,7 @@ export function writePatch(
   }
 }
 
-/** Whether `bytes[start, end)` is a patch whose ranges all lie within a string of at most `lengthMax`. */
+/** Whether `bytes[start, end)` is a patch whose ranges fit a string of at most `lengthMax`. */
 export function isValidPatch(
   bytes: Uint8Array,
   start: number,
@@ -64,9 +64,9 @@ export function isValidPatch(
 }
 
 /**
- * Applies a valid patch to the string of `found`, and removes its deadline.
+ * Applies a valid patch to the string in `found`, and clears its expiry time.
  *
- * @returns the record; 0 where there is no room, or the patch is not for this string
+ * @returns the record; 0 if memory is full, or the patch does not match this string
  */
 export function applyPatch(
   engine: Engine,

@@ -1,30 +1,30 @@
-/** When a stream was how long: tells since when something has waited, to about 10 ms. */
+/** Samples of a stream's offset over time, which give the age of a write to about 10 ms. */
 
 const SPACING_US = 10_000;
 const MARKS_MAX = 4096;
 
 export class TimeMarks {
   #marks: Array<{ readonly offset: number; readonly atUs: number }> = [];
-  /** When the last one was made. */
+  /** The time of the latest mark. */
   #lastUs = -Infinity;
 
-  /** The stream has grown beyond `offset` at this time. */
+  /** Records that the stream grew beyond `offset` at this time. */
   note(offset: number, atUs: number): void {
     if (atUs - this.#lastUs < SPACING_US) return;
     this.#lastUs = atUs;
     this.#marks.push({ offset, atUs });
-    // What is older than all that is kept is only known to be at least as old.
+    // Keep the oldest mark, so that ages in the gap are overestimated.
     if (this.#marks.length > MARKS_MAX) this.#marks.splice(1, MARKS_MAX / 2);
   }
 
-  /** All before `offset` has arrived. */
+  /** Drops the marks that are not needed once everything below `offset` is acknowledged. */
   passed(offset: number): void {
     let count = 0;
     while (count + 1 < this.#marks.length && this.#marks[count + 1].offset <= offset) count++;
     if (count > 0) this.#marks.splice(0, count);
   }
 
-  /** For how long what comes after `offset` has been waiting; 0 where nothing does. */
+  /** The age of the oldest write after `offset`; 0 if there is none. */
   waitingUs(offset: number, end: number, nowUs: number): number {
     if (offset >= end) return 0;
     let atUs = nowUs;

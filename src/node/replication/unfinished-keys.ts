@@ -1,8 +1,8 @@
 /**
- * The collections that the effects of a full sync have so far begun and not finished: large ones of
- * which pieces are still to come, and renamed ones, which the primary sends again.
+ * Tracks the collections that a full sync has begun and not finished: large ones with pieces still
+ * to come, and renamed ones, which the primary sends again.
  *
- * While there is one, applying the effects would replace a complete collection with a part of one.
+ * While there is one, applying the effects would replace a complete collection with a partial one.
  */
 import { EDIT, IS_PARTIAL, isOfOther, JournalReader } from '../../engine/index.ts';
 import { EffectReader } from './effects.ts';
