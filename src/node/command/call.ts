@@ -1,7 +1,7 @@
 /**
- * One command being carried out: its arguments, where its reply goes, and what it works on.
+ * The context of an executing command: its arguments, reply buffer, session and database.
  *
- * One object serves all calls of a node, one after another, so that a call allocates nothing.
+ * One instance serves all of a node's commands in turn, so that a call allocates nothing.
  */
 import { type Domain, type Engine, fitsInPlace, PATCHED_BYTES_MIN } from '../../engine/index.ts';
 import {
@@ -28,10 +28,10 @@ export { latin1, untilNul } from './request.ts';
 
 const NO_RANGES: Ranges = [];
 
-/** What each call needs of the node. A command is given the node's parts beside its call. */
+/** What a call needs of the node. Commands receive the node's components separately. */
 export interface CallHost {
   readonly engine: Engine;
-  /** Where the batch under way writes its replies. */
+  /** The reply buffer of the current batch. */
   readonly out: OutputBuffer;
   readonly settings: Pick<NodeSettings, 'keyBytesMax' | 'valueBytesMax'>;
   readonly desk: {
@@ -49,7 +49,7 @@ export interface CallHost {
     ranges?: Ranges,
   ): void;
   changes: number;
-  /** Undefined: the node stands alone. */
+  /** Undefined: the node is standalone. */
   readonly cluster:
     | { changed: CallHost['keyChanged']; readonly dataPath: Pick<DataPath, 'refusedForMemory'> }
     | undefined;
@@ -66,13 +66,13 @@ export class Call extends Arguments {
   /** Undefined until the first request was resolved. */
   command: Command | undefined;
   version: RespVersion = 2;
-  /** The slot of all its keys, in a cluster: as the check that it is served here has found it. */
+  /** In a cluster, the slot of its keys, as found by routing. */
   slot = 0;
-  /** Milliseconds since 1970, the same for a whole batch. */
+  /** Unix milliseconds, the same for a whole batch. */
   nowMs = 0;
   /** Set by `fail`. */
   failed = false;
-  /** What is being told of a key's change, where the command's name does not say it. */
+  /** The keyspace event of the current change, if it differs from the command's default. */
   event: string | undefined;
 
   constructor(node: CallHost, session: Session) {
@@ -84,7 +84,7 @@ export class Call extends Arguments {
     this.domain = session.domain;
   }
 
-  /** The slot in which the key in this argument is kept, in a cluster. */
+  /** The cluster slot of the key in this argument. */
   slotOf(index: number): number {
     return slotIn(this.domain, this.bytes, this.starts[index], this.ends[index]);
   }
@@ -103,19 +103,19 @@ export class Call extends Arguments {
     return this.engine.read(this.domain, this.bytes, start, length);
   }
 
-  /** The record, which must not be a collection's: else the command ends here, with `WRONGTYPE`. */
+  /** Returns `ref`, or aborts the command with `WRONGTYPE` if it is a collection. */
   string(ref: number): number {
     if (ref !== 0 && this.engine.arena.isCollection(ref)) throw new WrongTypeError();
     return ref;
   }
 
-  /** Like `read`, but counts as no use of the key. */
+  /** Like `read`, but does not count as a use of the key. */
   peek(index: number): number {
     const start = this.starts[index];
     return this.engine.readUntouched(this.domain, this.bytes, start, this.length(index));
   }
 
-  /** Stores `source[start, end)` at the key in this argument, and says so; false: there is no room. */
+  /** Stores `source[start, end)` at the key in this argument, and reports it; false: OOM. */
   store(
     index: number,
     source: Uint8Array,
@@ -139,8 +139,8 @@ export class Call extends Arguments {
   }
 
   /**
-   * Stores an argument as the value of the key in another. Replies with an error where it can't:
-   * in the place of whatever was written from `replyStart` on.
+   * Stores one argument as the value of the key in another. On failure, an error replaces the reply
+   * from `replyStart` on.
    */
   storeArgument(
     key: number,
@@ -162,7 +162,7 @@ export class Call extends Arguments {
     return false;
   }
 
-  /** Whether the key in this argument, and a value so long, are within limits; else says so. */
+  /** Checks the size limits for this key and a value of this length, or replies with an error. */
   fitsLimits(index: number, valueLength: number): boolean {
     const { keyBytesMax, valueBytesMax } = this.#node.settings;
     if (this.length(index) > keyBytesMax) {
@@ -179,7 +179,7 @@ export class Call extends Arguments {
     return true;
   }
 
-  /** Whether there can be room for so many bytes of keys and values; else says so. */
+  /** Whether this many bytes of keys and values can fit; otherwise replies with an error. */
   hasRoomFor(bytes: number): boolean {
     if (this.engine.hasRoomFor(this.domain, bytes)) return true;
     this.fail(ERRORS.noRoom);
@@ -187,9 +187,8 @@ export class Call extends Arguments {
   }
 
   /**
-   * Makes room for a value of this length at the key in this argument, or replies with an error. A
-   * `resize` to that length, which is to follow at once, then succeeds. A value that has the length
-   * already needs no room.
+   * Reserves memory for a value of this length at the key in this argument, or replies with an
+   * error. An immediate `resize` to that length then succeeds. An unchanged length needs no memory.
    */
   reserve(index: number, valueLength: number): boolean {
     if (!this.fitsLimits(index, valueLength)) return false;
@@ -205,7 +204,7 @@ export class Call extends Arguments {
     return false;
   }
 
-  /** Gives the value of the key in this argument a length, after `reserve`; see `Engine.resize`. */
+  /** Resizes the value of the key in this argument, after `reserve`; see `Engine.resize`. */
   resize(index: number, valueLength: number): number {
     const start = this.starts[index];
     const ref = this.engine.resize(
@@ -215,7 +214,7 @@ export class Call extends Arguments {
       this.ends[index] - start,
       valueLength,
     );
-    invariant(ref !== 0, 'there is room after reserve');
+    invariant(ref !== 0, 'resize failed after reserve');
     return ref;
   }
 
@@ -225,12 +224,12 @@ export class Call extends Arguments {
     this.changed(index, 0);
   }
 
-  /** The key in this argument was to be removed, and is not there: what is being loaded is old. */
+  /** Reports the deletion of a missing key, which still invalidates a fill in progress. */
   missed(index: number): void {
     this.#node.desk.changed(this.domain, this.bytes, this.starts[index], this.ends[index]);
   }
 
-  /** The key in this argument has a new value or deadline, by this record; or is gone: 0. */
+  /** Reports a new value or expiry time of the key in this argument. `ref` is 0 for a deletion. */
   changed(index: number, ref: number, ranges?: Ranges): void {
     this.#node.keyChanged(
       this.domain,
@@ -249,13 +248,13 @@ export class Call extends Arguments {
     this.changed(index, ref, lengthBefore >= PATCHED_BYTES_MIN ? ranges : undefined);
   }
 
-  /** Gives the key in this argument a deadline, or none for 0. */
+  /** Sets the expiry time of the key in this argument; 0 removes it. */
   setDeadline(index: number, ref: number, deadlineMs: number): void {
     this.engine.setDeadline(this.domain, ref, deadlineMs);
     this.patched(index, ref, this.engine.arena.valueLength(ref), NO_RANGES);
   }
 
-  /** What copies of the key in this argument are to know has changed, and nothing that others were told. */
+  /** Replicates a change of the key in this argument without notifying clients. */
   noted(index: number, ref: number): void {
     const { domain, bytes, starts, ends, slot, session, engine } = this;
     this.#node.changes++;
@@ -263,21 +262,21 @@ export class Call extends Arguments {
     engine.collections.store.journal.out.clear();
   }
 
-  /** The same, for a change that is called so in keyspace events. */
+  /** Like `changed`, with an explicit keyspace event. */
   changedBy(index: number, ref: number, event: string): void {
     this.event = event;
     this.changed(index, ref);
     this.event = undefined;
   }
 
-  /** What the command has done to the key in this argument beside what it was changed to. */
+  /** Emits an additional keyspace event for the key in this argument. */
   alsoDone(index: number, event: string): void {
     this.#node.observers.alsoDone(this, index, event);
   }
 
   /**
-   * Replies with an error. `text` begins with its code, such as `ERR`; each character of it is a
-   * byte, as `text()` gives arguments. Line ends become spaces, except at the end, where they go.
+   * Replies with an error. `text` begins with its code, such as `ERR`, and is Latin-1, like the
+   * result of `text()`. Trailing line breaks are removed, and others become spaces.
    */
   fail(text: string): void {
     if (text === ERRORS.noRoom) this.refusedForMemory();
@@ -298,7 +297,7 @@ export class Call extends Arguments {
     writeEncoded(this.out, Buffer.from(`-${line}\r\n`, 'latin1'));
   }
 
-  /** The same for keys that are in different slots; see `CrossSlots`. */
+  /** Like `fail`, for keys in different slots; see `CrossSlots`. */
   failCrossSlot(text: string, command: string, isBatch = false): void {
     this.#node.stats.crossSlots.add(this, command, isBatch);
     this.fail(text);
@@ -308,7 +307,7 @@ export class Call extends Arguments {
     this.fail(`ERR wrong number of arguments for '${this.commandName}' command`);
   }
 
-  /** For a subcommand whose number of arguments is wrong in a way that arity can't tell. */
+  /** For a subcommand with a wrong number of arguments that its arity does not catch. */
   failSubcommand(): void {
     const container = this.text(0).toUpperCase();
     this.fail(
@@ -321,7 +320,7 @@ export class Call extends Arguments {
     return this.#node.settings.valueBytesMax;
   }
 
-  /** As error texts name it. */
+  /** The name used in error replies. */
   get commandName(): string {
     return this.command?.fullName ?? '';
   }
@@ -333,7 +332,7 @@ export class Call extends Arguments {
     return value;
   }
 
-  /** Whether the one integer is above the other, also where both were rounded to the same. */
+  /** Compares two integer arguments exactly, even if they round to the same double. */
   isAbove(index: number, other: number): boolean {
     const [a, b] = [index, other].map((at) =>
       parseInt64(this.bytes, this.starts[at], this.ends[at]),

@@ -1,4 +1,4 @@
-/** What `COMMAND` tells of a command beyond what its specification says in so many words. */
+/** Derives the flags, ACL categories and key range that `COMMAND` reports from a command's spec. */
 import type { CommandFlag, CommandSpec, KeyPositions } from './command.ts';
 
 /** In the order in which Redis lists them. */
@@ -68,14 +68,14 @@ export function flagsOf(spec: CommandSpec): readonly CommandFlag[] {
   return FLAGS.filter((flag) => spec.flags.includes(flag));
 }
 
-/** Access categories, with their `@`: they follow from flags and group, unless the table says more. */
+/** ACL categories, with their `@`. They follow from the flags, and from the group or the spec. */
 export function categoriesOf(spec: CommandSpec): readonly string[] {
   const found = new Set(spec.categories);
   const ofGroup = CATEGORY_OF_GROUP[spec.group];
   const isContainer = spec.run === undefined;
   if (spec.categories === undefined && ofGroup !== undefined && !isContainer) found.add(ofGroup);
   if (spec.flags.includes('write')) found.add('write');
-  // Redis does not say so of a script.
+  // Redis does not put scripts in `@read`.
   if (spec.flags.includes('readonly') && spec.counted === undefined) found.add('read');
   if (spec.flags.includes('pubsub')) found.add('pubsub');
   if (spec.flags.includes('admin')) found.add('admin').add('dangerous');
@@ -88,7 +88,7 @@ type KeyRange = Pick<KeyPositions, 'first' | 'last' | 'step'>;
 
 const NO_KEYS: KeyRange = Object.freeze({ first: 0, last: 0, step: 0 });
 
-/** All key positions as one range, without those that follow on their number behind others. */
+/** All key positions as one range, without a counted run that follows fixed keys. */
 function keyRange({ keys: all = [] }: CommandSpec): KeyRange {
   const counted = all.findIndex(({ countAt }) => countAt !== undefined);
   const keys = counted > 0 ? all.slice(0, counted) : all;
@@ -98,7 +98,7 @@ function keyRange({ keys: all = [] }: CommandSpec): KeyRange {
     : { first: keys[0].first, last: last.last, step: keys[0].step };
 }
 
-/** The same as clients knew it before there were key specifications: where a number or a word tells, none. */
+/** The legacy first, last and step. Keys located by a count or a keyword are left out. */
 export function shownKeyRange(spec: CommandSpec): KeyRange {
   const { keys = [] } = spec;
   const counted = keys.findIndex((it) => it.countAt !== undefined || it.behind !== undefined);

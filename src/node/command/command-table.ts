@@ -1,11 +1,11 @@
-/** All commands by name, found without making a string of the name in the request. */
+/** Looks up commands by name, without converting the request's bytes to a string. */
 import { invariant, viewOf } from '../../runtime/index.ts';
 import type { Command } from './command.ts';
 
 const UPPER_TO_LOWER = 0x20;
 const SPELLINGS_BITS = 8;
 
-/** A name of three to eight bytes as a client has spelled it: its first and last bytes, which may overlap. */
+/** A name of 3 to 8 bytes as a client spelled it: its first and last bytes, which may overlap. */
 interface Spelling {
   readonly first: number;
   readonly last: number;
@@ -19,7 +19,7 @@ export class CommandTable {
   readonly #slots: Array<Command | undefined>;
   readonly #names: Uint8Array[];
   readonly #mask: number;
-  /** A cache, which compares two words instead of each letter. */
+  /** A cache that compares two machine words instead of each letter. */
   readonly #spellings = Array.from({ length: 1 << SPELLINGS_BITS }, (): Spelling => ({
     first: 0,
     last: 0,
@@ -30,7 +30,7 @@ export class CommandTable {
   constructor(commands: readonly Command[]) {
     this.commands = commands;
     this.#byName = new Map(this.commands.map((command) => [command.spec.name, command]));
-    invariant(this.#byName.size === commands.length, 'each command is in the table once');
+    invariant(this.#byName.size === commands.length, 'a command is in the table twice');
     const size = 1 << Math.ceil(Math.log2(commands.length * 4));
     this.#mask = size - 1;
     this.#slots = Array.from({ length: size }, () => undefined);
@@ -39,7 +39,7 @@ export class CommandTable {
     for (const command of this.commands) this.#add(command);
   }
 
-  /** Commands and subcommands; a container that does nothing itself is left out. */
+  /** Commands and subcommands, without containers that have no handler. */
   all(): Command[] {
     return this.withContainers().filter((command) => command.run !== undefined);
   }
@@ -52,7 +52,7 @@ export class CommandTable {
     return this.#byName.get(name.toLowerCase());
   }
 
-  /** The command named by `bytes[start, end)`, in whatever case. */
+  /** The command named by `bytes[start, end)`, ignoring case. */
   find(bytes: Uint8Array, start: number, end: number): Command | undefined {
     const length = end - start;
     if (length < 3 || length > 8) return this.#search(bytes, start, end);

@@ -1,6 +1,6 @@
 /**
- * What a command is. One table of these is the source of arity, flags, key positions, documentation
- * and of what `COMMAND` answers.
+ * The specification of a command. The table of specs is the single source of arity, flags, key
+ * positions, documentation and the replies of `COMMAND`.
  */
 import { LatencyHistogram } from '../monitoring/latency-histogram.ts';
 import type { Call } from './call.ts';
@@ -33,21 +33,21 @@ export type CommandFlag =
   | 'no_mandatory_keys'
   | 'movablekeys';
 
-/** @template Node what it may use of the node; whoever only looks at commands leaves it out */
+/** @template Node the node components that `run` uses; omit it to only inspect commands */
 export interface CommandSpec<Node = never> extends KeySpec {
-  /** Lower case. A subcommand's is that of the word after its container's. */
+  /** Lower case. For a subcommand, without its container's name. */
   readonly name: string;
-  /** The number of arguments, the name included; negative: at least so many. */
+  /** The number of arguments, including the name; negative: at least that many. */
   readonly arity: number;
   readonly flags: readonly CommandFlag[];
   readonly group: CommandGroup;
-  /** Redis' access categories, in the place of the one that follows from the group. */
+  /** Redis' ACL categories, replacing the one that follows from the group. */
   readonly categories?: readonly string[];
   /** Redis' hints for proxies and cluster clients. */
   readonly tips?: readonly string[];
   /** One sentence, for `COMMAND DOCS` and the reference page. */
   readonly summary: string;
-  /** As `COMMAND DOCS` gives it: the version of Redis that has the command; ours have none. */
+  /** The Redis version that added the command, for `COMMAND DOCS`. Absent for our own commands. */
   readonly since?: string;
   readonly complexity: string;
   /** The arguments after the name, in Redis' notation, for help and the reference page. */
@@ -55,33 +55,32 @@ export interface CommandSpec<Node = never> extends KeySpec {
   /** Absent in a pure container, whose `subcommands` do the work. */
   readonly run?: (call: Call, node: Node) => void;
   readonly subcommands?: ReadonlyArray<CommandSpec<Node>>;
-  /** Whether it is carried out at once where a transaction is being put together. */
+  /** Whether it runs immediately after `MULTI` instead of being queued. */
   readonly isAtOnce?: boolean;
-  /** Why it is no part of a transaction; absent: it may be one. */
+  /** The error for using it in a transaction; absent: it is allowed. */
   readonly notInTransaction?: string;
-  /** Whether a subscriber may send it that speaks RESP2. */
+  /** Whether a RESP2 client may send it while subscribed. */
   readonly isForSubscribers?: boolean;
   /**
-   * Whether it leaves nothing behind at the connection that it comes by: no subscription, no watched key,
-   * nobody who waits. Only such a command may go to another node by a connection that clients share, so
-   * each has to say it of itself.
+   * Whether it leaves no state on its connection: no subscription, watched key or blocked client.
+   * Only such commands may be forwarded over a shared connection, so each must opt in.
    */
   readonly leavesNothing?: boolean;
   /** What the guardrail `max-scan` counts. Absent: nothing. */
   readonly scans?: Scans<Call>;
   /** For the guardrail `max-value-size`, where the values are encoded in one argument. */
   readonly longestValueOf?: (call: Call) => number;
-  /** Whether it applies the size guardrails itself, because it has work to do even if they refuse. */
+  /** Whether it applies the size guardrails itself, because it has work to do when they refuse. */
   readonly checksSizes?: boolean;
   /** Whether its keys are remembered for `CLIENT TRACKING`. Default: if it is read-only. */
   readonly isTracked?: boolean;
   /** Whether each tenant may run this admin command, since it concerns only that tenant. */
   readonly isPerTenant?: boolean;
-  /** May take long enough to be worth timing each call; see `Node` on the slow log. */
+  /** Whether it may be slow enough to time every call; see `Node` on the slow log. */
   readonly maySlow?: boolean;
 }
 
-/** Words of `KeyPositions.access` that say that a command changes keys. */
+/** The flags in `KeyPositions.access` that modify a key. */
 const CHANGES = /insert|update|delete/;
 const ONLY_REMOVES = /^R[MW] (access )?delete$/;
 
@@ -97,9 +96,9 @@ export class Command {
   /** Whether it only reads, so that its reply can be replaced by an error. */
   readonly isRead: boolean;
   readonly isTracked: boolean;
-  /** Whether others than this node may hear of what it does: it writes, or publishes. */
+  /** Whether its effects are visible beyond this node: it writes or publishes. */
   readonly isHeard: boolean;
-  /** Whether it leaves its keys as they are, though a primary alone may carry it out. */
+  /** Whether it leaves its keys unchanged, even if only a primary may execute it. */
   readonly isLookup: boolean;
   /** Whether it changes keys by itself, unlike a script. */
   readonly changesKeys: boolean;
@@ -108,7 +107,7 @@ export class Command {
   /** Whether it can add to the memory in use: false for reads and pure removals. */
   readonly mayGrow: boolean;
   readonly needsAuth: boolean;
-  /** Whether it is about the node itself, and so for no tenant but `default`. */
+  /** Whether it administers the node, which only the tenant `default` may do. */
   readonly isAdmin: boolean;
   readonly maySlow: boolean;
   /** Whether it can have keys or shard channels; `keysOf` finds them. */
@@ -117,26 +116,26 @@ export class Command {
   readonly hasOneKey: boolean;
   /** Whether it runs a script, whose commands are admitted one by one. */
   readonly isScript: boolean;
-  /** Whether it works on all that a namespace holds. */
+  /** Whether it operates on a whole namespace. */
   readonly isOnAllKeys: boolean;
-  /** Whether what looks like its keys are channels of shards. */
+  /** Whether its key arguments are shard channels. */
   readonly isOfChannels: boolean;
-  /** Whether it counts as an operation of its tenant; what a client needs to connect does not. */
+  /** Whether it counts as an operation of its tenant. Connection setup does not. */
   readonly isOperation: boolean;
-  /** The place of its group in `COMMAND_GROUPS`. */
+  /** The index of its group in `COMMAND_GROUPS`. */
   readonly family: number;
-  /** Whether it is about the connection that it comes by alone, and works while a node still starts. */
+  /** Whether it concerns only its own connection, and so works while the node is starting. */
   readonly isOfConnection: boolean;
   readonly isAtOnce: boolean;
   readonly isNotForScripts: boolean;
   readonly notInTransaction: string | undefined;
   readonly leavesNothing: boolean;
-  /** Whether it is carried out as it is, whatever its first argument says. */
+  /** Whether it has a handler and no subcommands. */
   readonly isPlain: boolean;
   calls = 0;
   rejected = 0;
   failed = 0;
-  /** Calls that were timed, and what they took in all. */
+  /** The latencies of timed calls, and their sum. */
   readonly timings = new LatencyHistogram();
   timedUs = 0;
   readonly #keys: RequestKeys;
@@ -152,7 +151,7 @@ export class Command {
     this.fullName = container === undefined ? spec.name : `${container}|${spec.name}`;
     this.run = run;
     this.arity = spec.arity;
-    // What a script does is only known once it has done it.
+    // Whether a script writes is only known after it has run.
     this.isWrite = spec.flags.includes('write') || spec.counted?.access.startsWith('RW') === true;
     this.isRead = spec.flags.includes('readonly') && spec.counted === undefined;
     this.isTracked = spec.isTracked ?? this.isRead;
@@ -185,7 +184,7 @@ export class Command {
     this.subcommands = new Map(subcommands.map((command) => [command.spec.name, command]));
   }
 
-  /** Whether a request of so many arguments, the name included, has the right number. */
+  /** Whether the arity allows this many arguments, including the name. */
   takes(argumentCount: number): boolean {
     return this.arity >= 0 ? argumentCount === this.arity : argumentCount >= -this.arity;
   }
@@ -195,7 +194,7 @@ export class Command {
     return this.#keys.find(request);
   }
 
-  /** Whether it may create a key that it uses so. `EXPIRE` updates a key too, but only one that exists. */
+  /** Whether this access may create a key. `EXPIRE` updates a key too, but only an existing one. */
   mayCreate({ flags }: KeyAccess): boolean {
     const isStored = flags.includes('insert') || flags.includes('OW');
     return isStored || (this.deniesOom && flags.includes('update'));
@@ -223,7 +222,7 @@ function isOfConnection({ name, group, flags, keys }: CommandSpec): boolean {
   return isOfGroup && flags.includes('loading') && !flags.includes('admin') && keys === undefined;
 }
 
-/** The command that `node` carries out by a specification. */
+/** Binds a specification to the node that executes it. */
 export function commandOf<Node>(spec: CommandSpec<Node>, node: Node, container?: string): Command {
   const { run, subcommands = [] } = spec;
   return new Command(

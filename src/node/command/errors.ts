@@ -1,7 +1,7 @@
-/** Error replies that several commands share, in Redis' words where Redis has the case. */
+/** Error replies that several commands share, with Redis' text where it has one. */
 export const ERRORS = Object.freeze({
   syntax: 'ERR syntax error',
-  /** For a number whose sign is turned: there is no such integer for the least one. */
+  /** For a number that is negated: the smallest int64 has no negation. */
   leastInteger:
     'ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807',
   notInteger: 'ERR value is not an integer or out of range',
@@ -16,7 +16,7 @@ export const ERRORS = Object.freeze({
   wrongType: 'WRONGTYPE Operation against a key holding the wrong kind of value',
   noSuchKey: 'ERR no such key',
   noRoom: "OOM command not allowed when used memory > 'maxmemory'.",
-  /** `CONFIG GET proto-max-bulk-len` tells the limit; the setting is `valueBytesMax`. */
+  /** `CONFIG GET proto-max-bulk-len` shows the limit; the setting is `valueBytesMax`. */
   valueTooLong: 'ERR string exceeds maximum allowed size (proto-max-bulk-len)',
 });
 
@@ -25,7 +25,7 @@ export function abortedBy(error: string): string {
   return `EXECABORT Transaction discarded because of: ${error.replace(/^ERR /, '')}`;
 }
 
-/** @param isWhole whether that is the length of the reply, and not of its beginning */
+/** @param isWhole whether `bytes` is the full length, rather than the length so far */
 export function replyTooLong(bytes: number, bytesMax: number, isWhole = true): string {
   const length = isWhole ? `${bytes} bytes` : `${bytes} bytes or more`;
   return (

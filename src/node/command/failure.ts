@@ -1,10 +1,10 @@
-/** What becomes of a command that throws: it is an error for its client, and for nobody else. */
+/** An exception in a command fails only that command. */
 import { InvariantError, type Log } from '../../runtime/index.ts';
 import type { Command } from './command.ts';
 import { ERRORS } from './errors.ts';
 import { WrongTypeError } from './wrong-type.ts';
 
-/** What the client is told. A core that has broken its own rules must stop all the same: that is thrown on. */
+/** Returns the error reply. An `InvariantError` is rethrown: it must stop the process. */
 export function failureOf(error: unknown, command: Command | undefined, log: Log): string {
   if (error instanceof InvariantError || !(error instanceof Error)) throw error;
   if (error instanceof WrongTypeError) return ERRORS.wrongType;

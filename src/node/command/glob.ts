@@ -1,10 +1,9 @@
 /**
- * Patterns over bytes, as `KEYS`, `SCAN` and `CONFIG GET` take them: `*`, `?`, `[abc]`, `[^a-z]`,
- * and a backslash that takes the next byte as it is.
+ * Glob patterns over bytes, for `KEYS`, `SCAN` and `CONFIG GET`: `*`, `?`, `[abc]`, `[^a-z]`, and a
+ * backslash that escapes the next byte.
  *
- * What is left open there is as in Redis: a set without its `]` ends with the pattern; `[]` matches
- * nothing; the ends of a range may be swapped; ranges order bytes from 128 on before 0, as signed
- * characters.
+ * Edge cases follow Redis: a set without `]` ends with the pattern; `[]` matches nothing; the ends
+ * of a range may be swapped; ranges compare signed bytes, so 128 to 255 come before 0.
  */
 
 const STAR = 0x2a;
@@ -18,36 +17,36 @@ const BACKSLASH = 0x5c;
 export interface GlobOptions {
   /** Whether letters from A to Z match in either case. */
   ignoreCase?: boolean;
-  /** Whether `*` matches no empty text: so it is for channels, unlike keys. */
+  /** Whether `*` rejects the empty string, as it does for channels but not for keys. */
   isOfChannels?: boolean;
 }
 
 /** Whether all of `bytes[start, end)` matches; by default all of `bytes`. */
 export type GlobMatcher = (bytes: Uint8Array, start?: number, end?: number) => boolean;
 
-/** What one byte is compared with: a byte, any byte, or a set of them; or a star. */
+/** Matches one byte (a literal, any byte, or a set), or is a star. */
 type Part = number | 'any' | 'star' | Uint8Array;
 
 /**
- * Reads a pattern once, to match it often. However it was made, a match takes no more than a small
- * part of pattern times text: what lies between two stars is searched for in all places at once, as
- * soon as trying them one by one takes long.
+ * Compiles a pattern. Even the worst pattern takes a small fraction of pattern length times text
+ * length: when the naive search for a section between stars gets slow, a bit-parallel one takes
+ * over.
  */
 export function globMatcher(pattern: Uint8Array, options: GlobOptions = {}): GlobMatcher {
   const isStar = pattern.length === 1 && pattern[0] === STAR;
   if (isStar && options.isOfChannels !== true) return () => true;
   const sections = sectionsOf(compile(pattern, options.ignoreCase === true));
   const lengthMin = sections.reduce((sum, { length }) => sum + length, 0);
-  // An empty text is compared with no part, not even with a star.
+  // The empty string matches no part, not even a star.
   const matchesEmpty = pattern.length === 0;
   return (bytes, start = 0, end = bytes.length) =>
     start === end ? matchesEmpty : end - start >= lengthMin && matches(sections, bytes, start, end);
 }
 
-/** What is compared with one byte after another. */
+/** A run of parts without a star. */
 type Section = ReadonlyArray<Exclude<Part, 'star'>>;
 
-/** What lies before, between and after the stars. */
+/** Splits a pattern at its stars. */
 function sectionsOf(parts: readonly Part[]): Section[] {
   const sections: Array<Array<Exclude<Part, 'star'>>> = [[]];
   for (const part of parts) {
@@ -57,7 +56,7 @@ function sectionsOf(parts: readonly Part[]): Section[] {
   return sections;
 }
 
-/** The text is at least as long as all sections together. */
+/** The text must be at least as long as all sections together. */
 function matches(
   sections: readonly Section[],
   bytes: Uint8Array,
@@ -86,10 +85,10 @@ function matchesAt(section: Section, bytes: Uint8Array, at: number): boolean {
   return true;
 }
 
-/** After this many comparisons for each byte of the text the other way to search takes less. */
+/** Above this many comparisons per byte of text, the bit-parallel search is faster. */
 const COMPARISONS_A_BYTE = 8;
 
-/** Where the section first is in `bytes[from, limit)`, or -1. */
+/** The first match of the section in `bytes[from, limit)`, or -1. */
 function find(section: Section, bytes: Uint8Array, from: number, limit: number): number {
   const { length } = section;
   let comparisons = (limit - from) * COMPARISONS_A_BYTE;
@@ -104,7 +103,7 @@ function find(section: Section, bytes: Uint8Array, from: number, limit: number):
 }
 
 /**
- * Like `find`, with a bit for each part: whether the text so far ends with the section up to there.
+ * Like `find`, with one bit for each prefix of the section that the text so far ends with.
  * Reference: "shift-and" in Baeza-Yates and Gonnet, "A new approach to text searching".
  */
 function findAtOnce(section: Section, bytes: Uint8Array, from: number, limit: number): number {

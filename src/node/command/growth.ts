@@ -1,4 +1,4 @@
-/** Estimates the memory that a write adds, so that a transaction can be refused before it begins. */
+/** Estimates the memory that a write adds, so that a transaction can be refused up front. */
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { parseInteger } from './numbers.ts';
@@ -10,7 +10,7 @@ const ROUNDING = 9 / 8;
 /** A dump is compressed and has no index. */
 const DUMP_EXPANSION = 3;
 
-/** A dense one. */
+/** The size of the dense encoding. */
 const HYPERLOGLOG_BYTES = 12 * 1024;
 
 /** Bytes of the value at the key in an argument. */
@@ -19,7 +19,7 @@ function sizeAt(call: Call, index: number): number {
   return ref === 0 ? 0 : call.engine.arena.recordBytes(ref);
 }
 
-/** 0 if the argument is no positive integer: the command reports that itself. */
+/** 0 if the argument is not a positive integer: the command reports that itself. */
 function numberAt({ bytes, starts, ends }: Call, index: number): number {
   return Math.max(0, parseInteger(bytes, starts[index], ends[index])) || 0;
 }

@@ -1,14 +1,15 @@
 /**
- * What a command is, and how one is carried out. The commands themselves are in `../commands`.
+ * The machinery for executing commands. The commands themselves are in `../commands`.
  *
- * Reading order: `command.ts` (a row of the table), `groups.ts`, `command-table.ts`,
- * `command-description.ts` (what `COMMAND` tells), `request-keys.ts`, `scan-size.ts`, `request.ts` and `call.ts` (one command being
- * carried out), `numbers.ts` and `glob.ts` (how arguments are read), `errors.ts`, `wrong-type.ts`,
- * `failure.ts` (what throws), `refusal.ts` (unknown commands), `secret-arguments.ts`, `numbered-databases.ts` (what commands work on),
- * `transaction.ts` and `steps.ts` (several as one) with `memory-check.ts`, `growth.ts`, `time-budget.ts` and
- * `interruptions.ts` (their limits), `long-commands.ts` (one in several turns of the
- * event loop) with `long-reply.ts`, and `work-in-steps.ts` with `sort-in-steps.ts` (what is done with large
- * collections), `store-in-steps.ts`, `maker.ts` and `key-holds.ts`.
+ * Each command has a spec, from which arity, key positions, ACL categories and documentation are
+ * derived. A request is looked up in the command table, admitted (`../admission`), and run with the
+ * node's single reused `Call`, through which it reads keys, reports changes and replies.
+ *
+ * Most commands finish in one event loop turn. Transactions and scripts run atomically, within
+ * memory and time limits. Commands on large collections do the opposite: they run incrementally on
+ * a snapshot, and other clients are served between their steps.
+ *
+ * Start with `command.ts` and `call.ts`; then `steps.ts` for atomic execution.
  */
 export { Call } from './call.ts';
 export { commandOf, type Command } from './command.ts';

@@ -1,6 +1,6 @@
 /**
- * Counts transactions and scripts that a hard limit stopped after they had written, and keeps them until the
- * meta leader has recorded an event.
+ * Counts transactions and scripts that a hard limit stopped after they had written, until the meta
+ * leader has recorded an event for them.
  */
 import {
   INTERRUPTION_CAUSES,
@@ -36,7 +36,7 @@ export class Interruptions {
     log.write('warn', `a transaction or script was applied in part: ${limit}`, { tenant });
   }
 
-  /** What to report now, if anything; `taken` is to be called once a leader has accepted it. */
+  /** The counts to report now, if any. Call `taken` once a leader has accepted them. */
   due(nowUs: number): { readonly news: Interruption[]; readonly taken: () => void } | undefined {
     if (nowUs < this.#dueAtUs) return undefined;
     const open = [...this.#counts.values()]

@@ -1,6 +1,6 @@
 /**
- * Keys that commands under way read or are to change at their end: who would change one of them waits until then.
- * Others go on, and who only reads sees what there was before.
+ * Locks the keys of commands that store their result incrementally. Writers of those keys block
+ * until the command ends; readers see the old values.
  */
 import type { Runtime } from '../../runtime/index.ts';
 import type { Session } from '../connection/session.ts';
@@ -15,7 +15,7 @@ interface KeyHoldsHost {
 
 export class KeyHolds {
   readonly #node: KeyHoldsHost;
-  /** By the client whose command it is: its keys, as text, each with its key space. */
+  /** The locked keys by session, each prefixed with its domain. */
   readonly #keys = new Map<Session, ReadonlySet<string>>();
 
   constructor(node: KeyHoldsHost) {
@@ -26,15 +26,15 @@ export class KeyHolds {
     return this.#keys.size > 0;
   }
 
-  /** Holds the keys of the command that is being carried out. */
+  /** Locks the keys of the current command. */
   add(call: Call, command: Command): void {
     this.#keys.set(call.session, new Set(namesOf(call, command)));
   }
 
   /**
-   * Whether a request has to wait; then it is to be held back.
+   * Whether a request must block on a lock.
    *
-   * @param command undefined: it is the transaction of its client
+   * @param command undefined for the client's whole transaction
    */
   holds(call: Call, isHeard: boolean, command: Command | undefined): boolean {
     const { session } = call;
@@ -45,10 +45,10 @@ export class KeyHolds {
       : command === undefined && this.#isAnyHeldOf(call, transaction);
   }
 
-  /** The client's command is done, or the client gone. */
+  /** Releases a session's locks when its command ends or it disconnects. */
   end(session: Session): void {
     if (!this.#keys.delete(session)) return;
-    // The client's own reply is being written.
+    // Deferred, because the client's own reply is being written.
     this.#node.runtime.timers.defer(() => this.#node.blocked.resumeAll('key-lock'));
   }
 
@@ -57,7 +57,7 @@ export class KeyHolds {
     return [...this.#keys.values()].some((held) => names.some((name) => held.has(name)));
   }
 
-  /** The same of what the requests of a transaction would change. */
+  /** Whether a transaction would change a locked key. */
   #isAnyHeldOf(call: Call, transaction: Transaction): boolean {
     const { bytes, starts, ends, count } = call;
     let isHeld = false;

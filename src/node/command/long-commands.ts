@@ -1,13 +1,12 @@
 /**
- * Commands whose work may take longer than one turn of the event loop should: they are carried out
- * in steps, and all other clients are served between two of them.
+ * Schedules commands that take too long for one event loop turn. They run in steps, and other
+ * clients are served in between.
  *
- * The command's own client waits: its next requests are read after the reply. Each turn does one
- * step, whatever the number of such commands; a few take turns, the others wait in line, so that
- * what they hold in memory stays bounded too. A long reply is sent in parts, the next one when the
- * client has taken those before; meanwhile it waits apart and keeps nobody from having a turn.
+ * The command's own client is blocked until the reply. Each turn runs one step in total. A few
+ * commands run round-robin and the rest queue, which limits their memory. A long reply is sent in
+ * parts as the client reads it; a command that waits for its client leaves the rotation.
  *
- * While other clients have to wait all the time, there is a rest after each step.
+ * While the node is overloaded, each step is followed by a pause.
  */
 import { writeError } from '../../resp/index.ts';
 import { invariant, type OutputBuffer, type Runtime } from '../../runtime/index.ts';
@@ -22,15 +21,15 @@ import type { SlowRequest } from '../monitoring/slow-log.ts';
 import { describeRequest } from '../monitoring/slow-request.ts';
 
 export interface LongCommand {
-  /** Does up to about half a millisecond's work; returns whether all of it is done. */
+  /** Does up to about half a millisecond of work; returns whether the command is done. */
   step(): boolean;
-  /** After the last step: the error that is the reply. */
+  /** The error reply, if any, after the last step. */
   failure?: string | undefined;
-  /** Lets go of what it holds: the client is gone. */
+  /** Frees its resources if the command is abandoned. */
   end?(): void;
   /** Writes the reply, or its beginning, once, after the last step. */
   reply(out: OutputBuffer): void;
-  /** Writes some more of the reply, where it is long; returns whether that was the last of it. */
+  /** Writes the next part of a long reply; returns whether it was the last. */
   replyMore?(out: OutputBuffer): boolean;
 }
 
@@ -53,26 +52,26 @@ interface Running {
   readonly isMuted: boolean;
   /** All work is done, and the reply has begun. */
   isReplying: boolean;
-  /** The error that is the reply. */
+  /** The error reply, if any. */
   failure: string | undefined;
-  /** The time of all turns together. */
+  /** The total time of its steps. */
   tookUs: number;
 }
 
 const CONCURRENT_MAX = 4;
-/** A step takes half a millisecond. */
+/** The pause after each half-millisecond step while the node is overloaded. */
 const REST_PRESSED_MS = 10;
 
 export class LongCommands {
-  /** What puts collections together and stores them. */
+  /** Builds and stores large result collections. */
   readonly stores: StoresInSteps;
   readonly #node: LongCommandsHost;
   /** In order of arrival. */
   #running: Running[] = [];
-  /** Those whose client does not take its reply: all their work is done. */
+  /** Finished commands whose client is not reading the reply. */
   readonly #waiting = new Map<Session, Running>();
   #turn = 0;
-  /** Whether a step is to come: there is one in each turn of the event loop. */
+  /** Whether the next step is scheduled. */
   #isScheduled = false;
 
   constructor(node: LongCommandsHost & NodeParts) {
@@ -80,7 +79,9 @@ export class LongCommands {
     this.#node = node;
   }
 
-  /** Carries out `work` as the call's command: at once where one step does it, or it is a part of others. */
+  /**
+   * Runs `work` as the call's command: inline if it takes one step, or in a transaction or script.
+   */
   start(call: Call, work: LongCommand): void {
     const { clock } = this.#node.runtime;
     const startUs = clock.monotonicUs();
@@ -106,10 +107,10 @@ export class LongCommands {
       return;
     }
     const { session, command } = call;
-    invariant(command !== undefined, 'a call that is carried out is that of a command');
+    invariant(command !== undefined, 'a long command has no command');
     const isMuted = session.replyMode === 'off' || session.replyMode === 'skip-this';
     session.block({ reason: 'steps' });
-    // What it is told of changes follows on the values from before.
+    // Pushes about later changes must follow the reply, which has the earlier values.
     session.beginReply();
     this.#add({
       session,
@@ -123,7 +124,7 @@ export class LongCommands {
     });
   }
 
-  /** The client has taken what was sent to it. */
+  /** Call when the client's output has drained. */
   drained(session: Session): void {
     const waiting = this.#waiting.get(session);
     if (waiting === undefined || session.isClogged) return;
@@ -131,12 +132,12 @@ export class LongCommands {
     this.#add(waiting);
   }
 
-  /** What was held back is carried out. */
+  /** Call when the client's blocked request has been executed. */
   settled(session: Session): void {
     this.stores.forget(session);
   }
 
-  /** The client is gone. */
+  /** Call when the client has disconnected. */
   forget(session: Session): void {
     this.#waiting.get(session)?.work.end?.();
     this.#waiting.delete(session);
@@ -154,17 +155,19 @@ export class LongCommands {
     this.#isScheduled = true;
     const { runtime, turn } = this.#node;
     if (turn.isPressed && !this.#areOthersWaiting())
-      runtime.timers.after(REST_PRESSED_MS, this.#goOn);
-    else runtime.timers.defer(this.#goOn);
+      runtime.timers.after(REST_PRESSED_MS, this.#runNext);
+    else runtime.timers.defer(this.#runNext);
   }
 
-  /** For the keys of what is being stored, or on a connection that many clients share. */
+  /**
+   * Whether other clients wait for locked keys, or behind a long command on a shared connection.
+   */
   #areOthersWaiting(): boolean {
     const { stores } = this;
     return stores.holds.isUsed || this.#running.some(({ session }) => session.origin.isShared);
   }
 
-  readonly #goOn = (): void => {
+  readonly #runNext = (): void => {
     this.#isScheduled = false;
     this.#running = this.#running.filter(({ session }) => !session.closed);
     if (this.#running.length === 0) return;
@@ -176,7 +179,7 @@ export class LongCommands {
     const isDone = running.isReplying ? this.#replyMore(running) : this.#step(running);
     running.tookUs += clock.monotonicUs() - startUs;
     const { session } = running;
-    // Before that it has nothing to send: what it keeps for its work would be kept for long.
+    // It only waits once it is replying: earlier it would hold its working memory for long.
     const mustWait = !isDone && running.isReplying && session.isClogged;
     if (isDone || mustWait) this.#running.splice(this.#turn, 1);
     if (isDone) {
@@ -189,7 +192,7 @@ export class LongCommands {
     this.#schedule();
   };
 
-  /** The client goes on: with the same request where that is held back, since all is ready for it now. */
+  /** Unblocks the client. A request that was kept runs again, now that its result is ready. */
   #end({ session, failure }: Running): void {
     if (!session.isHeldBack || failure === undefined) {
       session.resume('steps');
@@ -199,7 +202,7 @@ export class LongCommands {
     }
   }
 
-  /** Returns whether the command is done with. */
+  /** Returns whether the command is finished. */
   #step(running: Running): boolean {
     const { session, command, work } = running;
     try {

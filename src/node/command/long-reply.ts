@@ -1,29 +1,29 @@
 /**
- * A reply that is put together in several turns, and sent in parts once all of it is there.
+ * A reply that is built over several turns, and sent in parts once it is complete.
  *
- * Its memory grows in place, and is given back as it is sent: V8 takes no notice. New arrays for each part would
- * have it collect garbage every twenty megabytes, for tens of milliseconds, though there is next to none. For the
- * same reason the part that is being written is borrowed.
+ * Its buffers are resized in place and freed as they are sent, which V8 does not account for. New
+ * arrays would trigger a GC of tens of milliseconds every 20 MB, with almost no garbage to collect.
+ * For the same reason the part being written uses a borrowed buffer.
  */
 import { OutputBuffer } from '../../runtime/index.ts';
 
-/** What is sent of it in one go: a copy of all at once would take long. */
+/** The most sent at a time: copying the whole reply would block the event loop. */
 const PART_BYTES = 64 * 1024;
-/** What is given back at a time. */
+/** The unit in which memory is freed. */
 const BLOCK_BYTES = 8 * PART_BYTES;
 
 /** Blocks that are kept for the next reply, which saves their page faults. */
 const SPARE_BLOCKS_MAX = 2;
 const spareBlocks: Block[] = [];
 
-/** Some of what was written. Others use its array in no way but these: it would slow theirs down. */
+/** A part of the reply. Its resizable array stays private: it would deoptimize shared code. */
 class Block {
   readonly #buffer = new ArrayBuffer(0, { maxByteLength: BLOCK_BYTES });
   readonly #octets = new Uint8Array(this.#buffer);
   #length = 0;
   #taken = 0;
 
-  /** Adds what there is room for from `start` on; gives where the rest begins. */
+  /** Appends as much as fits from `start` on; returns where the rest begins. */
   add(bytes: Uint8Array, start: number, end: number): number {
     const at = this.#length;
     const until = Math.min(end, start + BLOCK_BYTES - at);
@@ -44,7 +44,7 @@ class Block {
     return end < this.#length;
   }
 
-  /** Its reply must not use it afterwards. */
+  /** Frees the block, which must not be used afterwards. */
   end(): void {
     this.#length = this.#taken = 0;
     if (spareBlocks.length < SPARE_BLOCKS_MAX) spareBlocks.push(this);
@@ -53,13 +53,13 @@ class Block {
 }
 
 export class LongReply {
-  /** What comes next is written here. */
+  /** The buffer to append to. */
   readonly out = OutputBuffer.borrowing(0, 2 * PART_BYTES);
-  /** What comes first, such as the number of elements: to be written at any time. */
+  /** The header, such as the number of elements. It may be written at any time. */
   readonly head = new OutputBuffer(32);
-  /** The error that it is instead. */
+  /** An error that replaces the reply. */
   failure: string | undefined;
-  /** What was written before. */
+  /** The parts already moved out of `out`. */
   readonly #blocks: Block[] = [];
   #bytesBefore = 0;
 
@@ -67,7 +67,7 @@ export class LongReply {
     this.out.reserve(2 * PART_BYTES);
   }
 
-  /** Makes it as new, once nobody can write to it any more. */
+  /** Prepares it for reuse, once it has no writer left. */
   reset(): void {
     this.#empty();
     this.failure = undefined;
@@ -79,7 +79,7 @@ export class LongReply {
     return this.#bytesBefore + this.out.length;
   }
 
-  /** To be called now and then while it is written. */
+  /** Moves a full `out` into blocks. Call it regularly while writing. */
   pack(): void {
     const { out } = this;
     if (out.length < PART_BYTES) return;
@@ -111,7 +111,7 @@ export class LongReply {
     return false;
   }
 
-  /** Nobody wants what is left of it, and it is not used again. */
+  /** Discards the rest and frees the memory. The reply is not reused. */
   end(): void {
     this.#empty();
     this.out.giveBack();

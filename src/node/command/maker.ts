@@ -1,22 +1,24 @@
-/** Collects the elements of a new collection, in pieces that are stored one at a time, and the reply. */
+/**
+ * Collects a command's reply and the elements of its new collection, in separately stored pieces.
+ */
 import { Journal } from '../../engine/index.ts';
 import { OutputBuffer } from '../../runtime/index.ts';
 import { LongReply } from './long-reply.ts';
 
-/** Elements are stored so many bytes at a time, which takes less than a millisecond. */
+/** The size of a piece: storing it takes less than a millisecond. */
 const PIECE_BYTES = 8 * 1024;
-/** What one step collects, as a rule. */
+/** The typical output of one step. */
 const BORROWED_BYTES = 8 * PIECE_BYTES;
 const NO_BYTES = new Uint8Array(0);
 
 export class Maker {
   readonly reply = new LongReply();
   elements = 0;
-  /** Of all pieces so far. */
+  /** The size of all pieces so far. */
   bytes = 0;
-  /** Whether no more is to come. */
+  /** Whether all elements have been added. */
   isWhole = false;
-  /** Has the pieces, one after the other, until all of them are taken. */
+  /** Holds the pieces back to back, until all are taken. */
   readonly journal = new Journal(OutputBuffer.borrowing(0, BORROWED_BYTES));
   /** Where each piece begins, and the last one ends. */
   #bounds = [0];
@@ -27,7 +29,7 @@ export class Maker {
     this.journal.out.reserve(BORROWED_BYTES);
   }
 
-  /** Makes it as new. */
+  /** Prepares it for reuse. */
   reset(): void {
     this.#forgetPieces();
     this.elements = this.bytes = 0;
@@ -53,13 +55,13 @@ export class Maker {
     this.added(1);
   }
 
-  /** So many elements were noted in the journal. */
+  /** Counts elements that were written to the journal. */
   added(elements: number): void {
     this.elements += elements;
     if (this.#uncutBytes() >= PIECE_BYTES) this.cut();
   }
 
-  /** What comes next is stored in another go. */
+  /** Ends the current piece. */
   cut(): void {
     const bytes = this.#uncutBytes();
     if (bytes === 0) return;
@@ -79,7 +81,7 @@ export class Maker {
     this.#forgetPieces();
   }
 
-  /** Gives back its memory. */
+  /** Frees its memory. */
   end(): void {
     this.#forgetPieces();
     this.journal.out.giveBack();

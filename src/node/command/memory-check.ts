@@ -2,9 +2,10 @@
  * Decides whether a write may run when memory is short, by the command's flags, as Redis does.
  *
  * - A `denyoom` command is refused while its domain is full. Other commands may use the headroom.
- *   Unlike Redis, a single write to an existing string, such as `INCR`, works if it needs no more memory.
- * - A transaction or a script is checked once, before its first write. After that all its writes may use the
- *   headroom. It is refused if it would begin with less than half of the headroom left.
+ *   Unlike in Redis, a single write to an existing string, such as `INCR`, works if it needs no
+ *   more memory.
+ * - A transaction or script is checked once, before its first write. All its writes may then use
+ *   the headroom. It is refused if it would begin with less than half of the headroom left.
  */
 import type { Domain, Engine } from '../../engine/index.ts';
 import type { Call } from './call.ts';
@@ -22,7 +23,7 @@ export interface MemoryCheckHost {
 }
 
 export class MemoryCheck {
-  /** `single`: no transaction or script is running. `undecided`: one is, and has not written yet. */
+  /** `single`: no transaction or script is running. `undecided`: one is, and has not written. */
   #state: 'single' | 'undecided' | 'admitted' | 'refused' = 'single';
   /** What the running transaction or script is expected to add. */
   #expectedBytes = 0;
@@ -43,7 +44,7 @@ export class MemoryCheck {
     return this.#state === 'undecided';
   }
 
-  /** Whether a command that changes keys may be executed now; otherwise it replies with an error. */
+  /** Whether a command that changes keys may run now; otherwise it replies with an error. */
   admits(call: Call, command: Command): boolean {
     const { room } = this.#node.engine;
     const isSingle = this.#state === 'single';
@@ -116,7 +117,7 @@ export class MemoryCheck {
     return this.#state === 'admitted';
   }
 
-  /** A command of the transaction has failed. If it was the refused first write, so are all later writes. */
+  /** Call when a queued command fails. If its first write was refused, so are all later writes. */
   partFailed(): void {
     if (this.#wasRefused && this.#state === 'undecided') this.#state = 'refused';
   }
@@ -127,7 +128,7 @@ export class MemoryCheck {
   }
 }
 
-/** A domain that evicts needs room for one command at a time. */
+/** A domain that evicts needs free memory for only one command at a time. */
 function expectedOf(domain: Domain, { growthBytes, growthBytesMax }: Transaction): number {
   return domain.evictsAnyKey ? growthBytesMax : growthBytes;
 }

@@ -1,6 +1,6 @@
 /**
- * The numbered databases that `SELECT` chooses from. Each is a domain of the engine, made when it is
- * first used. A node that stands alone has one row of them; in a cluster each namespace has its own.
+ * The numbered databases of `SELECT`. Each is an engine domain, created on first use. A standalone
+ * node has one set of them; in a cluster each namespace has its own.
  */
 import type { Domain, Engine } from '../../engine/index.ts';
 import type { NamespaceState, Tenants } from '../tenants/tenants.ts';
@@ -10,21 +10,20 @@ import { ERRORS } from './errors.ts';
 
 export const DATABASES_DEFAULT = 16;
 
-/** What they need of the node. */
 export interface DatabasesHost {
   readonly engine: Engine;
   readonly settings: Pick<NodeSettings, 'policy'>;
   readonly options: { readonly databases?: number };
-  /** The database 0. */
+  /** Database 0. */
   defaultDomain: Domain;
-  /** Undefined: the node stands alone. */
+  /** Undefined: the node is standalone. */
   readonly cluster: { readonly tenants: Tenants } | undefined;
 }
 
 export class Databases {
   readonly count: number;
   readonly #node: DatabasesHost;
-  /** The databases of a node that stands alone. */
+  /** The databases of a standalone node. */
   readonly #own: Map<number, Domain>;
 
   constructor(node: DatabasesHost) {
@@ -33,17 +32,17 @@ export class Databases {
     this.#own = new Map([[0, node.defaultDomain]]);
   }
 
-  /** Those of the client's key space that were used, by number. */
+  /** The databases that exist in the client's namespace, by number. */
   of({ namespace }: Pick<Session, 'namespace'>): ReadonlyMap<number, Domain> {
     return namespace?.databases ?? this.#own;
   }
 
-  /** Those of the tenant `default`, or all where the node stands alone. */
+  /** The databases of the tenant `default`, or of a standalone node. */
   get default(): ReadonlyMap<number, Domain> {
     return this.of({ namespace: this.#node.cluster?.tenants.default });
   }
 
-  /** Undefined where the node stands alone. */
+  /** Undefined on a standalone node. */
   namespaceOf(domain: Domain): NamespaceState | undefined {
     return this.#node.cluster?.tenants.namespaceOf(domain);
   }
@@ -62,7 +61,7 @@ export class Databases {
     this.#node.defaultDomain = this.#own.get(0) ?? this.#node.defaultDomain;
   }
 
-  /** The database of this number in the client's key space, or the error that there is none. */
+  /** The client's database with this number, or an error reply. */
   find({ namespace }: Pick<Session, 'namespace'>, number: number): Domain | string {
     if (number < 0 || number >= this.count) return ERRORS.noDatabase;
     const { cluster } = this.#node;

@@ -1,4 +1,4 @@
-/** Numbers as clients write them, by Redis' rules. */
+/** Parses integer arguments by Redis' rules. */
 
 const MINUS = 0x2d;
 const ZERO = 0x30;
@@ -9,12 +9,12 @@ export const INT32_MAX = 2 ** 31 - 1;
 export const INT64_MIN = -(2n ** 63n);
 export const INT64_MAX = 2n ** 63n - 1n;
 
-/** Bytes that any 64-bit integer takes at most in decimal form. */
+/** The maximum length of a 64-bit integer in decimal form. */
 export const INT64_DIGITS_MAX = 20;
 
 /**
- * `bytes[start, end)` as a whole number in canonical decimal form: no plus sign, no leading zero,
- * no space. NaN where it is not one, or is beyond 15 digits: then `parseInt64` decides.
+ * Parses `bytes[start, end)` as a canonical decimal integer: no plus sign, leading zero or space.
+ * NaN if it is invalid or has more than 15 digits; `parseInt64` handles those.
  */
 export function parseSmallInteger(bytes: Uint8Array, start: number, end: number): number {
   let at = start;
@@ -44,8 +44,8 @@ export function parseInt64(bytes: Uint8Array, start: number, end: number): bigin
 }
 
 /**
- * `bytes[start, end)` as a 64-bit integer, rounded to the nearest double beyond 2^53; NaN where it
- * is not one. For offsets, counts and times, where such a size is out of range anyway.
+ * Parses `bytes[start, end)` as a 64-bit integer, rounded to a double beyond 2^53; NaN if it is
+ * invalid. For offsets, counts and times, where such a size is out of range anyway.
  */
 export function parseInteger(bytes: Uint8Array, start: number, end: number): number {
   const small = parseSmallInteger(bytes, start, end);

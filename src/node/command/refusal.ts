@@ -8,7 +8,7 @@ import { isSecretArgument, REDACTED } from './secret-arguments.ts';
 const NAME_SHOWN_MAX = 128;
 
 /**
- * @param container what the table has for the first argument
+ * @param container the table's entry for the first argument
  * @returns undefined after an error reply: the command is unknown, or its arity is wrong
  */
 export function resolve(call: Call, container: Command | undefined): Command | undefined {
@@ -30,7 +30,7 @@ export function subcommandOf(call: Arguments, container: Command): Command | und
   return call.count < 2 ? container : container.subcommands.get(call.word(1));
 }
 
-/** Many libraries show their user no more than what `EXEC` replies. */
+/** The name is kept for the error of `EXEC`, which is all that many client libraries show. */
 function refuseUnknown(call: Call): void {
   const name = shownText(call.text(0));
   const { transaction } = call.session;

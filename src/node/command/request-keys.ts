@@ -81,7 +81,10 @@ export class RequestKeys {
   constructor(spec: KeySpec) {
     const runs = runsOf(spec);
     const [first, second] = [runs.at(0), runs.at(1)];
-    invariant(runs.length <= 2 && (second?.step ?? 1) === 1, 'a command has two runs of keys');
+    invariant(
+      runs.length <= 2 && (second?.step ?? 1) === 1,
+      'a command declares unsupported runs of keys',
+    );
     this.#runs = runs;
     this.#destinationOf = spec.destinationOf;
     this.step = first?.step ?? 1;

@@ -41,7 +41,7 @@ export class Arguments {
     });
   }
 
-  /** The request, to be executed later. */
+  /** Copies the request, to be executed later. */
   keep(): RequestArguments {
     const { bytes, starts, ends, count } = this;
     const first = starts[0];
@@ -57,12 +57,12 @@ export class Arguments {
     return this.ends[index] - this.starts[index];
   }
 
-  /** The argument as text, each byte a character; what is not ASCII stays recognizable. */
+  /** The argument as Latin-1 text, which preserves every byte. */
   text(index: number): string {
     return latin1(this.bytes, this.starts[index], this.ends[index]);
   }
 
-  /** The argument as errors quote it: Redis does so up to a NUL. */
+  /** The argument as errors quote it: up to a NUL, as in Redis. */
   quoted(index: number): string {
     return untilNul(this.text(index));
   }
@@ -84,7 +84,7 @@ export class Arguments {
     return Buffer.from(this.bytes.slice(this.starts[index], this.ends[index]));
   }
 
-  /** Whether the argument is this word, given in lower case, in whatever case. */
+  /** Compares the argument with a lower-case word, ignoring case. */
   is(index: number, lowerCase: string): boolean {
     const start = this.starts[index];
     if (this.ends[index] - start !== lowerCase.length) return false;
@@ -97,7 +97,7 @@ export class Arguments {
   }
 }
 
-/** A request of these arguments, each character of which is one byte. */
+/** Builds a request from Latin-1 strings. */
 export function requestOf(words: readonly string[]): RequestArguments {
   const [starts, ends] = [new Int32Array(words.length), new Int32Array(words.length)];
   for (const [index, { length }] of words.entries()) {
@@ -108,7 +108,7 @@ export function requestOf(words: readonly string[]): RequestArguments {
   return { argumentBytes, starts, ends, argumentCount: words.length };
 }
 
-/** Bytes as text, each byte one character. */
+/** Decodes bytes as Latin-1. */
 export function latin1(bytes: Uint8Array, start: number, end: number): string {
   if (end - start <= TEXT_LOOP_MAX) {
     let text = '';

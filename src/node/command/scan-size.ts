@@ -1,4 +1,4 @@
-/** How many keys or elements a request would go over, for `max-scan`. Each command declares it. */
+/** How many keys or elements a request would scan, for `max-scan`. Each command declares it. */
 import type { Collection, Domain, Engine } from '../../engine/index.ts';
 import { OutputBuffer } from '../../runtime/index.ts';
 import { parseInteger } from './numbers.ts';
@@ -79,7 +79,7 @@ function countOption(call: Measured, at: number): number {
   return count > 0 ? count : 0;
 }
 
-/** How many elements the key in this argument has; 0: it is no collection. */
+/** The number of elements of the key in this argument; 0 if it is not a collection. */
 function sizeOf(call: Measured, index: number): number {
   const { engine } = call;
   const ref = call.find(index);
@@ -89,7 +89,7 @@ function sizeOf(call: Measured, index: number): number {
   return collection.count;
 }
 
-/** Opens the collection in this argument without counting a hit or a use; false: there is none. */
+/** Opens the collection in this argument without counting a hit or a use; false if missing. */
 export function openToMeasure(call: Measured, index: number, collection: Collection): boolean {
   const ref = call.find(index);
   if (ref === 0 || !call.engine.collections.isOfType(ref, collection.type)) return false;

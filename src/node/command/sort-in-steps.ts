@@ -1,18 +1,18 @@
-/** Stable sorting of many things, with pauses in which others may be served: a merge sort. */
+/** A stable merge sort that yields regularly, so that other clients can be served. */
 
 type Compare = (one: number, other: number) => number;
 
-/** Sorted by insertion, before they are merged. */
+/** The length of the runs that are insertion-sorted before merging. */
 const RUN = 16;
-/** Comparisons between two pauses, about. */
+/** The approximate number of comparisons between yields. */
 const COMPARED_TOGETHER = 256;
-/** A run takes this many, on average. */
+/** The average number of comparisons to sort a run. */
 const COMPARED_A_RUN = 64;
 
 /**
- * Gives the places from 0 to `count`, less one, in the order that `compare` says of two of them.
+ * Returns the indexes from 0 to `count - 1`, sorted by `compare`.
  *
- * @param wanted only this many of the first are returned, and no merge goes further
+ * @param wanted only the first this many are merged and returned
  */
 export function* placesInOrder(
   count: number,
@@ -47,7 +47,7 @@ export function* placesInOrder(
   return places.subarray(0, wanted);
 }
 
-/** Fills `places[start, end)` with those numbers, in order. */
+/** Fills `places[start, end)` with the indexes of that range, sorted. */
 function sortRun(places: Int32Array, start: number, end: number, compare: Compare): void {
   for (let place = start; place < end; place++) {
     let at = place;

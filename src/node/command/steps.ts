@@ -1,9 +1,10 @@
 /**
- * Requests that are executed as one step: those of a transaction, and the calls of a script. No other client
- * is served in between, and their changes are replicated together.
+ * Atomic execution of a transaction's commands or a script's calls. No other client is served in
+ * between, and their changes are replicated together.
  *
- * A step that has written runs to its end. Memory (`memory-check.ts`) and time (`time-budget.ts`) refuse it
- * before that; later only a hard limit or a guardrail stops it, which is reported (`interruptions.ts`).
+ * Once it has written, it runs to its end. Memory (`memory-check.ts`) and time (`time-budget.ts`)
+ * can refuse it before that; later only a hard limit or a guardrail stops it, which is reported
+ * (`interruptions.ts`).
  */
 import { DEFAULT_TENANT, type InterruptionCause } from '../../cluster/index.ts';
 import { writeArrayHeader } from '../../resp/index.ts';
@@ -17,7 +18,6 @@ import { MemoryCheck, type MemoryCheckHost } from './memory-check.ts';
 import { TimeBudget, type TimeBudgetHost } from './time-budget.ts';
 import { Transaction, type QueuedRequest } from './transaction.ts';
 
-/** What steps need of the node. */
 export type StepsHost = MemoryCheckHost &
   TimeBudgetHost & {
     readonly runtime: Pick<Runtime, 'log'>;
@@ -30,7 +30,7 @@ export type StepsHost = MemoryCheckHost &
           endStep(writer: Session): void;
         }
       | undefined;
-    /** Carries out a request that was kept. */
+    /** Executes a queued request. */
     perform(call: Call, request: QueuedRequest): void;
   };
 
@@ -42,16 +42,16 @@ const SPARE_BYTES_MAX = 16 * 1024;
 
 export class Steps {
   readonly #node: StepsHost;
-  /** Whether a command under way is a part of one: it cannot wait, nor take several turns. */
+  /** Whether a transaction or script is running. Its commands can neither block nor yield. */
   isUnderWay = false;
   readonly memory: MemoryCheck;
   readonly budget: TimeBudget;
   readonly interruptions = new Interruptions();
-  /** The error of a limit that a command of this step has exceeded, such as the reply limit. */
+  /** The error of a limit that one of its commands has exceeded, such as the reply limit. */
   exceeded: string | undefined;
   #headroomFailures = 0;
   #isInterrupted = false;
-  /** Whether a guardrail has kept this step from making all its changes. */
+  /** Whether a guardrail has prevented some of its changes. */
   #isCutShort = false;
   readonly #spare: Transaction[] = [];
 
@@ -68,7 +68,7 @@ export class Steps {
     this.#isInterrupted = false;
   }
 
-  /** What is carried out until `end` is one step. */
+  /** Makes everything that runs until `end` atomic. */
   begin(): void {
     this.isUnderWay = true;
     this.#isCutShort = false;
@@ -83,7 +83,7 @@ export class Steps {
     this.#node.cluster?.endStep(call.session);
   }
 
-  /** Executes a command of the step, and returns whether a guardrail refused it. */
+  /** Executes one of its commands, and returns whether a guardrail refused it. */
   perform(call: Call, request: QueuedRequest): boolean {
     const start = call.out.length;
     this.#node.perform(call, request);
@@ -92,17 +92,17 @@ export class Steps {
     return true;
   }
 
-  /** A guardrail has refused a write of the step, or made a script fail. */
+  /** Records that a guardrail has refused a write, or made a script fail. */
   cutShort(): void {
     this.#isCutShort = true;
   }
 
-  /** Whether a write of this step has failed because the headroom is used up. */
+  /** Whether one of its writes has failed because the headroom is used up. */
   get isOutOfMemory(): boolean {
     return this.#node.engine.room.headroomFailures !== this.#headroomFailures;
   }
 
-  /** A limit has stopped the transaction or script. That is reported, once, if it has written. */
+  /** Records that a limit stopped the transaction or script; reported once, if it has written. */
   stopped({ session }: Call, cause: InterruptionCause): void {
     if (this.#isInterrupted || !this.budget.hasWritten) return;
     this.#isInterrupted = true;
@@ -111,8 +111,8 @@ export class Steps {
   }
 
   /**
-   * Executes a transaction and replies. If the replies exceed what a client may leave unread after it has
-   * written, it still runs to its end, and the client is disconnected.
+   * Executes a transaction and replies. If its replies exceed the client's output limit after it
+   * has written, it still runs to its end, and the client is disconnected.
    */
   carryOut(call: Call, transaction: Transaction): void {
     if (!this.memory.admitsTransaction(call, transaction)) {
@@ -133,7 +133,7 @@ export class Steps {
     } finally {
       this.end(call);
     }
-    // It is looked at once more: for the slow log.
+    // Restore the `EXEC` request for the slow log.
     call.command = command;
     call.bytes = bytes;
     call.starts = starts;
@@ -190,14 +190,14 @@ export class Steps {
     return limit && `ERR the transaction took longer than ${limit} and was stopped`;
   }
 
-  /** One that is empty. */
+  /** Returns an empty transaction. */
   newTransaction(): Transaction {
     return (
       this.#spare.pop() ?? new Transaction(this.#node.cluster !== undefined, this.memory.growthOf)
     );
   }
 
-  /** Nobody uses it any more. */
+  /** Keeps a finished transaction for reuse. */
   recycle(transaction: Transaction): void {
     if (this.#spare.length === SPARE_MAX || transaction.bytes > SPARE_BYTES_MAX) return;
     transaction.clear();

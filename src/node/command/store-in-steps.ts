@@ -1,11 +1,10 @@
 /**
- * Collections that a command puts together and stores whole, in steps between which others are served.
+ * Builds and stores a command's result collection incrementally, while other clients are served.
  *
- * What takes no longer than a turn is stored at once. Else the client's request is held back, and so is who would
- * change its keys. Meanwhile the elements are put into a collection at a key of its own, where nobody can see it,
- * and followers are sent them piece by piece. Then the request is carried out once more: it gives that
- * collection the right key, here and at the followers, which takes no time. Where a key has changed all the same,
- * as by its deadline, all of it begins anew.
+ * A result that takes one turn is stored at once. Otherwise the client blocks, and so do writers of
+ * the command's keys. The elements are added to a collection at a hidden key, and replicated piece
+ * by piece. Then the request runs again and renames that collection, here and on followers, in
+ * constant time. If a key has changed anyway, for example by expiring, the command restarts.
  */
 import {
   EDIT,
@@ -29,10 +28,10 @@ import { WorkInSteps, type Work } from './work-in-steps.ts';
 
 /** The most that is stored in the command's own turn. */
 const AT_ONCE_BYTES = 32 * 1024;
-/** For a collection's record, and for parts that are halved. */
-const ROOM_BYTES = 4096;
+/** For a collection's record, and for parts that are split. */
+const OVERHEAD_BYTES = 4096;
 const SHARE_OF_PARTS = 3;
-/** What is due is seen by nobody. */
+/** An expiry time in the past, which hides the collection. */
 const LONG_AGO = 1;
 const OPEN = 0x7b;
 const CLOSE = 0x7d;
@@ -43,30 +42,30 @@ export interface Plan {
   /** The argument with the key. */
   readonly key: number;
   readonly type: CollectionType;
-  /** What the work reads, opened. */
+  /** The collections that the work reads, already opened. */
   readonly reads: readonly Collection[];
-  /** What is told of the key; undefined: the command's name says it. */
+  /** The keyspace event; undefined: the command's default. */
   readonly event?: string;
   readonly deadlineMs?: number;
-  /** Whether the work is done in one turn, since it reads more than `reads`. */
+  /** Whether the work must finish in one turn, because it reads more than `reads`. */
   readonly isAtOnce?: boolean;
-  /** Whether it is what is left of the collection that is there. */
+  /** Whether the result is the remainder of the collection at the key. */
   readonly isChange?: boolean;
   make(maker: Maker): Work;
 }
 
-/** A collection under way to its key. */
+/** A result collection being built. */
 interface Making {
   readonly domain: Domain;
-  /** Where it is until then. */
+  /** Its hidden key. */
   readonly key: Uint8Array;
   readonly slot: number;
   readonly watcher: Watcher;
   readonly maker: Maker;
   isBegun: boolean;
-  /** Whether all elements are there. */
+  /** Whether all elements are stored. */
   isWhole: boolean;
-  /** Whether the request is to be carried out once more. */
+  /** Whether the work has ended, so that the request runs again. */
   isOver: boolean;
 }
 
@@ -75,7 +74,7 @@ export class StoresInSteps {
   readonly holds: KeyHolds;
   readonly #makings = new Map<Session, Making>();
   readonly #scratch = new OutputBuffer(16 * 1024);
-  /** That of the last command which was done in its own turn. */
+  /** Reused from the last command that finished in one turn. */
   #spareMaker: Maker | undefined;
   #count = 0;
 
@@ -85,9 +84,9 @@ export class StoresInSteps {
   }
 
   /**
-   * Stores what the plan makes, whatever is at the key; nothing is left there where that is nothing. Replies.
+   * Replaces the key's value with the plan's result, or deletes it if that is empty, and replies.
    *
-   * @param storeAtOnce stores what takes no time; false after an error reply
+   * @param storeAtOnce stores a small result; returns false after an error reply
    */
   store(call: Call, plan: Plan, storeAtOnce: (maker: Maker) => boolean): void {
     const { session } = call;
@@ -124,7 +123,7 @@ export class StoresInSteps {
     return this.#makings.has(session);
   }
 
-  /** The client's command is over, or the client gone. */
+  /** Cleans up when the client's command ends or it disconnects. */
   forget(session: Session): void {
     const making = this.#makings.get(session);
     this.holds.end(session);
@@ -135,7 +134,7 @@ export class StoresInSteps {
     making.maker.end();
   }
 
-  /** Ends where all is made, or it is to be given up, or to begin anew. */
+  /** Ends when the result is complete, has failed, or must be restarted. */
   *#make(session: Session, plan: Plan, maker: Maker, work: WorkInSteps, reply: LongReply): Work {
     yield* this.#makeAll(session, plan, maker, work, reply);
     if (work.isLong) reply.end();
@@ -159,7 +158,7 @@ export class StoresInSteps {
     maker.isWhole = true;
     reply.failure = maker.reply.failure;
     if (reply.failure !== undefined) return;
-    // What is little is stored by the command, in this turn.
+    // A small result is stored by the command itself, in this turn.
     if (!work.isLong && maker.bytes > AT_ONCE_BYTES) {
       work.giveWay();
       yield;
@@ -167,7 +166,7 @@ export class StoresInSteps {
     if (work.isLong) yield* this.#storePieces(session, plan, work, reply);
   }
 
-  /** Stores all elements that there are so far; false where it is to be given up, or to begin anew. */
+  /** Stores the pieces collected so far; false if the command must fail or restart. */
   *#storePieces(
     session: Session,
     { type }: Plan,
@@ -182,7 +181,7 @@ export class StoresInSteps {
       if (duty === DUTY.primary) {
         const outcome = work.aside(() => this.#storePiece(making, type));
         this.#scratch.clear();
-        if (outcome === 'no room') reply.failure = ERRORS.noRoom;
+        if (outcome === 'oom') reply.failure = ERRORS.noRoom;
         if (outcome !== 'stored') return false;
       } else {
         work.giveWay();
@@ -192,7 +191,7 @@ export class StoresInSteps {
     return true;
   }
 
-  /** While it is not known who serves the slot, nothing changes there. Where that may last, it is nobody's. */
+  /** Without a lease the slot counts as frozen, or as not served if no lease is expected soon. */
   #dutyOf(slot: number): number {
     const { cluster } = this.#node;
     if (cluster === undefined) return DUTY.primary;
@@ -202,10 +201,10 @@ export class StoresInSteps {
   }
 
   /**
-   * Adds elements to the collection that nobody sees, as a follower does. It may be gone: a node that has just
-   * become the primary takes it for what another has left.
+   * Adds elements to the hidden collection, as a follower would. It may be gone: a newly promoted
+   * node removes hidden collections as leftovers of the previous primary.
    */
-  #storePiece(making: Making, type: CollectionType): 'stored' | 'no room' | 'gone' {
+  #storePiece(making: Making, type: CollectionType): 'stored' | 'oom' | 'gone' {
     const { engine, cluster } = this.#node;
     const { collections } = engine;
     const { domain, key, slot } = making;
@@ -217,18 +216,18 @@ export class StoresInSteps {
     making.maker.takePiece(keyAndEdits);
     const { bytes, length: end } = keyAndEdits;
     engine.room.mayUseHeadroom = false;
-    const partsBytes = (end - length) * SHARE_OF_PARTS + ROOM_BYTES;
+    const partsBytes = (end - length) * SHARE_OF_PARTS + OVERHEAD_BYTES;
     const hasRoom =
-      engine.reserveParts(domain, partsBytes) && engine.reserve(domain, length, ROOM_BYTES);
+      engine.reserveParts(domain, partsBytes) && engine.reserve(domain, length, OVERHEAD_BYTES);
     const found = engine.findCopy(domain, key, 0, length);
-    if (!hasRoom) return 'no room';
+    if (!hasRoom) return 'oom';
     if (found === 0 && making.isBegun) return 'gone';
     making.isBegun = true;
     engine.isApplying = true;
     const ref = collections.apply(domain, bytes, 0, length, length, end, found);
     if (ref !== 0) engine.setDeadline(domain, ref, LONG_AGO);
     engine.isApplying = false;
-    if (ref === 0) return 'no room';
+    if (ref === 0) return 'oom';
     if (cluster === undefined) return 'stored';
     const { out } = collections.store.journal;
     out.length = 0;
@@ -238,7 +237,7 @@ export class StoresInSteps {
     return 'stored';
   }
 
-  /** Gives what was made its key, and replies; false after an error reply, or where it is gone. */
+  /** Renames the result to its key, and replies; false after an error reply, or if it is gone. */
   #finish(call: Call, plan: Plan, making: Making): boolean {
     const { engine, domain, bytes, starts } = call;
     const { arena, collections } = engine;
@@ -250,7 +249,7 @@ export class StoresInSteps {
       return true;
     }
     if (!call.fitsLimits(index, 0)) return false;
-    const hasRoom = engine.reserve(domain, call.length(index), ROOM_BYTES);
+    const hasRoom = engine.reserve(domain, call.length(index), OVERHEAD_BYTES);
     const made = engine.findCopy(domain, key, 0, key.length);
     if (!hasRoom) call.fail(ERRORS.noRoom);
     if (!hasRoom || made === 0) return false;
@@ -264,8 +263,8 @@ export class StoresInSteps {
   }
 
   /**
-   * While the shard is held back for a move its stream has to stay where it is: then whoever serves it next
-   * removes what is left, whose time was up long ago.
+   * A shard that is frozen for a move must not advance its stream. Its next primary then removes
+   * the hidden collection, which counts as expired.
    */
   #remove({ domain, key, slot }: Making): void {
     const { engine, cluster } = this.#node;
@@ -276,7 +275,7 @@ export class StoresInSteps {
     cluster?.replication.changed(domain, key, 0, key.length, slot, 0);
   }
 
-  /** The command goes on in later turns. */
+  /** Blocks the client and locks the keys, so that the command can continue in later turns. */
   #begin(call: Call, maker: Maker, key: Uint8Array): void {
     const { session, domain, command, slot } = call;
     const { watches } = this.#node;
@@ -324,7 +323,7 @@ export class StoresInSteps {
   }
 }
 
-/** Where nothing was made, nothing is left at the key. */
+/** Deletes the destination of a command whose result is empty. */
 export function removeOld(call: Call, { key, event, isChange = false }: Plan): void {
   const old = call.find(key);
   if (old === 0) return;

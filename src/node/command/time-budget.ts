@@ -1,12 +1,12 @@
 /**
- * The CPU time of one transaction, its scripts included, or of one script. Time in which the process had no
- * CPU does not count.
+ * The CPU time of one transaction, including its scripts, or of one script. Time in which the
+ * process had no CPU does not count.
  *
- * Before its first write it may take `script-timeout`: stopping it then changes nothing. After that only
- * `script-hard-timeout` stops it.
+ * Before its first write it may take `script-timeout`: stopping it then changes nothing. After that
+ * only `script-hard-timeout` stops it.
  *
- * Reading the CPU time costs more than running a small script. So it is read at most once a millisecond,
- * and during a run only when the clock says that the limit may have been reached.
+ * Reading the CPU time costs more than running a small script. So it is read at most once a
+ * millisecond, and during a run only when the clock says that the limit may have been reached.
  */
 import type { Runtime } from '../../runtime/index.ts';
 import type { NodeSettings } from '../settings.ts';
@@ -51,7 +51,7 @@ export class TimeBudget {
     return this.#hasOtherEffects || this.#node.changes !== this.#changesAtStart;
   }
 
-  /** Something that counts as a write was done without changing a key, such as `PUBLISH`. */
+  /** Records an effect that counts as a write but changes no key, such as `PUBLISH`. */
   noteEffect(): void {
     this.#hasOtherEffects = true;
   }

@@ -1,4 +1,4 @@
-/** Requests that a client has put between `MULTI` and `EXEC`, to be carried out as one. */
+/** The requests that a client has queued between `MULTI` and `EXEC`. */
 import { REPLIES, writeEncoded } from '../../resp/index.ts';
 import { copyBytes, invariant, OutputBuffer } from '../../runtime/index.ts';
 import type { Call } from './call.ts';
@@ -6,7 +6,7 @@ import type { Command } from './command.ts';
 import { ERRORS } from './errors.ts';
 import type { RequestArguments } from './request.ts';
 
-/** A request that waits for its turn in a step. */
+/** A request within a transaction or script. */
 export interface QueuedRequest extends RequestArguments {
   readonly command: Command;
   /** The slot of its keys, in a cluster. */
@@ -21,39 +21,39 @@ type GrowthOf = (call: Call, command: Command) => number;
 interface Queued {
   readonly command: Command;
   readonly slot: number;
-  /** Its arguments are those from here on. */
+  /** The index of its first argument among those of the transaction. */
   readonly first: number;
   readonly count: number;
 }
 
-/** Memory that each request and each argument takes beside its bytes. */
+/** The memory overhead of a request, and of an argument. */
 const REQUEST_BYTES = 100;
 const ARGUMENT_BYTES = 8;
 const ARGUMENTS_INITIAL = 32;
 const BUFFER_BYTES = 512;
 export const NO_SLOT = -1;
 
-/** All its requests lie in one buffer; `seek` makes it the one that is asked for. */
+/** All requests share one buffer. `seek` selects the one that the `QueuedRequest` fields show. */
 export class Transaction implements QueuedRequest {
-  /** A request was refused: `EXEC` is, too. */
+  /** Whether a request was refused, so that `EXEC` fails. */
   isBroken = false;
-  /** The error of a quota that broke it. Its commands are then refused without using the quota. */
+  /** The quota error that broke it. Later commands are refused without using the quota. */
   quotaRefusal: string | undefined;
   hasWritesLeft = false;
-  /** The first that was refused because there is no such command. */
+  /** The name of its first unknown command. */
   unknownCommand: string | undefined;
   /** The slot of all keys so far. */
   commonSlot = NO_SLOT;
   isAcrossSlots = false;
   /** Whether a quota has admitted one of its commands. */
   hasOperations = false;
-  /** One of its commands that has keys, which writes if any does. */
+  /** A representative command for routing: a write if there is one, else one with keys. */
   typical: Command | undefined;
   /** Whether any of its commands writes or publishes. */
   isHeard = false;
-  /** Whether all its commands say so of themselves; see `CommandSpec`. */
+  /** Whether all its commands are stateless; see `CommandSpec`. */
   leavesNothing = true;
-  /** The same, with commands that may wait: they do not within a transaction. */
+  /** The same, but also allowing blocking commands, which do not block in a transaction. */
   isOnKeys = true;
   /** Whether any of its commands is refused when memory is full. */
   deniesOom = false;
@@ -77,7 +77,7 @@ export class Transaction implements QueuedRequest {
     this.#growthOf = growthOf;
   }
 
-  /** About how much memory it takes. */
+  /** Its approximate memory use. */
   get bytes(): number {
     const own = this.#requests.length * REQUEST_BYTES + this.#arguments * ARGUMENT_BYTES;
     return own + this.#out.bytes.length;
@@ -104,11 +104,11 @@ export class Transaction implements QueuedRequest {
   }
 
   #current(): Queued {
-    invariant(this.#at !== undefined, 'a request is looked for before it is looked at');
+    invariant(this.#at !== undefined, 'a queued request is read before seek');
     return this.#at;
   }
 
-  /** @param command undefined: the request was refused, or is held back */
+  /** @param command undefined if the request was refused or is blocked */
   add(call: Call, command: Command | undefined): void {
     const refusal = command && this.#refusalOf(command);
     if (refusal !== undefined) call.fail(refusal);
@@ -117,7 +117,7 @@ export class Transaction implements QueuedRequest {
   }
 
   #refusalOf(command: Command): string | undefined {
-    // In a cluster a flush removes key by key, which takes too long to be one step.
+    // In a cluster a flush removes key by key, which takes too long to be atomic.
     const isTooLong = this.#isInCluster && command.isOnAllKeys && command.isWrite;
     return isTooLong ? ERRORS.notInTransaction : command.notInTransaction;
   }
@@ -165,7 +165,7 @@ export class Transaction implements QueuedRequest {
     }
   }
 
-  /** What it gives from now on is its request of this number. */
+  /** Selects the request at this index. */
   seek(index: number): void {
     const request = this.#requests[index];
     const { first, count } = request;
@@ -182,7 +182,7 @@ export class Transaction implements QueuedRequest {
     }
   }
 
-  /** Forgets everything but its memory. */
+  /** Resets it, but keeps its buffers. */
   clear(): void {
     this.isBroken = this.isAcrossSlots = this.isHeard = this.deniesOom = false;
     this.hasOperations = false;
@@ -198,8 +198,8 @@ export class Transaction implements QueuedRequest {
 }
 
 /**
- * The slot of the command's first key. A script says how many keys it has. Where all keys are in one slot,
- * it may use any of them, and what is on all keys is on that slot.
+ * The slot of the command's first key. In a one-shard namespace, scripts without declared keys and
+ * commands on all keys have the namespace's slot.
  */
 function slotOf(call: Call, command: Command): number {
   const { first } = command.keysOf(call);

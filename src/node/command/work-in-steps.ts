@@ -1,9 +1,9 @@
 /**
- * What a command does with large collections, in steps between which others are served. It sees them as they
- * were when it began, whatever becomes of them meanwhile.
+ * Runs a command on large collections incrementally, while other clients are served. The command
+ * sees a snapshot of the collections from when it began.
  *
- * The command is a generator: where it yields, others may have a turn. It is begun within the command's own
- * turn, and mostly done in it; only then does it cost anything that collections are to be kept as they are.
+ * The command is a generator, and other clients may run where it yields. It starts in the request's
+ * own turn and usually finishes there; the snapshot is taken only if it does not.
  */
 import type { Collection, Snapshot } from '../../engine/index.ts';
 import type { OutputBuffer } from '../../runtime/index.ts';
@@ -16,19 +16,19 @@ import { LongReply } from './long-reply.ts';
 export type Work = Generator<undefined, void>;
 
 const STEP_US = 500;
-/** Where no time goes by, as in the simulator. */
+/** The limit if the clock stands still, as in the simulator. */
 const PIECES_A_STEP = 64;
 /** In a cluster, for work that cannot pause: well below a lease. */
 const AT_ONCE_MS_MAX = 250;
 
-/** The reply of the last work that was done in its own turn: a new one costs more than a small command. */
+/** Reused from the last work that took one turn: allocating costs more than a small command. */
 let spareReply: LongReply | undefined;
 
 export class WorkInSteps implements LongCommand {
   failure: string | undefined;
   /**
-   * While set, other clients get no turn, because the work reads more than its collections. It must not have
-   * written anything: it is refused if it takes too long.
+   * While set, other clients get no turn, because the work reads more than its collections. It must
+   * not have written anything: it is refused if it takes too long.
    */
   isAtOnce = false;
   readonly #node: NodeParts;
@@ -37,13 +37,14 @@ export class WorkInSteps implements LongCommand {
   readonly #work: Work;
   #snapshot: Snapshot | undefined;
   #hasEnough = false;
-  /** Whether it goes on in later turns. */
+  /** Whether it continues in later turns. */
   isLong = false;
 
   /**
-   * @param collections what the work reads, opened; they are its own from now on
-   * @param work writes the reply; it must not use the call after it has yielded. Where small inputs come here
-   *   too, call a top-level generator: V8 takes microseconds to set up each new generator function.
+   * @param collections the opened collections that the work reads; it takes ownership of them
+   * @param work writes the reply, and must not use the call after yielding. If it also gets small
+   *   inputs, call a top-level generator: V8 takes microseconds to set up each new generator
+   *   function.
    */
   constructor(
     node: NodeParts,
@@ -64,10 +65,10 @@ export class WorkInSteps implements LongCommand {
     if (this.#snapshot !== undefined) snapshots.enter(this.#snapshot);
     let isDone = true;
     try {
-      isDone = this.#goOn();
+      isDone = this.#runStep();
     } finally {
       snapshots.leave();
-      if (isDone) this.#letGo();
+      if (isDone) this.#releaseSnapshot();
     }
     if (this.failure !== undefined) this.end();
     if (!isDone && !steps.isUnderWay && this.#snapshot === undefined) {
@@ -78,12 +79,14 @@ export class WorkInSteps implements LongCommand {
     return isDone;
   }
 
-  /** Where the work yields next others have their turn. */
+  /** Ends the current step at the next yield. */
   giveWay(): void {
     this.#hasEnough = !this.#node.steps.isUnderWay && !this.isAtOnce;
   }
 
-  /** Changes something within the work: what it reads is to be found anew afterwards. */
+  /**
+   * Makes a change outside the snapshot. The work must look up its collections again afterwards.
+   */
   aside<Result>(change: () => Result): Result {
     const { snapshots } = this.#node.engine.collections.store;
     snapshots.leave();
@@ -107,19 +110,18 @@ export class WorkInSteps implements LongCommand {
 
   end(): void {
     this.#reply.end();
-    this.#letGo();
+    this.#releaseSnapshot();
   }
 
-  /** What it has read may change from now on, and go. */
-  #letGo(): void {
+  #releaseSnapshot(): void {
     const snapshot = this.#snapshot;
     this.#snapshot = undefined;
     if (snapshot !== undefined) this.#node.engine.collections.store.snapshots.end(snapshot);
   }
 
-  /** Works for a step; returns whether nothing is left to do. */
-  #goOn(): boolean {
-    // What is little is done with the first piece: the clock takes as long.
+  /** Runs one step; returns whether the work is finished. */
+  #runStep(): boolean {
+    // Small inputs finish in the first piece, which costs no more than reading the clock.
     if (this.#doPiece()) return true;
     const { runtime, steps } = this.#node;
     const startUs = runtime.clock.monotonicUs();
@@ -136,7 +138,7 @@ export class WorkInSteps implements LongCommand {
     return false;
   }
 
-  /** Returns whether it was the last. */
+  /** Returns whether the work is finished. */
   #doPiece(): boolean {
     const isDone = this.#work.next().done === true;
     this.#reply.pack();
@@ -144,7 +146,7 @@ export class WorkInSteps implements LongCommand {
     return isDone || this.failure !== undefined;
   }
 
-  /** @param isWhole whether the reply has come to its end */
+  /** @param isWhole whether the reply is complete */
   #excess(isWhole: boolean): string | undefined {
     const { replyBytesMax } = this.#node.clientMemory;
     const { bytes } = this.#reply;
@@ -163,7 +165,7 @@ export class WorkInSteps implements LongCommand {
   }
 }
 
-/** Does all of it in this turn. */
+/** Runs the work to completion without yielding. */
 export function atOnce<Result>(work: Generator<undefined, Result>): Result {
   for (;;) {
     const next = work.next();

@@ -1,5 +1,5 @@
 /**
- * Ends a command that finds another type at a key than it is for. It is thrown, as nearly every command
- * may come upon it in the midst of its work: whoever carries commands out makes it the reply.
+ * Aborts a command that finds a key of the wrong type. It is thrown because nearly any command can
+ * meet it midway; the executor turns it into the `WRONGTYPE` reply.
  */
 export class WrongTypeError extends Error {}
