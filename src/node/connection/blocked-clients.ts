@@ -1,9 +1,9 @@
 /**
- * The one state of a client that waits, and the one queue of such clients.
+ * The state of a blocked client, and the queues of such clients.
  *
- * A blocked client's further requests stay unread. A block ends in one of four ways, exactly once: the
- * client is resumed, it is answered, another block replaces it, or the connection closes. `onEnd` is
- * called in all four, so no part of the node has to notice by itself that a client has left.
+ * A blocked client's further requests stay unread. A block ends exactly once, in one of four ways:
+ * the client is resumed, it is answered, another block replaces it, or the connection closes.
+ * `onEnd` is called in all four, so no other component has to detect disconnects.
  */
 import type { Runtime, Timer } from '../../runtime/index.ts';
 import type { RequestArguments } from '../command/request.ts';
@@ -48,7 +48,7 @@ export type BlockReason =
 
 export interface Block {
   readonly reason: BlockReason;
-  /** Executed again when the client is resumed. Absent: the reply is written by whoever blocked it. */
+  /** Executed again when the client is resumed. Absent: the caller of `block` writes the reply. */
   readonly request?: RequestArguments;
   /** Default: no timeout. */
   readonly timeoutMs?: number;
@@ -61,13 +61,13 @@ export interface Block {
 
 /** What a request that is executed again keeps from its earlier attempts. */
 export interface Retry {
-  /** Whether it came by itself, not in a pipeline. */
+  /** Whether it arrived alone, not in a pipeline. */
   readonly isAlone: boolean;
   /** Whether it has passed admission once. */
   isAdmitted: boolean;
-  /** When the timeout that the command itself names ends, by the monotonic clock. */
+  /** When the command's own timeout ends, by the monotonic clock. */
   commandDeadlineMs: number | undefined;
-  /** The reason for which it has waited as long as it may. */
+  /** The reason of a block that has timed out. */
   overdue: BlockReason | undefined;
 }
 
@@ -94,7 +94,7 @@ export class BlockedClients<Session extends Client> {
     this.#runtime = runtime;
   }
 
-  /** Resumes the clients that are blocked for this reason, longest waiting first. They may block again. */
+  /** Resumes the clients blocked for this reason, oldest first. They may block again. */
   resumeAll(reason: BlockReason, isDue: (session: Session) => boolean = () => true): void {
     for (const session of [...(this.#queues.get(reason) ?? [])]) {
       if (isDue(session)) session.resume(reason);

@@ -1,59 +1,59 @@
 /**
- * Replies that other nodes give to requests of a batch, in their places among the client's own.
+ * Merges the replies to forwarded requests with a batch's local replies, in request order.
  *
- * They may come in any order, and a long one in parts. What is in order is at once in `ready`, and can be
- * sent; what came before its turn waits.
+ * They may arrive in any order, and a long one in parts. Replies that are in order go to `ready` at
+ * once and can be sent; early ones are buffered.
  */
 import { invariant, OutputBuffer } from '../../runtime/index.ts';
 
-/** A reply, or its beginning, that waits for one before it. */
+/** A reply, or its beginning, that waits for an earlier one. */
 interface EarlyReply {
   readonly bytes: OutputBuffer;
   isWhole: boolean;
 }
 
 const EARLY_BYTES = 256;
-/** Replies to a pipeline have room in an array that was used before: a new one costs as much as their way. */
+/** Buffers up to this size are reused: allocating one costs as much as forwarding the replies. */
 export const CARRIED_BYTES_KEPT = 8 * 1024;
 
-/** Replies that one client waits for. */
+/** The forwarded replies that one client waits for. */
 export class CarriedReplies {
-  /** What may be sent to the client. */
+  /** The bytes that can be sent to the client. */
   ready = OutputBuffer.borrowing(EARLY_BYTES, CARRIED_BYTES_KEPT);
-  /** Whether nothing more of the client is carried out before all are there. */
+  /** Whether the client's next requests must wait for all these replies. */
   isLast = false;
-  /** Bytes of the requests. */
+  /** The size of the forwarded requests. */
   requestBytes = 0;
-  /** Bytes that wait for replies before them. */
+  /** The size of the buffered early replies. */
   earlyBytes = 0;
-  /** How many replies of this batch other nodes give. */
+  /** The number of forwarded requests in this batch. */
   count = 0;
-  /** Where each belongs among what the batch has written itself. To set its length would cost 0.2 µs. */
+  /** Each reply's offset in the local output. Never truncated: setting `length` costs 0.2 µs. */
   readonly #places: number[] = [];
   readonly #early = new Map<number, EarlyReply>();
-  /** The place of the next one that may be sent. */
+  /** The number of the next reply in order. */
   #next = 0;
-  /** What was written itself and is in `ready` already. */
+  /** How much of the local output is already in `ready`. */
   #ownBytes = 0;
 
   get areComplete(): boolean {
     return this.#next === this.count;
   }
 
-  /** Another node is to give a reply that belongs at `at`; returns its number. */
+  /** Reserves a place for a reply at offset `at` of the local output; returns its number. */
   expect(at: number): number {
     invariant(
       this.count === 0 || at >= this.#places[this.count - 1],
-      'replies keep the order of requests',
+      'a reply is expected out of order',
     );
     this.#places[this.count] = at;
     return this.count++;
   }
 
   /**
-   * Takes a reply, or a part of it: `bytes[start, end)`.
+   * Adds a reply, or a part of it: `bytes[start, end)`.
    *
-   * @param own what the batch has written itself
+   * @param own the batch's local output
    */
   add(
     number: number,
@@ -64,7 +64,7 @@ export class CarriedReplies {
     isWhole: boolean,
   ): void {
     if (number !== this.#next) {
-      invariant(number > this.#next && number < this.count, 'each request has one reply');
+      invariant(number > this.#next && number < this.count, 'a reply is duplicate or unexpected');
       this.#keep(number, bytes, start, end, isWhole);
       return;
     }
@@ -75,12 +75,12 @@ export class CarriedReplies {
     while (this.#early.size > 0 && this.#takeEarly(own)) this.#next++;
   }
 
-  /** All are there: what the batch has written behind them follows. */
+  /** Appends the rest of the local output, once all replies have arrived. */
   finish(own: OutputBuffer): void {
     if (this.#ownBytes < own.length) this.ready.append(own.bytes, this.#ownBytes, own.length);
   }
 
-  /** Forgets everything but its memory. */
+  /** Resets it, but keeps its buffers. */
   clear(): void {
     this.count = this.#next = this.#ownBytes = this.earlyBytes = this.requestBytes = 0;
     this.isLast = false;
@@ -92,13 +92,13 @@ export class CarriedReplies {
     if (early === undefined) {
       early = { bytes: new OutputBuffer(Math.max(end - start, 1)), isWhole };
       this.#early.set(number, early);
-    } else invariant(!early.isWhole, 'nothing follows the end of a reply');
+    } else invariant(!early.isWhole, 'data follows the end of a reply');
     early.bytes.append(bytes, start, end);
     early.isWhole = isWhole;
     this.earlyBytes += end - start;
   }
 
-  /** Whether the next reply is there as a whole. Its beginning is taken in any case. */
+  /** Moves the buffered part of the next reply to `ready`; returns whether it is complete. */
   #takeEarly(own: OutputBuffer): boolean {
     const early = this.#early.get(this.#next);
     if (early === undefined) return false;
@@ -110,7 +110,7 @@ export class CarriedReplies {
     return early.isWhole;
   }
 
-  /** What the batch has written before the next reply comes first. */
+  /** Appends the local output that precedes the next reply. */
   #begin(own: OutputBuffer): void {
     const at = this.#places[this.#next];
     if (at === this.#ownBytes) return;

@@ -1,11 +1,11 @@
-/** What clients tell of themselves, and have a node keep for as long as they stay. */
+/** Accounts for the memory of a client's name, library name and tracking prefixes. */
 import type { Session } from './session.ts';
 import type { TrackingMode } from '../watching/tracking-mode.ts';
 
-/** Memory that each prefix takes beside its bytes. */
+/** The memory overhead of a prefix. */
 const PREFIX_BYTES = 50;
 
-/** To be called after a change to any of it: it counts as input. */
+/** Call after any of them changes. They count as input. */
 export function countLabels(session: Session, mode: TrackingMode | undefined): void {
   const { name, libraryName, libraryVersion } = session;
   const prefixes = mode?.prefixes ?? [];

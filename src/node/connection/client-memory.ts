@@ -1,12 +1,10 @@
 /**
- * What all clients together make the node keep: commands that have not arrived whole, and replies that
- * are not taken. Past a limit the client goes that holds most of it, until the others have room: so
- * what is taken costs whoever takes it.
+ * Limits the total memory of client buffers: incomplete requests and unread replies. Above a limit,
+ * the clients that use the most are disconnected first.
  */
 import type { NodeSettings } from '../settings.ts';
 import type { Session } from './session.ts';
 
-/** What it needs of the node. */
 export interface ClientMemoryHost {
   readonly settings: Pick<NodeSettings, 'inputBytesMax' | 'outputBytesMax' | 'unreadBytesMax'>;
   readonly sessions: ReadonlyMap<number, Session>;
@@ -19,7 +17,7 @@ export interface ClientMemoryHost {
 export class ClientMemory {
   /** Bytes of unfinished commands. */
   inputBytes = 0;
-  /** Bytes of unread replies, or more: the network says only when all are taken. */
+  /** An upper bound on unread reply bytes: the network only reports when all are drained. */
   unreadBytes = 0;
   readonly #node: ClientMemoryHost;
 
@@ -27,7 +25,7 @@ export class ClientMemory {
     this.#node = node;
   }
 
-  /** A client that had a longer reply to read would be let go. */
+  /** A longer reply would get its client disconnected. */
   get replyBytesMax(): number {
     const { outputBytesMax, unreadBytesMax } = this.#node.settings;
     return Math.min(outputBytesMax, unreadBytesMax);

@@ -1,4 +1,4 @@
-/** Where clients come in: a port in plain text, one for TLS, or both. */
+/** The listeners for clients: a plaintext port, a TLS port, or both. */
 import { isLoopback } from '../../cluster/index.ts';
 import type { Address, Connection, Listener, Runtime, SystemError } from '../../runtime/index.ts';
 import type { NodeOptions, Started } from '../config.ts';
@@ -31,12 +31,12 @@ export class ClientPorts {
         : this;
   }
 
-  /** That of `listen`; the port is the one it was given for 0. */
+  /** The address of `listen`, with the assigned port if 0 was requested. */
   get address(): Address {
     return this.#main?.address ?? this.#options.listen;
   }
 
-  /** Undefined: no client comes by TLS. */
+  /** Undefined if there is no TLS port. */
   get tlsAddress(): Address | undefined {
     return this.#options.isTlsOnly === true ? this.#main?.address : this.#secure?.address;
   }
@@ -96,7 +96,7 @@ export class ClientPorts {
   }
 }
 
-/** Free ports of the same kinds as the shared ones, as far as cluster members use those kinds. */
+/** Ephemeral ports of the same kinds as the shared ones, if cluster members use those kinds. */
 function exclusiveOptionsOf(options: ClientPortOptions): ClientPortOptions {
   const { listen, tlsListen, isTlsOnly = false, cluster } = options;
   const anyPortOn = ({ host }: Address): Address => ({

@@ -1,4 +1,4 @@
-/** Clients come and go: who is let in, why one is let go, and what is forgotten of one that has left. */
+/** The lifecycle of client connections: accepting, rejecting, disconnecting and cleaning up. */
 import { writeError } from '../../resp/index.ts';
 import {
   isRecoverable,
@@ -13,7 +13,6 @@ import type { NodeSettings } from '../settings.ts';
 import { Session, type SessionHost } from './session.ts';
 import { INPUT_FULL_REPLY, MAX_CLIENTS_REPLY, TurnedAway } from './turned-away.ts';
 
-/** What it needs of the node. */
 export interface ClientsHost extends SessionHost {
   readonly runtime: Pick<Runtime, 'log'>;
   readonly settings: SessionHost['settings'] & Pick<NodeSettings, 'clientsMax'>;
@@ -31,9 +30,9 @@ export interface ClientsHost extends SessionHost {
         }
       | undefined
     );
-  /** Puts a new client where it belongs; or says why it is not let in. */
+  /** Sets up a new session, or returns the error with which it is rejected. */
   admit(session: Session): string | undefined;
-  /** A client is gone: whoever keeps something for it lets go. */
+  /** Releases all state of a disconnected client. */
   forget(session: Session): void;
 }
 
@@ -51,7 +50,6 @@ export class Clients {
     this.#node = node;
   }
 
-  /** A client has come. */
   accept(connection: Connection, { isToReplica }: Pick<Session, 'isToReplica'>): void {
     const node = this.#node;
     if (node.sessions.size - this.#lingering.size >= node.settings.clientsMax) {
@@ -79,22 +77,22 @@ export class Clients {
     connection.start(session);
   }
 
-  /** Tells it why, as it was written. */
+  /** Sends the error in `#out`, and closes the connection. */
   #turnAway(connection: Connection): void {
     this.#node.stats.rejectedConnections++;
     this.#turnedAway.add(connection, this.#out);
   }
 
   /**
-   * The node has sent everything and closed its side. The client may reconnect before the socket is
-   * gone, so this connection stops counting against the connection limits now.
+   * Call when the node has sent everything and closed its side. The client may reconnect before the
+   * socket is gone, so this connection stops counting against the connection limits now.
    */
   lingers(session: Session): void {
     this.#lingering.add(session);
     this.#node.cluster?.entrance.releasePlace(session);
   }
 
-  /** A client is gone. */
+  /** Cleans up after a closed connection. */
   left(session: Session, error: SystemError | undefined): void {
     const node = this.#node;
     node.sessions.delete(session.id);
@@ -105,7 +103,7 @@ export class Clients {
     }
   }
 
-  /** Lets a client go that reads too slowly to be kept. */
+  /** Disconnects a client that reads its replies too slowly. */
   endSlow(session: Session): void {
     this.#node.stats.disconnectedSlow++;
     this.#node.runtime.log.write('warn', 'client disconnected: it is not reading its replies', {
@@ -116,7 +114,7 @@ export class Clients {
     session.destroy();
   }
 
-  /** Lets a client go that has the node keep the most of its input, where all of them do too much. */
+  /** Disconnects the client with the most buffered input, when the total exceeds `max-input`. */
   endGreedy(session: Session): void {
     this.#node.stats.disconnectedSlow++;
     this.#node.runtime.log.write('warn', 'client disconnected: input buffers exceed max-input', {
@@ -140,7 +138,7 @@ export class Clients {
     session.destroy();
   }
 
-  /** Lets a client go, and tells it why. */
+  /** Sends an error and disconnects the client. */
   end(session: Session, text: string): void {
     session.push((out) => writeError(out, text));
     session.close();

@@ -1,8 +1,8 @@
 /**
- * Lets clients go that leave a request unfinished, ask for nothing, or take no replies, for too long.
+ * Disconnects clients that time out: with an incomplete request, idle, or not reading replies.
  *
- * A node that has stood still has not read what they sent meanwhile. So a client that is late is looked at once
- * more before it is let go: in between the node reads.
+ * A stalled node has not read what they sent meanwhile. So an idle or incomplete client is only
+ * disconnected if it is still late at the next tick, after the node has read again.
  */
 import { writeError } from '../../resp/index.ts';
 import { OutputBuffer, type Runtime } from '../../runtime/index.ts';
@@ -10,7 +10,6 @@ import type { NodeStats } from '../monitoring/stats.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { Session } from './session.ts';
 
-/** What it needs of the node. */
 export interface IdleClientsHost {
   readonly runtime: Pick<Runtime, 'clock'>;
   readonly nowMs: number;
@@ -22,14 +21,14 @@ export interface IdleClientsHost {
 
 const REQUEST_TIMEOUT = 'ERR the rest of a command did not arrive in time; closing the connection';
 
-/** A wall clock may run a little apart from the time that passes; what is more is a step. */
+/** The wall clock may drift from the monotonic one; a larger change is a clock step. */
 const STEP_MS = 500;
 
 export class IdleClients {
   readonly #node: IdleClientsHost;
   /** How far the wall clock is ahead of the monotonic one. */
   #aheadMs: number;
-  /** Those that were late at the last look. */
+  /** Clients that were late at the previous tick. */
   #late = new Set<Session>();
 
   constructor(node: IdleClientsHost) {
@@ -37,7 +36,7 @@ export class IdleClients {
     this.#aheadMs = this.#ahead();
   }
 
-  /** To be called now and then. */
+  /** Call periodically. */
   look(): void {
     this.#followClock();
     const node = this.#node;
@@ -67,7 +66,7 @@ export class IdleClients {
     }
   }
 
-  /** Nobody was idle for as long as the wall clock was set forward. */
+  /** A step of the wall clock must not count as idle time. */
   #followClock(): void {
     const aheadMs = this.#ahead();
     const stepMs = aheadMs - this.#aheadMs;

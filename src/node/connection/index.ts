@@ -1,15 +1,14 @@
 /**
- * Connections of clients: what they send is read and carried out in order, and they are answered.
+ * Client connections: reading requests, executing them in order, and sending the replies.
  *
- * Reading order:
- * - A request and its reply: `turn.ts` (all clients of one turn of the event loop) with
- *   `tenant-turns.ts` (who is next), `session.ts` (one
- *   client), `session-output.ts` (the way of its replies), `parked-output.ts` and `outputs.ts` (where
- *   they are until they are sent), `carried-replies.ts` (those of other nodes), `noted-writes.ts` (what
- *   a reply may have to wait for).
- * - Clients come and go: `client-ports.ts`, `clients.ts`, `turned-away.ts`, `client-labels.ts`, `origin.ts`.
- * - Clients that wait: `blocked-clients.ts`, `pause.ts`.
- * - What they may cost: `client-memory.ts`, `idle-clients.ts`, `stuck-output.ts`.
+ * Input from all ready clients is gathered during an event loop turn, executed at its end, and
+ * answered in one pass, with fair queueing between tenants. Clients share the output buffers.
+ *
+ * Each client gets its replies in request order. A reply is held while it depends on replicas, on
+ * another node, or on an expired lease; if its outcome is unknown, the client is disconnected.
+ * Input and output are limited, and an exception closes only the connection that caused it.
+ *
+ * Start with `turn.ts`, `session.ts` and `session-output.ts`.
  */
 export { BlockedClients } from './blocked-clients.ts';
 export { ClientMemory } from './client-memory.ts';

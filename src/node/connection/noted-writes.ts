@@ -1,20 +1,20 @@
-/** What a client has written: the shards, and where their streams ended then. In a cluster only. */
+/** The shards that a client has written to, with the stream offsets of its writes. Cluster only. */
 import type { HeldShard } from '../replication/index.ts';
 
 export class NotedWrites {
-  /** Less the last. */
+  /** May lag behind `#last`. */
   readonly #ends = new Map<HeldShard, number>();
-  /** Most clients write to one shard for long. */
+  /** A fast path: most clients keep writing to one shard. */
   #last: HeldShard | undefined;
   #lastEnd = 0;
-  /** Shards that no reply has spoken of yet. */
+  /** Shards that unsent replies depend on. */
   readonly untold: HeldShard[] = [];
   /** When the first of them was used. */
   untoldSinceUs = 0;
-  /** What replies are to wait for until replicas have it. */
+  /** Offsets that replicas must acknowledge before the replies are sent. */
   #unacked = new Map<HeldShard, number>();
 
-  /** It has just changed something in this shard. */
+  /** Records a write that the client has just made to this shard. */
   note(held: HeldShard, nowUs: number, needsReplicas: boolean): void {
     if (needsReplicas) this.#unacked.set(held, held.backlog.end);
     if (held !== this.#last) {
@@ -25,7 +25,7 @@ export class NotedWrites {
     this.noteUse(held, nowUs);
   }
 
-  /** What it is about to be told rests on this shard. */
+  /** Records that the next reply depends on this shard. */
   noteUse(held: HeldShard, nowUs: number): void {
     const { untold } = this;
     if (untold.length === 0) this.untoldSinceUs = nowUs;
@@ -36,7 +36,7 @@ export class NotedWrites {
     return this.untold.length > 0;
   }
 
-  /** Replies have left, or never will. */
+  /** Call when the replies have been sent or dropped. */
   told(): void {
     this.untold.length = 0;
   }

@@ -1,19 +1,19 @@
-/** Who is at the other end of a connection. Decided once, when it logs in. */
+/** The kind of peer on a connection. Decided once, when it logs in. */
 export interface Origin {
   readonly kind: 'client' | 'node' | 'proxy';
   /**
-   * Whether it has the requests of many clients. Their connections, bytes, operations and pipelines are
+   * Whether it multiplexes many clients. Their connections, bytes, operations and pipelines are
    * counted and limited where they are connected.
    */
   readonly isShared: boolean;
   /** Whether the sender has applied the guardrails that need no data. */
   readonly isPrechecked: boolean;
   /**
-   * Whether the sender has the shard map. It splits requests by shard, not by slot, and itself retries
+   * Whether the sender has the shard map. It splits requests by shard, not by slot, and retries
    * those that cannot be served now.
    */
   readonly routesItself: boolean;
-  /** When it can tell a pushed message from a reply. */
+  /** When it can distinguish a pushed message from a reply. */
   readonly takesPushes: 'never' | 'by-protocol' | 'always';
 }
 

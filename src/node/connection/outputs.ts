@@ -1,19 +1,19 @@
 /**
- * What clients are sent, on its way. No client has a buffer of its own: with thousands of them such
- * buffers take more memory than the data of a small node.
+ * Output buffers shared by all clients. With thousands of clients, a buffer for each would take
+ * more memory than the data of a small node.
  *
- * Replies that wait for the end of the turn lie one after another in one array, whoever's they are; a
- * session knows where its own begin. They are copied out of there to be sent, so that nothing is written
- * to while the network reads it: it keeps an array of about the output's length where a client does not
- * read. What many clients get is one array for all of them.
+ * Replies that wait for the end of the turn are "parked" in one array, as a linked list of pieces
+ * for each session. They are copied out to be sent, so the network never reads memory that is being
+ * written, and a slow client pins only about its output's length. A message for many clients is one
+ * array for all of them.
  */
 import { copyBytes, invariant, OutputBuffer, SharedOutput, withView } from '../../runtime/index.ts';
 import { CARRIED_BYTES_KEPT, CarriedReplies } from './carried-replies.ts';
 
 const PARKED_BYTES = 256 * 1024;
-/** Before each piece: where the client's next one begins, or 0, and its length. */
+/** Each piece starts with the offset of the client's next piece (or 0) and its own length. */
 const PIECE_HEADER_BYTES = 8;
-/** Longer output is sent from where it was written. */
+/** Longer output is sent without copying. */
 const FITTED_BYTES_MAX = 16 * 1024;
 const KEPT_BYTES = 512;
 const SPARE_MAX = 256;
@@ -31,15 +31,15 @@ export class Outputs {
   #end = PIECE_HEADER_BYTES;
   /** Clients that have parked output. */
   #clients = 0;
-  /** Spare buffers, by the power of two that their arrays are long. */
+  /** Reusable buffers, indexed by the log2 of their capacity. */
   readonly #fitting: OutputBuffer[] = [];
   readonly #shared = new SharedOutput();
   readonly #spare: OutputBuffer[] = [];
   readonly #spareCarried: CarriedReplies[] = [];
-  /** Where a message is written before it is anybody's. */
+  /** Scratch space for encoding a pushed message. */
   readonly message = new OutputBuffer(FITTED_BYTES_MAX);
 
-  /** Moves the content of `output` to what a client has parked; false: it is to be sent now. */
+  /** Moves `output` to a client's parked pieces; false if it does not fit and must be sent now. */
   park(pieces: Pieces, output: OutputBuffer): boolean {
     const { length } = output;
     const at = this.#end;
@@ -61,14 +61,14 @@ export class Outputs {
     return true;
   }
 
-  /** What a client has parked, to be sent at once. */
+  /** Takes a client's parked output, which must be sent at once. */
   unpark(pieces: Pieces): OutputBuffer {
     const output = this.#fit(pieces.bytes);
     this.unparkTo(pieces, output);
     return output;
   }
 
-  /** Moves what a client has parked to the end of `output`. */
+  /** Moves a client's parked output to the end of `output`. */
   unparkTo(pieces: Pieces, output: OutputBuffer): void {
     for (let at = pieces.first; at !== 0; at = this.#words[at >>> 2]) {
       const start = at + PIECE_HEADER_BYTES;
@@ -79,7 +79,7 @@ export class Outputs {
     if (--this.#clients === 0) this.#end = PIECE_HEADER_BYTES;
   }
 
-  /** The content of `output`, to be sent at once from an array that is hardly longer. */
+  /** Moves `output` to a buffer of about its size, which must be sent at once. */
   fitted(output: OutputBuffer): OutputBuffer {
     const { bytes, length } = output;
     if (length > FITTED_BYTES_MAX) return output;
@@ -89,7 +89,7 @@ export class Outputs {
     return fitting;
   }
 
-  /** Messages for several clients, to be sent at once. They are not to be changed any more. */
+  /** Wraps messages for several clients, to be sent at once. They must not be modified. */
   shared(messages: ReadonlyArray<Uint8Array<ArrayBuffer>>): OutputBuffer {
     if (messages.length === 1) return this.#shared.show(messages[0]);
     const output = this.#fit(messages.reduce((sum, { length }) => sum + length, 0));
@@ -97,25 +97,25 @@ export class Outputs {
     return output;
   }
 
-  /** An empty buffer for as long as it takes, until `recycle`. */
+  /** Lends an empty buffer until `recycle`. */
   take(): OutputBuffer {
     return this.#spare.pop() ?? OutputBuffer.borrowing(KEPT_BYTES, CARRIED_BYTES_KEPT);
   }
 
   /** Takes back a buffer whose content was sent. */
   recycle(output: OutputBuffer): void {
-    invariant(output.length === 0, 'a buffer is empty before another client gets it');
+    invariant(output.length === 0, 'a recycled buffer is not empty');
     if (this.#spare.length < SPARE_MAX) this.#spare.push(output);
   }
 
-  /** For replies of other nodes, until `recycleCarried`. */
+  /** For forwarded replies, until `recycleCarried`. */
   takeCarried(): CarriedReplies {
     return this.#spareCarried.pop() ?? new CarriedReplies();
   }
 
-  /** Takes it back empty: no reply is still to come for the client that had it. */
+  /** It must be empty, with no reply still expected. */
   recycleCarried(carried: CarriedReplies): void {
-    invariant(carried.ready.length === 0, 'nothing of a client is left for another');
+    invariant(carried.ready.length === 0, 'recycled replies still hold output');
     if (this.#spareCarried.length < SPARE_MAX) this.#spareCarried.push(carried);
   }
 

@@ -1,14 +1,14 @@
-/** What one client is sent at the end of the event loop's turn: replies and messages, in their order. */
+/** One client's replies and messages, in order, that are sent at the end of the turn. */
 import type { OutputBuffer } from '../../runtime/index.ts';
 import type { Outputs, Pieces } from './outputs.ts';
 
-/** Messages are sent when this much has gathered in a turn. */
+/** Messages are sent early once this much has accumulated. */
 const BYTES_ENOUGH = 6 * 1024;
 
 export class ParkedOutput {
   readonly #outputs: Outputs;
   readonly #pieces: Pieces = { first: 0, last: 0, bytes: 0 };
-  /** Messages that others get, too. They follow the pieces. */
+  /** Messages shared with other clients. They follow the pieces. */
   #shared: Array<Uint8Array<ArrayBuffer>> | undefined;
   #sharedBytes = 0;
 
@@ -24,12 +24,12 @@ export class ParkedOutput {
     return this.bytes >= BYTES_ENOUGH;
   }
 
-  /** Moves the content of `output` here; false: what is parked has to be sent first. */
+  /** Moves the content of `output` here; false if the parked output must be sent first. */
   add(output: OutputBuffer): boolean {
     return this.#shared === undefined && this.#outputs.park(this.#pieces, output);
   }
 
-  /** Adds a message that is not to be changed any more. */
+  /** Adds a message, which must not be modified afterwards. */
   addShared(message: Uint8Array<ArrayBuffer>): void {
     (this.#shared ??= []).push(message);
     this.#sharedBytes += message.length;
@@ -41,7 +41,7 @@ export class ParkedOutput {
     for (const message of this.#takeShared()) output.append(message);
   }
 
-  /** The next part, to be sent at once; undefined where there is none. */
+  /** The next part, to be sent at once; undefined if there is none. */
   take(): OutputBuffer | undefined {
     if (this.#pieces.bytes > 0) return this.#outputs.unpark(this.#pieces);
     const messages = this.#takeShared();

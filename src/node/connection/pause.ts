@@ -1,14 +1,12 @@
 /**
- * `CLIENT PAUSE`: all commands, or those that write or publish, are held back for a while. What is
- * there stays meanwhile: nothing expires, and nothing is evicted. Who would change a key that a command under way
- * needs is held back, too: see `KeyHolds`.
+ * `CLIENT PAUSE`: blocks all commands, or those that write or publish, for a while. Meanwhile
+ * nothing expires or is evicted. It also blocks writes to locked keys: see `KeyHolds`.
  */
 import type { Engine } from '../../engine/index.ts';
 import type { Call } from '../command/call.ts';
 import type { Command } from '../command/command.ts';
 import type { KeyHolds } from '../command/key-holds.ts';
 
-/** What it needs of the node. */
 export interface PauseHost {
   readonly nowMs: number;
   readonly engine: Engine;
@@ -25,7 +23,7 @@ export class Pause {
     this.#node = node;
   }
 
-  /** Whether anybody may have to wait. */
+  /** Whether any command may have to block. */
   get isOn(): boolean {
     return this.#isForClients() || this.#node.longCommands.stores.holds.isUsed;
   }
@@ -34,7 +32,7 @@ export class Pause {
     return this.#untilMs !== 0;
   }
 
-  /** A later end stays. */
+  /** An existing pause is never shortened. */
   begin(untilMs: number, isForAll: boolean): void {
     this.#isForAll = isForAll || (this.#isForClients() && this.#isForAll);
     this.#untilMs = Math.max(this.#untilMs, untilMs);
@@ -60,12 +58,12 @@ export class Pause {
       : undefined;
   }
 
-  /** To be called now and then: ends it when it is over. */
+  /** Call periodically: ends the pause when its time is up. */
   look(): void {
     if (this.#isForClients() && this.#node.nowMs >= this.#untilMs) this.end();
   }
 
-  /** Lets all clients go on that it holds. */
+  /** Resumes all paused clients. */
   end(): void {
     this.#untilMs = 0;
     this.#node.engine.sweep.isPaused = false;

@@ -1,16 +1,16 @@
 /**
- * The way of a client's replies to its connection, and of all else that it is told, in order.
+ * Delivers a client's replies and pushed messages to its connection, in order.
  *
  *     written ── the batch ends ──▶ parked ── the turn ends ──▶ sent
- *        │                            │ the lease has run out
+ *        │                            │ the lease has expired
  *        │                            ▼
  *        └── other nodes are asked ──▶ kept ── all have answered, and the lease is held ──▶ sent
- *                                        └── one has not ──▶ the client is let go
+ *                                        └── one has not ──▶ the client is disconnected
  *
- * - A buffer has one owner: the batch under way (`node.out`), one client (kept), or nobody. What is parked
- *   lies in an array of all clients: see `outputs.ts`.
- * - A batch leaves nothing in the shared output: it is parked, kept or sent, before another begins.
- * - While replies are kept, nothing is carried out for their client, and what it is told is added to them.
+ * - A buffer has at most one owner: the current batch (`node.out`) or one client (kept). Parked
+ *   output is in an array shared by all clients: see `outputs.ts`.
+ * - A batch leaves `node.out` empty: its output is parked, kept or sent before the next begins.
+ * - While replies are kept, none of the client's requests run, and pushes are appended to them.
  */
 import { invariant, OutputBuffer, type Connection } from '../../runtime/index.ts';
 import type { CarriedReplies } from './carried-replies.ts';
@@ -25,17 +25,16 @@ import { ParkedOutput } from './parked-output.ts';
 import type { HeldShard } from '../replication/index.ts';
 import type { TimedRead } from '../monitoring/request-times.ts';
 
-/** First size of a buffer for messages that wait for a reply. */
+/** The initial size of a buffer for messages that wait for a reply. */
 const PUSHES_BYTES = 256;
-/** Replies of other nodes are sent when this much has come, though others are still to come. */
+/** Forwarded replies are sent once this much has arrived, even if more are pending. */
 const READY_BYTES = 64 * 1024;
-/** Requests of one batch that may wait for other nodes. */
+/** The most forwarded requests in one batch. */
 const CARRIED_MAX = 512;
 const CARRIED_REQUEST_BYTES_MAX = 1024 * 1024;
 
-/** What the output of clients needs of their node. */
 export interface OutputHost {
-  /** Where the batch under way writes its replies. */
+  /** The reply buffer of the current batch. */
   readonly out: OutputBuffer;
   readonly outputs: Outputs;
   readonly settings: Pick<NodeSettings, 'outputBytesMax' | 'outputBytesPaused'>;
@@ -49,7 +48,7 @@ export interface OutputHost {
     unreadBytes: number;
     checkUnread(): void;
   };
-  /** Undefined: the node stands alone. */
+  /** Undefined: the node is standalone. */
   readonly cluster:
     | {
         readonly nowUs: number;
@@ -62,34 +61,34 @@ export interface OutputHost {
 export abstract class SessionOutput {
   readonly connection: Connection;
   readonly #node: OutputHost;
-  /** Undefined while the node stands alone: then there is but one. */
+  /** Undefined on a standalone node. */
   namespace: NamespaceState | undefined;
   origin: Origin = ORIGINS.client;
   closed = false;
   bytesSent = 0;
-  /** Replies that the network had not taken when that was last looked at. */
+  /** Unread reply bytes as of the last `countUnread`. */
   unreadBytes = 0;
-  /** Of what a quota has refused, and not been left out of the tenant's traffic yet. */
+  /** Bytes of requests refused by a quota, still to be deducted from the tenant's traffic. */
   #bytesRefused = 0;
-  /** Its last requests, if it is measured how long they take. */
+  /** Its latest requests, if their latency is being measured. */
   timed: TimedRead | undefined;
-  /** It is let go: nothing is carried out for it any more. */
+  /** Set when the client is being disconnected: no more requests run. */
   protected isDestroyed = false;
-  /** Whether the reply to a command that takes several turns is to be left out. */
+  /** Whether `CLIENT REPLY` suppresses the reply of the blocked command. */
   protected isLateReplyMuted = false;
   /**
-   * Where replies are written now: to the shared output while a batch of this client is under way, to a
-   * buffer of its own while they are kept. Undefined: neither, and messages are parked.
+   * Where replies are written now: `node.out` during this client's batch, or its own buffer while
+   * they are kept. Otherwise undefined, and messages are parked.
    */
   #open: OutputBuffer | undefined;
-  /** Empty unless that is undefined. */
+  /** Empty unless `#open` is undefined. */
   readonly #parked: ParkedOutput;
-  /** Replies among those written or kept that other nodes give; undefined: there are none. */
+  /** Pending replies from other nodes; undefined if there are none. */
   #carried: CarriedReplies | undefined;
   readonly noted = new NotedWrites();
   /** Messages that wait for the end of a reply which is sent in parts. */
   #betweenParts: OutputBuffer | undefined;
-  /** Messages that came while its commands were carried out: they follow the replies. */
+  /** Messages that arrived during its own batch. They follow the replies. */
   #ownPushes: OutputBuffer | undefined;
 
   constructor(node: OutputHost, connection: Connection) {
@@ -98,15 +97,15 @@ export abstract class SessionOutput {
     this.#parked = new ParkedOutput(node.outputs);
   }
 
-  /** Kept replies are sent: the client's next requests may be carried out. */
+  /** Called when kept replies have been sent, so that the client's next requests can run. */
   protected abstract repliesSent(): void;
 
-  /** Replies wait for other nodes. A method, since V8 calls its runtime for private accessors. */
+  /** Whether replies wait for other nodes. A method: private accessors call V8's runtime. */
   protected hasKept(): boolean {
     return this.#open !== undefined && this.#open !== this.#node.out;
   }
 
-  /** Whether a batch of this client is under way. */
+  /** Whether a batch of this client is running. */
   protected isWriting(): boolean {
     return this.#open === this.#node.out;
   }
@@ -115,7 +114,7 @@ export abstract class SessionOutput {
     return this.hasKept() ? this.#open : undefined;
   }
 
-  /** Whether nothing more may be carried out before other nodes have answered. */
+  /** Whether the batch must stop until other nodes have answered. */
   protected mustSettle(): boolean {
     const carried = this.#carried;
     if (carried === undefined) return false;
@@ -123,28 +122,28 @@ export abstract class SessionOutput {
     return isLast || count >= CARRIED_MAX || requestBytes >= CARRIED_REQUEST_BYTES_MAX;
   }
 
-  /** Whether the request under way follows on others of its batch that other nodes are to answer. */
+  /** Whether an earlier request of this batch was forwarded. */
   get isBehindOthers(): boolean {
     return this.#carried !== undefined;
   }
 
-  /** A command of this client has changed something in a shard. */
+  /** Records that a command of this client has written to a shard. */
   noteWrite(held: HeldShard): void {
     const needsReplicas = this.namespace?.tenant.record.ack !== 'primary';
     this.noted.note(held, this.#node.cluster?.nowUs ?? 0, needsReplicas);
   }
 
-  /** A batch begins: what it writes follows what is parked. */
+  /** Begins a batch. Its output follows the parked output. */
   protected beginWriting(): void {
     const { out } = this.#node;
-    invariant(out.length === 0, 'a batch leaves no replies to the next');
+    invariant(out.length === 0, 'the previous batch left output behind');
     if (this.#parked.bytes > 0) this.#parked.moveTo(out);
     this.#open = out;
   }
 
-  /** The batch ends: nothing of it stays in the shared output. */
+  /** Ends a batch, and leaves `node.out` empty. */
   protected endWriting(): void {
-    // There may have been so much of it that it is kept already.
+    // A large batch may already have been moved to a kept buffer.
     if (this.hasKept()) return;
     this.writePushes();
     if (this.keepUnsettled()) return;
@@ -155,13 +154,13 @@ export abstract class SessionOutput {
     else this.flush();
   }
 
-  /** The batch has failed: what it wrote must not reach the next client. */
+  /** Discards a failed batch's output, which must not reach the next client. */
   protected dropWriting(): void {
     this.#node.out.clear();
     if (this.isWriting()) this.#open = undefined;
   }
 
-  /** Keeps what was written so far if other nodes have a part in it; says whether it did. */
+  /** Keeps the output so far if it depends on other nodes; returns whether it did. */
   protected keepUnsettled(): boolean {
     if (this.#carried === undefined && !this.#mustAwaitReplicas()) return false;
     this.#keepWritten();
@@ -176,10 +175,10 @@ export abstract class SessionOutput {
   }
 
   /**
-   * The reply to the request under way comes from another node, and has its place here.
+   * Reserves the current request's place in the output for a reply from another node.
    *
-   * @param begin is given what to call once, in a later turn, with the reply; undefined: nobody knows
-   *   what became of the request
+   * @param begin gets a callback to call once, in a later turn, with the reply, or with undefined
+   *   if the outcome is unknown
    */
   awaitReply(begin: (done: (reply: Uint8Array | undefined) => void) => void): void {
     const number = this.expectReply();
@@ -190,10 +189,10 @@ export abstract class SessionOutput {
   }
 
   /**
-   * The same; the reply is to be given by this number.
+   * Like `awaitReply`, but returns a number for `giveReply`.
    *
    * @param isLast whether the client's next requests wait for all replies so far
-   * @param requestBytes what is kept until the reply
+   * @param requestBytes the memory held until the reply
    */
   expectReply(isLast = false, requestBytes = 0): number {
     const { out, outputs } = this.#node;
@@ -203,18 +202,18 @@ export abstract class SessionOutput {
     return carried.expect(out.length);
   }
 
-  /** Gives a reply, or a part of it, as `bytes[start, end)`: in a later turn than it was asked for. */
+  /** Delivers a reply, or a part of it, in a later turn than its `expectReply`. */
   giveReply(number: number, bytes: Uint8Array, start: number, end: number, isWhole = true): void {
     const carried = this.#carried;
     const kept = this.#keptOutput();
-    // Another was lost, and the client let go.
+    // Another reply was lost, and the client was disconnected.
     if (carried === undefined || kept === undefined || this.closed) return;
     carried.add(number, kept, bytes, start, end, isWhole);
     if (carried.areComplete) this.#settle(carried, kept);
     else if (carried.ready.length + carried.earlyBytes > READY_BYTES) this.#sendReady(carried);
   }
 
-  /** A reply of which parts were given does not come to its end: the client is let go. */
+  /** Disconnects the client because a partly delivered reply cannot be completed. */
   loseReply(): void {
     this.acked(false);
   }
@@ -231,13 +230,13 @@ export abstract class SessionOutput {
     this.acked(true);
   }
 
-  /** Sends what is in order of long replies, unless what it tells of is still to be confirmed. */
+  /** Sends the in-order part of long replies, unless it depends on unconfirmed writes. */
   #sendReady({ ready }: CarriedReplies): void {
     if (!this.noted.needsReplicas && !this.noted.isUntold) this.#send(ready);
     this.unreadGrew();
   }
 
-  /** Whether replicas have to confirm something first: then they are asked. */
+  /** Whether replies must wait for replicas. If so, it requests their acknowledgement. */
   #mustAwaitReplicas(): boolean {
     const { cluster } = this.#node;
     if (!this.noted.needsReplicas) return false;
@@ -248,15 +247,15 @@ export abstract class SessionOutput {
     return true;
   }
 
-  /** Whether replies have to wait: the node may have been replaced while it was busy. */
+  /** Whether replies must wait because the node may have been failed over while it was busy. */
   #isDoubtful(): boolean {
     return this.noted.isUntold && this.#node.cluster?.mayTell(this) === false;
   }
 
-  /** Others have said what kept replies waited for; or nobody can, and the client is let go. */
+  /** Sends the kept replies once they are confirmed. If that failed, disconnects the client. */
   acked(isAcked: boolean): void {
     const kept = this.#keptOutput();
-    // A command that takes several turns may have written more since.
+    // A multi-turn command may have written more since.
     if (isAcked && (kept === undefined || this.#mustAwaitReplicas() || this.#isDoubtful())) return;
     if (!isAcked) this.#carried = undefined;
     if (kept !== undefined) {
@@ -271,7 +270,7 @@ export abstract class SessionOutput {
     else if (!this.isDestroyed) this.repliesSent();
   }
 
-  /** Sends the reply to a command that took several turns, after whatever was written before it. */
+  /** Sends the reply to a blocked or multi-turn command, after all earlier output. */
   respond(write: (out: OutputBuffer) => void): void {
     this.#writeLate((out) => {
       const before = out.length;
@@ -289,13 +288,13 @@ export abstract class SessionOutput {
     this.beginWriting();
     write(this.#node.out);
     this.writePushes();
-    // It may have written, too.
+    // The command may have written, and need replicas.
     if (this.keepUnsettled()) return;
     this.#open = undefined;
     this.flush();
   }
 
-  /** A reply is sent in several parts from now on: nothing else may come between them. */
+  /** Begins a reply that is sent in parts. Pushes are queued until `endReply`. */
   beginReply(): void {
     this.#betweenParts = new OutputBuffer(PUSHES_BYTES);
   }
@@ -309,11 +308,11 @@ export abstract class SessionOutput {
   }
 
   /**
-   * Sends what is no reply, in order with all else that the client is told: it must not learn that a
-   * key has changed before it gets the old value it asked for.
+   * Sends a push in order with the replies: a client must not get an invalidation before the stale
+   * value that it invalidates.
    */
   push(write: (out: OutputBuffer) => void): void {
-    // A connection that many clients share is nobody's to tell.
+    // On a forwarding connection a push would be mistaken for a reply.
     if (this.closed || this.origin.takesPushes === 'never') return;
     const node = this.#node;
     if (this.isWriting() && this.#betweenParts === undefined) {
@@ -335,7 +334,7 @@ export abstract class SessionOutput {
     this.#pushed(length);
   }
 
-  /** Like `push`, for a message that others get, too: it is not to be changed any more. */
+  /** Like `push`, for a message shared with other clients. It must not be modified. */
   pushShared(message: Uint8Array<ArrayBuffer>): void {
     if ((this.#betweenParts ?? this.#open) !== undefined) {
       this.push((out) => out.append(message));
@@ -345,7 +344,7 @@ export abstract class SessionOutput {
     }
   }
 
-  /** Sends a message after what is parked, to which it cannot be added. */
+  /** Sends the parked output, then a message that did not fit in it. */
   #pushNow(message: OutputBuffer): void {
     this.sendParked();
     const kept = this.#keptOutput();
@@ -357,7 +356,7 @@ export abstract class SessionOutput {
     }
   }
 
-  /** Messages of `bytes` have been added to what is parked. */
+  /** Accounts for messages of `bytes` that were just parked. */
   #pushed(bytes: number): void {
     const { turn } = this.#node;
     if (this.#parked.bytes === bytes) turn.parkPushes(this);
@@ -365,7 +364,7 @@ export abstract class SessionOutput {
     else turn.pushed(bytes);
   }
 
-  /** Writes the messages that came while its commands were carried out: no reply is begun. */
+  /** Appends the messages that arrived during the batch. Call it only between replies. */
   writePushes(): void {
     const pushes = this.#ownPushes;
     if (pushes === undefined) return;
@@ -373,7 +372,7 @@ export abstract class SessionOutput {
     this.#node.out.append(pushes.bytes, 0, pushes.length);
   }
 
-  /** Sends what was parked until the end of the event loop's turn. */
+  /** Sends the parked output, or keeps it if the lease is in doubt. */
   sendParked(): void {
     const parked = this.#parked;
     if (parked.bytes === 0) return;
@@ -385,7 +384,7 @@ export abstract class SessionOutput {
     for (let part = parked.take(); part !== undefined; part = parked.take()) this.#send(part);
   }
 
-  /** Sends what has been written. */
+  /** Sends the batch's output so far, or keeps it if the lease is in doubt. */
   protected flush(): void {
     const { out, outputs } = this.#node;
     if (this.#isDoubtful()) this.#keepWritten();
@@ -409,31 +408,31 @@ export abstract class SessionOutput {
     this.unreadGrew();
   }
 
-  /** Counts bytes that have come or gone for the tenant's bandwidth. */
+  /** Charges received or sent bytes to the tenant's bandwidth. */
   protected moved(bytes: number): void {
-    // They were counted where the client is.
+    // They were counted where the client is connected.
     if (this.origin.isShared) return;
     const refused = Math.min(bytes, this.#bytesRefused);
     this.#bytesRefused -= refused;
     this.namespace?.tenant.moved(bytes - refused, this.#node.cluster?.nowUs ?? 0);
   }
 
-  /** So many of the bytes that are yet to be counted belong to what a quota has refused: they use up none. */
+  /** Exempts the bytes of a request that a quota refused from the bandwidth charge. */
   refused(bytes: number): void {
     this.#bytesRefused += bytes;
   }
 
-  /** Output was sent that the network has not taken at once. */
+  /** Enforces the output limits after unread output has grown. */
   unreadGrew(): void {
     this.countUnread();
     if (this.unreadBytes > this.#node.settings.outputBytesMax) this.endSlow();
     else this.#node.clientMemory.checkUnread();
   }
 
-  /** It reads too slowly to be kept. */
+  /** Disconnects a client that reads too slowly. */
   protected abstract endSlow(): void;
 
-  /** Has its unread replies counted as they are now; those of a client that is let go are none. */
+  /** Updates the count of unread bytes. A disconnected client has none. */
   countUnread(): void {
     const isGone = this.closed || this.isDestroyed;
     const { ready, earlyBytes = 0 } = this.#carried ?? {};

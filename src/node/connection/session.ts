@@ -1,11 +1,11 @@
 /**
- * One client's connection: reads its requests and has them carried out in order. How it is answered is in
+ * One client's connection: reads its requests and executes them in order. Its output is handled in
  * `session-output.ts`.
  *
- * Memory is bounded both ways. Requests are parsed where they arrived or were gathered, and while a
- * client does not take its replies, its next requests are left unread. What it can make the node
- * keep is one request, and replies up to `outputBytesPaused` plus one reply; past `outputBytesMax`, which
- * only a single huge reply or pushed messages can reach, it is disconnected.
+ * Memory is limited in both directions. Requests are parsed in place, and while a client does not
+ * read its replies, its next requests stay unread. It can make the node hold one request, and
+ * replies up to `outputBytesPaused` plus one reply. Above `outputBytesMax`, which only a single
+ * huge reply or pushed messages can reach, it is disconnected.
  */
 import {
   INCOMPLETE,
@@ -37,22 +37,21 @@ import type { Transaction } from '../command/transaction.ts';
 import type { Turn } from './turn.ts';
 import type { Watched } from '../watching/watched.ts';
 
-/** Replies are sent when this much has gathered, and at the end of the event loop's turn. */
+/** Replies are sent once this much has accumulated, and at the end of the turn. */
 const SEND_BYTES = 256 * 1024;
 
-/** A client that waits for a command may send this much ahead; reading on shows when it leaves. */
-const CARRIED_BYTES_MAX = 64 * 1024;
+/** How far a blocked client's input is read ahead. Reading detects a disconnect. */
+const READ_AHEAD_BYTES_MAX = 64 * 1024;
 
-/** What a client keeps for its next unfinished command: there are thousands of them. */
+/** The input buffer that an idle client keeps: small, since there are thousands. */
 const INPUT_BYTES_KEPT = 512;
 
-/** Nobody looks at what all clients hold for so little. */
+/** Less input than this does not trigger a check of the total. */
 const INPUT_BYTES_FREE = 64 * 1024;
 
-/** What becomes of replies: `CLIENT REPLY`. */
+/** The state of `CLIENT REPLY`. */
 export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skip-this';
 
-/** What a client's connection needs of the node. */
 export interface SessionHost extends OutputHost {
   readonly defaultDomain: Domain;
   readonly requestLimits: RequestLimits;
@@ -76,9 +75,8 @@ export interface SessionHost extends OutputHost {
   readonly watches: { end(session: Session): void };
   /** Whether a connection has to authenticate before it may do anything. */
   needsSecret(): boolean;
-  /** Looks at the clock, and the lease, for the requests that follow. */
+  /** Refreshes the clock and checks the lease for the requests that follow. */
   beginBatch(): void;
-  /** Carries out one request. */
   execute(session: Session, request: RequestArguments): void;
 }
 
@@ -88,27 +86,27 @@ export class Session extends SessionOutput implements ConnectionHandler {
   readonly reader: RequestReader;
   connectedAtMs: number;
 
-  /** Whether it came to the endpoint that is nothing but a replica. */
+  /** Whether it connected to the replica-only endpoint. */
   readonly isToReplica: boolean;
-  /** Whether it came by TLS. */
+  /** Whether it uses TLS. */
   readonly isSecure: boolean;
-  /** Whether several requests for keys have come at once, which a greeting has none of. */
+  /** Whether it has pipelined requests with keys. A pipelined handshake does not count. */
   sendsPipelines = false;
   /** Requests for keys so far, in a cluster. */
   keyRequests = 0;
-  /** When it was last told to read the cluster's map anew. */
+  /** When it was last told to refresh its slot map. */
   sentForMapUs = -Infinity;
   domain: Domain;
-  /** The number of that among the databases of its namespace. */
+  /** The number of `domain` among the databases of its namespace. */
   database = 0;
   version: RespVersion = 2;
   authenticated: boolean;
-  /** Whether it is authenticated by a secret, rather than for want of one. */
+  /** Whether it authenticated with a secret, as opposed to not needing one. */
   hasGivenSecret = false;
   name = '';
   libraryName = '';
   libraryVersion = '';
-  /** Memory that its name and all else take that it has told of itself. */
+  /** The memory of its name and other labels; see `client-labels.ts`. */
   labelBytes = 0;
   lastCommand = 'NULL';
   lastActiveMs: number;
@@ -117,22 +115,22 @@ export class Session extends SessionOutput implements ConnectionHandler {
   readonlyMode = false;
   /** Whether it has a place within its tenant's connection quota, or needs none. */
   hasPlace = true;
-  /** Whether its namespace has let it in, where that has a rule about new connections. */
+  /** Whether it has passed its namespace's rule on new connections, if there is one. */
   hasArrived = false;
-  /** Whether it has sent more requests at once than it may: then all that came with them are too many. */
+  /** Whether it has exceeded the pipeline limit. The rest of that pipeline is then refused. */
   isOverPipeline = false;
-  /** At a proxy: the key space whose requests of this batch are to be answered by nodes. */
+  /** At a proxy: the key space of the requests that this batch has forwarded. */
   askedSpace = 0;
-  /** Of a proxy's: shards of which it is to send again what was refused, before anything else. */
+  /** On a proxy's connection: shards whose refused requests it must resend before any other. */
   sentBack: Set<number> | undefined;
-  /** How far behind a replica may be that answers its reads. */
+  /** The maximum lag of a replica that serves its reads. */
   lagMsMax = Infinity;
   noEvict = false;
   noTouch = false;
   replyMode: ReplyMode = 'on';
   /** Whether reads are to be remembered for invalidation; kept by `Tracking`. */
   isTracking = false;
-  /** Whether it is told of changes, in whatever mode; kept by `Tracking`. */
+  /** Whether it gets invalidations, in any mode; kept by `Tracking`. */
   isToldOfChanges = false;
   /** Closes once the replies so far are sent. */
   closeAfterReply = false;
@@ -145,25 +143,25 @@ export class Session extends SessionOutput implements ConnectionHandler {
   transaction: Transaction | undefined;
   /** The keys that it watches; undefined: none. */
   watched: Watched | undefined;
-  /** Undefined: it hears no channel. To be changed by `PubSub` alone. */
+  /** Undefined: it has no subscriptions. Only `PubSub` changes this. */
   subscriptions: Subscriptions<Session> | undefined;
-  /** Why it may do nothing, where no secret would help. */
+  /** The error for all its commands, if authenticating would not help. */
   whyKeptOut: string | undefined;
-  /** Why it may do nothing yet but say who it is and how it wants its replies. */
+  /** The error for commands other than connection setup, while the node is starting. */
   whyNotYet: string | undefined;
-  /** Whom it has logged in as; undefined: as the tenant itself, which may do everything. */
+  /** The ACL user that it logged in as; undefined: the tenant itself, with all permissions. */
   user: KnownUser | undefined;
   /** Whether it may send any command: see `standingChanged`. */
   isFree = true;
-  /** Why it waits; undefined: it does not. Changed by `block`, `resume` and `answer` only. */
+  /** Undefined unless it is blocked. Changed by `block`, `resume` and `answer` only. */
   blocked: Blocked | undefined;
   /** Set while a request that was blocked is executed again. */
   retry: Retry | undefined;
-  /** Set for the rest of a batch whose first request has waited as long as it may, for this reason. */
+  /** Set for the rest of a batch whose first request has timed out blocking for this reason. */
   overdue: BlockReason | undefined;
-  /** Its next requests are carried out in another turn of the event loop. */
-  #hasGivenWay = false;
-  /** Its client has sent all that it will. */
+  /** Whether it has yielded, and continues in a later turn. */
+  #hasYielded = false;
+  /** Whether the client has half-closed while requests or replies are still pending. */
   hasEnded = false;
   /** Unlike `commandCount`, each request once, also those that are too large. */
   requestsRead = 0;
@@ -174,11 +172,11 @@ export class Session extends SessionOutput implements ConnectionHandler {
   /** Input that its tenant's bandwidth has not been charged for. */
   #bytesUncharged = 0;
   readonly stuckOutput = new StuckOutput();
-  /** Whether what it has sent waits for the end of the event loop's turn; see `Turn`. */
+  /** Whether its input waits for the end of the turn; see `Turn`. */
   #isGathered = false;
-  /** Requests before this batch. */
+  /** `commandCount` before this batch. */
   #countBefore = 0;
-  /** Requests before those that have come together, in however many batches they are carried out. */
+  /** `commandCount` before the current pipeline, which may span several batches. */
   #countBeforeAll = 0;
 
   constructor(node: SessionHost, id: number, connection: Connection, isToReplica: boolean) {
@@ -195,7 +193,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
     this.setAuthenticated(!node.needsSecret());
   }
 
-  /** Forgets what was put together, and what is watched. */
+  /** Discards the queued commands and the watched keys. */
   endTransaction(): void {
     this.transaction = undefined;
     if (this.watched !== undefined) this.#node.watches.end(this);
@@ -212,12 +210,12 @@ export class Session extends SessionOutput implements ConnectionHandler {
     this.standingChanged();
   }
 
-  /** Whether it can send little else than subscriptions. */
+  /** Whether it is a RESP2 subscriber, which may send few other commands. */
   get isBoundToSubscribe(): boolean {
     return this.version === 2 && this.subscriptions !== undefined;
   }
 
-  /** To be called after a change to what follows. */
+  /** Recomputes `isFree`. Call it after any of its inputs changes. */
   standingChanged(): void {
     const { authenticated, user, whyNotYet } = this;
     const isLetIn = authenticated && whyNotYet === undefined && this.hasPlace;
@@ -237,7 +235,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
     else this.#take(bytes, start, end);
   }
 
-  /** Carries out what was gathered of it. */
+  /** Executes the input that `Turn` has gathered for it. */
   takeGathered(bytes: Uint8Array, start: number, end: number): void {
     this.#isGathered = false;
     if (!this.closed) this.#take(bytes, start, end);
@@ -245,7 +243,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
 
   #take(bytes: Uint8Array, start: number, end: number): void {
     if (!this.reader.hasUnfinished) this.isOverPipeline = false;
-    // While requests wait, or were too many, what comes now belongs to them.
+    // While requests are waiting or over the limit, new input is part of the same pipeline.
     if (!this.isOverPipeline && !this.#isWaiting()) this.#countBeforeAll = this.commandCount;
     try {
       this.reader.push(bytes, start, end);
@@ -255,14 +253,15 @@ export class Session extends SessionOutput implements ConnectionHandler {
       this.#fail(error);
       return;
     }
-    if (this.#isWaiting() && this.reader.bytesCarried > CARRIED_BYTES_MAX) this.connection.pause();
+    if (this.#isWaiting() && this.reader.bytesCarried > READ_AHEAD_BYTES_MAX)
+      this.connection.pause();
   }
 
   onDrain(): void {
     if (this.closed) return;
     this.countUnread();
     if (this.blocked !== undefined) this.#node.longCommands.drained(this);
-    else if (!this.#isWaiting()) this.#goOn();
+    else if (!this.#isWaiting()) this.#continue();
   }
 
   onEnd(): void {
@@ -271,9 +270,9 @@ export class Session extends SessionOutput implements ConnectionHandler {
     if (this.blocked?.reason === 'key') this.leave();
     else this.whenEnded?.();
     if (this.closed) return;
-    this.hasEnded = this.#hasGivenWay || this.hasKept();
+    this.hasEnded = this.#hasYielded || this.hasKept();
     if (this.hasEnded) return;
-    // Replies under way are still sent; a half-closed client gets no more of the node than that.
+    // A half-closed client still gets its pending replies, and nothing more.
     this.sendParked();
     if (this.#isWaiting() || this.connection.bytesQueued > 0) this.closeAfterReply = true;
     else this.#hangUp();
@@ -282,12 +281,12 @@ export class Session extends SessionOutput implements ConnectionHandler {
   /** Finishes the request in progress and executes no other. Returns how many were read. */
   detach(): number {
     this.isDetached = true;
-    // Reading on shows when the proxy closes it.
+    // Keep reading, to detect when the proxy closes the connection.
     this.connection.resume();
     return this.requestsRead;
   }
 
-  /** Lets a client go at once: nothing that comes from now on is for it. */
+  /** Closes the session at once, so that nothing more is delivered to it. */
   leave(): void {
     this.sendParked();
     this.connection.close();
@@ -305,13 +304,13 @@ export class Session extends SessionOutput implements ConnectionHandler {
     this.#node.clients.left(this, error);
   }
 
-  /** What this client has sent of an unfinished request counts no more: it is closing. */
+  /** Stops counting the input of a client that is closing. */
   releaseInput(): void {
     this.#node.clientMemory.inputBytes -= this.inputBytesHeld;
     this.inputBytesHeld = 0;
   }
 
-  /** Reads no further requests until the block ends. It replaces the block that there is. */
+  /** Reads no further requests until the block ends. Replaces any current block. */
   block(block: Block): void {
     const retry = this.blocked?.retry ??
       this.retry ?? {
@@ -325,7 +324,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
     this.isLateReplyMuted = this.replyMode === 'off' || this.replyMode === 'skip-this';
   }
 
-  /** Executes the blocked request again, if one was kept, and continues. Ignored for any other reason. */
+  /** Reruns the blocked request, if kept, and continues. Ignored if the reason differs. */
   resume(reason: BlockReason): void {
     const { blocked } = this;
     if (blocked?.reason !== reason || this.isDestroyed) return;
@@ -336,28 +335,28 @@ export class Session extends SessionOutput implements ConnectionHandler {
     }
     this.#unblock();
     if (request !== undefined) {
-      this.#goOn(blocked);
+      this.#continue(blocked);
       if (!this.isHeldBack) this.#node.longCommands.settled(this);
     } else if (!this.#isWaiting()) {
-      this.#goOn();
+      this.#continue();
     }
     this.#endIfDone();
   }
 
-  /** Like `resume`, for a client that has waited as long as it may: see `overdue`. */
+  /** Like `resume`, after a timeout: see `overdue`. */
   expire(reason: BlockReason): void {
     if (this.blocked?.reason === reason) this.blocked.retry.overdue = reason;
     this.resume(reason);
   }
 
-  /** Replies to the blocked request without executing it, and continues. Ignored for any other reason. */
+  /** Replies to the blocked request without running it. Ignored if the reason differs. */
   answer(reason: BlockReason, write: (out: OutputBuffer) => void): void {
     if (this.blocked?.reason !== reason || this.isDestroyed) return;
-    // `CLIENT REPLY SKIP` was about this request, and not about the next.
+    // `CLIENT REPLY SKIP` applied to this request, not to the next.
     if (this.isHeldBack && this.replyMode === 'skip-this') this.replyMode = 'on';
     this.#unblock();
     this.respond(write);
-    if (!this.closed && !this.#isWaiting()) this.#goOn();
+    if (!this.closed && !this.#isWaiting()) this.#continue();
     this.#endIfDone();
   }
 
@@ -378,27 +377,27 @@ export class Session extends SessionOutput implements ConnectionHandler {
     super.destroy();
   }
 
-  /** Goes on with what it left to another turn. */
+  /** Continues after it has yielded. */
   takeTurn(): void {
-    this.#hasGivenWay = false;
-    if (!this.closed && !this.#isWaiting()) this.#goOn();
+    this.#hasYielded = false;
+    if (!this.closed && !this.#isWaiting()) this.#continue();
     this.#endIfDone();
   }
 
-  /** The client has ended its side: so does the node, once all that had come is answered. */
+  /** Closes a half-closed connection once all its requests are answered. */
   #endIfDone(): void {
-    if (this.hasEnded && !this.#hasGivenWay && !this.hasKept() && !this.closed) this.onEnd();
+    if (this.hasEnded && !this.#hasYielded && !this.hasKept() && !this.closed) this.onEnd();
   }
 
   /** A method, since V8 calls its runtime for each use of a private accessor. */
   #isWaiting(): boolean {
-    return this.blocked !== undefined || this.#hasGivenWay || this.isDestroyed || this.hasKept();
+    return this.blocked !== undefined || this.#hasYielded || this.isDestroyed || this.hasKept();
   }
 
   protected override repliesSent(): void {
     if (this.blocked !== undefined) this.resume('order');
     else if (this.closeAfterReply) this.#hangUp();
-    else this.#goOn();
+    else this.#continue();
     this.#endIfDone();
   }
 
@@ -406,12 +405,12 @@ export class Session extends SessionOutput implements ConnectionHandler {
     this.#node.clients.endSlow(this);
   }
 
-  /** Whether the request under way came by itself: what it is answered concerns no other. */
+  /** Whether the current request arrived alone, not in a pipeline. */
   get isAlone(): boolean {
     return this.commandCount - this.#countBefore === 1 && !this.reader.hasMore;
   }
 
-  /** How many requests have come at once so far, with the one under way. */
+  /** The length of the current pipeline so far, including the current request. */
   get batchCount(): number {
     return this.commandCount - this.#countBeforeAll;
   }
@@ -421,7 +420,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
     return this.blocked?.block.request !== undefined;
   }
 
-  /** Whether the node has yet to go on with it, whatever it sends. */
+  /** Whether it is waiting for the node, rather than the node for its input. */
   get isWaiting(): boolean {
     return this.#isWaiting();
   }
@@ -440,7 +439,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
     if (!this.closed && this.connection.bytesQueued === 0) this.#node.clients.lingers(this);
   }
 
-  /** Ends the use of a piece of input, and accounts for what is kept of it. */
+  /** Releases the current input chunk, and accounts for the memory that the session holds. */
   #finishInput(): void {
     const { reader } = this;
     reader.finish();
@@ -462,8 +461,8 @@ export class Session extends SessionOutput implements ConnectionHandler {
     this.#node.clients.endFailed(this, error);
   }
 
-  /** @param held its request is executed first */
-  #goOn(held?: Blocked): void {
+  /** @param held a block whose request is executed first */
+  #continue(held?: Blocked): void {
     try {
       this.#run(held);
       this.#finishInput();
@@ -474,7 +473,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
     if (!this.#isWaiting() && !this.closed && !this.isClogged) this.connection.resume();
   }
 
-  /** Whether the client leaves so much unread that nothing more is to be sent to it for now. */
+  /** Whether so much output is unread that nothing more should be sent for now. */
   get isClogged(): boolean {
     return this.connection.bytesQueued > this.#node.settings.outputBytesPaused;
   }
@@ -487,10 +486,10 @@ export class Session extends SessionOutput implements ConnectionHandler {
     this.#countBefore = this.commandCount;
     const keyRequestsBefore = this.keyRequests;
     if (held !== undefined) this.#executeAgain(held);
-    // What was held may be for others to answer first.
-    if (held === undefined || !this.mustSettle()) this.#carryOut();
+    // The retried request may have been forwarded.
+    if (held === undefined || !this.mustSettle()) this.#executeRequests();
     this.overdue = undefined;
-    // Only now, so that a request is not refused for the bytes that it consists of.
+    // Charged afterwards, so that a request is not refused for its own bytes.
     const count = this.commandCount - this.#countBefore;
     if (this.namespace !== undefined && count > 0) {
       if (this.keyRequests > keyRequestsBefore + 1) this.sendsPipelines = true;
@@ -504,9 +503,9 @@ export class Session extends SessionOutput implements ConnectionHandler {
   }
 
   #executeAgain({ block: { request }, retry }: Blocked): void {
-    invariant(request !== undefined, 'only a request that was kept is executed again');
-    invariant(this.blocked === undefined, 'a request is executed again after its block has ended');
-    // It was counted when it came.
+    invariant(request !== undefined, 'a retried block has no request');
+    invariant(this.blocked === undefined, 'a request is retried while still blocked');
+    // It was counted when it arrived.
     if (!retry.isAlone) this.#countBefore--;
     this.retry = retry;
     this.overdue = retry.overdue;
@@ -514,14 +513,14 @@ export class Session extends SessionOutput implements ConnectionHandler {
     this.retry = undefined;
   }
 
-  /** Carries out what has come, until the client has to wait. */
-  #carryOut(): void {
+  /** Executes buffered requests until the client has to wait. */
+  #executeRequests(): void {
     const { reader } = this;
     const node = this.#node;
     while (!this.#isWaiting() && !this.closeAfterReply && !this.isDetached) {
       if (node.turn.isOver && reader.hasMore) {
-        this.#hasGivenWay = true;
-        node.turn.goOnNext(this, this.commandCount > this.#countBefore);
+        this.#hasYielded = true;
+        node.turn.deferToNext(this, this.commandCount > this.#countBefore);
         return;
       }
       const code = reader.next();

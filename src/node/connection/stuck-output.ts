@@ -1,12 +1,12 @@
-/** Since when a client has taken none of its output. */
+/** Tracks how long a client has read none of its output. */
 export class StuckOutput {
   #bytes = 0;
   #sinceMs = 0;
 
   /**
-   * For how long: to be asked now and then.
+   * Returns that time. Call it periodically.
    *
-   * @param queuedBytes that the network has not taken
+   * @param queuedBytes the output that the network has not accepted
    */
   forMs(queuedBytes: number, nowMs: number): number {
     if (queuedBytes === 0 || queuedBytes !== this.#bytes) {

@@ -1,36 +1,35 @@
 /**
- * Whose client has the next turn, where several tenants want one: that of whoever has had the least of the
- * processor, by its weight. So a tenant's part does not follow the number of its connections, nor what each of
- * its requests costs. Pure.
+ * Weighted fair queueing of clients by tenant: the tenant with the least CPU time for its weight
+ * goes next. Its share thus depends neither on its connections nor on its requests' cost. Pure.
  *
- * Time is counted as in start-time fair queueing (Goyal, Vin and Cheng, SIGCOMM 1996): who comes back after a
- * while begins with what the one has had that is served now, and has saved up nothing.
+ * Time is counted as in start-time fair queueing (Goyal, Vin and Cheng, SIGCOMM 1996): a tenant
+ * that was idle restarts at the current virtual time, and so accumulates no credit.
  */
 import type { Priority } from '../../cluster/index.ts';
 import { Queue } from '../../runtime/index.ts';
 
-/** Who has had no more than this beyond another may go on as if he had not. */
+/** A tenant may run this far ahead of the virtual time without queueing. */
 const AHEAD_US = 250;
-/** Of more tenants those are forgotten that are not waiting, nor far ahead. */
+/** Above this many lanes, those that are idle and not far ahead are dropped. */
 const LANES_MAX = 64;
 
 export interface Owner {
   readonly priority: Priority;
   /** With twice the weight, twice the time. */
   readonly weight: number;
-  /** What its requests have taken while it shared the node. */
+  /** The time its requests have taken while it shared the node. */
   busyUs: number;
-  /** Whether it is refused for now, since others go first: see `tenants/shedding.ts`. */
+  /** Whether its requests are being shed: see `tenants/shedding.ts`. */
   isShed: boolean;
 }
 
 interface Lane<Client> {
   readonly owner: Owner;
-  /** Since when it has always had clients waiting; of no matter while it has none. */
+  /** Since when it has continuously had waiting clients; meaningless while it has none. */
   sinceUs: number;
-  /** By its weight. */
+  /** Its virtual time: CPU time divided by weight. */
   usedUs: number;
-  /** Clients that have had nothing of their last turn come before those that have. */
+  /** Clients that ran nothing in their last turn come first. */
   readonly unserved: Queue<Client>;
   readonly served: Queue<Client>;
 }
@@ -38,10 +37,10 @@ interface Lane<Client> {
 export class TenantTurns<Client> {
   readonly #lanes = new Map<Owner, Lane<Client>>();
   #length = 0;
-  /** What the one had had that was served last, when it was. */
+  /** The virtual time: the highest `usedUs` at which a lane was served. */
   #nowUs = 0;
 
-  /** Clients that wait. */
+  /** The number of waiting clients. */
   get length(): number {
     return this.#length;
   }
@@ -60,7 +59,7 @@ export class TenantTurns<Client> {
     }
   }
 
-  /** The next client, and who it is of. */
+  /** The next client, and its owner. */
   take(): { readonly client: Client; readonly owner: Owner } | undefined {
     let next: Lane<Client> | undefined;
     for (const lane of this.#lanes.values()) {
@@ -75,14 +74,14 @@ export class TenantTurns<Client> {
     return { client, owner: next.owner };
   }
 
-  /** A client of this owner has had the processor for so long. */
+  /** Charges CPU time to an owner. */
   used(owner: Owner, durationUs: number): void {
     owner.busyUs += durationUs;
     this.#laneOf(owner).usedUs += durationUs / owner.weight;
     this.#tidy();
   }
 
-  /** Whether what has just come of this owner is to wait, behind others of his or for those of others. */
+  /** Whether this owner's new input must queue, behind its own clients or because it is ahead. */
   mustWait(owner: Owner): boolean {
     const lane = this.#lanes.get(owner);
     if (lane === undefined) return false;

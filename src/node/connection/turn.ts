@@ -1,17 +1,15 @@
 /**
- * One turn of the event loop, as all clients that were ready in it have a part.
+ * Batches the work of all clients that are ready in one turn of the event loop.
  *
- * What they sent is gathered while the loop reads, and carried out at its end, in the order of
- * arrival: so the keys of all of them are fetched from memory at once, where each alone would wait
- * for its own. Replies are kept until all are carried out, then sent together: waking a client's
- * process is most of what a send costs, and one that is woken by the first reply is still awake for
- * the others (measured: 1.6 times the system time without).
+ * Their input is gathered while the loop reads, and executed at its end in order of arrival, so
+ * that all their keys can be prefetched together. Replies are parked, then sent together: waking a
+ * client's process is most of the cost of a send, and one woken by the first reply is still awake
+ * for the others (measured: 1.6 times the system time without this).
  *
- * A turn ends when commands have taken `TURN_US_MAX`, and what clients have sent beyond goes on in the next:
- * in between the node reads and writes what others wait for, above all its heartbeats.
+ * A turn ends once commands have taken `TURN_US_MAX`, and the remaining input waits for the next.
+ * In between the node does its other I/O, above all its heartbeats.
  *
- * While clients of several tenants come, turns are short, and those of the tenant go first that has had the
- * least: see `tenant-turns.ts`. What the others have sent waits for its turn.
+ * While several tenants are active, turns are short and scheduled fairly: see `tenant-turns.ts`.
  */
 import { FORESEEN_MAX, type Domain, type Engine } from '../../engine/index.ts';
 import { RequestSkimmer, type RequestScout } from '../../resp/index.ts';
@@ -20,27 +18,27 @@ import type { Session } from './session.ts';
 import type { SessionOutput } from './session-output.ts';
 import { TenantTurns, type Owner } from './tenant-turns.ts';
 
-/** What is gathered at most; what comes then is carried out sooner. */
+/** When this much input is gathered, it is executed early. */
 const GATHERED_BYTES_MAX = 64 * 1024;
-/** Messages to all clients together are sent when this much waits for the end. */
+/** Parked messages are sent early once they total this much. */
 const PUSHED_BYTES_MAX = 16 * 1024 * 1024;
-/** A longer piece has requests enough to look ahead in by itself, or long ones: not worth a copy. */
+/** Longer input is not worth copying: it has enough requests to prefetch, or large ones. */
 const PIECE_BYTES_MAX = 4 * 1024;
 
-/** Each client's share is one command at least, however long that takes. */
+/** A running command is never interrupted, however long it takes. */
 const TURN_US_MAX = 10_000;
-/** The same while tenants share the node: of one client, and of all that have waited. */
+/** The limits while tenants share the node: for one client, and for all queued ones. */
 const SHARED_CLIENT_US_MAX = 250;
 const SHARED_TURN_US_MAX = 500;
-/** After a client of another tenant has come, for so many turns. */
+/** For how many turns the node counts as shared after input from another tenant. */
 const SHARED_TURNS = 1000;
 /**
- * Clients that have to wait for another turn all this time mean that there is too much to do. It is less
- * than the time after which tenants are refused: see `tenants/shedding.ts`.
+ * The node is overloaded once clients have been deferred continuously for this long. It is less
+ * than the delay after which tenants are shed: see `tenants/shedding.ts`.
  */
 const PRESSED_US = 20_000;
-/** Of whom all clients are that have no tenant, as at a node that stands alone. */
-const NOBODY: Owner = { priority: 'normal', weight: 1, busyUs: 0, isShed: false };
+/** The owner of clients without a tenant, as on a standalone node. */
+const NO_TENANT: Owner = { priority: 'normal', weight: 1, busyUs: 0, isShed: false };
 
 export class Turn implements RequestScout {
   readonly #engine: Engine;
@@ -49,38 +47,38 @@ export class Turn implements RequestScout {
   readonly #skimmer = new RequestSkimmer();
   readonly #bytes = withView(new Uint8Array(GATHERED_BYTES_MAX));
   #filled = 0;
-  /** Clients whose pieces lie one after another, and where each piece ends. */
+  /** The sessions whose input is in `#bytes`, in order, and where each one's piece ends. */
   readonly #sessions = new Queue<Session>();
   readonly #ends = new Queue<number>();
-  /** Where the piece ends that is being carried out. */
+  /** The end of the piece being executed. */
   #pieceEnd = 0;
   #isRunning = false;
   #isEnding = false;
   #willEnd = false;
-  /** Requests that were looked at and have not come yet. */
+  /** Requests that were prefetched and not yet executed. */
   #foreseen = 0;
-  /** The domain of the client whose requests are looked at. */
+  /** The domain of the client whose requests are being prefetched. */
   #domain: Domain;
   readonly #parked = new Queue<SessionOutput>();
-  /** Those that get nothing but messages. */
+  /** Clients that have only messages parked. */
   readonly #pushedTo = new Queue<SessionOutput>();
   #pushedBytes = 0;
   readonly #afterwards = new Queue<() => void>();
-  /** When the first command of it began that was timed. */
+  /** When the turn's first timed command began. */
   #sinceUs: number | undefined;
-  /** Whether no further command is to begin in it. */
+  /** Whether no further command may begin in this turn. */
   isOver = false;
   /** Calls of `skip` that are still in force. */
   #skips = 0;
-  /** Clients that go on in the next: those that have had nothing of this one come first. */
+  /** Clients deferred to the next turn. Those that ran nothing in this one come first. */
   readonly #unserved = new Queue<Session>();
   readonly #served = new Queue<Session>();
-  /** The tenant whose client came last. */
+  /** The tenant of the latest input. */
   #owner: Owner | undefined;
-  /** For how many turns several tenants are expected to come. */
+  /** For how many more turns the node counts as shared. */
   #sharedTurns = 0;
   readonly #tenantTurns = new TenantTurns<Session>();
-  /** Since when clients have always had to go on in another turn; undefined: none has to. */
+  /** Since when every turn has deferred some client; undefined if the last one did not. */
   #behindSinceUs: number | undefined;
 
   constructor(
@@ -94,7 +92,7 @@ export class Turn implements RequestScout {
     this.#clock = clock;
   }
 
-  /** Whether replies wait for its end: then it has begun before. */
+  /** Whether replies are parked, which means that the turn has already begun. */
   get hasReplies(): boolean {
     return this.#parked.length > 0;
   }
@@ -104,20 +102,20 @@ export class Turn implements RequestScout {
     return this.#tenantTurns.waiting();
   }
 
-  /** Whether there is too much to do: work that no client waits for is to give way. */
+  /** Whether the node is overloaded, so that background work should yield. */
   get isPressed(): boolean {
     const sinceUs = this.#behindSinceUs;
     return sinceUs !== undefined && this.#clock.monotonicUs() - sinceUs >= PRESSED_US;
   }
 
-  /** Keeps what a client has sent for the end; false where it is to be carried out at once. */
+  /** Buffers a client's input until the end of the turn; false if the caller must handle it now. */
   gather(session: Session, bytes: Uint8Array, start: number, end: number): boolean {
     const length = end - start;
     const owner = ownerOf(session);
-    if (owner !== this.#owner) this.#comes(owner);
+    if (owner !== this.#owner) this.#switchOwner(owner);
     if (this.#isRunning) return false;
     if (length > PIECE_BYTES_MAX) {
-      // It is carried out when it is its tenant's turn.
+      // Make it queue for its tenant's turn.
       if (this.#sharedTurns > 0) this.isOver = true;
       return false;
     }
@@ -131,13 +129,13 @@ export class Turn implements RequestScout {
     return true;
   }
 
-  /** Whoever comes first after the node's start shares it with nobody. */
-  #comes(owner: Owner): void {
+  /** The first tenant after startup does not make the node shared. */
+  #switchOwner(owner: Owner): void {
     if (this.#owner !== undefined) this.#sharedTurns = SHARED_TURNS;
     this.#owner = owner;
   }
 
-  /** Carries out what was gathered, if anything was. */
+  /** Executes the gathered input, if any. */
   carryOut(): void {
     if (this.#isRunning || this.#filled === 0) return;
     const sessions = this.#sessions;
@@ -160,7 +158,7 @@ export class Turn implements RequestScout {
     this.#filled = 0;
   }
 
-  /** Carries out a piece, or has its client wait until its tenant's turn. */
+  /** Executes a piece, or queues its client for its tenant's turn. */
   #takeShared(session: Session, start: number, end: number): void {
     const owner = ownerOf(session);
     this.#begin();
@@ -171,12 +169,12 @@ export class Turn implements RequestScout {
     if (isServed) this.#tenantTurns.used(owner, this.#clock.monotonicUs() - sinceUs);
   }
 
-  /** What is carried out next is not what was gathered: bytes may have been overwritten. */
+  /** Drops the prefetched keys outside of gathered input: their bytes may have been overwritten. */
   beginBatch(): void {
     if (!this.#isRunning) this.forget();
   }
 
-  /** A request has come: has the keys of those after it fetched, unless they are already. */
+  /** Call before each request. Prefetches the keys of the following ones, if not done yet. */
   requestCame({ domain, reader }: Session): void {
     if (this.#foreseen > 0) {
       this.#foreseen--;
@@ -192,19 +190,19 @@ export class Turn implements RequestScout {
     this.#endSoon();
   }
 
-  /** Like `park`, for messages that came while the session asked for nothing. */
+  /** Like `park`, for messages to a session with no request in progress. */
   parkPushes(session: SessionOutput): void {
     this.#pushedTo.push(session);
     this.#endSoon();
   }
 
-  /** Calls back once the replies of this turn are sent; where none is ending, at the next's end. */
+  /** Calls back after the next time that parked replies are sent. */
   afterReplies(callback: () => void): void {
     this.#afterwards.push(callback);
     this.#endSoon();
   }
 
-  /** A command has taken this time. */
+  /** Accounts for a command's time, and ends the turn at its limit. */
   timed(fromUs: number, toUs: number): void {
     this.#sinceUs ??= fromUs;
     const longest = this.#sharedTurns > 0 ? SHARED_CLIENT_US_MAX : TURN_US_MAX;
@@ -227,8 +225,8 @@ export class Turn implements RequestScout {
     return this.#skips > 0;
   }
 
-  /** Has the session go on in the next turn. */
-  goOnNext(session: Session, wasServed: boolean): void {
+  /** Defers the session to the next turn. */
+  deferToNext(session: Session, wasServed: boolean): void {
     if (this.#sharedTurns > 0) {
       this.#tenantTurns.add(ownerOf(session), session, wasServed, this.#clock.monotonicUs());
     } else {
@@ -253,7 +251,7 @@ export class Turn implements RequestScout {
     this.#timers.defer(this.#end);
   }
 
-  /** One function for all turns. */
+  /** Bound once, so that a turn allocates no closure. */
   readonly #end = (): void => {
     this.#willEnd = false;
     this.#isEnding = true;
@@ -276,7 +274,7 @@ export class Turn implements RequestScout {
     if (waiting + this.#parked.length + this.#afterwards.length + this.#filled > 0) this.#endSoon();
   };
 
-  /** Those whose tenant had to wait. */
+  /** Serves the queued tenants in fair order. */
   #serveTenants(): void {
     let nowUs = this.#clock.monotonicUs();
     const untilUs = nowUs + SHARED_TURN_US_MAX;
@@ -292,7 +290,7 @@ export class Turn implements RequestScout {
     this.#sendReplies();
   }
 
-  /** What is parked meanwhile is sent at the next end. */
+  /** Output that is parked meanwhile waits for the next call. */
   #sendReplies(): void {
     const parked = this.#parked.length;
     this.#sendPushes();
@@ -301,7 +299,7 @@ export class Turn implements RequestScout {
     this.#sendPushes();
   }
 
-  /** Messages of `bytes` more wait for the end of the turn. */
+  /** Accounts for newly parked messages. */
   pushed(bytes: number): void {
     this.#pushedBytes += bytes;
     if (this.#pushedBytes > PUSHED_BYTES_MAX) this.#sendPushes();
@@ -313,23 +311,23 @@ export class Turn implements RequestScout {
   }
 
   /**
-   * Has the keys of the requests in `bytes[start, end)` looked up, and of those that were gathered
-   * after them; gives the number of requests seen.
+   * Prefetches the keys of the requests in `bytes[start, end)`, and of those gathered after them.
+   * Returns the number of requests seen.
    *
-   * With a million keys of 100 bytes, four fifths of the time of a GET went into waiting for memory
-   * in the look-up of its key.
+   * With a million keys of 100 bytes, four fifths of a GET's time went to cache misses in the
+   * lookup.
    */
   scout(bytes: Uint8Array, start: number, end: number): number {
     const { foreseen } = this.#engine;
     foreseen.begin(bytes);
-    let seen = this.#look(bytes, start, end, this.#domain, FORESEEN_MAX);
+    let seen = this.#skim(bytes, start, end, this.#domain, FORESEEN_MAX);
     if (bytes === this.#bytes) {
       let from = this.#pieceEnd;
       for (let at = 0; seen < FORESEEN_MAX; at++) {
         const session = this.#sessions.at(at);
         if (session === undefined) break;
         const to = this.#ends.at(at) ?? from;
-        seen += this.#look(bytes, from, to, session.domain, FORESEEN_MAX - seen);
+        seen += this.#skim(bytes, from, to, session.domain, FORESEEN_MAX - seen);
         from = to;
       }
     }
@@ -337,7 +335,7 @@ export class Turn implements RequestScout {
     return seen;
   }
 
-  #look(
+  #skim(
     bytes: Uint8Array,
     start: number,
     end: number,
@@ -359,5 +357,5 @@ export class Turn implements RequestScout {
 }
 
 function ownerOf({ namespace }: Session): Owner {
-  return namespace === undefined ? NOBODY : namespace.tenant;
+  return namespace === undefined ? NO_TENANT : namespace.tenant;
 }

@@ -1,7 +1,6 @@
 /**
- * Connections that are refused: each is told why, and closed. A few may take their time to read it;
- * where more come, the oldest goes at once, so that a flood of them does not use up the files that the
- * process may open.
+ * Rejected connections, each of which is sent an error and closed. A few may linger to read it;
+ * beyond that the oldest is destroyed, so that a flood cannot exhaust file descriptors.
  */
 import type { Connection, OutputBuffer } from '../../runtime/index.ts';
 

@@ -1,11 +1,11 @@
-/** Connections as `CLIENT LIST` describes them, and how its filters are read. */
+/** The output of `CLIENT LIST`, and the filters of `CLIENT LIST` and `CLIENT KILL`. */
 import { DEFAULT_NAMESPACE, DEFAULT_TENANT, formatAddress } from '../../cluster/index.ts';
 import type { Call } from '../command/call.ts';
 import { ERRORS } from '../command/errors.ts';
 import type { Session } from '../connection/session.ts';
 import type { NodeParts } from '../node-parts.ts';
 
-/** Who a connection is logged in as, as `AUTH` names it: a tenant, or one of its namespaces. */
+/** A connection's login as `AUTH` names it: a tenant, a namespace or an ACL user. */
 export function userOf({ namespace, user }: Session): string {
   if (namespace === undefined) return DEFAULT_TENANT;
   const { tenant, record } = namespace;
@@ -15,7 +15,7 @@ export function userOf({ namespace, user }: Session): string {
   return place === DEFAULT_TENANT ? user.record.name : `${place}:${user.record.name}`;
 }
 
-/** What a request takes on the wire. */
+/** The size of a request on the wire. */
 function requestBytes({ starts, ends, count }: Call): number {
   let bytes = 3 + `${count}`.length;
   for (let index = 0; index < count; index++) {
@@ -25,7 +25,7 @@ function requestBytes({ starts, ends, count }: Call): number {
   return bytes;
 }
 
-/** @param call by which somebody asks */
+/** @param call the requesting command */
 export function describeClient(session: Session, call: Call, node: NodeParts): string {
   const { remote, local } = session.connection;
   const mode = node.tracking.modeOf(session);
@@ -49,7 +49,7 @@ export function describeClient(session: Session, call: Call, node: NodeParts): s
     ['qbuf-free', session.reader.bytesAllocated - session.reader.bytesCarried],
     ['argv-mem', 0],
     ['multi-mem', 0],
-    // Its replies lie in buffers that all clients share.
+    // Its replies are in buffers that all clients share.
     ['rbs', 0],
     ['rbp', 0],
     ['obl', 0],
@@ -67,7 +67,7 @@ export function describeClient(session: Session, call: Call, node: NodeParts): s
   return fields.map(([name, value]) => `${name}=${value}`).join(' ');
 }
 
-/** Which connections `CLIENT KILL` means: those to which all apply that are given. */
+/** The conditions of `CLIENT KILL`. A connection must match all that are given. */
 export interface ClientFilter {
   id?: number;
   type?: string;
@@ -75,19 +75,19 @@ export interface ClientFilter {
   localAddress?: string;
   /** A tenant, with all its namespaces, or one of them. */
   user?: string;
-  /** Seconds since it connected. */
+  /** The minimum age in seconds. */
   ageMin?: number;
   skipsCaller: boolean;
 }
 
-/** There are no others here, but clients may ask for them. */
+/** Valid client types that never occur here. */
 const TYPES_ABSENT = ['master', 'replica', 'slave'];
 
 function typeOf({ subscriptions }: Session): string {
   return subscriptions === undefined ? 'normal' : 'pubsub';
 }
 
-/** Reads `NORMAL` and its kin from an argument; undefined after it has replied with an error. */
+/** Parses a client type such as `NORMAL`; undefined after an error reply. */
 function parseType(call: Call, index: number): string | undefined {
   const type = call.word(index);
   if (type === 'normal' || type === 'pubsub' || TYPES_ABSENT.includes(type)) return type;
@@ -95,14 +95,14 @@ function parseType(call: Call, index: number): string | undefined {
   return undefined;
 }
 
-/** A proxy is a single server to its clients, so it does not show the connections of cluster members. */
+/** A proxy is a single server to its clients, so it hides the connections of cluster members. */
 export function clientsOf({ sessions, front }: NodeParts): Session[] {
   return [...sessions.values()].filter(
     ({ origin }) => front === undefined || origin.kind === 'client',
   );
 }
 
-/** The connections that `CLIENT LIST` is asked for; undefined after it has replied with an error. */
+/** The connections that `CLIENT LIST` selects; undefined after an error reply. */
 export function listedClients(call: Call, node: NodeParts): Session[] | undefined {
   if (call.count === 2) return clientsOf(node);
   if (call.count === 4 && call.is(2, 'type')) {
@@ -124,7 +124,7 @@ export function listedClients(call: Call, node: NodeParts): Session[] | undefine
   return listed;
 }
 
-/** Reads what follows `CLIENT KILL`; undefined after it has replied with an error. */
+/** Parses the arguments of `CLIENT KILL`; undefined after an error reply. */
 export function parseClientFilter(call: Call, node: NodeParts): ClientFilter | undefined {
   if (call.count === 3) return { address: call.text(2), skipsCaller: false };
   const filter: ClientFilter = { skipsCaller: true };
@@ -137,7 +137,7 @@ export function parseClientFilter(call: Call, node: NodeParts): ClientFilter | u
   return filter;
 }
 
-/** Reads the word at `index` and the value after it; false where that is wrong. */
+/** Parses the option at `index` and its value; false if they are invalid. */
 function addCondition(call: Call, node: NodeParts, filter: ClientFilter, index: number): boolean {
   const at = index + 1;
   switch (call.word(index)) {

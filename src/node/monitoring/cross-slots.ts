@@ -1,4 +1,4 @@
-/** Counts the requests that were refused because their keys are in different slots. Many libraries hide the error. */
+/** Counts requests refused for keys in different slots. Many libraries hide that error. */
 import {
   CROSS_SLOT_KINDS_MAX,
   DEFAULT_NAMESPACE,

@@ -1,10 +1,11 @@
 /**
- * What a node tells of its own work.
+ * A node's introspection: `INFO`, `LATENCY`, `SLOWLOG`, `MONITOR`, `CLIENT LIST` and trace spans.
  *
- * Reading order: `stats.ts` (what is counted) with `cross-slots.ts`, and `info.ts` (`INFO`), `latency-histogram.ts` and
- * `request-times.ts` (how long requests take), `latency-monitor.ts` (`LATENCY`), `slow-log.ts`
- * with `slow-request.ts`, `monitors.ts` (`MONITOR`), `traces.ts` (spans), and `client-list.ts`
- * (`CLIENT LIST`).
+ * The request path only updates counters and times a sample of the calls; replies are built on
+ * demand, in Redis' formats. Histories have fixed sizes, and secret arguments are redacted before a
+ * request is stored or shown.
+ *
+ * Start with `stats.ts` and `info.ts`.
  */
 export { LatencyMonitor } from './latency-monitor.ts';
 export { Monitors } from './monitors.ts';

@@ -1,4 +1,4 @@
-/** What `INFO` answers: sections of `name:value` lines, under the names that tools look for. */
+/** The reply to `INFO`: sections of `name:value` lines, with the names that Redis tools expect. */
 import { averageTtlMs } from '../../engine/index.ts';
 import { hasRightTo } from '../admission/review.ts';
 import { Arguments, requestOf } from '../command/request.ts';
@@ -19,13 +19,13 @@ interface Section {
   readonly title: string;
   /** Whether plain `INFO` shows it. */
   readonly isDefault: boolean;
-  /** @param session of the client that asks */
+  /** @param session the requesting client */
   fields(node: NodeParts, session: Session): readonly Field[];
 }
 
 /**
- * What clients take the node for. One that stands alone answers `CLUSTER` all the same, as the owner
- * of all slots; a plain client that took it for a cluster would refuse keys of several slots by itself.
+ * The mode reported to clients. A standalone node still answers `CLUSTER`, as the owner of all
+ * slots, but a client that took it for a cluster would itself refuse cross-slot requests.
  */
 export function modeOf({ cluster, front }: NodeParts): 'standalone' | 'cluster' {
   return cluster === undefined || front !== undefined ? 'standalone' : 'cluster';
@@ -54,7 +54,7 @@ const SECTIONS: readonly Section[] = [
   { name: 'namespaces', title: 'Namespaces', isDefault: false, fields: namespaces },
 ];
 
-/** The sections asked for; all that are shown by default where none is. */
+/** The requested sections, or the default ones if none is named. */
 export function describeNode(node: NodeParts, session: Session, asked: readonly string[]): string {
   const all = asked.some((name) => name === 'all' || name === 'everything');
   const defaults = asked.length === 0 || asked.includes('default');
@@ -78,7 +78,7 @@ function server(node: NodeParts, session: Session): readonly Field[] {
     ...(node.options.version === undefined
       ? []
       : [['cachectl_version', node.options.version] as const]),
-    // Clients of Valkey look here for who is near.
+    // Valkey clients use this for zone affinity.
     ['availability_zone', shownZone(node.cluster?.options.zone) ?? ''],
     ...(facts.os === undefined ? [] : [['os', facts.os] as const]),
     ['arch_bits', 64],
@@ -97,7 +97,7 @@ function server(node: NodeParts, session: Session): readonly Field[] {
   ];
 }
 
-/** The port that the client has come to: a node may have two. */
+/** The port that the client connected to: a node may have several. */
 function portOf({ cluster, address, nodeId }: NodeParts, session: Session): number {
   const { isToReplica, isSecure, connection } = session;
   if (isSecure) return connection.local.port;
@@ -109,14 +109,14 @@ function portOf({ cluster, address, nodeId }: NodeParts, session: Session): numb
 function clients(node: NodeParts): readonly Field[] {
   const connected = clientsOf(node);
   const blockedHere = connected.filter(({ blocked }) => blocked !== undefined).length;
-  const { all, toldOfRemoval } = node.waiting.keyCounts;
+  const { all, wokenByRemoval } = node.waiting.keyCounts;
   return [
     ['connected_clients', connected.length],
     ['cluster_connections', 0],
     ['maxclients', node.settings.clientsMax],
     ['blocked_clients', node.front?.counts.blockedClients ?? blockedHere],
     ['total_blocking_keys', all],
-    ['total_blocking_keys_on_nokey', toldOfRemoval],
+    ['total_blocking_keys_on_nokey', wokenByRemoval],
     ['tracking_clients', node.tracking.clients],
     ['unread_reply_bytes', node.clientMemory.unreadBytes],
     ['unread_reply_bytes_max', node.settings.unreadBytesMax],
@@ -126,7 +126,7 @@ function clients(node: NodeParts): readonly Field[] {
   ];
 }
 
-/** What connections hold of unfinished requests and of replies on their way. */
+/** The memory of all connections' input and output buffers. */
 function clientBytes({ sessions }: NodeParts): number {
   let bytes = 0;
   for (const { reader, connection } of sessions.values()) {
@@ -207,7 +207,7 @@ function persistence(node: NodeParts): readonly Field[] {
     ['async_loading', 0],
     ['rdb_changes_since_last_save', node.changes],
     ['rdb_bgsave_in_progress', 0],
-    // As of a server that has never had to save.
+    // Like a Redis server that has never saved.
     ['rdb_last_save_time', Math.floor(node.startedAtWallMs / 1000)],
     ['rdb_last_bgsave_status', 'ok'],
     ['rdb_last_bgsave_time_sec', -1],
@@ -271,7 +271,7 @@ function replication(node: NodeParts, session: Session): readonly Field[] {
   ];
 }
 
-/** What the port tells that is nothing but a replica. */
+/** The replication section of the replica-only endpoint. */
 function followed(node: NodeParts, master: TopologyNode | undefined): readonly Field[] {
   return [
     ['role', 'slave'],
@@ -314,9 +314,7 @@ function commandStats(node: NodeParts): readonly Field[] {
     });
 }
 
-/**
- * Times of the calls that were timed, as above; then of whole requests, with what they wait for.
- */
+/** Execution times of the timed calls, then request latencies, which include waiting. */
 function latencyStats({ table, requestTimes }: NodeParts): readonly Field[] {
   const percentilesOf = (timings: LatencyHistogram) =>
     LATENCY_PERCENTILES.map(
@@ -347,13 +345,13 @@ function errorStats(node: NodeParts): readonly Field[] {
 }
 
 /**
- * The keys that `DBSIZE` counts. Where the node holds others, too, as copies or as their primary, those
- * with a deadline are estimated: by their part of all.
+ * The keyspace section counts the keys that `DBSIZE` does. If the node also holds others, the
+ * number of keys with a TTL is estimated in proportion.
  */
 const DBSIZE = new Arguments().load(requestOf(['dbsize']));
 
 function keyspace(node: NodeParts, session: Session): readonly Field[] {
-  // The same numbers as those of `DBSIZE`.
+  // It reveals the same numbers as `DBSIZE`, and so needs the same permission.
   if (!hasRightTo(node.table, session, DBSIZE)) return [];
   return [...node.databases.of(session)]
     .map(([number, domain]) => {
@@ -369,7 +367,7 @@ function keyspace(node: NodeParts, session: Session): readonly Field[] {
     });
 }
 
-/** The client's login and its tenant's namespaces, so that a backup needs only the tenant's secret. */
+/** The client's login and its tenant's namespaces, so that a backup needs only its secret. */
 function namespaces({ cluster }: NodeParts, { namespace, user }: Session): readonly Field[] {
   if (namespace === undefined) return [];
   const { tenant } = namespace;
@@ -389,7 +387,7 @@ function namespaces({ cluster }: NodeParts, { namespace, user }: Session): reado
 
 const UNITS = ['B', 'K', 'M', 'G'];
 
-/** As Redis writes sizes for people: `1.50M`. */
+/** Redis' human-readable sizes, such as `1.50M`. */
 function human(bytes: number): string {
   const power = Math.min(UNITS.length - 1, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
   const scaled = bytes / 1024 ** power;

@@ -1,23 +1,23 @@
 /**
- * How often something took how long, in buckets of a sixteenth of an octave from one microsecond up:
- * what is read back is that much off at most.
+ * A logarithmic latency histogram from one microsecond up. It has 16 buckets for each octave, and
+ * its results are accurate to one bucket.
  */
 const BUCKETS_PER_OCTAVE = 16;
-/** Those that Prometheus is shown. */
+/** The resolution exported to Prometheus. */
 const STEPS_PER_OCTAVE = 8;
 const OCTAVES = 32;
-/** As Redis does, an octave begins at 1,024 ns; what is shorter counts for the first. */
+/** As in Redis, octaves start at 1,024 ns. Shorter times count in the first bucket. */
 const BASE_US = 1.024;
 /** The percentiles that `INFO latencystats` gives for each command. */
 export const LATENCY_PERCENTILES = [50, 99, 99.9] as const;
 
-/** The buckets of all that have counted nothing, as most commands of a node never do. */
+/** Shared by all empty histograms: most of a node's commands are never called. */
 const NOTHING = new Float64Array(BUCKETS_PER_OCTAVE * OCTAVES);
 
 const bucketOf = (durationUs: number): number =>
   Math.ceil(Math.log2(Math.max(durationUs, BASE_US) / BASE_US) * BUCKETS_PER_OCTAVE);
 
-/** A logarithm is a noticeable part of a command that takes less than this. */
+/** Shorter times use a table: a logarithm would be a noticeable part of the command. */
 const SHORT_US = 64;
 const SHORT_BUCKETS = Uint8Array.from({ length: SHORT_US }, (_, durationUs) =>
   bucketOf(durationUs),
@@ -27,7 +27,7 @@ export class LatencyHistogram {
   count = 0;
   #buckets = NOTHING;
 
-  /** @param times how often it took so long */
+  /** @param times the number of samples with this duration */
   add(durationUs: number, times = 1): void {
     const short = durationUs & (SHORT_US - 1);
     const bucket = short === durationUs ? SHORT_BUCKETS[short] : bucketOf(durationUs);
@@ -45,7 +45,7 @@ export class LatencyHistogram {
     return this.since(new LatencyHistogram());
   }
 
-  /** Both together. */
+  /** The sum of both histograms. */
   with(other: LatencyHistogram): LatencyHistogram {
     const sum = new LatencyHistogram();
     sum.count = this.count + other.count;
@@ -55,7 +55,7 @@ export class LatencyHistogram {
     return sum;
   }
 
-  /** What has been added since `earlier`, a copy of this one. */
+  /** The samples added since `earlier`, a copy of this histogram. */
   since(earlier: LatencyHistogram): LatencyHistogram {
     const rest = new LatencyHistogram();
     rest.count = this.count - earlier.count;
@@ -65,10 +65,7 @@ export class LatencyHistogram {
     return rest;
   }
 
-  /**
-   * The time within which this share, 0 to 1, of all were done; 0 where there were none. Those of a
-   * bucket are taken to be spread evenly over it.
-   */
+  /** The quantile for a share from 0 to 1, interpolated within its bucket; 0 if empty. */
   quantileUs(share: number): number {
     const wanted = share * this.count;
     let seen = 0;
@@ -82,7 +79,7 @@ export class LatencyHistogram {
     return 0;
   }
 
-  /** How many took at most `upToUs`, in steps over some octaves from the first. */
+  /** Cumulative counts over the first `octaves` octaves, in `STEPS_PER_OCTAVE` steps each. */
   cumulative(octaves: number): Array<{ upToUs: number; count: number }> {
     const width = BUCKETS_PER_OCTAVE / STEPS_PER_OCTAVE;
     let count = 0;
@@ -95,7 +92,7 @@ export class LatencyHistogram {
     });
   }
 
-  /** By octave, those in which there was any: its upper end, and how many were done within it. */
+  /** The upper bound and cumulative count of each non-empty octave. */
   octaves(): Array<{ upToUs: number; count: number }> {
     const octaves: Array<{ upToUs: number; count: number }> = [];
     let seen = 0;
@@ -105,7 +102,7 @@ export class LatencyHistogram {
       const first = Math.max(0, last - BUCKETS_PER_OCTAVE + 1);
       for (let bucket = first; bucket <= last; bucket++) seen += this.#buckets[bucket];
       if (seen > before) {
-        // Redis' labels: the last microsecond that its own buckets tell from the next.
+        // Redis' labels: the upper end of its own bucket at that boundary.
         octaves.push({ upToUs: Math.floor(2 ** octave * 1.032), count: seen });
       }
     }

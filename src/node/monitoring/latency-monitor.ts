@@ -1,6 +1,6 @@
 /**
- * What took long of late, by kind of event, as `LATENCY` tells it: for each kind the worst of each
- * second in which there was any. Nothing is recorded while the threshold is 0.
+ * The history behind `LATENCY`: for each event type, the worst latency of each second that reached
+ * the threshold. Nothing is recorded while the threshold is 0.
  */
 export type LatencyEvent = 'command' | 'fast-command' | 'expire-cycle' | 'eviction-cycle';
 
@@ -30,8 +30,8 @@ export class LatencyMonitor {
   readonly #series = new Map<string, Series>();
 
   /**
-   * @param nowMs since 1970
-   * @param thresholdMs from which on an event is recorded; 0: none is
+   * @param nowMs Unix time
+   * @param thresholdMs the lowest latency that is recorded; 0 turns recording off
    */
   constructor(nowMs: () => number, thresholdMs: () => number) {
     this.#nowMs = nowMs;
@@ -63,7 +63,7 @@ export class LatencyMonitor {
     return [...this.#series.values()];
   }
 
-  /** Forgets these events, or all where none is named; gives how many there were. */
+  /** Resets these events, or all if none is named; returns how many existed. */
   reset(events: readonly string[]): number {
     const names = events.length === 0 ? [...this.#series.keys()] : events;
     return names.filter((name) => this.#series.delete(name)).length;

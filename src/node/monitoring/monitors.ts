@@ -1,8 +1,8 @@
 /**
- * `MONITOR`: clients that are told of each command when it has been carried out, in Redis' form.
+ * `MONITOR`: streams each executed command to subscribed clients, in Redis' format.
  *
- * They are not told of commands about the node itself, of what nodes say to each other, nor of
- * secrets. One who reads too slowly is let go, like any client that leaves its replies unread.
+ * Admin commands, internal commands and secrets are left out. A monitor that reads too slowly is
+ * disconnected, like any other client.
  */
 import { formatAddress } from '../../cluster/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
@@ -11,7 +11,7 @@ import type { Command } from '../command/command.ts';
 import { isSecretArgument, REDACTED } from '../command/secret-arguments.ts';
 import type { Session } from '../connection/session.ts';
 
-/** An argument is shown up to here: a few long ones would hold up everybody else. */
+/** Longer arguments are truncated: formatting them would stall other clients. */
 const ARGUMENT_BYTES_MAX = 16 * 1024;
 
 const ESCAPES: Readonly<Record<string, string>> = {
@@ -27,7 +27,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
 export interface MonitorsHost {
   readonly runtime: Pick<Runtime, 'clock'>;
   readonly scripts: { readonly isRunning: boolean };
-  /** To be told when there begins or ends to be any. */
+  /** Called when a monitor is added or removed. */
   lookTimed(): void;
 }
 
@@ -52,15 +52,15 @@ export class Monitors {
     this.#node.lookTimed();
   }
 
-  /** The client is gone, or begins anew. */
+  /** Call when the client has disconnected or was reset. */
   remove(session: Session): void {
     if (this.#sessions.delete(session)) this.#node.lookTimed();
   }
 
-  /** A command was carried out, or begun. */
+  /** Call when a command has been executed or started. */
   carriedOut(call: Call, { spec: { name, flags } }: Command): void {
     if (flags.includes('admin') || flags.includes('skip_monitor')) return;
-    // Held back, it is still to come.
+    // The `EXEC` was blocked, and will run again.
     if (name === 'exec' && call.session.transaction !== undefined) return;
     this.tell(call);
   }

@@ -1,20 +1,19 @@
 /**
- * How long GET and SET are in the node: from when a request was read off its connection until its reply
- * goes to the network. That is what a client waits for, less the network: beside the command itself it
- * waits for the other clients of the same turn, for a lease, for replicas.
+ * The latency of GET and SET within the node, from reading a request to sending its reply. Unlike
+ * the execution time, it includes waiting for other clients, a lease or replicas.
  *
- * Timed is what one read brings, of each eight in a row. So a turn of the event loop that takes long, and
- * whose clients all wait, has its share. A tenant's objective of latency is judged by the same times.
+ * One in every eight socket reads is timed, so a long event loop turn is represented in proportion
+ * to the clients that it delays. A tenant's latency objective is checked against the same times.
  */
 import type { Clock } from '../../runtime/index.ts';
 import type { ServiceCounter } from '../tenants/service-counter.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
 
-/** One is timed of so many reads in a row. */
+/** One read is timed in each group of this many. */
 const READS = 8;
 
 export class RequestTime {
-  /** Another one after a reset. */
+  /** Replaced on reset. */
   timings = new LatencyHistogram();
   totalUs = 0;
 
@@ -28,12 +27,9 @@ export class RequestTimes {
   readonly get = new RequestTime();
   readonly set = new RequestTime();
   readonly #clock: Clock;
-  /**
-   * Seed of a plain generator of numbers: with any pattern, some clients that take turns would be
-   * missed.
-   */
+  /** The state of a simple PRNG: a fixed pattern would miss some clients that take turns. */
   #state = 1;
-  /** How many of its row came before the one that was timed last. */
+  /** The index of the last timed read within its group. */
   #place = 0;
   #untilTimed = 1;
 
@@ -41,7 +37,7 @@ export class RequestTimes {
     this.#clock = clock;
   }
 
-  /** A client's requests have been read. Undefined: they are not timed. */
+  /** Call after each socket read. Undefined: its requests are not timed. */
   read(before: TimedRead | undefined): TimedRead | undefined {
     if (before?.isUnsent === true) return before;
     if (--this.#untilTimed > 0) return undefined;
@@ -60,12 +56,12 @@ export class RequestTimes {
   }
 }
 
-/** The requests that were read at one time. */
+/** The requests of one timed read. */
 export class TimedRead {
   readonly #times: RequestTimes;
   readonly #clock: Clock;
   readonly #sinceUs: number;
-  /** That have their reply, and it is not sent yet. */
+  /** Requests whose reply is written but not sent yet. */
   #gets = 0;
   #sets = 0;
 
@@ -79,16 +75,16 @@ export class TimedRead {
     return this.#gets + this.#sets > 0;
   }
 
-  /** One was carried out, or refused after a wait. */
+  /** Counts a request that was executed, or refused after a wait. */
   replied({ fullName }: { readonly fullName: string }): void {
     if (fullName === 'get') this.#gets++;
     else if (fullName === 'set') this.#sets++;
   }
 
   /**
-   * All replies so far go to the network.
+   * Call when the replies so far are sent.
    *
-   * @param service of the client's tenant, if that has objectives
+   * @param service the counter of the client's tenant, if it has objectives
    */
   answered(service?: ServiceCounter): void {
     if (!this.isUnsent) return;

@@ -1,6 +1,6 @@
-/** The last commands that took long, newest first. */
+/** The most recent slow commands, newest first. */
 
-/** What is remembered of a request: it outlives the buffer that the request came in. */
+/** A copy of a request, which outlives its input buffer. */
 export interface SlowRequest {
   readonly atSeconds: number;
   readonly arguments: readonly Buffer[];
@@ -8,7 +8,7 @@ export interface SlowRequest {
   readonly clientName: string;
   readonly command: string;
   readonly tenant: string;
-  /** The beginning of the first one; undefined: it has none. */
+  /** A prefix of its first key, if it has one. */
   readonly key: Buffer | undefined;
   readonly isKeyCut: boolean;
 }

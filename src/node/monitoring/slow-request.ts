@@ -1,4 +1,4 @@
-/** What is remembered of a request that took long: arguments shortened, secrets left out. */
+/** Copies a slow request for the log, with arguments truncated and secrets redacted. */
 import { DEFAULT_TENANT, formatAddress } from '../../cluster/index.ts';
 import type { Call } from '../command/call.ts';
 import { isSecretArgument, REDACTED } from '../command/secret-arguments.ts';

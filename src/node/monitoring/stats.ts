@@ -1,4 +1,4 @@
-/** What a node counts, since it started or since `CONFIG RESETSTAT`. */
+/** A node's counters since it started, or since `CONFIG RESETSTAT`. */
 import { CrossSlots } from './cross-slots.ts';
 
 const ERROR_CODES_MAX = 128;
@@ -6,14 +6,13 @@ const ERROR_CODES_MAX = 128;
 export class NodeStats {
   connections = 0;
   rejectedConnections = 0;
-  /** Of these, since the node had as many as it takes; others are a matter of their tenant. */
+  /** Those rejected by the node's client limit, rather than by their tenant's. */
   connectionsBeyondMax = 0;
   disconnectedSlow = 0;
   disconnectedIdle = 0;
   commands = 0;
   errors = 0;
   protocolErrors = 0;
-  /** Keys that went for want of room. */
   evicted = 0;
   inputBytes = 0;
   outputBytes = 0;
@@ -22,7 +21,7 @@ export class NodeStats {
   opsPerSecond = 0;
   inputKibPerSecond = 0;
   outputKibPerSecond = 0;
-  /** Replies with an error, by its code: the first codes only, since scripts can make up any. */
+  /** Error replies by code. The number of codes is limited, since scripts can invent any. */
   readonly errorsByCode = new Map<string, number>();
   readonly crossSlots = new CrossSlots();
   #commandsBefore = 0;

@@ -1,8 +1,8 @@
 /**
- * A client's trace goes on in the node: `TRACE.PARENT` names the span that its next command belongs
- * to. Such a command is timed, and described to whoever exports spans once a replica has what it wrote.
+ * Continues a client's trace in the node: `TRACE.PARENT` names the parent span of its next command.
+ * That command is timed, and exported once a replica has its writes.
  *
- * Commands of which nobody has said so cost nothing.
+ * Other commands pay nothing for this.
  */
 import {
   TIMING,
@@ -17,24 +17,24 @@ import type { Command } from '../command/command.ts';
 import type { Session } from '../connection/session.ts';
 import type { HeldShard } from '../replication/held-shard.ts';
 
-/** After this long without a replica that has the write, the span ends without one. */
+/** If no replica has the write by then, the span ends without a replication time. */
 const REPLICATED_MS_MAX = TIMING.failoverMs;
 
 export interface TracesHost {
   readonly runtime: Pick<Runtime, 'clock'>;
-  /** Undefined: the node stands alone. */
+  /** Undefined: the node is standalone. */
   readonly cluster:
     | {
         readonly replication: { ofSlot(slot: number): HeldShard | undefined };
         readonly durability: Pick<Durability, 'wait'>;
       }
     | undefined;
-  /** To be told when a command begins or ends to be expected. */
+  /** Called when `isExpecting` may have changed. */
   lookTimed(): void;
 }
 
 export class Traces {
-  /** Undefined: nobody exports spans, and contexts are passed over. */
+  /** Undefined: spans are not exported, and trace contexts are ignored. */
   sink: TraceSink | undefined;
   readonly #node: TracesHost;
   readonly #expected = new Map<Session, TraceContext>();
@@ -61,9 +61,9 @@ export class Traces {
   }
 
   /**
-   * To be called before a command is carried out while any is expected.
+   * Call before each command while `isExpecting`.
    *
-   * @returns to be called after it; undefined where it has no span
+   * @returns a function to call after it; undefined if it has no span
    */
   begin(
     { session, domain, slot }: Call,

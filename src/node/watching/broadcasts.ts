@@ -1,18 +1,18 @@
 /**
- * What the command under way has changed, for clients that track by prefix: each is told at its end,
- * in one message for each prefix, as Redis does.
+ * Collects the keys that the current command changes for clients that track by prefix. At its end
+ * each gets one message for each prefix, as in Redis.
  */
 import type { Session } from '../connection/session.ts';
 
-export type TellOfKeys = (session: Session, keys: readonly Uint8Array[]) => void;
+export type SendKeys = (session: Session, keys: readonly Uint8Array[]) => void;
 
 export class Broadcasts {
-  readonly #tell: TellOfKeys;
-  /** By client and prefix: keys with a character for each byte. */
+  readonly #send: SendKeys;
+  /** Latin-1 keys, by client and prefix. */
   readonly #changed = new Map<Session, Map<string, Set<string>>>();
 
-  constructor(tell: TellOfKeys) {
-    this.#tell = tell;
+  constructor(send: SendKeys) {
+    this.#send = send;
   }
 
   get areWaiting(): boolean {
@@ -29,13 +29,13 @@ export class Broadcasts {
     this.#changed.delete(session);
   }
 
-  tell(): void {
+  flush(): void {
     const changed = [...this.#changed];
     this.#changed.clear();
     for (const [session, byPrefix] of changed) {
       for (const keys of byPrefix.values()) {
         const all = [...keys].map((key) => Buffer.from(key, 'latin1'));
-        this.#tell(session, all);
+        this.#send(session, all);
       }
     }
   }

@@ -1,22 +1,20 @@
 /**
- * Fill leases: of all who miss a key, one loads it, and the others know that it is on its way.
+ * Fill leases: of all clients that miss a key, one loads it, and the others can wait for it.
  *
- * - A key has one token at a time, with a deadline of its own.
- * - A token ends with any write or deletion of its key, one of a missing key included: what was
- *   loaded before is then old. It also ends with its shard's epoch, since what was written under
- *   another primary is not known here.
- * - When the client that won a token disconnects, others may win the key after a short time. Until one
- *   does, the token stays valid: its client may store the value over another connection.
- * - That a key is known to be absent (negative) is kept here too, with a note of whoever found out, and
- *   ends in the same way.
- * - Memory is bounded: past the limits the oldest end early, which costs a load and no more.
+ * - A key has at most one token at a time, which expires.
+ * - Any write or deletion of the key, even while it is missing, revokes the token: the loaded value
+ *   would be stale. So does a new epoch of its shard, since another primary's writes are unknown.
+ * - When the holder disconnects, others may win the key after a short time. Until one does, the
+ *   token stays valid: its client may store the value over another connection.
+ * - Negative entries (the key is known to be absent, with an optional note) end in the same ways.
+ * - Above the limits the oldest entries end early, which only costs an extra load.
  *
- * Kept by the primary alone: after a failover a token is won anew. Pure; times are monotonic.
+ * Leases are not replicated, so a failover loses them. Pure; times are monotonic.
  */
 
 export interface LeaseLimits {
   readonly keysMax: number;
-  /** Bound for keys and notes. */
+  /** The limit on the total size of keys and notes. */
   readonly bytesMax: number;
   readonly waitersMax: number;
 }
@@ -29,18 +27,18 @@ const LEASE_LIMITS: LeaseLimits = Object.freeze({
 
 interface Entry<Client> {
   readonly epoch: number;
-  /** Undefined: it is known to be absent. */
+  /** Undefined for a negative entry. */
   readonly token: string | undefined;
   readonly note: Uint8Array | undefined;
   readonly untilMs: number;
   /** From then on the key is free for other clients; no later than `untilMs`. */
   exclusiveUntilMs: number;
-  /** The client that won the token, where its disconnect is noticed. */
+  /** The client that won the token, if its disconnect can be detected. */
   readonly holder: Client | undefined;
   readonly waiters: Set<Client>;
 }
 
-/** What is known of a missing key. */
+/** The state of a missing key. */
 export interface FillState {
   readonly isNegative: boolean;
   readonly leftMs: number;
@@ -52,19 +50,19 @@ const SWEEP_MS = 1_000;
 export class FillLeases<Client> {
   readonly #entries = new Map<string, Entry<Client>>();
   readonly #keysByHolder = new Map<Client, Set<string>>();
-  readonly #tell: (client: Client, key: string) => void;
+  readonly #notify: (client: Client, key: string) => void;
   readonly #limits: LeaseLimits;
   #bytes = 0;
   #waiters = 0;
   #sweptMs = -Infinity;
 
-  /** @param tell a client waits for the key, and may ask for it again now */
-  constructor(tell: (client: Client, key: string) => void, limits = LEASE_LIMITS) {
-    this.#tell = tell;
+  /** @param notify called for a waiting client when it should ask for the key again */
+  constructor(notify: (client: Client, key: string) => void, limits = LEASE_LIMITS) {
+    this.#notify = notify;
     this.#limits = limits;
   }
 
-  /** All else may be skipped while there is none. */
+  /** Callers can skip all other calls while this is false. */
   get isUsed(): boolean {
     return this.#entries.size > 0;
   }
@@ -73,7 +71,7 @@ export class FillLeases<Client> {
     return this.#entries.size;
   }
 
-  /** What is known of a missing key: its token is out, or it is absent. Else undefined. */
+  /** The state of a key that is leased or known to be absent; otherwise undefined. */
   stateOf(key: string, epoch: number, nowMs: number): FillState | undefined {
     const entry = this.#current(key, epoch, nowMs);
     if (entry === undefined || entry.exclusiveUntilMs <= nowMs) return undefined;
@@ -81,7 +79,7 @@ export class FillLeases<Client> {
     return { isNegative: entry.token === undefined, leftMs, note: entry.note };
   }
 
-  /** The key is this token's until then, and nobody else's: `stateOf` has said so. */
+  /** Leases the key to a token. The caller must have checked `stateOf`. */
   grant(key: string, token: string, epoch: number, untilMs: number, holder?: Client): void {
     this.#put(key, { epoch, token, note: undefined, untilMs, holder });
     if (holder === undefined) return;
@@ -102,13 +100,13 @@ export class FillLeases<Client> {
     return keys;
   }
 
-  /** Has the clients that wait for the key ask again. */
+  /** Notifies the key's waiters. */
   wake(key: string): void {
     const entry = this.#entries.get(key);
-    if (entry !== undefined) this.#tellWaiters(key, entry);
+    if (entry !== undefined) this.#notifyWaiters(key, entry);
   }
 
-  /** Tells the client when the key is filled or free. */
+  /** Registers a client to be notified when the key is filled or free. */
   wait(key: string, client: Client): void {
     const waiters = this.#entries.get(key)?.waiters;
     if (waiters === undefined || waiters.has(client)) return;
@@ -121,12 +119,12 @@ export class FillLeases<Client> {
     return this.#current(key, epoch, nowMs)?.token === token;
   }
 
-  /** The key is known to be absent until then. */
+  /** Records that the key is known to be absent until `untilMs`. */
   negate(key: string, epoch: number, untilMs: number, note?: Uint8Array): void {
     this.#put(key, { epoch, token: undefined, note, untilMs, holder: undefined });
   }
 
-  /** Whatever is known of the key is over. */
+  /** Removes the key's entry, and notifies its waiters. */
   end(key: string): void {
     const entry = this.#entries.get(key);
     if (entry === undefined) return;
@@ -137,15 +135,15 @@ export class FillLeases<Client> {
       keys?.delete(key);
       if (keys?.size === 0) this.#keysByHolder.delete(entry.holder);
     }
-    this.#tellWaiters(key, entry);
+    this.#notifyWaiters(key, entry);
   }
 
-  /** The same for all keys that begin so. */
+  /** Like `end`, for all keys with this prefix. */
   endAll(prefix: string): void {
     for (const key of this.#entries.keys()) if (key.startsWith(prefix)) this.end(key);
   }
 
-  /** Forgets what is over, about once a second. */
+  /** Removes expired entries, at most once a second. */
   sweep(nowMs: number): void {
     if (nowMs - this.#sweptMs < SWEEP_MS) return;
     this.#sweptMs = nowMs;
@@ -160,9 +158,9 @@ export class FillLeases<Client> {
     return undefined;
   }
 
-  #tellWaiters(key: string, { waiters }: Entry<Client>): void {
+  #notifyWaiters(key: string, { waiters }: Entry<Client>): void {
     this.#waiters -= waiters.size;
-    for (const client of waiters) this.#tell(client, key);
+    for (const client of waiters) this.#notify(client, key);
     waiters.clear();
   }
 

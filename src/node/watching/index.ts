@@ -1,13 +1,14 @@
 /**
- * Who is told when a key changes, and who hears what others publish.
+ * Notifications to clients: key changes and Pub/Sub.
  *
- * Reading order: `key-observers.ts` (all who are told), and then each of them:
- * - `tracking.ts` (client-side caching) with `tracking-mode.ts`, `tracking-table.ts` (who has read which key), kept in
- *   `tracking-pages.ts`, `tracking-page.ts` and `reader-set.ts`, and `broadcasts.ts` (by prefix).
- * - `watches.ts` (`WATCH`), which keeps `watched.ts` for each client.
- * - `pub-sub.ts`, which keeps `subscriptions.ts`, and `keyspace-events.ts`, which publishes changes.
- * - `fill-leases.ts` (who loads a missing key) and `lease-desk.ts` (who waits for it).
- * - `waiting-clients.ts`: who waits for elements.
+ * Each change of a key passes through `KeyObservers`, which marks `WATCH`ed keys, invalidates
+ * client-side caches and publishes keyspace events. Changes also wake blocked clients and revoke
+ * fill leases. Each feature costs a write about one flag check while no client uses it.
+ *
+ * This state is local to a node and is not replicated. When memory is short or a shard moves, it
+ * errs on the safe side: an extra invalidation, an aborted transaction or a second load.
+ *
+ * Start with `key-observers.ts`, then `tracking.ts` or `waiting-clients.ts`.
  */
 export { KeyObservers } from './key-observers.ts';
 export { LeaseDesk } from './lease-desk.ts';

@@ -1,6 +1,6 @@
 /**
- * Who is to know when a key changes beside those who replicate it: clients that watch it, that have
- * it cached, or that subscribe to such events. While there is nobody, a write looks at one field.
+ * Dispatches key changes to `WATCH`, client tracking and keyspace notifications. While none of them
+ * is in use, a write checks only `isUsed`.
  */
 import type { Domain, RemovalReason } from '../../engine/index.ts';
 import type { Call } from '../command/call.ts';
@@ -15,7 +15,6 @@ export interface KeyObserversHost extends KeyspaceEventsHost {
 }
 
 export class KeyObservers {
-  /** Whether there is anybody. */
   isUsed = false;
   readonly #node: KeyObserversHost;
   readonly #events: KeyspaceEvents;
@@ -26,7 +25,7 @@ export class KeyObservers {
     this.#events = new KeyspaceEvents(node);
   }
 
-  /** To be called when somebody begins or ends to be one. */
+  /** Recomputes `isUsed`. Call it when an observer is added or removed. */
   look(): void {
     const { watches, tracking } = this.#node;
     this.#hasEvents = this.#events.isUsed;
@@ -34,10 +33,10 @@ export class KeyObservers {
   }
 
   /**
-   * The key in `bytes[start, end)` has changed.
+   * Reports a change of the key in `bytes[start, end)`.
    *
-   * @param call the command that has done it; undefined: it was done elsewhere
-   * @param ref the key's record; 0: it is gone
+   * @param call the command that made it; undefined if it was not a local command
+   * @param ref the key's record; 0 if it was deleted
    */
   changed(
     domain: Domain,
@@ -56,14 +55,14 @@ export class KeyObservers {
     }
   }
 
-  /** The command has done this, too, to the key in one of its arguments. */
+  /** Emits an additional event for the key in an argument. */
   alsoDone({ domain, bytes, starts, ends }: Call, index: number, event: string): void {
-    if (this.#hasEvents) this.#events.tell(domain, bytes.slice(starts[index], ends[index]), event);
+    if (this.#hasEvents) this.#events.emit(domain, bytes.slice(starts[index], ends[index]), event);
   }
 
-  /** The hash at the key has lost fields whose time was up. */
+  /** Reports that fields of the hash at the key have expired. */
   fieldsExpired(domain: Domain, key: Uint8Array): void {
-    if (this.#hasEvents) this.#events.tell(domain, key, 'hexpired');
+    if (this.#hasEvents) this.#events.emit(domain, key, 'hexpired');
   }
 
   /** The key has expired, or was evicted. */

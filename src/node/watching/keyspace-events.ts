@@ -1,6 +1,6 @@
 /**
- * Keyspace notifications: messages that tell subscribers of changed, expired and evicted keys, as
- * `notify-keyspace-events` asks for. In a cluster the primary of a key tells its own subscribers.
+ * Keyspace notifications for changed, expired and evicted keys, as `notify-keyspace-events`
+ * selects. In a cluster only the subscribers on the key's primary get them.
  */
 import { slotIn } from '../slots.ts';
 import type { Domain, Engine, RemovalReason } from '../../engine/index.ts';
@@ -10,7 +10,7 @@ import { isUnit, parseValueOptions } from '../commands/options/value-options.ts'
 import type { NodeSettings } from '../settings.ts';
 import type { PubSub } from './pub-sub.ts';
 
-/** What the commands do to a key that is there afterwards, where it is no `set`. */
+/** The event of each command that leaves its key in place, unless it is `set`. */
 const EVENTS: Readonly<Record<string, string>> = {
   incr: 'incrby',
   decr: 'incrby',
@@ -39,7 +39,7 @@ const GENERIC: ReadonlySet<string> = new Set(
   'del expire persist restore copy_to rename_from rename_to move_from move_to'.split(' '),
 );
 
-/** By class: what is done to the elements of collections. */
+/** The events of collections, by class. */
 const OF_ELEMENTS: Readonly<Record<string, string>> = {
   h: 'hset hdel hincrby hincrbyfloat hexpire hexpired hpersist',
   l: 'lpush rpush lpop rpop linsert lset lrem ltrim sortstore',
@@ -62,7 +62,7 @@ export interface KeyspaceEventsHost {
   readonly settings: Pick<NodeSettings, 'keyspaceEvents'>;
   readonly databases: Pick<Databases, 'numberOf' | 'namespaceOf'>;
   readonly pubSub: Pick<PubSub, 'tell'>;
-  /** Undefined: the node stands alone. */
+  /** Undefined: the node is standalone. */
   readonly cluster: { readonly routing: { isPrimaryOf(slot: number): boolean } } | undefined;
 }
 
@@ -77,37 +77,37 @@ export class KeyspaceEvents {
     return /[KE]/.test(this.#node.settings.keyspaceEvents);
   }
 
-  /** The command of `call` has changed the key in `bytes[start, end)`; `ref` is 0 where it is gone. */
+  /** Publishes the events for a command's change of a key; `ref` is 0 if it was deleted. */
   changed(domain: Domain, key: Uint8Array, ref: number, call: Call): void {
     const name = call.command?.fullName ?? '';
     const isRenamed = name === 'rename' || name === 'renamenx';
     if (ref === 0) {
-      if (!isRenamed && name !== 'move') this.#tell(domain, key, 'g', 'del');
+      if (!isRenamed && name !== 'move') this.#publish(domain, key, 'g', 'del');
       return;
     }
-    if (isRenamed) this.#tell(domain, call.copy(1), 'g', 'rename_from');
-    if (name === 'move') this.#tell(call.session.domain, key, 'g', 'move_from');
+    if (isRenamed) this.#publish(domain, call.copy(1), 'g', 'rename_from');
+    if (name === 'move') this.#publish(call.session.domain, key, 'g', 'move_from');
     const hasDeadline = this.#node.engine.arena.hasDeadline(ref);
-    this.tell(domain, key, eventOf(call, name, hasDeadline));
-    if (givesDeadline(call, name)) this.tell(domain, key, 'expire');
+    this.emit(domain, key, eventOf(call, name, hasDeadline));
+    if (givesDeadline(call, name)) this.emit(domain, key, 'expire');
   }
 
-  /** A command has done to the key what the event says. */
-  tell(domain: Domain, key: Uint8Array, event: string): void {
-    this.#tell(domain, key, GENERIC.has(event) ? 'g' : (CLASSES.get(event) ?? '$'), event);
+  /** Publishes an event in the class that its name implies. */
+  emit(domain: Domain, key: Uint8Array, event: string): void {
+    this.#publish(domain, key, GENERIC.has(event) ? 'g' : (CLASSES.get(event) ?? '$'), event);
   }
 
-  /** A key has gone by itself. */
+  /** Publishes an expiry or an eviction. */
   removed(domain: Domain, key: Uint8Array, reason: RemovalReason): void {
     const { cluster } = this.#node;
     const isOwn = cluster?.routing.isPrimaryOf(slotIn(domain, key, 0, key.length)) ?? true;
     if (!isOwn) return;
-    if (reason === 'expired') this.#tell(domain, key, 'x', 'expired');
-    else if (reason === 'evicted') this.#tell(domain, key, 'e', 'evicted');
-    else for (const event of ['hexpired', 'del']) this.tell(domain, key, event);
+    if (reason === 'expired') this.#publish(domain, key, 'x', 'expired');
+    else if (reason === 'evicted') this.#publish(domain, key, 'e', 'evicted');
+    else for (const event of ['hexpired', 'del']) this.emit(domain, key, event);
   }
 
-  #tell(domain: Domain, key: Uint8Array, kind: string, event: string): void {
+  #publish(domain: Domain, key: Uint8Array, kind: string, event: string): void {
     const { databases, pubSub, settings } = this.#node;
     const classes = settings.keyspaceEvents;
     if (!classes.includes('A') && !classes.includes(kind)) return;
@@ -135,7 +135,7 @@ function eventOf(call: Call, name: string, hasDeadline: boolean): string {
   return 'incrby';
 }
 
-/** Whether a command that sets a value was given a deadline, which is an event of its own. */
+/** Whether a command that sets a value also set a TTL, which is a separate event. */
 function givesDeadline(call: Call, name: string): boolean {
   if (name === 'setex' || name === 'psetex') return true;
   if (name === 'set') return isUnit(parseValueOptions(call, 3, name)?.ttl);

@@ -1,7 +1,6 @@
 /**
- * The node's side of fill leases: names keys by their namespace, and tells those who wait. A client
- * in RESP3 is told by a push; one that asked with `WAIT` gets its answer then, or when its time is
- * up, and its next requests wait as long.
+ * Connects fill leases to sessions: qualifies keys by their domain, and notifies waiters. A RESP3
+ * client gets a push. One that asked with `WAIT` stays blocked until then, or until its timeout.
  */
 import type { Domain } from '../../engine/index.ts';
 import { writeBulk, writeBulkText, writePushHeader } from '../../resp/index.ts';
@@ -11,7 +10,7 @@ import { FillLeases } from './fill-leases.ts';
 import type { Session } from '../connection/session.ts';
 import type { Turn } from '../connection/turn.ts';
 
-/** How long a client's keys stay reserved after it has disconnected: it may reconnect and store them. */
+/** How long a disconnected client's keys stay reserved: it may reconnect and store them. */
 const ABANDONED_MS = 400;
 
 export class LeaseDesk {
@@ -21,7 +20,7 @@ export class LeaseDesk {
   constructor(runtime: Runtime, turn: Turn) {
     this.#runtime = runtime;
     this.leases = new FillLeases((session, key) => {
-      // Never within a command: one that was held back is carried out by the same call.
+      // Never within a command: a resumed request would reuse the same `Call`.
       turn.afterReplies(() => {
         if (session.closed) return;
         if (session.blocked?.reason === 'fill-lease') session.resume('fill-lease');
@@ -34,7 +33,7 @@ export class LeaseDesk {
     return this.#runtime.clock.monotonicUs() / 1000;
   }
 
-  /** What the key in an argument is called here. */
+  /** The lease name of the key in an argument. */
   nameOf(call: Call, index: number): string {
     return nameOf(call.domain, call.bytes, call.starts[index], call.ends[index]);
   }
@@ -54,12 +53,12 @@ export class LeaseDesk {
     });
   }
 
-  /** The key has changed, or was to be deleted while it was missing. */
+  /** Revokes the lease of a key that was changed, or deleted while missing. */
   changed(domain: Domain, bytes: Uint8Array, start: number, end: number): void {
     if (this.leases.isUsed) this.leases.end(nameOf(domain, bytes, start, end));
   }
 
-  /** All keys that begin with what is in an argument are to be loaded anew. */
+  /** Revokes the leases of all keys with the prefix in an argument. */
   clear(call: Call, index: number): void {
     this.leases.endAll(this.nameOf(call, index));
   }
@@ -68,7 +67,7 @@ export class LeaseDesk {
     this.leases.endAll(`${domain.id}:`);
   }
 
-  /** Holds the request back until the key is filled or free; false where its time is up. */
+  /** Blocks the request until the key is filled or free; false if it has already timed out. */
   block(call: Call, name: string, waitMs: number): boolean {
     const { session } = call;
     if (session.retry?.overdue === 'fill-lease') return false;

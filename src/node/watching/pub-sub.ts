@@ -1,10 +1,9 @@
 /**
- * Pub/Sub: who hears which channel, and what they are told.
+ * Pub/Sub: subscriptions, and the delivery of messages.
  *
- * - Channels are a tenant's, whatever its namespaces and databases: no tenant hears another.
- * - A client is told in the order of publishing. Nothing is kept for who is not there.
- * - What a client leaves unread is bounded like its replies; what it subscribes to counts as memory of
- *   its requests.
+ * - Channels belong to a tenant, across its namespaces and databases. Tenants are isolated.
+ * - Messages arrive in publishing order. None is stored for absent subscribers.
+ * - Unread messages count as a client's output, and its subscriptions as its input.
  */
 import { slotOfChannel } from '../slots.ts';
 import {
@@ -21,7 +20,7 @@ import { globMatcher } from '../command/glob.ts';
 import type { Session } from '../connection/session.ts';
 import type { Audience, ChannelKind, Names } from './subscriptions.ts';
 
-/** Memory that each subscription takes beside its name. */
+/** The memory overhead of a subscription. */
 const SUBSCRIPTION_BYTES = 300;
 
 const WORDS: Readonly<Record<ChannelKind, readonly [begun: string, ended: string]>> = {
@@ -31,7 +30,7 @@ const WORDS: Readonly<Record<ChannelKind, readonly [begun: string, ended: string
 };
 
 export interface PubSubHost {
-  /** Undefined: the node stands alone. */
+  /** Undefined: the node is standalone. */
   readonly cluster:
     | { readonly publications: { spread(publication: Publication): void } }
     | undefined;
@@ -45,12 +44,12 @@ export class PubSub {
     this.#node = node;
   }
 
-  /** Those that subscribe in the client's tenant, by what they subscribe to. */
+  /** The subscribers in the client's tenant, by channel or pattern. */
   audienceOf(session: Session): Names<ReadonlySet<Session>> | undefined {
     return this.#audiences.get(tenantOf(session))?.sessions;
   }
 
-  /** Channels, or patterns, that anybody subscribes to. */
+  /** The number of channels, or patterns, with subscribers. */
   count(kind: ChannelKind): number {
     let sum = 0;
     for (const { sessions } of this.#audiences.values()) sum += sessions[kind].size;
@@ -99,7 +98,7 @@ export class PubSub {
     if (isLast) this.#audiences.delete(audience.tenant);
   }
 
-  /** The client is gone, or begins anew. */
+  /** Removes all subscriptions of a client that has disconnected or was reset. */
   leave(session: Session): void {
     const { names } = session.subscriptions ?? {};
     if (names === undefined) return;
@@ -109,8 +108,8 @@ export class PubSub {
   }
 
   /**
-   * Ends what clients subscribe to in shards that are no longer this node's to serve them, and tells
-   * them: they subscribe elsewhere, and would hear each message twice.
+   * Unsubscribes clients from shard channels that this node no longer serves, and notifies them.
+   * They resubscribe elsewhere, and would otherwise get each message twice.
    */
   endShardChannels(isServed: (slot: number, session: Session) => boolean): void {
     for (const { sessions } of [...this.#audiences.values()]) {
@@ -126,10 +125,10 @@ export class PubSub {
   }
 
   /**
-   * Tells the subscribers at this node.
+   * Delivers a message to the subscribers on this node.
    *
-   * @param key is told of: only to those whose user may see it
-   * @returns how many times: a client may hear a channel by its name and by patterns
+   * @param key the key that the message reveals: only users who may see it get the message
+   * @returns the number of deliveries: a client may match by name and by patterns
    */
   tell(
     tenant: number,
@@ -143,18 +142,19 @@ export class PubSub {
     const { sessions, matchers } = audience;
     const word = kind === 'shardChannel' ? 'smessage' : 'message';
     const subscribers = sessions[kind].get(latin1(channel, 0, channel.length));
-    let told = subscribers === undefined ? 0 : send(subscribers, word, [channel, message], key);
-    if (kind === 'shardChannel') return told;
+    let delivered =
+      subscribers === undefined ? 0 : send(subscribers, word, [channel, message], key);
+    if (kind === 'shardChannel') return delivered;
     for (const [pattern, matches] of matchers) {
       if (!matches(channel)) continue;
       const matched = sessions.pattern.get(pattern) ?? [];
       const parts = [Buffer.from(pattern, 'latin1'), channel, message];
-      told += send(matched, 'pmessage', parts, key);
+      delivered += send(matched, 'pmessage', parts, key);
     }
-    return told;
+    return delivered;
   }
 
-  /** What `tell` would return for a message of this client. */
+  /** What `deliver` would return for a message of this client. */
   listeners(session: Session, kind: ChannelKind, channel: Uint8Array): number {
     const { sessions, matchers = [] } = this.#audiences.get(tenantOf(session)) ?? {};
     let count = sessions?.[kind].get(latin1(channel, 0, channel.length))?.size ?? 0;
@@ -165,7 +165,7 @@ export class PubSub {
     return count;
   }
 
-  /** Tells subscribers at all nodes, or at those of the shard; returns what `tell` does. */
+  /** Publishes to all nodes, or to those of the shard; returns the number of local deliveries. */
   publish(session: Session, kind: ChannelKind, channel: Uint8Array, message: Uint8Array): number {
     const tenant = tenantOf(session);
     this.#node.cluster?.publications.spread({ tenant, kind, channel, message });
@@ -183,7 +183,7 @@ export class PubSub {
   }
 }
 
-/** Writes that a subscription has begun or ended; without a name, that there was none to end. */
+/** Writes a subscribe or unsubscribe confirmation; without a name, that there was none to end. */
 export function writeChange(
   out: OutputBuffer,
   { subscriptions, version }: Session,
@@ -205,7 +205,7 @@ function tenantOf({ namespace }: Session): number {
   return namespace?.tenant.record.number ?? 0;
 }
 
-/** Encodes the message once for all who speak the same version. */
+/** Encodes the message once for each protocol version. */
 function send(
   sessions: Iterable<Session>,
   word: string,

@@ -1,20 +1,20 @@
 /**
- * Who has read a key: small numbers in a few words of a larger array. It is a list, or has a bit for
- * each number there is, whichever takes less; so a key that all clients read costs a bit for each.
+ * The readers of a key: a set of small integers, stored in a few words of a larger array. It is a
+ * list or a bitmap, whichever is smaller, so a key that all clients read costs a bit for each.
  */
 
-/** Marks the size of a set that has bits. The rest is its number of words. */
+/** Marks the size of a bitmap set. The other bits are its number of words. */
 const IS_BITS = 0x8000;
 const WORDS_MASK = 0x7fff;
 
-/** What became of a reader that was to be added. */
+/** The result of adding a reader. */
 export type Addition = 'added' | 'known' | 'full';
 
 export function wordsOf(size: number): number {
   return size & WORDS_MASK;
 }
 
-/** The size of a set for so many readers, whose numbers are below `end`. */
+/** The size of a set for `count` readers whose numbers are below `end`. */
 export function sizeFor(count: number, end: number): number {
   const listed = 2 ** Math.ceil(Math.log2(count));
   const bits = Math.ceil(end / 32);
@@ -40,7 +40,7 @@ export function addTo(words: Uint32Array, from: number, size: number, reader: nu
   return 'full';
 }
 
-/** Takes a reader out, if it is in. */
+/** Removes a reader, if present. */
 export function removeFrom(words: Uint32Array, from: number, size: number, reader: number): void {
   const count = wordsOf(size);
   if ((size & IS_BITS) !== 0) {

@@ -1,23 +1,23 @@
-/** Who subscribes to what, as `pub-sub.ts` keeps it. */
+/** The subscription state of `pub-sub.ts`. */
 import type { GlobMatcher } from '../command/glob.ts';
 
-/** What is subscribed to: channels of all nodes, patterns of their names, or channels of one shard. */
+/** A cluster-wide channel, a pattern of such channels, or a shard channel. */
 export type ChannelKind = 'channel' | 'pattern' | 'shardChannel';
 
-/** Names have a character for each byte. */
+/** Names are Latin-1. */
 export type Names<Value> = Record<ChannelKind, Map<string, Value>>;
 
-/** All clients that subscribe in a tenant. */
+/** The subscribers of one tenant. */
 export interface Audience<Client> {
   readonly tenant: number;
   readonly sessions: Names<Set<Client>>;
   readonly matchers: Map<string, GlobMatcher>;
 }
 
-/** What one client subscribes to. */
+/** The subscriptions of one client. */
 export interface Subscriptions<Client> {
   readonly audience: Audience<Client>;
   readonly names: Record<ChannelKind, Set<string>>;
-  /** About how much memory that takes. */
+  /** Their approximate memory use. */
   bytes: number;
 }

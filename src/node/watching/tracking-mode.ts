@@ -1,14 +1,14 @@
-/** What a client has asked for by `CLIENT TRACKING`. */
+/** A client's `CLIENT TRACKING` options. */
 export interface TrackingMode {
   broadcast: boolean;
   optIn: boolean;
   optOut: boolean;
   noLoop: boolean;
   prefixes: readonly string[];
-  /** The id of the client that is told; 0: the one that tracks. */
+  /** The id of the client that gets the invalidations; 0: the tracking client itself. */
   redirect: number;
-  /** That client was gone when it was to be told. */
+  /** Whether that client was gone when an invalidation was due. */
   isBroken: boolean;
-  /** What `CLIENT CACHING` said about the next command that is not `CLIENT`; undefined: nothing. */
+  /** The `CLIENT CACHING` setting for the next command that is not `CLIENT`, if any. */
   caching: boolean | undefined;
 }

@@ -1,29 +1,29 @@
 /**
- * Some of the keys that clients track, one after another in a chunk of the engine's memory.
+ * A page of tracked keys, packed into one chunk of the engine's memory.
  *
  *     word 0   the key's hash
  *     word 1   the next entry of the same chain (16 bits) | size of the set of readers (16)
- *     word 2   the key's length (16 bits) | its scope (16); 0: the entry is gone
+ *     word 2   the key's length (16 bits) | its scope (16); 0: the entry is deleted
  *     then     the readers, see `reader-set.ts`, and the key's bytes
  *
- * Before them lie the heads of the chains. What has gone leaves its room at the next `compact`.
+ * The heads of the hash chains come first. `compact` reclaims the space of deleted entries.
  */
 import { CHUNK_WORDS } from '../../engine/index.ts';
 import { haveSameBytes, withView } from '../../runtime/index.ts';
 import { addTo, readersIn, removeFrom, wordsOf, type Addition } from './reader-set.ts';
 
 const CHAINS = 128;
-/** Chains go by the top bits of a hash, since pages do by the low ones. */
+/** Chains use the top bits of a hash, since pages use the low ones. */
 const CHAIN_SHIFT = 32 - Math.log2(CHAINS);
 const HEADER_WORDS = 3;
 const HALF = 0xffff;
 export const PAGE_WORDS = CHUNK_WORDS - CHAINS;
 
-/** What is being moved, so that it can be written over. */
+/** A scratch copy of a page that is being rewritten. */
 const moved = new Uint32Array(CHUNK_WORDS);
 
 export class TrackingPage {
-  /** The engine's number for its memory. */
+  /** The engine's id of its chunk. */
   readonly chunk: number;
   /** How many low bits of the hash all its keys share. */
   depth: number;
@@ -63,7 +63,7 @@ export class TrackingPage {
     return this.#end + words <= CHUNK_WORDS;
   }
 
-  /** Adds a key that is not there, which nobody has read yet. There must be room. */
+  /** Adds a new key without readers. It must fit. */
   append(hash: number, scope: number, key: Uint8Array, size: number): number {
     const words = this.#words;
     const at = this.#end;
@@ -113,7 +113,7 @@ export class TrackingPage {
     return this.#octets.slice(start, start + (this.#words[at + 2] & HALF));
   }
 
-  /** The first entry after this one, in the order in which they came; 0: the first of all, or none. */
+  /** The next entry in insertion order, or 0 at the end. Pass 0 for the first. */
   after(at: number): number {
     const words = this.#words;
     let next = at === 0 ? CHAINS : at + wordsAt(words, at);
@@ -121,17 +121,17 @@ export class TrackingPage {
     return next < this.#end ? next : 0;
   }
 
-  /** Wins back the room of what has gone. */
+  /** Reclaims the space of deleted entries. */
   compact(): void {
     this.#share(this);
   }
 
-  /** Gives those keys to the other page, which is empty, whose hash has a bit more than all share. */
+  /** Moves the keys whose hash has bit `depth - 1` set to the other page, which must be empty. */
   split(other: TrackingPage): void {
     this.#share(other);
   }
 
-  /** Takes all keys of a page, for which there is room. */
+  /** Takes all keys of another page. They must fit. */
   join(other: TrackingPage): void {
     this.compact();
     for (let at = other.after(0); at !== 0; at = other.after(at)) this.#take(other.#words, at);

@@ -1,21 +1,21 @@
 /**
- * The pages with the keys that clients track, found by the low bits of a key's hash. A full one is split
- * in two, and two that have become sparse are joined, so that no call moves more than a page (R. Fagin
- * et al., "Extendible hashing", 1979).
+ * The directory of tracking pages, indexed by the low bits of a key's hash. A full page is split,
+ * and two sparse ones are merged, so that no call moves more than a page (R. Fagin et al.,
+ * "Extendible hashing", 1979).
  */
 import { CHUNK_BYTES, type OtherTables } from '../../engine/index.ts';
 import { TrackingPage } from './tracking-page.ts';
 
-/** Hashes that spread need fewer places than that a page; a page whose keys do not is not split. */
+/** Limits the directory: a page whose keys' hashes do not spread is not split further. */
 const PLACES_PER_PAGE_MAX = 16;
-/** That a command finds at hand: it must not take memory itself, as that may move records. */
+/** Chunks allocated in advance. A command must not allocate them, as that may move records. */
 const CHUNKS_READY = 8;
 
 export class TrackingPages {
   count = 0;
   readonly #memory: OtherTables;
   readonly #countMax: () => number;
-  /** A page stands in several places where its keys share fewer bits than there are. */
+  /** A page whose depth is below the directory's appears in several entries. */
   #pages: TrackingPage[] = [];
   #chunksReady: number[] = [];
 
@@ -24,7 +24,6 @@ export class TrackingPages {
     this.#countMax = countMax;
   }
 
-  /** Memory that it takes. */
   get bytes(): number {
     return (this.count + this.#chunksReady.length) * CHUNK_BYTES;
   }
@@ -33,7 +32,7 @@ export class TrackingPages {
     return this.count > this.#countMax();
   }
 
-  /** Takes memory for what the next command reads: to be called while no record is being used. */
+  /** Allocates chunks for the next command's reads. Call it while no record is in use. */
   makeReady(): void {
     if (this.#chunksReady.length === CHUNKS_READY) return;
     const wanted = Math.min(CHUNKS_READY, this.#countMax() - this.count);
@@ -49,14 +48,14 @@ export class TrackingPages {
     return this.#pages[hash & (this.#pages.length - 1)];
   }
 
-  /** The page of that place, from 0 to any; undefined where it has a place before that. */
+  /** The page at this directory index, modulo its size; undefined if it has a lower index too. */
   at(place: number): TrackingPage | undefined {
     const number = place & (this.#pages.length - 1);
     const page = this.#pages[number];
     return page !== undefined && number < 2 ** page.depth ? page : undefined;
   }
 
-  /** Makes the first page, or two of the one that the hash belongs to; false: there is no memory. */
+  /** Creates the first page, or splits the hash's page; false if that is not possible. */
   grow(hash: number): boolean {
     const page = this.of(hash);
     if (this.count >= this.#countMax()) return false;
@@ -76,7 +75,7 @@ export class TrackingPages {
     return true;
   }
 
-  /** Makes one of the hash's page and its buddy, if both have no more than so many words in all. */
+  /** Merges the hash's page with its buddy, if together they have at most `wordsMax` live words. */
   join(hash: number, wordsMax: number): void {
     const page = this.of(hash);
     if (page === undefined || page.depth === 0 || page.wordsLive > wordsMax) return;
@@ -98,7 +97,7 @@ export class TrackingPages {
     this.count = 0;
   }
 
-  /** Puts it wherever the low bits of the place are these. */
+  /** Points all directory entries with these low bits at the page. */
   #put(page: TrackingPage, bits: number): void {
     const step = 2 ** page.depth;
     for (let place = bits; place < this.#pages.length; place += step) this.#pages[place] = page;

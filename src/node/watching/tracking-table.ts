@@ -1,10 +1,10 @@
 /**
- * Who has read which key: the table behind the default mode of `CLIENT TRACKING`.
+ * Maps keys to the clients that have read them, for the default mode of `CLIENT TRACKING`.
  *
- * Its memory is the engine's, and so a part of the limit for all data. It is bounded by the number of
- * keys, too. Past either bound some key goes, and its readers are told as if it had changed. That is the
- * rule for whatever finds no room: to be told too often costs a client one more read, and to be told
- * too seldom would be a wrong value.
+ * It uses the engine's memory, and so counts against the memory limit. The number of keys is
+ * limited too. Above either limit a key is evicted, and invalidated as if it had changed. The same
+ * goes for any key that cannot be stored: an extra invalidation costs a client one read, while a
+ * missing one would leave it with a stale value.
  */
 import { CHUNK_BYTES, type Domain, type KeyHash, type OtherTables } from '../../engine/index.ts';
 import { sizeFor } from './reader-set.ts';
@@ -14,9 +14,9 @@ import { TrackingPages } from './tracking-pages.ts';
 /** A client that reads keys. */
 export interface Reader<Client> {
   readonly number: number;
-  /** Undefined from when it tracks no more, though keys may still name it. */
+  /** Undefined once it has stopped tracking, though entries may still refer to it. */
   client: Client | undefined;
-  /** That name it. */
+  /** The number of entries that refer to it. */
   keys: number;
 }
 
@@ -33,39 +33,39 @@ export interface TrackingLimits {
   readonly bytesMax: number;
 }
 
-/** Readers of a longer key are told at once that it has changed. */
+/** A longer key is invalidated as soon as it is read. */
 const KEY_BYTES_MAX = 4096;
-/** An entry that would be larger begins anew. */
+/** An entry that would be larger is invalidated instead. */
 const ENTRY_WORDS_MAX = PAGE_WORDS / 2;
 const SCOPES_MAX = 65_535;
-/** A page is split where more of it is live, and cleaned otherwise. */
+/** A full page is split if more than this is live, and compacted otherwise. */
 const WORDS_SPLIT = PAGE_WORDS * 0.75;
-/** Two that have no more between them are joined. */
+/** Two pages with at most this much together are merged. */
 const WORDS_JOINED = PAGE_WORDS * 0.5;
 
 export class TrackingTable<Client> {
-  /** That are not flushed. */
+  /** Tracked keys, without those of flushed domains. */
   keys = 0;
-  /** Readers of all keys together. */
+  /** The total number of readers over all keys. */
   items = 0;
   readonly #hash: Pick<KeyHash, 'of'>;
   readonly #limits: () => TrackingLimits;
   readonly #onDrop: (key: Uint8Array, clients: readonly Client[]) => void;
   readonly #pages: TrackingPages;
   readonly #scopes = new Map<Domain, Scope>();
-  /** By number, from 1 on; and the numbers that are free. */
+  /** Scopes by number, starting at 1, and the free numbers. */
   readonly #scopesAll: Array<Scope | undefined> = [undefined];
   readonly #scopesFree: number[] = [];
-  /** The scope with the most keys, as far as that was noticed: it makes room for others. */
+  /** Approximately the scope with the most keys. Its keys are evicted first. */
   #largest: Scope | undefined;
   readonly #readers: Array<Reader<Client> | undefined> = [];
   readonly #readersFree: number[] = [];
-  /** Readers and scopes that are gone, and still named. */
+  /** Removed readers and scopes that entries still refer to. */
   #gone = 0;
-  /** Where `tidy` goes on. */
+  /** The cursor of `tidy`. */
   #place = 0;
 
-  /** @param onDrop told of a key that goes for want of room */
+  /** @param onDrop called with a key that is evicted, or cannot be stored */
   constructor(
     hash: Pick<KeyHash, 'of'>,
     memory: OtherTables,
@@ -80,41 +80,40 @@ export class TrackingTable<Client> {
     );
   }
 
-  /** Memory that it takes. */
   get bytes(): number {
     return this.#pages.bytes;
   }
 
-  /** Takes memory for what the next command reads: to be called while no record is being used. */
+  /** Allocates memory for the next command's reads. Call it while no record is in use. */
   makeReady(): void {
     this.#pages.makeReady();
   }
 
-  /** A client reads from now on. */
+  /** Registers a client as a reader. */
   join(client: Client): Reader<Client> {
     const number = this.#readersFree.pop() ?? this.#readers.length;
     return (this.#readers[number] = { number, client, keys: 0 });
   }
 
-  /** It does so no more; `tidy` has keys forget it. */
+  /** Unregisters a reader. `tidy` removes it from the entries later. */
   leave(reader: Reader<Client>): void {
     reader.client = undefined;
     this.#gone++;
     if (reader.keys === 0) this.#forgetReader(reader);
   }
 
-  /** The key `bytes[start, end)` was read. */
+  /** Records a read of the key `bytes[start, end)`. */
   add(domain: Domain, bytes: Uint8Array, start: number, end: number, reader: Reader<Client>): void {
     const length = end - start;
     const scope = length > KEY_BYTES_MAX ? undefined : this.#scopeOf(domain);
     if (scope === undefined) {
-      this.#tell(bytes.slice(start, end), [reader.number]);
+      this.#notify(bytes.slice(start, end), [reader.number]);
       return;
     }
     const hash = this.#hash.of(bytes, start, length);
     const page = this.#pages.of(hash);
     const at = page?.find(hash, scope.number, bytes, start, length) ?? 0;
-    // Whatever makes room for it must not be its scope's last key.
+    // Counted first, so that an eviction below cannot free the scope.
     scope.keys++;
     const readers = [reader.number];
     if (page !== undefined && at !== 0) {
@@ -128,12 +127,12 @@ export class TrackingTable<Client> {
       this.#remove(page, at);
     }
     if (!this.#append(hash, scope, bytes.subarray(start, end), readers)) {
-      this.#tell(bytes.slice(start, end), readers);
+      this.#notify(bytes.slice(start, end), readers);
       this.#removedFrom(scope);
     }
   }
 
-  /** The key has changed: whoever has read it is told once. */
+  /** Removes a changed key, and returns the clients that have read it. */
   take(domain: Domain, bytes: Uint8Array, start: number, end: number): readonly Client[] {
     const scope = this.#scopes.get(domain);
     const length = end - start;
@@ -148,7 +147,7 @@ export class TrackingTable<Client> {
     return clients;
   }
 
-  /** All keys of the domain are gone; `tidy` wins their memory back. */
+  /** Drops all keys of a flushed domain. `tidy` reclaims their memory later. */
   forget(domain: Domain): void {
     const scope = this.#scopes.get(domain);
     if (scope === undefined) return;
@@ -159,7 +158,7 @@ export class TrackingTable<Client> {
     if (this.#largest === scope) this.#largest = undefined;
   }
 
-  /** Nobody reads any more. */
+  /** Empties the table, once no reader is left. */
   clear(): void {
     this.#pages.clear();
     this.#scopes.clear();
@@ -174,8 +173,8 @@ export class TrackingTable<Client> {
   }
 
   /**
-   * Looks through one page for what is gone, and drops keys where a limit was lowered; returns whether
-   * there is more to do.
+   * Cleans one page of removed readers and scopes, and evicts keys if a limit was lowered. Returns
+   * whether there is more to do.
    */
   tidy(): boolean {
     if (this.#pages.count === 0 || !this.#isUntidy()) return false;
@@ -207,7 +206,7 @@ export class TrackingTable<Client> {
     else if (this.#isOver()) this.#drop(page, at);
   }
 
-  /** Adds a key that is not there; false: there is no room for it. */
+  /** Adds a new key; false if it does not fit. */
   #append(hash: number, scope: Scope, key: Uint8Array, readers: readonly number[]): boolean {
     const size = sizeFor(readers.length, this.#readers.length);
     const words = TrackingPage.wordsFor(key.length, size);
@@ -224,7 +223,7 @@ export class TrackingTable<Client> {
     return true;
   }
 
-  /** The hash's page, with room for so much more; undefined: there is no memory for any. */
+  /** The hash's page, with space for `words` more; undefined if no page can be allocated. */
   #pageFor(hash: number, words: number): TrackingPage | undefined {
     for (;;) {
       const page = this.#pages.of(hash);
@@ -237,7 +236,7 @@ export class TrackingTable<Client> {
     }
   }
 
-  /** Drops the oldest key of the page that is the largest scope's; or else the oldest of all. */
+  /** Evicts the page's oldest key of the largest scope, or else its oldest key. */
   #dropOne(page: TrackingPage): void {
     let at = page.after(0);
     const oldest = at;
@@ -249,10 +248,10 @@ export class TrackingTable<Client> {
     const readers = page.readersOf(at);
     const key = page.keyOf(at);
     this.#remove(page, at);
-    this.#tell(key, readers);
+    this.#notify(key, readers);
   }
 
-  #tell(key: Uint8Array, readers: readonly number[]): void {
+  #notify(key: Uint8Array, readers: readonly number[]): void {
     this.#onDrop(key, this.#clientsOf(readers));
   }
 
@@ -283,7 +282,7 @@ export class TrackingTable<Client> {
     return this.#readers[reader]?.client !== undefined;
   }
 
-  /** A key names the reader, or does so no more. */
+  /** Counts an added or removed reference to a reader. */
   #countReader(number: number, change: 1 | -1): void {
     this.items += change;
     const reader = this.#readers[number];
@@ -298,7 +297,7 @@ export class TrackingTable<Client> {
     this.#gone--;
   }
 
-  /** Undefined where there are more than can have a number. */
+  /** Undefined if scope numbers are exhausted. */
   #scopeOf(domain: Domain): Scope | undefined {
     const known = this.#scopes.get(domain);
     if (known !== undefined) return known;

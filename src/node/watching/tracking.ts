@@ -1,9 +1,9 @@
 /**
- * Client-side caching: which clients to tell when a key changes (`CLIENT TRACKING`).
+ * Invalidations for client-side caching (`CLIENT TRACKING`).
  *
- * In the default mode the node remembers who has read which key, until it has told them once
- * (`tracking-table.ts`); in broadcasting mode a client names prefixes instead. A client is told by a
- * RESP3 push, or has another one told, which may be a subscriber that speaks RESP2.
+ * In the default mode the node remembers who has read a key until it has invalidated it once
+ * (`tracking-table.ts`); in broadcast mode a client registers prefixes instead. Invalidations are
+ * RESP3 pushes, or are redirected to another client, which may be a RESP2 subscriber.
  */
 import {
   writeArrayHeader,
@@ -26,9 +26,9 @@ import type { NodeSettings } from '../settings.ts';
 import type { TrackingMode } from './tracking-mode.ts';
 import { TrackingTable, type Reader, type TrackingLimits } from './tracking-table.ts';
 
-/** The largest share of the memory for all data that keys may take which clients have read. */
+/** The largest share of the data memory that the tracking table may use. */
 const MEMORY_SHARE = 1 / 4;
-/** Pause between two steps in which what is gone is looked for. */
+/** The pause between two steps of `tidy`. */
 const TIDY_PAUSE_MS = 1;
 
 export interface TrackingHost {
@@ -39,11 +39,11 @@ export interface TrackingHost {
   readonly front: Pick<Front, 'redirects'> | undefined;
   readonly observers: { look(): void };
   readonly databases: { namespaceOf(domain: Domain): Session['namespace'] };
-  readonly turn: { afterReplies(tell: () => void): void };
+  readonly turn: { afterReplies(callback: () => void): void };
 }
 
 export class Tracking {
-  /** Whether any client tracks: all else is skipped while none does. */
+  /** Whether any client tracks. Callers skip all other calls while none does. */
   isUsed = false;
   readonly #node: TrackingHost;
   readonly #modes = new Map<Session, TrackingMode>();
@@ -62,7 +62,7 @@ export class Tracking {
     });
     const memory = new OtherTables(engine);
     this.#table = new TrackingTable(engine.hash, memory, limits, (key, readers) => {
-      // Whatever a client said about its own changes: this is none of them.
+      // `NOLOOP` does not apply: an eviction is not the client's own change.
       for (const session of readers) this.send(session, [key]);
     });
   }
@@ -75,17 +75,17 @@ export class Tracking {
     return this.#table.keys;
   }
 
-  /** Readers of all keys together. */
+  /** The total number of readers over all keys. */
   get items(): number {
     return this.#table.items;
   }
 
-  /** What the keys and their readers take of the node's memory. */
+  /** The memory of the tracking table. */
   get bytes(): number {
     return this.#table.bytes;
   }
 
-  /** Different ones that clients in broadcasting mode have named; none counts as an empty one. */
+  /** The number of distinct broadcast prefixes. No prefix counts as the empty one. */
   get prefixes(): number {
     const named = [...this.#modes.values()]
       .filter(({ broadcast }) => broadcast)
@@ -134,14 +134,14 @@ export class Tracking {
   /** To be called after each command while tracking is used. */
   commandDone(session: Session): void {
     if (session.isTracking) this.#table.makeReady();
-    if (this.#broadcasts.areWaiting) this.#broadcasts.tell();
-    // What `CLIENT CACHING` said holds for one command, or for a whole transaction.
+    if (this.#broadcasts.areWaiting) this.#broadcasts.flush();
+    // `CLIENT CACHING` applies to one command, or to a whole transaction.
     const mode = this.#modes.get(session);
     if (mode?.caching === undefined || session.lastCommand.startsWith('client|')) return;
     if (session.transaction === undefined && !session.isHeldBack) mode.caching = undefined;
   }
 
-  /** A tracking client's command has run. */
+  /** Records the keys that a tracking client's command has read. */
   remember(call: Call, command: Command): void {
     const { session, domain, bytes, starts, ends } = call;
     const reader = this.#readers.get(session);
@@ -153,14 +153,14 @@ export class Tracking {
     }
   }
 
-  /** Whether the client is to be told of changes to what it reads now. */
+  /** Whether the client's current reads are tracked. */
   remembers(session: Session): boolean {
     const mode = this.#modes.get(session);
     if (mode === undefined || mode.broadcast) return false;
     return mode.optIn ? mode.caching === true : !mode.optOut || mode.caching !== false;
   }
 
-  /** Another node has read the key for the client, as `remembers` has allowed. */
+  /** Records a key that another node has read for the client, if `remembers` allowed it. */
   note(session: Session, domain: Domain, key: Uint8Array): void {
     const reader = this.#readers.get(session);
     if (reader === undefined) return;
@@ -168,10 +168,7 @@ export class Tracking {
     this.#table.add(domain, key, 0, key.length, reader);
   }
 
-  /**
-   * Wins back the memory of what is gone, and drops keys where a limit was lowered: in steps, between
-   * which clients are served.
-   */
+  /** Incrementally reclaims dead entries, and evicts keys if a limit was lowered. */
   tidy(): void {
     if (this.#isTidying) return;
     this.#isTidying = this.#table.tidy();
@@ -182,7 +179,7 @@ export class Tracking {
     });
   }
 
-  /** The key `bytes[start, end)` was changed by `writer`, or by nobody (expired, evicted). */
+  /** Invalidates the key `bytes[start, end)`. Expiry and eviction have no `writer`. */
   invalidate(
     domain: Domain,
     bytes: Uint8Array,
@@ -191,7 +188,7 @@ export class Tracking {
     writer: Session | undefined,
   ): void {
     for (const session of this.#table.take(domain, bytes, start, end)) {
-      this.#tell(session, bytes.slice(start, end), writer);
+      this.#notify(session, bytes.slice(start, end), writer);
     }
     if (this.#broadcasters === 0) return;
     const key = latin1(bytes, start, end);
@@ -208,37 +205,37 @@ export class Tracking {
   }
 
   #broadcast(session: Session, prefix: string, key: string): void {
-    // A command that takes several turns goes on after `commandDone`.
+    // A multi-turn command continues after `commandDone`.
     if (!this.#broadcasts.areWaiting) {
-      this.#node.turn.afterReplies(() => this.#broadcasts.tell());
+      this.#node.turn.afterReplies(() => this.#broadcasts.flush());
     }
     this.#broadcasts.note(session, prefix, key);
   }
 
-  /** All keys of these databases of the writer's namespace are gone. */
+  /** Invalidates everything after a flush of these databases of the writer's namespace. */
   invalidateAll(writer: Session, domains: readonly Domain[]): void {
     for (const domain of domains) this.#table.forget(domain);
     this.tidy();
-    // The writer, too, whether or not it wants to hear of its own changes: as Redis does.
+    // Including the writer, even with `NOLOOP`, as in Redis.
     for (const session of this.#modes.keys()) {
       if (session.namespace === writer.namespace) this.send(session, undefined);
     }
   }
 
-  /** What these clients know may be old, of any key: they are to forget it. */
+  /** Invalidates the whole cache of the selected clients. */
   forgetAll(isMeant: (session: Session) => boolean): void {
     for (const session of this.#modes.keys()) {
       if (isMeant(session)) this.send(session, undefined);
     }
   }
 
-  #tell(session: Session, key: Uint8Array, writer: Session | undefined): void {
+  #notify(session: Session, key: Uint8Array, writer: Session | undefined): void {
     if (session !== writer || this.#modes.get(session)?.noLoop === false) {
       this.send(session, [key]);
     }
   }
 
-  /** @param keys undefined: all that there are */
+  /** @param keys undefined: all keys */
   send(session: Session, keys: readonly Uint8Array[] | undefined): void {
     const { redirect } = this.#modes.get(session) ?? {};
     if (redirect === undefined) return;
@@ -252,7 +249,7 @@ export class Tracking {
     }
   }
 
-  /** Whether invalidations for `session` may go to `listener`. After `QUIT` it is still there for a moment. */
+  /** Whether `listener` may get the invalidations of `session`. It lingers briefly after `QUIT`. */
   canListen(listener: Session | undefined, session: Session): listener is Session {
     if (listener?.origin.isShared !== false || listener.closeAfterReply) return false;
     return listener.namespace?.tenant === session.namespace?.tenant;
@@ -263,7 +260,7 @@ export class Tracking {
     else if (listener.subscriptions !== undefined) listener.push((out) => writeMessage(out, keys));
   }
 
-  /** The client that was to be told for this one is gone. */
+  /** Reports that the client's redirect target is gone. */
   breakRedirect(session: Session): void {
     const mode = this.#modes.get(session);
     if (mode === undefined) return;
@@ -275,14 +272,13 @@ export class Tracking {
 const takesPushes = ({ version, origin }: Session): boolean =>
   version === 3 || origin.takesPushes === 'always';
 
-/** Whoever was to be told is gone. */
 function writeBroken(out: OutputBuffer, redirect: number): void {
   writePushHeader(out, 2, 3);
   writeBulkText(out, 'tracking-redir-broken');
   writeInteger(out, redirect);
 }
 
-/** Writes keys as a message of the channel that clients subscribe to for this. */
+/** Writes an invalidation as a RESP2 Pub/Sub message. */
 function writeMessage(out: OutputBuffer, keys: readonly Uint8Array[] | undefined): void {
   writePushHeader(out, 3, 2);
   writeBulkText(out, 'message');

@@ -1,11 +1,11 @@
 /**
- * Clients that wait until there is something at a key: `BLPOP` and its kin.
+ * Clients blocked on keys, by `BLPOP` and similar commands.
  *
- * When a command has changed a key that is waited for, whoever has waited longest is served right after it,
- * before anybody else can take what has come. What he takes is carried out then; his reply is sent at the
- * end of the event loop's turn. One who gets nothing keeps his place.
+ * Right after a command changes such a key, its clients are served, oldest first, before any other
+ * command can take the element. Their commands run then, and their replies are sent at the end of
+ * the turn. A client that gets nothing keeps its place.
  *
- * The keys must be served by this node: who waits for keys that have gone to another is sent on there.
+ * If a key's shard moves to another node, its blocked clients are redirected there.
  */
 import type { Collection, Domain } from '../../engine/index.ts';
 import { writeError } from '../../resp/index.ts';
@@ -21,22 +21,22 @@ import type { Turn } from '../connection/turn.ts';
 
 const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 
-/** What is to be done once there may be something. */
+/** What a blocked command waits for, and how it completes. */
 export interface Wanted {
   /** The arguments that are keys: `[first, end)`. */
   readonly first: number;
   readonly end: number;
-  /** What it takes from: where one finds nothing, others who want the same need not look. Absent: they do. */
+  /** The type that it consumes. Once one client finds nothing, others of that type are skipped. */
   readonly from?: Collection;
-  /** 0: for ever. */
+  /** 0: no timeout. */
   readonly timeoutMs: number;
-  /** Takes what there is and replies with it; false where there is nothing, and nothing was written. */
+  /** Tries to complete the command and reply; false if it must keep waiting and wrote nothing. */
   readonly take: (call: Call) => boolean;
-  /** Replies that the time is up. */
+  /** Writes the timeout reply. */
   readonly giveUp: (out: OutputBuffer) => void;
-  /** Whether it is also to be tried where the value at a key is gone. */
+  /** Whether the deletion of a key also wakes it. */
   readonly hearsOfRemoval?: boolean;
-  /** What is asked for where the client is sent on, if that is not what it has sent. */
+  /** The request to retry or redirect, if it differs from the one that the client sent. */
   readonly request?: RequestArguments;
 }
 
@@ -55,22 +55,22 @@ export interface WaitingClientsHost {
     complete(call: Call, command: Command, replyStart: number): void;
   };
   readonly turn: Pick<Turn, 'afterReplies'>;
-  /** Undefined: the node stands alone. */
+  /** Undefined: the node is standalone. */
   readonly cluster: { readonly routing: { isPrimaryOf(slot: number): boolean } } | undefined;
 }
 
 export class WaitingClients {
-  /** Whether a key has changed that somebody waits for. */
+  /** Whether a key with blocked clients has changed. */
   hasReady = false;
   readonly #node: WaitingClientsHost;
-  /** By key: who has waited longest comes first. */
+  /** By key, oldest first. */
   readonly #byKey = new Map<string, Set<Waiting>>();
   readonly #bySession = new Map<Session, Waiting>();
   readonly #ready = new Set<string>();
-  /** Whether those who wait are being served, and no command of a client is carried out. */
+  /** Whether blocked clients are being served, as opposed to a client's own request. */
   isServing = false;
-  /** How many of them hear of removals. */
-  #hearing = 0;
+  /** How many blocked clients are woken by deletions. */
+  #removalWaiters = 0;
 
   constructor(node: WaitingClientsHost) {
     this.#node = node;
@@ -80,17 +80,17 @@ export class WaitingClients {
     return this.#bySession.size > 0;
   }
 
-  /** How many keys are waited for, and for how many of them a removal is an answer, too. */
-  get keyCounts(): { readonly all: number; readonly toldOfRemoval: number } {
+  /** The number of keys with blocked clients, and of those whose deletion wakes a client. */
+  get keyCounts(): { readonly all: number; readonly wokenByRemoval: number } {
     const waiting = [...this.#byKey.values()];
-    const told = waiting.filter((them) => [...them].some((it) => it.hearsOfRemoval === true));
-    return { all: waiting.length, toldOfRemoval: told.length };
+    const woken = waiting.filter((them) => [...them].some((it) => it.hearsOfRemoval === true));
+    return { all: waiting.length, wokenByRemoval: woken.length };
   }
 
-  /** Has the client wait: its request is answered later. */
+  /** Blocks the client. Its request is answered later. */
   wait(call: Call, wanted: Wanted): void {
     const { session, domain, command } = call;
-    invariant(command !== undefined, 'a call that blocks is that of a command');
+    invariant(command !== undefined, 'a blocking call has no command');
     const names: string[] = [];
     for (let key = wanted.first; key < wanted.end; key++) {
       names.push(nameOf(domain, call.bytes, call.starts[key], call.ends[key]));
@@ -116,7 +116,7 @@ export class WaitingClients {
 
   #add(waiting: Waiting): void {
     this.#bySession.set(waiting.session, waiting);
-    if (waiting.hearsOfRemoval === true) this.#hearing++;
+    if (waiting.hearsOfRemoval === true) this.#removalWaiters++;
     for (const name of waiting.names) {
       const others = this.#byKey.get(name);
       if (others === undefined) this.#byKey.set(name, new Set([waiting]));
@@ -138,16 +138,16 @@ export class WaitingClients {
     }
   }
 
-  /** There is another value at the key in `bytes[start, end)`, or none. */
+  /** Marks the key in `bytes[start, end)` as ready after a change or a deletion. */
   changed(domain: Domain, bytes: Uint8Array, start: number, end: number, isThere: boolean): void {
-    if (!isThere && this.#hearing === 0) return;
+    if (!isThere && this.#removalWaiters === 0) return;
     const name = nameOf(domain, bytes, start, end);
     if (!this.#byKey.has(name)) return;
     this.#ready.add(name);
     this.hasReady = true;
   }
 
-  /** All keys of the domain are gone. */
+  /** Marks the keys of a flushed domain as ready for clients that deletions wake. */
   flushed(domain: Domain): void {
     for (const waiting of this.#bySession.values()) {
       if (waiting.domain !== domain || waiting.hearsOfRemoval !== true) continue;
@@ -156,7 +156,7 @@ export class WaitingClients {
     }
   }
 
-  /** To be called after a command that has changed such keys, with the call that has carried it out. */
+  /** Serves the ready keys after a command. It borrows that command's call, and restores it. */
   serve(call: Call): void {
     const { session, domain, command, out, version, bytes, starts, ends, count, slot, failed } =
       call;
@@ -173,7 +173,7 @@ export class WaitingClients {
   }
 
   #serveReady(call: Call): void {
-    // What one takes may be what another waits for.
+    // Serving one client may make another key ready.
     for (const name of this.#ready) {
       this.#ready.delete(name);
       const emptied = new Set<Collection>();
@@ -185,7 +185,7 @@ export class WaitingClients {
     }
   }
 
-  /** Sends those on whose keys are another node's by now. */
+  /** Redirects the clients whose keys have moved to another node. */
   look(): void {
     const { cluster } = this.#node;
     if (cluster === undefined) return;
@@ -196,7 +196,7 @@ export class WaitingClients {
 
   #forget(waiting: Waiting): void {
     this.#bySession.delete(waiting.session);
-    if (waiting.hearsOfRemoval === true) this.#hearing--;
+    if (waiting.hearsOfRemoval === true) this.#removalWaiters--;
     for (const name of waiting.names) {
       const others = this.#byKey.get(name);
       others?.delete(waiting);
@@ -204,7 +204,7 @@ export class WaitingClients {
     }
   }
 
-  /** @returns false where there was nothing for it */
+  /** @returns false if there was nothing for the client */
   #serveOne(call: Call, waiting: Waiting): boolean {
     const { session, request, command } = waiting;
     const { admission, turn } = this.#node;
@@ -232,7 +232,7 @@ export class WaitingClients {
   }
 }
 
-/** Whether the client has its reply: what it waited for, or that it cannot have it. */
+/** Whether the client has a reply: its result, or `WRONGTYPE`. */
 function isTaken(call: Call, { take }: Waiting): boolean {
   try {
     return take(call);

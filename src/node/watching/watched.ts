@@ -1,8 +1,8 @@
-/** What a client watches, as `watches.ts` keeps it. */
+/** The `WATCH` state of `watches.ts`. */
 import type { ShardId } from '../../cluster/index.ts';
 import type { Domain } from '../../engine/index.ts';
 
-/** A client that watches keys, or a command that takes several turns. */
+/** A client that watches keys, or a multi-turn command. */
 export interface Watcher {
   readonly domain: Domain;
   watched: Watched | undefined;
@@ -12,7 +12,7 @@ export interface Watch {
   readonly session: Watcher;
   readonly domain: Domain;
   readonly key: Uint8Array;
-  /** In a cluster: the shard, and since when it has had its primary. */
+  /** In a cluster: the key's shard, and its epoch when the watch began. */
   readonly shard: ShardId | undefined;
   readonly epoch: number;
 }
@@ -20,8 +20,8 @@ export interface Watch {
 export interface Watched {
   /** By domain and key. */
   readonly watches: Map<string, Watch>;
-  /** Whether any of it has changed. */
+  /** Whether any watched key has changed. */
   hasChanged: boolean;
-  /** About how much memory that takes. */
+  /** Their approximate memory use. */
   bytes: number;
 }

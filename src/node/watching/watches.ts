@@ -1,16 +1,16 @@
-/** Keys that clients watch: the transaction of a client whose key has changed since is not carried out. */
+/** `WATCH`: a client's transaction is aborted if a key that it watches has changed. */
 import type { ShardMap } from '../../cluster/index.ts';
 import type { Domain, Engine } from '../../engine/index.ts';
 import { latin1 } from '../command/call.ts';
 import type { Watch, Watcher } from './watched.ts';
 
-/** Memory that each watched key takes beside its bytes. */
+/** The memory overhead of a watched key. */
 const WATCH_BYTES = 200;
 
 export interface WatchesHost {
   readonly engine: Pick<Engine, 'find' | 'hash'>;
   readonly observers: { look(): void };
-  /** Undefined: the node stands alone. */
+  /** Undefined: the node is standalone. */
   readonly cluster:
     | { readonly routing: { readonly map: ShardMap; readonly shardBySlot: Int16Array } }
     | undefined;
@@ -35,7 +35,7 @@ export class Watches {
     const watched = (session.watched ??= { watches: new Map(), hasChanged: false, bytes: 0 });
     const name = `${domain.id}:${latin1(bytes, start, end)}`;
     if (watched.watches.has(name)) return;
-    // One that has expired goes now, and is no change later.
+    // Removes an already expired key now, so that this does not count as a change later.
     this.#node.engine.find(domain, bytes, start, end - start);
     const routing = this.#node.cluster?.routing;
     const shard = routing?.map.shards.at(routing.shardBySlot[slot]);
@@ -55,14 +55,14 @@ export class Watches {
     this.#node.observers.look();
   }
 
-  /** The key in `bytes[start, end)` has changed, or is gone. */
+  /** Marks the watchers of the key in `bytes[start, end)`, which was changed or deleted. */
   changed(domain: Domain, bytes: Uint8Array, start: number, end: number): void {
     for (const watch of this.#byHash.get(this.#hashOf(bytes, start, end)) ?? []) {
       if (isOf(watch, domain, bytes, start, end)) note(watch.session);
     }
   }
 
-  /** All of the domain is about to go: a change of what is there. */
+  /** Call before a flush. It counts as a change of the watched keys that exist. */
   flushed(domain: Domain): void {
     for (const watches of this.#byHash.values()) {
       for (const { session, domain: own, key } of watches) {
@@ -72,7 +72,7 @@ export class Watches {
     }
   }
 
-  /** Another database has the domain's number now: a change of all that is watched there. */
+  /** After `SWAPDB`, all watched keys of the domain count as changed. */
   replaced(domain: Domain): void {
     for (const watches of this.#byHash.values()) {
       for (const watch of watches) if (watch.domain === domain) note(watch.session);
@@ -80,8 +80,8 @@ export class Watches {
   }
 
   /**
-   * Whether anything that the client watches has changed: by a command, by itself, or, where the shard
-   * had another primary meanwhile, for all that this node knows.
+   * Whether a watched key was changed or has expired. A new epoch of its shard counts as a change,
+   * since another primary may have written it.
    */
   haveChanged({ watched }: Watcher): boolean {
     if (watched === undefined) return false;
@@ -94,7 +94,7 @@ export class Watches {
     return watched.hasChanged;
   }
 
-  /** The client watches nothing from now on. */
+  /** Removes all watches of the client. */
   end(session: Watcher): void {
     for (const watch of session.watched?.watches.values() ?? []) {
       const hash = this.#hashOf(watch.key, 0, watch.key.length);
