@@ -1,9 +1,9 @@
-/** One tenant's `ACL LOG`: what was refused recently, and to whom. Repetitions are counted. */
+/** One tenant's `ACL LOG`: recent denials, with a count of their repetitions. */
 import type { Address } from '../../runtime/index.ts';
 
 const ENTRIES_MAX = 128;
 const OBJECT_LENGTH_MAX = 256;
-/** What is refused again within so long is no new entry. */
+/** A denial that is repeated within this time updates the existing entry. */
 const SAME_MS = 60_000;
 
 export interface Refused {

@@ -1,10 +1,10 @@
 /**
- * What a user may do, worked out for the commands of this node. For one who may do everything there is
- * none, and nothing is looked at.
+ * A user's ACL rules, compiled against this node's commands. Unrestricted users have no `Access`,
+ * and are not checked.
  *
- * - One set of rules has to allow a command, all its keys and all its channels together.
- * - What goes through all keys either leaves out those that the user may not see, or needs the right to
- *   all of them. A command without keys that is not known to be harmless needs it, too.
+ * - A single rule set must allow the command, all its keys and all its channels.
+ * - A command on the whole keyspace either filters out the keys that the user may not see, or needs
+ *   access to all keys. So do the keyless commands that reveal keys.
  */
 import type { KeyPattern, RuleSet } from '../../cluster/index.ts';
 import { categoriesOf } from '../command/command-description.ts';
@@ -13,24 +13,24 @@ import { globMatcher, type GlobMatcher } from '../command/glob.ts';
 import type { Arguments } from '../command/request.ts';
 import type { KeyAccess } from '../command/request-keys.ts';
 
-/** Why something is refused: `object` is the command, key or channel. */
+/** The reason for a denial. `object` is the command, key or channel. */
 export interface Denial {
   readonly reason: 'command' | 'key' | 'channel';
   readonly object: string;
 }
 
-/** Always allowed: they say who somebody is, or what a proxy does for its clients. */
+/** Always allowed: connection setup, health checks, and a proxy's own commands. */
 const FREE: ReadonlySet<string> = new Set([
   ...['auth', 'hello', 'quit', 'reset', 'health'],
   ...['carry.again', 'carry.repeated'],
 ]);
-/** They leave out the keys that the user may not see. */
+/** Commands that filter out the keys that the user may not see. */
 const FILTERING: ReadonlySet<string> = new Set([
   ...['keys', 'scan', 'clusterscan', 'randomkey'],
   ...['cluster|countkeysinslot', 'cluster|getkeysinslot'],
 ]);
-/** They tell of keys, or of what others do with them, though they have no keys themselves. */
-const TELLING: ReadonlySet<string> = new Set([
+/** Keyless commands that reveal keys, or affect other clients. */
+const REVEALING: ReadonlySet<string> = new Set([
   ...['monitor', 'client|list', 'client|kill', 'client|unblock', 'slowlog|get', 'hotkeys'],
   ...['debug', 'debug|object', 'shutdown', 'acl|log'],
 ]);
@@ -43,7 +43,7 @@ interface Pattern extends KeyPattern {
 
 class CompiledSet {
   readonly #commands = new Set<Command>();
-  /** Commands that are allowed with some first arguments only. */
+  /** Commands that are allowed only with certain first arguments. */
   readonly #firstArguments = new Map<Command, Set<string>>();
   readonly #keys: readonly Pattern[];
   readonly #channels: readonly string[];
@@ -86,7 +86,7 @@ class CompiledSet {
     return false;
   }
 
-  /** A pattern has to be among the rules as it is: it could match more than they do. */
+  /** A pattern must appear literally in the rules, or it could match more than they do. */
   allowsChannel(name: Uint8Array, isPattern: boolean): boolean {
     if (this.#hasAllChannels) return true;
     if (isPattern) return this.#channels.includes(Buffer.from(name).toString());
@@ -122,12 +122,12 @@ export class Access {
     this.#sets = sets.map((set) => new CompiledSet(set, all));
   }
 
-  /** Whether there is nothing to look at. */
+  /** Whether the rules allow everything. */
   isFree(all: readonly Command[]): boolean {
     return this.#sets.some((set) => set.isFree && set.allowsEach(all));
   }
 
-  /** Why the request is refused; undefined: it is not. */
+  /** Undefined if the request is allowed. */
   denialOf(call: Arguments, command: Command): Denial | undefined {
     if (FREE.has(command.fullName)) return undefined;
     let denial: Denial | undefined;
@@ -140,7 +140,7 @@ export class Access {
     return denial ?? { reason: 'command', object: command.fullName };
   }
 
-  /** Whether the user may know that there is such a key. */
+  /** Whether the user may know that this key exists. */
   sees(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     return this.#sets.some((set) => set.allowsKey(bytes, start, end, NO_ACCESS));
   }
@@ -174,12 +174,12 @@ function denialIn(set: CompiledSet, call: Arguments, command: Command): Denial |
   return undefined;
 }
 
-/** Whether it tells of keys, or changes some, that are none of its arguments. */
+/** Whether the command reveals or changes keys that are not among its arguments. */
 function needsAllKeys(call: Arguments, command: Command): boolean {
   const { fullName, spec, isOnAllKeys } = command;
   if (FILTERING.has(fullName)) return false;
-  if (TELLING.has(fullName) || fullName.startsWith('hotkeys|')) return true;
-  // Patterns of these name further keys.
+  if (REVEALING.has(fullName) || fullName.startsWith('hotkeys|')) return true;
+  // `BY` and `GET` patterns refer to further keys.
   if (spec.name === 'sort' || spec.name === 'sort_ro') {
     for (let index = 2; index < call.count; index++) {
       if (call.is(index, 'by') || call.is(index, 'get')) return true;

@@ -1,6 +1,6 @@
 /**
- * The users of all tenants, as the meta leader tells them: each node has the same. A connection that has
- * logged in as one may do from then on what the newest rules of that user say.
+ * The ACL users of all tenants, which the meta leader pushes to every node. A logged-in connection
+ * always has its user's latest rules.
  */
 import {
   parseRules,
@@ -15,7 +15,7 @@ import { Access } from './access.ts';
 
 export interface KnownUser {
   readonly record: User;
-  /** Undefined: it may do everything in its tenant. */
+  /** Undefined: unrestricted within its tenant. */
   readonly access: Access | undefined;
 }
 
@@ -23,7 +23,7 @@ export interface UsersHost {
   readonly sessions: ReadonlyMap<number, Session>;
   readonly table: { withContainers(): Command[] };
   readonly clients: { end(session: Session, text: string): void };
-  readonly runtime: { readonly log: { write(level: 'error', words: string): void } };
+  readonly runtime: { readonly log: { write(level: 'error', message: string): void } };
   rightsChanged(session: Session): void;
 }
 
@@ -31,7 +31,7 @@ const keyOf = (tenant: string, name: string): string => `${tenant}:${name}`;
 
 export class Users {
   readonly #node: UsersHost;
-  /** While the tenant `default` has no secret, it serves this machine alone. */
+  /** Protected mode: while the tenant `default` has no secret, it serves only local clients. */
   isGuarded = false;
   #users: ReadonlyMap<string, KnownUser> = new Map();
   #formerSecrets: ReadonlyMap<string, FormerSecret> = new Map();
@@ -48,13 +48,13 @@ export class Users {
     return [...this.#users.values()].filter(({ record }) => record.tenant === tenant);
   }
 
-  /** That of a tenant, where it is still right. */
+  /** A tenant's previous secret, while it is still valid. */
   formerSecretOf(tenant: string, nowMs: number): SecretRecord | undefined {
     const former = this.#formerSecrets.get(tenant);
     return former !== undefined && former.endsAtMs > nowMs ? former : undefined;
   }
 
-  /** Connections get what is new at once. */
+  /** Applies a push from the leader, to open connections too. */
   take({ users, formerSecrets, isGuarded }: Push<'access'>): void {
     this.isGuarded = isGuarded === true;
     const commands = this.#node.table.withContainers();
@@ -86,9 +86,9 @@ export class Users {
       const access = new Access(parseRules(record.rules).sets, commands);
       return access.isFree(commands) ? undefined : access;
     } catch (error) {
-      const words = error instanceof Error ? error.message : String(error);
+      const message = error instanceof Error ? error.message : String(error);
       const who = `user ${keyOf(record.tenant, record.name)}`;
-      this.#node.runtime.log.write('error', `${who} is denied all access on this node: ${words}`);
+      this.#node.runtime.log.write('error', `${who} is denied all access on this node: ${message}`);
       return new Access([], commands);
     }
   }

@@ -1,11 +1,14 @@
 /**
- * The one function that decides whether a command runs, and the one that accounts for it afterwards.
+ * The one function that decides whether a command runs, and the one that accounts for it
+ * afterwards.
  *
- * Each check is one statement of `admit` or `complete`. This removes them in turn, and lists those that no
- * test misses: `npm run mutate -- FILE --removals --tests src/node/admission/,src/node/command/memory-check`.
+ * Each check is one statement of `admit` or `complete`. To list those that no test covers:
  *
- * A check returns false after it has answered, forwarded or blocked the request. Nothing is charged for a
- * request that is refused or redirected. For a client without restrictions the path allocates nothing.
+ *     npm run mutate -- FILE --removals --tests src/node/admission/,src/node/command/memory-check
+ *
+ * A check returns false after it has answered, forwarded or blocked the request. Nothing is charged
+ * for a request that is refused or redirected. For a client without restrictions the path allocates
+ * nothing.
  */
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Call } from '../command/call.ts';

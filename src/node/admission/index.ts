@@ -1,9 +1,12 @@
 /**
- * Whether a command may run. Every command passes `Admission.admit`, however it arrives.
+ * Decides whether a command may run. Every command passes `Admission.admit`, however it arrives:
+ * from a connection, as a retry, in a transaction or from a script.
  *
- * Reading order: `ways.ts` (how a command can arrive), `admission.ts` (the checks, in order), `rights.ts`
- * (identity, ACL, admin-only commands), `refuse.ts`, `review.ts` (what a change of rights does to blocked
- * and subscribed clients).
+ * The checks run in a fixed order: authentication, ACL, pauses, routing, guardrails, replicas,
+ * memory and quota. The way of arrival never changes the rights, and a request is charged once.
+ * When rights change, blocked and subscribed clients are checked again.
+ *
+ * Start with `admission.ts`, then `ways.ts`.
  */
 export { Admission } from './admission.ts';
 export { reviewRights } from './review.ts';

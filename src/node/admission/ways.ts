@@ -1,9 +1,9 @@
 /**
- * How a command reaches admission. With the connection's origin (`connection/origin.ts`: a client, a node
- * that forwards, a proxy) this covers every way in which a command can arrive.
+ * How a command reaches admission. With the connection's origin (`connection/origin.ts`: a client,
+ * a forwarding node, a proxy) this covers every way in which a command can arrive.
  *
- * A way never decides which rights apply. It says only what has been done for the request already, so
- * that nothing is counted twice, and whether the request can still wait or go elsewhere.
+ * A way never decides which rights apply. It says only what has already been done for the request,
+ * so that nothing is counted twice, and whether the request can still block or be rerouted.
  */
 import type { QueuedRequest } from '../command/transaction.ts';
 import type { Session } from '../connection/session.ts';

@@ -1,10 +1,10 @@
 /**
- * A connection on which a node carries clients' requests on to another: for one namespace, in one
- * version of the protocol. The other node carries them out as any client's, and its replies are passed
- * on as the bytes they are, in order.
+ * A connection on which a node forwards clients' requests to another, for one namespace and
+ * protocol version. The other node executes them like any client's, and its replies are relayed
+ * verbatim and in order.
  *
- * - What goes wrong before a request was sent is told apart from what leaves its outcome unknown.
- * - Requests are bounded in number by their callers, and in time by silence.
+ * - A failure before a request was sent is distinguished from an unknown outcome.
+ * - Callers limit the number of requests, and a silence timeout limits their time.
  */
 import { TIMING } from '../../cluster/index.ts';
 import { encodeRequest, ReplySkimmer, SKIMMED_ERROR } from '../../resp/index.ts';
@@ -18,10 +18,10 @@ import {
   type Timer,
 } from '../../runtime/index.ts';
 
-/** A reply, or why there is none: it was never sent, or nobody knows what became of it. */
+/** A reply, or why there is none: the request was never sent, or its outcome is unknown. */
 export type Carried = Uint8Array | 'unsent' | 'unknown';
 
-/** Longer than a client is held back by a shard that is on its way. */
+/** Longer than a moving shard can block a client. */
 const SILENCE_MS = 2 * TIMING.failoverMs + 1000;
 
 export class Carrier {
@@ -30,7 +30,7 @@ export class Carrier {
   readonly #onEnd: () => void;
   readonly #out = new OutputBuffer(4096);
   readonly #skimmer = new ReplySkimmer();
-  /** The beginning of a reply whose end has not come. */
+  /** The beginning of an incomplete reply. */
   readonly #begun = new OutputBuffer(1024);
   readonly #waiting: Array<(carried: Carried) => void> = [];
   #attempt: ConnectAttempt | undefined;
@@ -39,13 +39,13 @@ export class Carrier {
   #isEnded = false;
   #willSend = false;
   #timer: Timer;
-  /** Whether anything has come since the timer was set. */
-  #isHeard = false;
+  /** Whether there has been activity since the timer was set. */
+  #hasActivity = false;
 
   /**
-   * @param greeting what makes the connection that of a node
+   * @param greeting the request that identifies the connection as a node's
    * @param sinceBusyUs how long ago the other node was last inside a long script or transaction
-   * @param onEnd called once: nothing more can be carried
+   * @param onEnd called once, when nothing more can be forwarded
    */
   constructor(
     runtime: Pick<Runtime, 'network' | 'timers'>,
@@ -67,8 +67,8 @@ export class Carrier {
 
   /** @param write appends the request */
   carry(write: (out: OutputBuffer) => void, done: (carried: Carried) => void): void {
-    // What nobody had asked for was no silence.
-    if (this.#waiting.length === 0) this.#isHeard = true;
+    // Idle time does not count as silence.
+    if (this.#waiting.length === 0) this.#hasActivity = true;
     write(this.#out);
     this.#waiting.push(done);
     if (this.#hasGreeted) this.#sendSoon();
@@ -79,7 +79,7 @@ export class Carrier {
     this.#isEnded = true;
     this.#timer.cancel();
     this.#attempt?.cancel();
-    // What is given up must not be carried out after what its client sends next.
+    // Reset, so that an abandoned request cannot run after its client's next one.
     if (this.#waiting.length > 0) this.#connection?.reset();
     else this.#connection?.destroy();
     this.#onEnd();
@@ -101,7 +101,7 @@ export class Carrier {
     connection.send(hello);
   }
 
-  /** Requests of one turn of the event loop leave together. */
+  /** The requests of one event loop turn are sent together. */
   #sendSoon(): void {
     if (this.#willSend) return;
     this.#willSend = true;
@@ -112,7 +112,7 @@ export class Carrier {
   }
 
   #take(bytes: Uint8Array, start: number, end: number): void {
-    this.#isHeard = true;
+    this.#hasActivity = true;
     this.#skimmer.push(bytes, start, end);
     let from = start;
     while (!this.#isEnded && this.#skimmer.next()) {
@@ -130,7 +130,7 @@ export class Carrier {
     if (this.#hasGreeted) {
       this.#waiting.shift()?.(reply);
     } else if (this.#skimmer.kind === SKIMMED_ERROR) {
-      // It does not take us for a node: nothing that follows may be carried out.
+      // The other node has refused the greeting, so no request may be sent.
       this.end();
     } else {
       this.#hasGreeted = true;
@@ -138,14 +138,14 @@ export class Carrier {
     }
   }
 
-  /** Ends where nothing comes, be it that nothing was asked for. */
+  /** Closes the connection if it is silent or idle. */
   #watch(): Timer {
     return this.#runtime.timers.after(SILENCE_MS, () => {
-      if (!this.#isHeard && this.#sinceBusyUs() >= SILENCE_MS * 1000) {
+      if (!this.#hasActivity && this.#sinceBusyUs() >= SILENCE_MS * 1000) {
         this.end();
         return;
       }
-      this.#isHeard = false;
+      this.#hasActivity = false;
       this.#timer = this.#watch();
     });
   }

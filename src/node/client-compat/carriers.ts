@@ -1,8 +1,8 @@
 /**
- * What a node carries on to others for clients, to whose callers a redirection would be an error.
+ * Forwards requests to other nodes for clients that would report a redirection as an error.
  *
- * All clients of a namespace share one connection to each node. So only what leaves nothing behind there
- * may go by it: commands that say so of themselves (`leavesNothing`), and whole transactions of them.
+ * All clients of a namespace share one connection to each node. So only stateless commands
+ * (`leavesNothing`), and whole transactions of them, are forwarded.
  */
 import { asShardId, type MapNode, type ShardId, type ShardMap } from '../../cluster/index.ts';
 import {
@@ -29,18 +29,18 @@ import type { DataPath } from '../reports/data-path.ts';
 import type { TenantLimits } from '../tenants/tenant-limits.ts';
 import type { Tenants } from '../tenants/tenants.ts';
 
-/** What a node says to another one whose connection is to carry clients' requests. */
+/** The command with which a node opens a forwarding connection. */
 export const CARRY = 'carry';
 
-/** By then a client that was sent for the map has it. */
+/** The time that a client needs to refresh its slot map. */
 const MAP_AGAIN_US = 1_000_000;
 
-/** A request for a slot that is elsewhere. */
+/** A request for a slot that another node serves. */
 interface Redirected {
   readonly slot: number;
-  /** What the client is told where the request did not get there. */
+  /** The client's error reply if the request could not be sent. */
   readonly redirection: string;
-  /** Whether a transaction has come to its end; else the request may be a part of one. */
+  /** Whether this is a transaction's `EXEC`, as opposed to a request that may be queued. */
   readonly isWhole: boolean;
 }
 
@@ -60,9 +60,8 @@ interface CarriedRequest extends RequestArguments {
 /** `EVALSHA` and `EVALSHA_RO`. */
 const BY_DIGEST = 'evalsha';
 
-/** What the node knows. */
 export interface CarrierHost {
-  /** The monotonic clock at the batch under way. */
+  /** The monotonic time of the current batch. */
   readonly nowUs: number;
   readonly routing: Routing;
   readonly tenants: Tenants;
@@ -90,25 +89,25 @@ export class Carriers {
     this.#handovers = new Handovers(host.routing.self);
   }
 
-  /** Clients are to learn where else to go. */
+  /** Begins the shutdown: clients should learn their new nodes. */
   part(): void {
-    this.#handovers.isParting = true;
+    this.#handovers.isShuttingDown = true;
   }
 
   /**
-   * Those that come still are to learn it at once: nothing more is carried on. Most clients follow a
-   * redirection among the replies to a pipeline, and none survives that its connection is closed.
+   * Stops forwarding, so that the remaining clients are redirected at once. Most clients follow a
+   * redirection within a pipeline, and none survives a closed connection.
    */
   sendAway(): void {
     this.#isSendingAway = true;
   }
 
-  /** The leader has asked this node to have all of these shards. */
+  /** Records that the leader has asked this node to take over these shards. */
   expect(shards: readonly ShardId[], nowUs: number): void {
     this.#handovers.expect(shards, nowUs);
   }
 
-  /** The shard of a slot that is another node's, if the next map may well give it to this one. */
+  /** The shard of another node's slot, if the next map is likely to give it to this node. */
   comingShard({ session }: Call, slot: number): ShardId | undefined {
     const { nowUs, routing } = this.#host;
     const shard = routing.map.shards.at(routing.shardBySlot[slot]);
@@ -121,19 +120,15 @@ export class Carriers {
   }
 
   /**
-   * Whether a command is queued though its slot has left: the transaction is carried on as a whole. Where
-   * that cannot be when it ends, it is refused as a whole.
+   * Whether a command is queued although its slot has moved. The transaction is then forwarded as a
+   * whole at `EXEC`, or else refused as a whole.
    */
   mayQueue({ session }: Call, { leavesNothing, isAtOnce }: Command, slot: number): boolean {
     const isQueued = session.transaction !== undefined && !isAtOnce && !this.#isSendingAway;
     return isQueued && leavesNothing && this.#successorOf(session, slot) !== undefined;
   }
 
-  /**
-   * Whether another node is asked instead of the client. The reply comes in its place.
-   *
-   * Where it is not, the client is redirected.
-   */
+  /** Forwards or answers the request. If it returns false, the caller redirects the client. */
   takeOver(call: Call, command: Command, redirected: Redirected): boolean {
     const isTaken = this.#takeOver(call, command, redirected);
     if (!isTaken) call.session.sentForMapUs = this.#host.nowUs;
@@ -144,7 +139,7 @@ export class Carriers {
     const { session } = call;
     const { transaction } = session;
     if (this.#isSendingAway) {
-      // It sends a pipeline again as a whole where all of it was refused with the same words.
+      // ioredis retries a whole pipeline if all its requests failed with the same error.
       const isRefused = session.sendsPipelines && transaction === undefined && isIoredis(session);
       if (isRefused) call.fail(CLUSTER_ERRORS.down);
       return isRefused;
@@ -196,10 +191,10 @@ export class Carriers {
   #mayLearn({ sendsPipelines }: Session, slot: number): boolean {
     const { nowUs, routing } = this.#host;
     if (sendsPipelines) return this.#handovers.isCalm(nowUs);
-    return this.#handovers.isToBeTold(asShardId(routing.shardBySlot[slot]), nowUs);
+    return this.#handovers.shouldRedirect(asShardId(routing.shardBySlot[slot]), nowUs);
   }
 
-  /** `EXEC` has come. */
+  /** Forwards a transaction at its `EXEC`. */
   #takeTransaction(
     call: Call,
     transaction: Transaction,
@@ -217,27 +212,27 @@ export class Carriers {
         encodeRequest(out, ['EXEC']);
       });
     } else {
-      // Nobody has looked since the shard left whether the keys have changed.
+      // The watched keys may have changed since the shard moved.
       writeNullArray(call.out, call.version);
     }
     return true;
   }
 
-  /** The new primary of a slot that this node has just handed over, if the client may be served by it. */
+  /** The new primary of a slot that was just handed over, if the client may be forwarded to it. */
   #successorOf(session: Session, slot: number): MapNode | undefined {
     const { nowUs, routing } = this.#host;
     const shard = routing.map.shards.at(routing.shardBySlot[slot]);
     if (shard === undefined || shard.primary === null) return undefined;
     const isRecent = this.#handovers.isRecent(shard.id, nowUs);
     if (!isRecent && !this.#isUnreached(session, slot)) return undefined;
-    // Who is to be told of changes must have read from the node that tells.
+    // A tracking client must read from the node that sends its invalidations.
     if (session.isToReplica || session.isToldOfChanges) return undefined;
     // A request is forwarded once at most, and a proxy has the map itself.
     if (session.origin.isShared) return undefined;
     return routing.nodes.get(shard.primary);
   }
 
-  /** Whether the primary has no port of the client's kind: no redirection would get it there. */
+  /** Whether the primary has no port of the client's kind, so that a redirection would fail. */
   #isUnreached({ isSecure }: Session, slot: number): boolean {
     const { map, shardBySlot, endpoints } = this.#host.routing;
     const primary = map.shards.at(shardBySlot[slot])?.primary ?? null;
@@ -245,9 +240,9 @@ export class Carriers {
   }
 
   /**
-   * The reply to the last request is that to the one under way.
+   * Forwards requests. The reply to the last one answers the client's current request.
    *
-   * @param write appends so many requests
+   * @param write appends `requests` requests
    */
   #carry(
     { session, version }: Call,
@@ -262,7 +257,7 @@ export class Carriers {
       version,
       session.user?.access === undefined ? undefined : session.user.record.name,
     );
-    /** Why a transaction is not carried out, which its last reply does not say. */
+    /** The error that aborted a transaction, which the reply to `EXEC` does not repeat. */
     let refusal: Uint8Array | undefined;
     const onQueued = (carried: Carried): void => {
       if (carried instanceof Uint8Array && isError(carried)) refusal ??= carried;
@@ -286,7 +281,7 @@ export class Carriers {
     });
   }
 
-  /** The other node may not know a script that is called by its digest: it is sent the script. */
+  /** Sends `EVALSHA` as `EVAL`, since the other node may not have the script. */
   #writeRequest(out: OutputBuffer, session: Session, request: CarriedRequest): void {
     const { command, argumentBytes, starts, ends, argumentCount } = request;
     const body = command.fullName.startsWith(BY_DIGEST)
@@ -308,7 +303,7 @@ export class Carriers {
     for (const carrier of [...this.#byContext.values()]) carrier.end();
   }
 
-  /** @param user whose rules are looked at there, too: nobody here knows what a script asks for */
+  /** @param user the ACL user, checked there too: a script's commands are not known here */
   #carrierTo(node: MapNode, namespace: number, version: number, user: string | undefined): Carrier {
     const { bootId } = node;
     const context = `${bootId} ${namespace} ${version} ${user ?? ''}`;

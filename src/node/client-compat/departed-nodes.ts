@@ -1,26 +1,25 @@
 /**
- * Who `CLUSTER SLOTS` goes on to name for a while after it serves nothing any more: nodes that have
- * given all of their slots away, and replica endpoints of nodes without copies. Pure.
+ * Keeps departed nodes in `CLUSTER SLOTS` for a while: nodes that have given away all their slots,
+ * and replica endpoints of nodes without replicas. Pure.
  *
- * A client that finds a node in no range any more may end its connection to it at once, and so fail
- * what is under way on it. It finds that out by the first `MOVED`, when other requests to that node
- * are under way. So whoever has left is named for one slot more: the client learns where the others
- * are, sends nothing more to the node but what is for that slot, and has nothing under way when the
- * node is gone from a later answer.
+ * A client that finds a node in no range may close its connection at once, failing the requests in
+ * flight. It refreshes its map at the first `MOVED`, exactly when others are in flight. So a
+ * departed node is listed for one slot: the client learns where the others are, stops using the
+ * node, and has nothing in flight when a later answer omits it.
  *
- * The one slot is wrong, as any answer may be by the time that it arrives: who asks for it is
- * redirected. Each answer names another one. So no client that reads the map anew is redirected
- * twice, and no slot of many requests stays wrong.
+ * That one slot is wrong, as any answer may be when it arrives, and its requests are redirected.
+ * Each answer picks another slot, so a client that refreshes its map is not redirected twice, and
+ * no busy slot stays wrong.
  */
 import type { MapNode, NodeId, ShardMap } from '../../cluster/index.ts';
 
-/** How long a node that has left is named: clients that send anything are redirected sooner. */
+/** How long a departed node is listed. Active clients are redirected sooner. */
 const NAMED_US = 30_000_000;
 
-/** Odd, as the number of slots is a power of two: so all slots come in turn, and neighbours late. */
+/** Odd, so that it visits all of the 2^14 slots; large, so that neighbors come late. */
 const STRIDE = 4099;
 
-/** A node, and the slot for which it is to be named, as what it was; see `turn`. */
+/** A departed node, with its former role and the slot to list it for. */
 export interface DepartedNode {
   readonly node: NodeId;
   readonly role: 'primary' | 'replica';
@@ -28,13 +27,13 @@ export interface DepartedNode {
   readonly turn: number;
 }
 
-/** A map, with what it says of its nodes. */
+/** A shard map, with the states of its nodes. */
 export interface Routes {
   readonly map: ShardMap;
   readonly nodes: ReadonlyMap<NodeId, Pick<MapNode, 'state'>>;
 }
 
-/** Those of one role. */
+/** The departed nodes of one role. */
 class Leaving {
   readonly #untilUs = new Map<NodeId, number>();
 
@@ -58,7 +57,6 @@ export class DepartedNodes {
   readonly #replicas = new Leaving();
   #turn = 0;
 
-  /** Another map has come. */
   mapChanged(before: ShardMap, { map, nodes }: Routes, nowUs: number): void {
     this.#primaries.mapChanged(primariesOf(before), primariesOf(map), nowUs);
     this.#replicas.mapChanged(replicasOf(before), replicasOf(map), nowUs);
@@ -70,7 +68,7 @@ export class DepartedNodes {
     this.#replicas.forget(isGone);
   }
 
-  /** For one answer. */
+  /** The departed nodes for one `CLUSTER SLOTS` reply. */
   next(nowUs: number): DepartedNode[] {
     const name = (role: DepartedNode['role']) => (node: NodeId) => ({
       node,

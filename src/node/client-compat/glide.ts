@@ -1,8 +1,8 @@
 /**
- * valkey-glide asks all nodes for the map at once, and takes what most of them say. Where no two say the
- * same it asks again for two seconds, and sends nothing meanwhile. Each answer names nodes that have left
- * for another slot (`departed-nodes.ts`), so valkey-glide is not told of them. It has no need to be: what
- * is under way on a connection goes on, whether the map names the node or not.
+ * valkey-glide asks all nodes for the map at once, and takes the majority answer. If no two agree,
+ * it retries for two seconds and sends nothing meanwhile. Departed nodes make every answer differ
+ * (`departed-nodes.ts`), so they are omitted for it. It does not need them: its requests in flight
+ * complete whether or not the map lists their node.
  */
 import type { Session } from '../connection/session.ts';
 

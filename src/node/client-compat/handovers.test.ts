@@ -37,16 +37,16 @@ test('clients with pipelines learn of a row of switches at its end, and are carr
 
 test('others learn of one switch at once, and in a row of them of each some seconds later', () => {
   handOver(0, 2, true, true);
-  expect(handovers.isToBeTold(SECOND, 0)).toBe(true);
+  expect(handovers.shouldRedirect(SECOND, 0)).toBe(true);
   handOver(4 * SECOND_US, 3, false, false);
   const toldAt = (seconds: number): boolean[] =>
-    [SECOND, FIRST].map((shard) => handovers.isToBeTold(shard, seconds * SECOND_US));
+    [SECOND, FIRST].map((shard) => handovers.shouldRedirect(shard, seconds * SECOND_US));
   expect([4, 5, 9].map(toldAt)).toEqual([
     [false, false],
     [true, false],
     [true, true],
   ]);
-  handovers.isParting = true;
+  handovers.isShuttingDown = true;
   expect(toldAt(4)).toEqual([true, true]);
 });
 

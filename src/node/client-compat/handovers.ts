@@ -1,45 +1,44 @@
 /**
- * Shards that this node has just handed over, or is about to be given, by planned switches. Pure.
+ * Tracks the shards that planned switchovers have just taken from this node or will give it. Pure.
  *
- * Clients learn of a switch by a redirection, and most follow it without a word to their callers. Not
- * where it comes among the replies to a pipeline: there it is the caller's error. So for a while such
- * requests are carried on to the new primary (`carrier.ts`).
+ * Most clients follow a redirection transparently, but report it as an error within a pipeline. So
+ * for a while such requests are forwarded to the new primary (`carrier.ts`).
  *
- * A client that sends pipelines learns the map late, too: when one of its requests comes by itself and
- * no shard has changed hands for some seconds. How ioredis does is in `ioredis.ts`.
+ * A pipelining client is redirected later, when one of its requests arrives alone and no shard has
+ * moved for a few seconds. For ioredis see `ioredis.ts`.
  *
- * Others learn it at once where one shard has changed hands. In a row of switches they learn of each some
- * seconds later, of many together: some clients end all their connections, with what is under way on them,
- * after every few redirections.
+ * Other clients are redirected at once after a single switchover. In a series they are redirected a
+ * few seconds after each, and so learn of many together: some clients close all their connections,
+ * with requests in flight, after every few redirections.
  *
- * The old primary may have the new map before the new one has it. Who is sent on by then would be sent
- * back, and so on, until he gives up: so he waits at the new one for its map.
+ * The old primary may get the new map first. A client that it redirects would bounce between the
+ * two until it gives up, so the new primary blocks it until its own map arrives.
  */
 import { TIMING, type NodeId, type ShardId, type ShardMap } from '../../cluster/index.ts';
 
-/** After this long without another switch more are unlikely to follow soon. */
+/** After this long without a switchover, the series is assumed to be over. */
 const CALM_US = 5_000_000;
-/** How long after the last switch to carry on: busy clients send a request by itself sooner. */
+/** How long to forward after the last switchover. Busy clients send a lone request sooner. */
 const CARRIED_US = 30_000_000;
-/** A node that was asked to have all of a shard is its primary by then, or will not be. */
+/** A node that was asked to catch up on a shard is its primary within this time, or never. */
 const COMING_US = TIMING.failoverMs * 1000;
 
 export class Handovers {
   readonly #self: NodeId;
-  /** Since when each is another's. */
+  /** When each shard was handed over. */
   readonly #shards = new Map<ShardId, number>();
   readonly #comingUntilUs = new Map<ShardId, number>();
   #lastUs = -Infinity;
-  /** When the row of switches began that the last one was of. */
-  #rowSinceUs = -Infinity;
-  /** The node is about to end: who does not learn the map now loses what is under way. */
-  isParting = false;
+  /** When the latest series of switchovers began. */
+  #seriesSinceUs = -Infinity;
+  /** Set during shutdown: a client that is not redirected now loses its requests in flight. */
+  isShuttingDown = false;
 
   constructor(self: NodeId) {
     this.#self = self;
   }
 
-  /** Another map has come. After a failover nothing is carried: clients have noticed more than that. */
+  /** Nothing is forwarded after a failover: clients have already seen worse than a redirection. */
   mapChanged(before: ShardMap, map: ShardMap, nowUs: number): void {
     if (nowUs >= this.#lastUs + CARRIED_US) this.#shards.clear();
     for (const { id, primary, epoch, handedOver } of map.shards) {
@@ -49,7 +48,7 @@ export class Handovers {
         this.#shards.delete(id);
       } else if (known?.primary === this.#self && handedOver === known.epoch) {
         this.#shards.set(id, nowUs);
-        if (nowUs >= this.#lastUs + CALM_US) this.#rowSinceUs = nowUs;
+        if (nowUs >= this.#lastUs + CALM_US) this.#seriesSinceUs = nowUs;
         this.#lastUs = nowUs;
       } else if (known?.epoch !== epoch && handedOver !== known?.epoch) {
         this.#shards.delete(id);
@@ -57,7 +56,7 @@ export class Handovers {
     }
   }
 
-  /** The leader has asked this node to have all of these: it is to be their primary. */
+  /** Records that the leader is about to make this node the primary of these shards. */
   expect(shards: readonly ShardId[], nowUs: number): void {
     for (const shard of shards) this.#comingUntilUs.set(shard, nowUs + COMING_US);
   }
@@ -70,14 +69,14 @@ export class Handovers {
     return nowUs < this.#lastUs + CARRIED_US && this.#shards.has(shard);
   }
 
-  /** Whether a client that sends one request at a time is to learn now whose a shard is. */
-  isToBeTold(shard: ShardId, nowUs: number): boolean {
-    const isOnlyOne = this.#lastUs === this.#rowSinceUs;
-    return this.isParting || isOnlyOne || nowUs >= (this.#shards.get(shard) ?? 0) + CALM_US;
+  /** Whether a client that does not pipeline should be redirected for this shard now. */
+  shouldRedirect(shard: ShardId, nowUs: number): boolean {
+    const isOnlyOne = this.#lastUs === this.#seriesSinceUs;
+    return this.isShuttingDown || isOnlyOne || nowUs >= (this.#shards.get(shard) ?? 0) + CALM_US;
   }
 
-  /** Whether a client that sends pipelines may learn the map now. */
+  /** Whether a pipelining client may be redirected now. */
   isCalm(nowUs: number): boolean {
-    return this.isParting || nowUs >= this.#lastUs + CALM_US;
+    return this.isShuttingDown || nowUs >= this.#lastUs + CALM_US;
   }
 }

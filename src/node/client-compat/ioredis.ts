@@ -1,15 +1,15 @@
 /**
- * ioredis with automatic pipelines puts keys whose slots have the same list of nodes into one pipeline,
- * and fails all of it if the lists differ by the time that it is sent. So it must never learn of a part
- * of a shard:
+ * With automatic pipelining, ioredis groups keys whose slots have the same list of nodes, and fails
+ * the whole pipeline if the lists differ by the time it is sent. So it must never learn about only
+ * a part of a shard:
  *
- * - `CLUSTER SLOTS` gives it a list for each shard that no other has (`apart` in `cluster/topology.ts`).
- * - A redirection would change the list of one slot. Instead it is told once that the cluster is down:
- *   it reads the whole map, and sends the request again after a tenth of a second.
+ * - `CLUSTER SLOTS` gives it a distinct list for each shard (`apart` in `cluster/topology.ts`).
+ * - A redirection would change the list of one slot. Instead it gets `CLUSTERDOWN` once: it then
+ *   reloads the whole map, and retries after 100 ms.
  */
 import type { Session } from '../connection/session.ts';
 
-/** It names its library on each connection; older ones name those alone that ask for the map. */
+/** Older versions set no library name, and name only the connections that fetch the map. */
 export function isIoredis({ name, libraryName }: Pick<Session, 'name' | 'libraryName'>): boolean {
   return libraryName.startsWith('ioredis') || name.startsWith('ioredis-cluster(');
 }

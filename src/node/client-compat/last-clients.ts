@@ -1,20 +1,19 @@
 /**
- * The clients of a node that is about to end. What is under way on a connection when it closes is lost to
- * the callers, so each is told where else to go, and given the time to do so. On a busy machine a client may
- * send nothing for a while and still not have left.
+ * Drains the clients of a node that is shutting down. Closing a connection fails its requests in
+ * flight, so each client is redirected and given time to leave. On a busy machine a client may be
+ * silent for a while without having left.
  */
 
-/** Silence after which a client that was redirected has left. */
+/** The silence after which a redirected client counts as gone. */
 const LEFT_MS = 250;
-/** The same for one that was not: it may not have noticed yet that its shards have gone. */
+/** The same for one that was not redirected: it may not know yet that its shards have moved. */
 const SILENT_MS = 1000;
 
 interface LastClient {
-  /** So far. */
   readonly keyRequests: number;
   /** When it last sent something, by the wall clock. */
   readonly lastActiveMs: number;
-  /** When it was last told to go elsewhere, or to look where. */
+  /** When it was last redirected, or told to refresh its map. */
   readonly sentForMapUs: number;
 }
 
@@ -28,19 +27,19 @@ export class LastClients {
   readonly #carriers: { part(): void; sendAway(): void };
   readonly #sinceUs: number;
 
-  /** @param sinceUs when the node began to end: who was redirected before may have come back */
+  /** @param sinceUs when the shutdown began: clients redirected earlier may have come back */
   constructor(host: ClientsHost, carriers: { part(): void; sendAway(): void }, sinceUs: number) {
     this.#host = host;
     this.#carriers = carriers;
     this.#sinceUs = sinceUs;
   }
 
-  /** All that it has given away is elsewhere by now: they learn it once, and at once. */
+  /** Call once all shards have moved, so that a single redirection teaches a client the new map. */
   redirect(): void {
     this.#carriers.part();
   }
 
-  /** Nothing is carried on for them any more: most follow a redirection among other replies, too. */
+  /** Stops forwarding. Most clients follow a redirection within a pipeline too. */
   sendAway(): void {
     this.#carriers.sendAway();
   }
@@ -48,8 +47,8 @@ export class LastClients {
   haveLeft(): boolean {
     const { nowMs, sessions } = this.#host;
     return [...sessions.values()].every(({ keyRequests, lastActiveMs, sentForMapUs }) => {
-      const isTold = sentForMapUs >= this.#sinceUs;
-      return keyRequests === 0 || nowMs - lastActiveMs >= (isTold ? LEFT_MS : SILENT_MS);
+      const isRedirected = sentForMapUs >= this.#sinceUs;
+      return keyRequests === 0 || nowMs - lastActiveMs >= (isRedirected ? LEFT_MS : SILENT_MS);
     });
   }
 }

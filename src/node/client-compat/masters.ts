@@ -1,14 +1,14 @@
 /**
- * Whom each replica endpoint is said to follow, in `CLUSTER NODES`: there a replica has one master,
- * while a node has copies of several primaries' shards. Pure.
+ * Assigns each replica endpoint one master for `CLUSTER NODES`, which allows only one, although a
+ * node replicates shards of several primaries. Pure.
  *
- * Some clients read that list alone, and find nobody to read a key from where its primary has no
- * replica. So each primary gets one of those that have copies of its shards, as far as these go round.
- * What such a client asks of the wrong one is redirected.
+ * Some clients read only that list, and cannot route a replica read if the primary has no replica
+ * there. So a maximum matching gives as many primaries as possible a node that replicates some of
+ * their shards. Reads that reach the wrong node are redirected.
  */
 import type { NodeId, Shard } from '../../cluster/index.ts';
 
-/** @param shards with a primary each; only nodes that `isReplica` are given one to follow */
+/** @param shards each with a primary; only nodes for which `isReplica` holds get a master */
 export function mastersOf(
   shards: readonly Shard[],
   isReplica: (node: NodeId) => boolean,
@@ -16,7 +16,7 @@ export function mastersOf(
   const followers = followersOf(shards, isReplica);
   const masters = new Map<NodeId, NodeId>();
   for (const master of followers.keys()) giveOne(master, followers, masters, new Set());
-  // Those that are left follow whom they have most copies of.
+  // Unmatched nodes follow the primary of which they replicate the most shards.
   const most = new Map<NodeId, number>();
   for (const [master, counts] of followers) {
     for (const [node, count] of counts) {
@@ -31,7 +31,7 @@ export function mastersOf(
 
 type Followers = ReadonlyMap<NodeId, ReadonlyMap<NodeId, number>>;
 
-/** By primary: how many of its shards each node has copies of, most first. */
+/** By primary: how many of its shards each node replicates, in descending order. */
 function followersOf(shards: readonly Shard[], isReplica: (node: NodeId) => boolean): Followers {
   const followers = new Map<NodeId, Map<NodeId, number>>();
   for (const { primary, replicas } of shards) {
@@ -48,7 +48,7 @@ function followersOf(shards: readonly Shard[], isReplica: (node: NodeId) => bool
   );
 }
 
-/** Finds one that is free, or whose master can have another: an augmenting path. */
+/** Finds an augmenting path: a free replica, or one whose master can take another. */
 function giveOne(
   master: NodeId,
   followers: Followers,

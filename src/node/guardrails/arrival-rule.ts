@@ -1,38 +1,38 @@
 /**
- * How many new connections a second a namespace gets at this node. Whoever is in stays, so a storm of those
- * who come again and again costs nobody his connection.
+ * Limits the rate of new connections to a namespace on this node. Established connections are not
+ * affected, so a reconnect storm disconnects no other client.
  */
 import { limitIn, type GuardrailSettings } from '../../cluster/index.ts';
 import { TokenBucket } from '../tenants/token-bucket.ts';
 import type { GuardedClient } from './guarded.ts';
-import { MetRule } from './met-rule.ts';
+import { CountedRule } from './counted-rule.ts';
 import { refusalText } from './request-rules.ts';
 
 export class ArrivalRule {
-  readonly rule: MetRule<number>;
+  readonly rule: CountedRule<number>;
   readonly #allowed: TokenBucket;
-  /** Whoever was connected before is no news. */
+  /** Connections older than the rule are exempt. */
   readonly #sinceMs: number;
 
-  private constructor(rule: MetRule<number>, nowUs: number, nowMs: number) {
+  private constructor(rule: CountedRule<number>, nowUs: number, nowMs: number) {
     this.rule = rule;
     this.#sinceMs = nowMs;
-    // A service that starts opens a pool of them at once.
+    // The burst is one second's worth: a starting service opens a whole pool at once.
     this.#allowed = new TokenBucket(rule.value, nowUs, rule.value);
   }
 
-  /** Undefined: they are not limited. */
+  /** Undefined if there is no such limit. */
   static of(settings: GuardrailSettings, nowUs: number, nowMs: number): ArrivalRule | undefined {
     const rule = limitIn(settings, 'max-new-connections');
-    return rule && new ArrivalRule(new MetRule(rule), nowUs, nowMs);
+    return rule && new ArrivalRule(new CountedRule(rule), nowUs, nowMs);
   }
 
-  /** @returns the error where the client is not to be let in now */
+  /** @returns the error if the client must be refused now */
   refusal(client: GuardedClient, nowUs: number, nowMs: number): string | undefined {
     if (client.connectedAtMs <= this.#sinceMs || this.#allowed.take(nowUs)) return undefined;
     const { rule } = this;
-    if (!rule.met(() => ({ nowMs, client, command: 'connect' }))) return undefined;
-    const words = `the limit is ${rule.value} new connections per second; retry-after-ms=${this.#allowed.waitMs()}`;
-    return refusalText(rule.name, words);
+    if (!rule.violated(() => ({ nowMs, client, command: 'connect' }))) return undefined;
+    const message = `the limit is ${rule.value} new connections per second; retry-after-ms=${this.#allowed.waitMs()}`;
+    return refusalText(rule.name, message);
   }
 }

@@ -1,18 +1,18 @@
 /**
- * When the keys of a namespace end. Two questions are asked, each where it can be answered:
+ * The TTL guardrails of a namespace, applied at two points:
  *
- * - `spread`: a client has given a deadline, so it may be brought forward. Only then: a key that keeps its
- *   deadline through many writes would else end a little earlier with each of them.
- * - `kept`: a key was written, by whatever command. It has to have a deadline, and no later one than allowed.
+ * - `spread`: when a client sets an expiry time, it may be moved earlier. Only then, or a key that
+ *   keeps its TTL through many writes would lose a little with each.
+ * - `kept`: after any write, the key gets the default TTL if it has none, capped at the maximum.
  */
 import { formatDuration, limitIn, type GuardrailSettings } from '../../cluster/index.ts';
 import { ExpirySeconds } from './expiry-seconds.ts';
 import type { GuardedClient } from './guarded.ts';
-import { MetRule, type Meeting } from './met-rule.ts';
+import { CountedRule, type Violation } from './counted-rule.ts';
 
-type Limit = MetRule<number> | undefined;
+type Limit = CountedRule<number> | undefined;
 
-/** Who gives a deadline, or writes the key. */
+/** The client and command that set an expiry time or write the key. */
 export interface Writer {
   readonly session: GuardedClient;
   readonly command: string;
@@ -30,7 +30,7 @@ export class DeadlineRules {
   private constructor(settings: GuardrailSettings, random: () => number) {
     const limit = (name: Parameters<typeof limitIn>[1]): Limit => {
       const rule = limitIn(settings, name);
-      return rule && new MetRule(rule);
+      return rule && new CountedRule(rule);
     };
     this.#most = limit('max-ttl');
     this.#usual = limit('default-ttl');
@@ -41,43 +41,43 @@ export class DeadlineRules {
   }
 
   /**
-   * Undefined: none of the rules is about deadlines.
+   * Undefined if no rule concerns TTLs.
    *
-   * @param random a whole number in [0, 2^32)
+   * @param random an integer in [0, 2^32)
    */
   static of(settings: GuardrailSettings, random: () => number): DeadlineRules | undefined {
     const rules = new DeadlineRules(settings, random);
     return rules.all().length === 0 ? undefined : rules;
   }
 
-  all(): Array<MetRule<unknown>> {
+  all(): Array<CountedRule<unknown>> {
     const rules = [this.#most, this.#usual, this.#jitter, this.#crowd];
     return rules.filter((rule) => rule !== undefined);
   }
 
-  /** Whether no key may be for good: then none is made so that has a deadline. */
+  /** Whether every key must expire, so that a TTL cannot be removed. */
   get endsAll(): boolean {
     return this.#usual?.mode === 'enforce';
   }
 
-  /** A deadline that a client has given, as it is to be: never later, and never in the past for that. */
+  /** Adjusts a client's expiry time. It is never made later, nor moved into the past. */
   spread(deadlineMs: number, nowMs: number, writer: Writer): number {
     const most = this.#most;
     const willBeCut = most?.mode === 'enforce' && deadlineMs - nowMs > most.value;
     return willBeCut ? deadlineMs : this.#spread(deadlineMs, nowMs, writer);
   }
 
-  /** The deadline that a key is to have which was written with this one; 0: none. */
+  /** The expiry time for a key that was written with `deadlineMs`; 0: none. */
   kept(deadlineMs: number, nowMs: number, writer: Writer): number {
     const [most, usual] = [this.#most, this.#usual];
     let wanted = deadlineMs;
-    if (wanted === 0 && usual !== undefined && usual.met(() => meeting(nowMs, writer))) {
+    if (wanted === 0 && usual !== undefined && usual.violated(() => violation(nowMs, writer))) {
       wanted = nowMs + usual.value;
     }
     const isTooLate = most !== undefined && (wanted === 0 || wanted - nowMs > most.value);
     if (isTooLate) {
       const found = wanted === 0 ? 'no TTL' : `a TTL of ${formatDuration(wanted - nowMs)}`;
-      if (most.met(() => meeting(nowMs, writer, found))) wanted = nowMs + most.value;
+      if (most.violated(() => violation(nowMs, writer, found))) wanted = nowMs + most.value;
     }
     return wanted === deadlineMs ? deadlineMs : this.#spread(wanted, nowMs, writer);
   }
@@ -86,13 +86,13 @@ export class DeadlineRules {
     const [jitter, crowd, seconds] = [this.#jitter, this.#crowd, this.#seconds];
     let wanted = deadlineMs;
     if (wanted <= nowMs) return wanted;
-    if (jitter?.met(() => meeting(nowMs, writer)) === true) {
+    if (jitter?.violated(() => violation(nowMs, writer)) === true) {
       wanted -= Math.floor((wanted - nowMs) * jitter.value * (this.#random() / 2 ** 32));
     }
     if (crowd === undefined || seconds === undefined) return wanted;
     const isFull = seconds.isFull(wanted);
     const found = `more than ${crowd.value} keys in that second`;
-    if (isFull && crowd.met(() => meeting(nowMs, writer, found))) {
+    if (isFull && crowd.violated(() => violation(nowMs, writer, found))) {
       wanted = seconds.earlier(wanted, nowMs);
     }
     seconds.add(wanted);
@@ -100,6 +100,6 @@ export class DeadlineRules {
   }
 }
 
-function meeting(nowMs: number, { session, command, key }: Writer, found?: string): Meeting {
+function violation(nowMs: number, { session, command, key }: Writer, found?: string): Violation {
   return { nowMs, client: session, command, key, found };
 }

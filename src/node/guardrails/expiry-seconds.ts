@@ -1,32 +1,32 @@
 /**
- * How many keys end in which second, and where there is room for more. Pure.
+ * Counts how many keys expire in each second, and finds less crowded seconds. Pure.
  *
- * It counts what was set: keys that are deleted or written anew before their end are still counted for it.
- * So ends are spread a little wider than they would have to be, and never too close.
+ * Keys that are deleted or overwritten early are still counted. So expiries are spread a little
+ * more than necessary, and never too little.
  */
 
-/** Seconds that are told apart, about an hour; those further away share places with nearer ones. */
+/** The size of the table, about an hour. Later seconds share entries with earlier ones. */
 const SECONDS = 4096;
-/** Places that are looked at for each key. */
+/** Candidate seconds tried for each key. */
 const TRIES = 8;
-/** No key loses more of its TTL than this part. */
+/** The largest share of its TTL that a key may lose. */
 const EARLIER_MAX = 0.5;
 
 export class ExpirySeconds {
-  /** Empty until the first key: of thousands of namespaces, many have none. */
+  /** Allocated at the first key: of thousands of namespaces, many have none. */
   #counts = new Uint32Array();
-  /** Which second a place counts for now. */
+  /** The second that each entry currently counts. */
   #seconds = new Uint32Array();
   readonly #perSecond: number;
   readonly #random: () => number;
 
-  /** @param random a whole number in [0, 2^32) */
+  /** @param random an integer in [0, 2^32) */
   constructor(perSecond: number, random: () => number) {
     this.#perSecond = perSecond;
     this.#random = random;
   }
 
-  /** Whether as many keys end with this deadline as may. */
+  /** Whether the second of this expiry time has reached the limit. */
   isFull(deadlineMs: number): boolean {
     return this.#countOf(Math.floor(deadlineMs / 1000)) >= this.#perSecond;
   }
@@ -45,7 +45,7 @@ export class ExpirySeconds {
     this.#counts[place]++;
   }
 
-  /** The emptiest of some seconds before the deadline, at the same part of it. */
+  /** The least crowded of a few random earlier seconds, keeping the milliseconds. */
   earlier(deadlineMs: number, nowMs: number): number {
     const span = Math.floor(((deadlineMs - nowMs) * EARLIER_MAX) / 1000);
     let best = deadlineMs;

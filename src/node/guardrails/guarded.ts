@@ -1,18 +1,18 @@
-/** What rules look at: a request, its command, and who sent it. `Call`, `Command` and `Session` are these. */
+/** The parts of `Call`, `Command` and `Session` that guardrails use. */
 import type { Address } from '../../runtime/index.ts';
 import type { Arguments } from '../command/request.ts';
 import type { KeyAccess, RequestKeys } from '../command/request-keys.ts';
 
 export interface GuardedClient {
   readonly connection: { readonly remote: Address };
-  /** Empty: it has told none. */
+  /** Empty if it has set none. */
   readonly name: string;
   readonly connectedAtMs: number;
-  /** How many requests of it have come at once so far. */
+  /** The length of its current pipeline so far. */
   readonly batchCount: number;
-  /** Whether they are more than its namespace allows. */
+  /** Whether that exceeds its namespace's limit. */
   isOverPipeline: boolean;
-  /** Gives up what came between `MULTI` and now. */
+  /** Discards the commands queued since `MULTI`. */
   endTransaction(): void;
 }
 
@@ -24,7 +24,7 @@ export interface GuardedCall extends Arguments {
 
 export interface GuardedCommand {
   readonly fullName: string;
-  /** Whether it asks for anything but how the connection is to be. */
+  /** False for connection setup. */
   readonly isOperation: boolean;
   /** Whether it can store new data. */
   readonly deniesOom: boolean;

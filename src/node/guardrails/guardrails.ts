@@ -1,8 +1,8 @@
 /**
- * The rules of all tenants, as the meta leader tells them, worked out for the namespaces of this node; and
- * what it is told in turn: how often each was met, and by whom.
+ * Resolves the guardrails that the meta leader pushes into rules for each namespace on this node,
+ * and reports their violations back.
  *
- * A namespace without rules has none of this, and costs its requests one look.
+ * A namespace without rules has no state here, and its requests pay for one check.
  */
 import {
   GUARDRAIL_HITS_TOLD_MAX,
@@ -20,17 +20,17 @@ import type { NamespaceState, Tenants } from '../tenants/tenants.ts';
 import { ArrivalRule } from './arrival-rule.ts';
 import { DeadlineRules } from './deadline-rules.ts';
 import type { GuardedClient } from './guarded.ts';
-import type { MetRule } from './met-rule.ts';
+import type { CountedRule } from './counted-rule.ts';
 import { RequestRules } from './request-rules.ts';
 
 const PERIOD_US = 5_000_000;
 
 interface Guarded {
-  /** What the rules were made of. */
+  /** The serialized settings, to detect changes. */
   readonly text: string;
-  readonly rules: ReadonlyArray<MetRule<unknown>>;
-  /** By rule: how often it was met when a leader last took that. */
-  readonly taken: Map<MetRule<unknown>, number>;
+  readonly rules: ReadonlyArray<CountedRule<unknown>>;
+  /** Each rule's violation count at the last report that a leader accepted. */
+  readonly taken: Map<CountedRule<unknown>, number>;
 }
 
 interface Violations {
@@ -61,7 +61,7 @@ export class Guardrails {
     this.tenantsChanged(nowUs);
   }
 
-  /** To be called as well when tenants or namespaces have come or gone. */
+  /** Also call it when tenants or namespaces are added or removed. */
   tenantsChanged(nowUs: number): void {
     const priorities = new Map(
       this.#records.flatMap(({ tenant, priority }) =>
@@ -100,7 +100,7 @@ export class Guardrails {
     this.#guarded.delete(namespace);
   }
 
-  /** Sees to it that a key which was written, at the record `ref`, ends when it is to. */
+  /** Applies the TTL rules to a key that was just written, whose record is `ref`. */
   keep(
     domain: Domain,
     key: Uint8Array,
@@ -118,7 +118,7 @@ export class Guardrails {
 
   #wanted(): Map<NamespaceState, GuardrailSettings> {
     const wanted = new Map<NamespaceState, GuardrailSettings>();
-    // Those of tenants first: a namespace's own take their place.
+    // Tenant rules first, so that a namespace's own override them.
     const records = this.#records.toSorted((one, other) => scopeOf(one) - scopeOf(other));
     for (const { tenant, namespace: name, rules } of records) {
       if (Object.keys(rules).length === 0) continue;
@@ -147,7 +147,7 @@ export class Guardrails {
     return sums.values();
   }
 
-  /** What is to be told now, if anything; `taken` is to be called once a leader has taken it. */
+  /** The violations to report now, if any. Call `taken` once a leader has accepted them. */
   due(
     nowUs: number,
   ): { readonly hits: ToldGuardrailHits[]; readonly taken: () => void } | undefined {
@@ -176,6 +176,6 @@ export class Guardrails {
   }
 }
 
-const labelOf = ({ name, mode }: MetRule<unknown>): string => `${name} ${mode}`;
+const labelOf = ({ name, mode }: CountedRule<unknown>): string => `${name} ${mode}`;
 
 const scopeOf = ({ namespace }: GuardrailsRecord): number => (namespace === undefined ? 0 : 1);

@@ -1,8 +1,11 @@
 /**
- * Guardrails: what the requests and keys of a namespace may be, where an operator has set rules for them.
+ * Guardrails: operator-defined limits on a namespace's requests, connections and TTLs.
  *
- * Reading order: `guardrails.ts` (whose rules apply where) with `met-rule.ts` (how one is counted);
- * `namespace-rules.ts`, and in it `request-rules.ts`, `arrival-rule.ts`, and `deadline-rules.ts` with
- * `expiry-seconds.ts` (what is looked at); `guarded.ts` (what of a request they see).
+ * The meta leader pushes rules for tenants and namespaces; a namespace's own override its tenant's.
+ * Admission applies the request and connection rules, and writes apply the TTL rules. Every
+ * violation is counted and reported to the leader with an example. Only in `enforce` mode is the
+ * request refused or its TTL changed.
+ *
+ * Start with `guardrails.ts`, then `request-rules.ts`.
  */
 export { Guardrails } from './guardrails.ts';

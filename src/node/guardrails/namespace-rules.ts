@@ -1,4 +1,4 @@
-/** What a namespace of this node has of rules, by where they are asked. */
+/** A namespace's rules on this node, grouped by where they are applied. */
 import type { ArrivalRule } from './arrival-rule.ts';
 import type { DeadlineRules } from './deadline-rules.ts';
 import type { RequestRules } from './request-rules.ts';

@@ -1,6 +1,6 @@
 /**
- * What requests to a namespace may be: how large, how many at once, of which commands. Asked before each
- * of them is carried out, where the namespace has any such rule.
+ * The request guardrails of a namespace: sizes, pipeline length, scan size and denied commands.
+ * They are checked before each request runs.
  */
 import {
   deniedIn,
@@ -10,42 +10,42 @@ import {
   type GuardrailSettings,
 } from '../../cluster/index.ts';
 import type { GuardedCall, GuardedCommand } from './guarded.ts';
-import { MetRule } from './met-rule.ts';
+import { CountedRule } from './counted-rule.ts';
 
-/** Others would be carried out otherwise than they were meant. */
+/** Exempt from the pipeline limit: refusing one would change how the other commands run. */
 const FRAMES: ReadonlySet<string> = new Set(['multi', 'exec', 'discard']);
 
-type Limit = MetRule<number> | undefined;
+type Limit = CountedRule<number> | undefined;
 
 export class RequestRules {
   readonly #keySize: Limit;
   readonly #valueSize: Limit;
   readonly #pipeline: Limit;
   readonly #scan: Limit;
-  readonly #denied: MetRule<readonly string[]> | undefined;
-  /** By full name: whether it is one of those, or a subcommand of one. */
+  readonly #denied: CountedRule<readonly string[]> | undefined;
+  /** A cache, by full name, of whether a command or its container is denied. */
   readonly #isDenied = new Map<string, boolean>();
-  /** A request that is no longer has neither a key nor a value that is too long. */
+  /** A request up to this length cannot exceed the key or value limit. */
   readonly #lengthMax: number;
 
   private constructor(settings: GuardrailSettings) {
     const limit = (name: Parameters<typeof limitIn>[1]): Limit => {
       const rule = limitIn(settings, name);
-      return rule && new MetRule(rule);
+      return rule && new CountedRule(rule);
     };
     this.#keySize = limit('max-key-size');
     this.#valueSize = limit('max-value-size');
     this.#pipeline = limit('max-pipeline');
     this.#scan = limit('max-scan');
     const denied = deniedIn(settings);
-    this.#denied = denied && new MetRule(denied);
+    this.#denied = denied && new CountedRule(denied);
     this.#lengthMax = Math.min(
       this.#keySize?.value ?? Infinity,
       this.#valueSize?.value ?? Infinity,
     );
   }
 
-  /** Undefined: none of the rules is about requests. */
+  /** Undefined if no rule concerns requests. */
   static of(settings: GuardrailSettings): RequestRules | undefined {
     const rules = new RequestRules(settings);
     return rules.all().length === 0 ? undefined : rules;
@@ -57,12 +57,12 @@ export class RequestRules {
     return { keyBytes: enforced(this.#keySize), valueBytes: enforced(this.#valueSize) };
   }
 
-  all(): Array<MetRule<unknown>> {
+  all(): Array<CountedRule<unknown>> {
     const rules = [this.#keySize, this.#valueSize, this.#pipeline, this.#scan, this.#denied];
     return rules.filter((rule) => rule !== undefined);
   }
 
-  /** Whether it has come with few enough others; otherwise it is answered. */
+  /** Whether its pipeline is within the limit; otherwise it replies with an error. */
   allowsInPipeline(call: GuardedCall, command: GuardedCommand): boolean {
     const rule = this.#pipeline;
     if (rule === undefined || !command.isOperation || FRAMES.has(command.fullName)) return true;
@@ -70,17 +70,17 @@ export class RequestRules {
     const { batchCount } = session;
     if (batchCount > rule.value) session.isOverPipeline = true;
     if (!session.isOverPipeline) return true;
-    const words = `the limit is ${rule.value} pipelined requests`;
-    return !this.#refuses(rule, call, command, `${batchCount} at once`, words);
+    const message = `the limit is ${rule.value} pipelined requests`;
+    return !this.#refuses(rule, call, command, `${batchCount} at once`, message);
   }
 
-  /** For a request that was allowed before it had to wait. Violations that are only counted have been. */
+  /** Rechecks a request that has waited. Rules that only count have already counted it. */
   stillAllows(call: GuardedCall, command: GuardedCommand): boolean {
     if (this.#denied?.mode === 'enforce' && !this.#allowsCommand(call, command)) return false;
     return this.#scan?.mode !== 'enforce' || this.allowsScan(call, command);
   }
 
-  /** Whether a request may be executed; otherwise it is answered. */
+  /** Whether a request may be executed; otherwise it replies with an error. */
   allows(call: GuardedCall, command: GuardedCommand): boolean {
     if (!this.#allowsCommand(call, command)) return false;
     const stores = command.changesKeys && command.spec.checksSizes !== true;
@@ -91,26 +91,26 @@ export class RequestRules {
   #allowsCommand(call: GuardedCall, command: GuardedCommand): boolean {
     const denied = this.#denied;
     if (denied === undefined || !this.#denies(command.fullName)) return true;
-    const words = `'${command.fullName.replace('|', ' ')}' is denied`;
-    return !this.#refuses(denied, call, command, undefined, words);
+    const message = `'${command.fullName.replace('|', ' ')}' is denied`;
+    return !this.#refuses(denied, call, command, undefined, message);
   }
 
-  /** Whether the request goes over few enough keys or elements; what there is, is known here alone. */
+  /** Whether the request scans few enough keys or elements. Only the node with the data knows. */
   allowsScan(call: GuardedCall, command: GuardedCommand): boolean {
     const scan = this.#scan;
     if (scan === undefined) return true;
     const entries = command.scanSizeOf(call);
     if (entries <= scan.value) return true;
-    const words = `it would scan ${entries}, and the limit is ${scan.value}`;
-    return !this.#refuses(scan, call, command, String(entries), words);
+    const message = `it would scan ${entries}, and the limit is ${scan.value}`;
+    return !this.#refuses(scan, call, command, String(entries), message);
   }
 
-  /** Whether a value may become so long, by a request that is not so long itself. */
+  /** Whether a value may grow to this length, through a request that is itself shorter. */
   allowsGrowth(call: GuardedCall, command: GuardedCommand, valueLength: number): boolean {
     const limit = this.#valueSize;
     if (limit === undefined || valueLength <= limit.value) return true;
     for (let index = 1; index < call.count; index++) {
-      // It was looked at before.
+      // `fits` has already counted this violation.
       if (call.length(index) > limit.value) return true;
     }
     return !this.#isTooLong(limit, call, command, valueLength);
@@ -127,7 +127,7 @@ export class RequestRules {
     return isDenied;
   }
 
-  /** Whether a write creates no key and stores no value that is too long. Existing ones can be removed. */
+  /** Whether a write creates no oversized key or value. Existing ones can still be removed. */
   fits(call: GuardedCall, command: GuardedCommand): boolean {
     const { starts, ends, count } = call;
     const valueSize = this.#valueSize;
@@ -150,26 +150,26 @@ export class RequestRules {
   }
 
   #isTooLong(
-    limit: MetRule<number>,
+    limit: CountedRule<number>,
     call: GuardedCall,
     command: GuardedCommand,
     length: number,
   ): boolean {
     const what = limit === this.#keySize ? 'a key' : 'a value';
-    const words = `${what} of ${length} bytes exceeds the limit of ${formatSize(limit.value)}`;
-    return this.#refuses(limit, call, command, `${length} bytes`, words);
+    const message = `${what} of ${length} bytes exceeds the limit of ${formatSize(limit.value)}`;
+    return this.#refuses(limit, call, command, `${length} bytes`, message);
   }
 
   #refuses(
-    rule: MetRule<unknown>,
+    rule: CountedRule<unknown>,
     call: GuardedCall,
     command: GuardedCommand,
     found: string | undefined,
-    words: string,
+    message: string,
   ): boolean {
     const { fullName } = command;
     const { first } = command.keysOf(call);
-    const isRefused = rule.met(() => ({
+    const isRefused = rule.violated(() => ({
       nowMs: call.nowMs,
       client: call.session,
       command: fullName,
@@ -178,7 +178,7 @@ export class RequestRules {
     }));
     if (!isRefused) return false;
     command.rejected++;
-    const text = refusalText(rule.name, words);
+    const text = refusalText(rule.name, message);
     if (fullName === 'exec') {
       call.session.endTransaction();
       call.fail(`EXECABORT Transaction discarded because of: ${text}`);
@@ -189,12 +189,12 @@ export class RequestRules {
   }
 }
 
-/** Errors of this code say which rule was met. */
-export const refusalText = (name: GuardrailName, words: string): string =>
-  `GUARD ${name}: ${words}`;
+/** The error reply that names the violated rule. */
+export const refusalText = (name: GuardrailName, message: string): string =>
+  `GUARD ${name}: ${message}`;
 
 const REFUSAL = Buffer.from('-GUARD ');
 
-/** Whether the reply that begins there is such an error. */
+/** Whether the reply at `start` is such an error. */
 export const isRefusal = (bytes: Uint8Array, start: number): boolean =>
   REFUSAL.every((byte, at) => bytes[start + at] === byte);

@@ -1,39 +1,39 @@
-/** Clients that are told which keys of their database are hot: at once, and whenever that changes. */
+/** Pushes the hot keys of their database to subscribed clients, at once and on every change. */
 import { writeArrayHeader, writeBulk, writeBulkText, writePushHeader } from '../../resp/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { KeyRate } from './tracker.ts';
 
 export class HotKeyFollowers {
-  /** Clients that follow, each with the ids of the keys that it was told last. */
-  readonly #told = new Map<Session, string>();
+  /** For each follower, the ids of the keys last sent to it. */
+  readonly #sent = new Map<Session, string>();
 
   add(session: Session, keys: readonly KeyRate[]): void {
-    this.#told.set(session, '');
-    this.#tell(session, keys);
+    this.#sent.set(session, '');
+    this.#send(session, keys);
   }
 
   has(session: Session): boolean {
-    return this.#told.has(session);
+    return this.#sent.has(session);
   }
 
   remove(session: Session): void {
-    this.#told.delete(session);
+    this.#sent.delete(session);
   }
 
-  /** To be called once a second: clients that are gone are forgotten, too. */
-  tell(keys: readonly KeyRate[]): void {
-    for (const session of this.#told.keys()) {
-      if (session.closed) this.#told.delete(session);
-      else this.#tell(session, keys);
+  /** Call once a second. It also drops disconnected clients. */
+  update(keys: readonly KeyRate[]): void {
+    for (const session of this.#sent.keys()) {
+      if (session.closed) this.#sent.delete(session);
+      else this.#send(session, keys);
     }
   }
 
-  /** All of them at a time, so that nobody has to remember what came before. */
-  #tell(session: Session, keys: readonly KeyRate[]): void {
+  /** Sends the whole set, so that clients need not track deltas. */
+  #send(session: Session, keys: readonly KeyRate[]): void {
     const own = keys.filter(({ key }) => key.domain === session.domain.id);
     const ids = own.map(({ id }) => id).join();
-    if (this.#told.get(session) === ids) return;
-    this.#told.set(session, ids);
+    if (this.#sent.get(session) === ids) return;
+    this.#sent.set(session, ids);
     session.push((out) => {
       writePushHeader(out, 2, 3);
       writeBulkText(out, 'hot-keys');

@@ -1,9 +1,9 @@
 /**
- * Finds the keys of a node that are used most, while it serves.
+ * Detects a node's hot keys by sampling its operations.
  *
- * An operation that is not looked at costs one subtraction. Of those that are, the key is noted after
- * its command was carried out, and counted soon, for as many operations as lie between two looks.
- * Memory is bounded: so many tenants, keys and bytes of each key.
+ * An unsampled operation costs one decrement. A sampled one has its key buffered after it has run,
+ * and counted later, weighted by the sampling interval. Memory is limited in tenants, keys and
+ * bytes for each key.
  */
 import { DEFAULT_TENANT } from '../../cluster/index.ts';
 import { Xorshift, type Engine } from '../../engine/index.ts';
@@ -23,30 +23,30 @@ import { HotKeySession, type SessionOptions } from './session.ts';
 import { HotKeyTracker, KEY_BYTES_KEPT, type KeyRate } from './tracker.ts';
 import { WorkloadSample } from './workload-sample.ts';
 
-/** Keys that are looked at of one command. */
+/** The most keys sampled from one command. */
 const KEYS_MAX = 16;
-/** The beginning and the end of a longer key say which one it is: more would take long. */
+/** A longer key is identified by this many bytes at each end: hashing more would be slow. */
 const HASHED_BYTES = 256;
-const TICKS_PER_LOOK = 10;
-/** How many keys are compared with the rate at which a key is hot. */
-const LOOKED_AT = 100;
+const TICKS_PER_SECOND = 10;
+/** How many of the top keys are compared with the hot key threshold. */
+const CANDIDATES = 100;
 const OF_MINUTE = 64;
 
 export interface HotKeysHost {
   readonly runtime: Pick<Runtime, 'clock'>;
   readonly engine: Pick<Engine, 'hash'>;
   readonly settings: Pick<NodeSettings, 'hotKeySamples' | 'hotKeyRate'>;
-  /** The replies of the batch under way. */
+  /** The reply buffer of the current batch. */
   readonly out: OutputBuffer;
   /** The time of this batch. */
   readonly nowMs: number;
   readonly processFacts: () => ProcessFacts;
-  /** Undefined: the node stands alone. */
+  /** Undefined: the node is standalone. */
   readonly cluster: { tellHotKeys(): void } | undefined;
 }
 
 export class HotKeys {
-  /** Operations until the next one that is looked at. */
+  /** Operations until the next one for which `begin` and `end` must be called. */
   untilLook = 1;
   readonly #node: HotKeysHost;
   readonly #random: () => number;
@@ -57,10 +57,10 @@ export class HotKeys {
   readonly followers = new HotKeyFollowers();
   readonly workload = new WorkloadSample();
   #session: HotKeySession | undefined;
-  /** Operations until the next one whose keys are counted, when `untilLook` was last set. */
+  /** Operations until the next sample, as of when `untilLook` was last set. */
   #untilSample = 1;
   #aimedAt = 1;
-  /** For how many operations the next one stands. */
+  /** How many operations the next sample stands for. */
   #weight = 1;
   #outputBefore = 0;
   #startedUs = 0;
@@ -68,7 +68,7 @@ export class HotKeys {
 
   constructor(node: HotKeysHost) {
     this.#node = node;
-    // Seeded by the engine's hash: whoever else draws numbers gets the same as without this.
+    // Seeded from the engine's hash, so that other users of the random source are unaffected.
     const generator = new Xorshift(node.engine.hash.of(new Uint8Array(4), 0, 4));
     this.#random = () => generator.next() / 2 ** 32;
     this.#sampler = new Sampler(this.#random);
@@ -84,13 +84,13 @@ export class HotKeys {
     this.#aim();
   }
 
-  /** The operation that is carried out next is looked at. */
+  /** Call before an observed operation. */
   begin(): void {
     this.#outputBefore = this.#node.out.length;
     if (this.#session !== undefined) this.#startedUs = this.#node.runtime.clock.monotonicUs();
   }
 
-  /** It was carried out. */
+  /** Call after an observed operation. */
   end(call: Call, command: Command): void {
     const { out, nowMs, runtime } = this.#node;
     const sent = call.ends[call.count - 1] - call.starts[0];
@@ -111,21 +111,21 @@ export class HotKeys {
   tick(): void {
     this.#sampler.tick();
     this.#countNoted();
-    this.#ticks = (this.#ticks + 1) % TICKS_PER_LOOK;
+    this.#ticks = (this.#ticks + 1) % TICKS_PER_SECOND;
     if (this.#ticks > 0) return;
     const { nowMs, settings } = this.#node;
     this.#tracker.tidy(nowMs);
-    // To rank all keys takes up to a millisecond, in which clients wait.
+    // Ranking all keys blocks clients for up to a millisecond.
     const isAnyWarm = this.#tracker.mayReach(nowMs, settings.hotKeyRate * WARM_SHARE);
-    const rates = isAnyWarm ? this.#tracker.rates(nowMs, 'operations', RECENT_MS, LOOKED_AT) : [];
-    this.#hot.look(rates, settings.hotKeyRate);
-    this.followers.tell(this.#hot.keys());
+    const rates = isAnyWarm ? this.#tracker.rates(nowMs, 'operations', RECENT_MS, CANDIDATES) : [];
+    this.#hot.tick(rates, settings.hotKeyRate);
+    this.followers.update(this.#hot.keys());
     this.#node.cluster?.tellHotKeys();
   }
 
   /**
-   * Those that are used most now, the most operations first, in uses a second. Then the hot ones that
-   * clients hardly ask for any more, since they keep them.
+   * The current top keys with their rates, by operations. Then come the hot keys that are rarely
+   * requested now because clients cache them.
    */
   leading(): KeyRate[] {
     this.#countNoted();
@@ -135,23 +135,23 @@ export class HotKeys {
     return [...leading, ...kept.map(({ id, key }) => newCounter(id, key))];
   }
 
-  /** The keys that were used most over the last minute. */
+  /** The top keys of the last minute. */
   leadingOfMinute(): KeyRate[] {
     this.#countNoted();
     return this.#tracker.rates(this.#node.nowMs, 'operations', MINUTE_MS, OF_MINUTE);
   }
 
-  /** Whether clients may keep the key, and read it from replicas. */
+  /** Whether clients may cache the key, and read it from replicas. */
   isHot({ id }: KeyRate): boolean {
     return this.#hot.has(id);
   }
 
-  /** The client is to be told which keys are hot. */
+  /** Subscribes the client to the set of hot keys. */
   follow(session: Session): void {
     this.followers.add(session, this.#hot.keys());
   }
 
-  /** What `HOTKEYS START` has begun, though it may be over. */
+  /** The latest `HOTKEYS START` session, which may have ended. */
   get session(): HotKeySession | undefined {
     return this.#session;
   }
@@ -200,9 +200,7 @@ export class HotKeys {
     });
   }
 
-  /**
-   * Some keys at random stand for the others of a command with many: each for `times` of `keys`.
-   */
+  /** Visits the command's keys, or a random subset in which each stands for `times` of `keys`. */
   #eachKey(
     call: Call,
     command: Command,
@@ -216,7 +214,7 @@ export class HotKeys {
     for (let key = first; key < keys; key += times) take(found.at(key), times, keys);
   }
 
-  /** Identifies the key and its domain by a whole number that V8 keeps without a box. */
+  /** Hashes the key and its domain to 30 bits, which V8 stores unboxed. */
   #idOf({ bytes, starts, ends, session }: Call, index: number): number {
     const { hash } = this.#node.engine;
     const start = starts[index];
@@ -228,7 +226,7 @@ export class HotKeys {
     return (id ^ Math.imul(session.domain.id, MIXER)) >>> 2;
   }
 
-  /** What was carried out since `untilLook` was set lies behind. */
+  /** Accounts for the operations since `untilLook` was set. */
   #passed(): void {
     this.#untilSample -= this.#aimedAt - this.untilLook;
     this.#aimedAt = this.untilLook;
@@ -239,7 +237,7 @@ export class HotKeys {
     this.#untilSample = this.#sampler.next();
   }
 
-  /** Says when to look next: during a session at each operation. */
+  /** Sets the countdown. During a session every operation is observed. */
   #aim(): void {
     const isMeasuring = this.#session?.isActive(this.#node.nowMs) === true;
     this.#aimedAt = isMeasuring ? 1 : this.#untilSample;
@@ -247,7 +245,7 @@ export class HotKeys {
   }
 }
 
-/** Odd, and its bits are as good as random. */
+/** Odd, with well-spread bits. */
 const MIXER = 0x9e37_79b1;
 
 function nameOf(call: Call, index: number): Uint8Array {

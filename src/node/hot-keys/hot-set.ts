@@ -1,39 +1,39 @@
 /**
- * Which keys are hot: read so often that clients may keep them, and read them from replicas. Pure.
+ * The set of hot keys: those read so often that clients may cache them, and use replicas. Pure.
  *
- * A key becomes hot when it is read at the given rate for some seconds, and stays so until it was read
- * less than half as often for a while. Clients that keep it read it less from then on, so it seems to
- * cool because it is hot: if it becomes hot again soon after, it stays so for twice as long as before.
+ * A key becomes hot after a few seconds at the threshold rate, and cools after a while below half
+ * of it. Caching lowers its rate, so it seems to cool because it is hot: if it soon becomes hot
+ * again, its hold time doubles.
  *
- * A key that is written often is not hot, since whoever keeps it would have to forget it all the time.
+ * A frequently written key is never hot, since it would be invalidated all the time.
  */
 import type { KeyRate } from './tracker.ts';
 
 const HOT_MAX = 64;
-/** A hot key that is read at this part of the rate stays hot. */
+/** A hot key stays hot at this share of the threshold. */
 export const WARM_SHARE = 0.5;
-/** Looks in a row, a second apart, until a key is hot. */
-const LOOKS = 3;
+/** Consecutive ticks, a second apart, until a key is hot. */
+const TICKS_TO_HEAT = 3;
 const WRITES_MAX = 0.1;
-/** Looks in a row until one has cooled: at first, and at most. */
+/** Consecutive ticks until a key has cooled: initially, and at most. */
 const HOLD_MIN = 30;
 const HOLD_MAX = 1920;
-/** After so many looks it is forgotten that a key was hot. */
+/** Ticks after which a cooled key's hold time is forgotten. */
 const REMEMBERED = 600;
 
 interface Heat {
   readonly rate: KeyRate;
   readonly hold: number;
-  /** The last look at which it was read half as often at least. */
+  /** The last tick at which it was read at `WARM_SHARE` of the threshold or more. */
   warmAt: number;
 }
 
 export class HotSet {
-  #looks = 0;
-  /** By id, in how many looks in a row the key was read so often. */
+  #ticks = 0;
+  /** By id, the number of consecutive ticks at the threshold. */
   #warm = new Map<number, number>();
   readonly #hot = new Map<number, Heat>();
-  /** By id: for how long a key was held that has cooled, and when that was. */
+  /** By id, a cooled key's last hold time, and the tick at which it cooled. */
   readonly #cooled = new Map<number, { readonly hold: number; readonly at: number }>();
 
   has(id: number): boolean {
@@ -45,24 +45,24 @@ export class HotSet {
   }
 
   /**
-   * To be called once a second.
+   * Call once a second.
    *
-   * @param rates uses a second over the last seconds
-   * @param readsPerSecond at which a key is hot; 0: none is
+   * @param rates per-second rates over the last few seconds
+   * @param readsPerSecond the threshold; 0: no key is hot
    */
-  look(rates: readonly KeyRate[], readsPerSecond: number): void {
-    this.#looks++;
+  tick(rates: readonly KeyRate[], readsPerSecond: number): void {
+    this.#ticks++;
     if (readsPerSecond === 0) this.#hot.clear();
     const warm = new Map<number, number>();
     for (const rate of readsPerSecond === 0 ? [] : rates) {
       const { id } = rate;
       const known = this.#hot.get(id);
       if (known !== undefined) {
-        if (isReadAt(rate, readsPerSecond * WARM_SHARE)) known.warmAt = this.#looks;
+        if (isReadAt(rate, readsPerSecond * WARM_SHARE)) known.warmAt = this.#ticks;
       } else if (isReadAt(rate, readsPerSecond)) {
-        const looks = (this.#warm.get(id) ?? 0) + 1;
-        if (looks < LOOKS || this.#hot.size >= HOT_MAX) warm.set(id, looks);
-        else this.#hot.set(id, { rate, hold: this.#holdOf(id), warmAt: this.#looks });
+        const ticks = (this.#warm.get(id) ?? 0) + 1;
+        if (ticks < TICKS_TO_HEAT || this.#hot.size >= HOT_MAX) warm.set(id, ticks);
+        else this.#hot.set(id, { rate, hold: this.#holdOf(id), warmAt: this.#ticks });
       }
     }
     this.#warm = warm;
@@ -76,12 +76,12 @@ export class HotSet {
 
   #cool(): void {
     for (const [id, { hold, warmAt }] of this.#hot) {
-      if (this.#looks - warmAt < hold) continue;
+      if (this.#ticks - warmAt < hold) continue;
       this.#hot.delete(id);
-      this.#cooled.set(id, { hold, at: this.#looks });
+      this.#cooled.set(id, { hold, at: this.#ticks });
     }
     for (const [id, { at }] of this.#cooled) {
-      if (this.#looks - at > REMEMBERED) this.#cooled.delete(id);
+      if (this.#ticks - at > REMEMBERED) this.#cooled.delete(id);
     }
   }
 }

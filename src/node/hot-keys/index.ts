@@ -1,11 +1,12 @@
 /**
- * Finds the keys of a node that are used most, while it serves.
+ * Always-on detection of a node's hot keys.
  *
- * Reading order: `sampler.ts` (which operations are looked at), `noted-uses.ts` (until they are counted),
- * `tracker.ts` with `recent-keys.ts` and `key-counters.ts` (which keys are used most), `hot-set.ts` (which
- * of them clients may keep), and `hot-keys.ts`, which ties these together. Who is told: `followers.ts`
- * (clients), `told-keys.ts` (the leader) and `session.ts` (whoever asks by `HOTKEYS`), with `key-text.ts`.
- * `workload-sample.ts` estimates each tenant's workload from the same samples.
+ * A sampler picks operations at a fixed cost per second. Their keys are counted in batches, in
+ * top-k counters of fixed size for each tenant, over sliding windows. The top keys are reported to
+ * the meta leader, and the read-mostly ones are pushed to clients, which may cache them. The same
+ * samples give each tenant's workload estimate. All rates are estimates.
+ *
+ * Start with `hot-keys.ts`, then `key-counters.ts` and `hot-set.ts`.
  */
 export { HotKeys } from './hot-keys.ts';
 export type { HotKeySession, SessionOptions } from './session.ts';

@@ -1,47 +1,45 @@
 /**
- * The keys that are used most in a stream of uses, with as many counters as given, however many keys
- * there are. Pure.
+ * Finds the top keys of a stream with a fixed number of counters. Pure.
  *
- * A key has its counter in one of many small sets. One without a counter takes over the lowest of its
- * set by chance, and the more likely, the more its use weighs beside that. It then begins with what it
- * has had so far on average. So the many keys that are used once do not push out those that are used
- * often.
+ * The counters are set-associative. A key without one replaces the lowest of its set with a
+ * probability that grows with its weight relative to that counter, and starts at its expected
+ * count. So the many keys that are used once do not displace the frequent ones.
  *
  * Source: R. Ben Basat, G. Einziger, R. Friedman, Y. Kassner, "Randomized admission policy for
  * efficient top-k and frequency estimation", INFOCOM 2017.
  */
 export interface Uses {
   operations: number;
-  /** Those of them that only read. */
+  /** The read-only operations among them. */
   reads: number;
   /** Bytes of requests and replies. */
   bytes: number;
-  /** What they took, where that is measured. */
+  /** Their execution time, if measured. */
   microseconds: number;
 }
 
 export type Metric = 'operations' | 'bytes' | 'microseconds';
 
 export interface Counter<Key> extends Uses {
-  /** The same for each use of a key, and another for another key. */
+  /** A hash that identifies the key. */
   readonly id: number;
   readonly key: Key;
 }
 
-/** Counters among which a key has its own, so that one look at a few bytes finds it or the lowest. */
+/** Counters in a set: few, so that one short scan finds the key or the lowest. */
 const WAYS = 16;
-const NOBODY = -1;
+const NO_KEY = -1;
 
 export class KeyCounters<Key> {
   readonly #metric: Metric;
   /** A number in [0, 1). */
   readonly #random: () => number;
   readonly #sets: number;
-  /** By place: whose counter it is, and what it ranks by. */
+  /** For each counter: its key's id, and its value of the metric. */
   readonly #ids: Int32Array;
   readonly #ranks: Float64Array;
   readonly #counters: Array<Counter<Key> | undefined>;
-  /** All counters, the highest first, until one changes: several ask for them in a row. */
+  /** The sorted counters, cached until one changes: callers ask several times in a row. */
   #ranked: ReadonlyArray<Counter<Key>> | undefined;
 
   /** @param countersMax is rounded up to 16 times a power of 2 */
@@ -49,14 +47,14 @@ export class KeyCounters<Key> {
     this.#metric = metric;
     this.#random = random;
     this.#sets = 1 << Math.max(0, Math.ceil(Math.log2(countersMax / WAYS)));
-    this.#ids = new Int32Array(this.#sets * WAYS).fill(NOBODY);
+    this.#ids = new Int32Array(this.#sets * WAYS).fill(NO_KEY);
     this.#ranks = new Float64Array(this.#ids.length);
     this.#counters = Array.from({ length: this.#ids.length }, () => undefined);
   }
 
   /**
-   * @param id from 0 to 2^31 - 1, and as good as random
-   * @param keyOf called where the key gets a counter
+   * @param id a well-distributed hash from 0 to 2^31 - 1
+   * @param keyOf called if the key gets a counter
    */
   add(id: number, uses: Readonly<Uses>, keyOf: () => Key): void {
     this.#ranked = undefined;
@@ -88,7 +86,7 @@ export class KeyCounters<Key> {
     return this.#counters.every((counter) => counter === undefined);
   }
 
-  /** What the highest ranks by. Quicker than to rank all. */
+  /** The highest value of the metric. Cheaper than sorting. */
   get highest(): number {
     let highest = 0;
     for (const rank of this.#ranks) highest = Math.max(highest, rank);
@@ -106,7 +104,7 @@ export class KeyCounters<Key> {
 
   clear(): void {
     this.#ranked = undefined;
-    this.#ids.fill(NOBODY);
+    this.#ids.fill(NO_KEY);
     this.#ranks.fill(0);
     this.#counters.fill(undefined);
   }

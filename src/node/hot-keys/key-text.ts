@@ -1,7 +1,7 @@
-/** Keys are any bytes: as text they are safe to show on a terminal and in a page. */
+/** Escapes binary keys, so that they are safe to show on a terminal or a web page. */
 const PLAIN = /^[ -[\]-~]*$/;
 
-/** Bytes, a character for each: those of whole characters in UTF-8, or one of no character. */
+/** In Latin-1 text, matches a run of valid UTF-8 sequences, or one invalid byte. */
 const PARTS = new RegExp(
   `((?:${[
     String.raw`[\x00-\x7f]`,
@@ -16,7 +16,7 @@ const PARTS = new RegExp(
   'g',
 );
 
-/** What does not show, or changes how the rest does; and the sign that begins an escape. */
+/** Invisible and control characters, and the escape character. */
 const UNSEEN = /(?! )[\p{C}\p{Z}\\]/gu;
 
 const ESCAPES = Array.from(
@@ -25,8 +25,8 @@ const ESCAPES = Array.from(
 );
 
 /**
- * The bytes as UTF-8. Control characters, spaces other than the usual one, `\`, and bytes that are no
- * UTF-8 become `\x` and two hex digits a byte, so no two keys have the same text.
+ * Decodes a key as UTF-8. Control characters, spaces other than U+0020, `\` and invalid bytes
+ * become `\x` and two hex digits for each byte, so no two keys have the same text.
  */
 export function keyText(key: Uint8Array): string {
   const latin = Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');

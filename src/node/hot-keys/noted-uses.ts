@@ -1,9 +1,8 @@
 /**
- * Uses of keys that were looked at and are not counted yet.
+ * A buffer of samples that are not counted yet.
  *
- * One that is counted between the operations of clients finds neither code nor counters in the
- * processor's caches, and pushes out what clients need there. So it is only noted, and all are counted
- * together.
+ * Counting one between clients' operations would miss the CPU caches, and evict what clients need
+ * there. So samples are counted in batches.
  */
 import { copyBytes, withView } from '../../runtime/index.ts';
 import type { Call } from '../command/call.ts';
@@ -11,7 +10,7 @@ import type { Uses } from './key-counters.ts';
 import { KEY_BYTES_KEPT, type HotKeyTracker, type TrackedKey } from './tracker.ts';
 
 const NOTES_MAX = 512;
-/** Room for all of them, unless keys are long. */
+/** Enough for all samples, unless keys are long. */
 const KEYS_BYTES = 32 * 1024;
 
 interface Note extends Uses {
@@ -19,7 +18,7 @@ interface Note extends Uses {
   tenant: string;
   domain: number;
   slot: number;
-  /** Where its beginning lies among those of all. */
+  /** The offset of the key's prefix in `#keys`. */
   keyStart: number;
   keyLength: number;
 }
@@ -38,13 +37,13 @@ const newNote = (): Note => ({
 });
 
 export class NotedUses {
-  /** Those that were counted are used again. */
+  /** Reused after each batch. */
   readonly #notes: Note[] = [];
   readonly #keys = withView(new Uint8Array(KEYS_BYTES));
   #count = 0;
   #keysEnd = 0;
 
-  /** Whether there is no room for another: they are to be counted first. */
+  /** Whether `countIn` must be called before the next `add`. */
   get isFull(): boolean {
     return this.#count === NOTES_MAX || this.#keysEnd + KEY_BYTES_KEPT > KEYS_BYTES;
   }
@@ -73,7 +72,7 @@ export class NotedUses {
     this.#keysEnd += kept;
   }
 
-  /** Counts all, and forgets them. */
+  /** Counts all samples, and empties the buffer. */
   countIn(tracker: HotKeyTracker, nowMs: number): void {
     for (let at = 0; at < this.#count; at++) {
       const note = this.#notes[at];

@@ -1,8 +1,8 @@
 /**
- * The keys that were used most over the last seconds, and over the last minute. Pure.
+ * The top keys over sliding windows of a few seconds and of a minute. Pure.
  *
- * Time is cut into slices: of those that are over, only the highest counters are kept. A window ends
- * now, so the slice in which it begins counts for the part that still lies in it.
+ * Time is cut into slices, and a finished slice keeps only its highest counters. A window ends now,
+ * so its oldest slice is weighted by the part that is still inside it.
  */
 import {
   addUses,
@@ -14,16 +14,16 @@ import {
 } from './key-counters.ts';
 
 const SLICE_MS = 5000;
-/** Windows to ask for. */
+/** The supported windows. */
 export const RECENT_MS = SLICE_MS;
 export const MINUTE_MS = 12 * SLICE_MS;
-/** How many counters of a slice that is over are kept. */
+/** How many counters a finished slice keeps. */
 const KEPT = 64;
 
 export class RecentKeys<Key> {
   readonly #metric: Metric;
   readonly #now: KeyCounters<Key>;
-  /** Those that are over, the last first. */
+  /** The finished slices, newest first. */
   #before: Array<ReadonlyArray<Counter<Key>>> = [];
   #sinceMs = -Infinity;
 
@@ -43,7 +43,7 @@ export class RecentKeys<Key> {
     return this.#now.isEmpty && this.#before.every(({ length }) => length === 0);
   }
 
-  /** No key has a higher rate over the last `RECENT_MS`. */
+  /** An upper bound on any key's rate over the last `RECENT_MS`. */
   rateMax(nowMs: number): number {
     this.#roll(nowMs);
     const [last] = this.#before;
@@ -51,7 +51,7 @@ export class RecentKeys<Key> {
     return ((this.#now.highest + before) * 1000) / RECENT_MS;
   }
 
-  /** Uses a second over the last `windowMs`, the highest first. */
+  /** Per-second rates over the last `windowMs`, highest first. */
   rates(nowMs: number, windowMs: number, count: number): Array<Counter<Key>> {
     this.#roll(nowMs);
     const slices = windowMs / SLICE_MS;
@@ -66,7 +66,7 @@ export class RecentKeys<Key> {
     return [...sums.values()].sort((one, other) => other[metric] - one[metric]).slice(0, count);
   }
 
-  /** Begins another slice where the last one is over. */
+  /** Begins a new slice if the current one has ended. */
   #roll(nowMs: number): void {
     const slices = Math.floor((nowMs - this.#sinceMs) / SLICE_MS);
     if (slices < 1) return;

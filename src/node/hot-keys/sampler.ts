@@ -1,20 +1,18 @@
 /**
- * Which operations are looked at: one in so many, so that the cost a second is the same under any load.
- * Pure.
+ * Samples operations at an adaptive interval, so that its cost is the same under any load. Pure.
  *
- * A few are looked at in a row, since the first costs as much as all others: by then the processor has
- * code and counters at hand. Between the rows lie random distances, so that no pattern in what clients
- * do escapes.
+ * Samples come in short runs, since the first warms the CPU caches and costs as much as the rest.
+ * The gaps between runs are random, so that no periodic workload is missed.
  */
 const TICKS_PER_SECOND = 10;
-/** Operations until the next one, while none is to be looked at: V8 keeps it as a small integer. */
+/** The countdown while sampling is off: the largest small integer in V8. */
 const NEVER = 2 ** 30 - 1;
 const STEP_MAX = 2 ** 16;
-/** Looked at in a row. */
+/** The length of a run. */
 const ROW = 8;
 
 export class Sampler {
-  /** How many operations one that is looked at stands for. */
+  /** How many operations one sample stands for. */
   step = 1;
   readonly #random: () => number;
   #perTick = 0;
@@ -25,7 +23,7 @@ export class Sampler {
     this.#random = random;
   }
 
-  /** How many are looked at a second; 0: none. */
+  /** Samples a second; 0 turns sampling off. */
   setRate(perSecond: number): void {
     this.#perTick = perSecond / TICKS_PER_SECOND;
   }
@@ -34,11 +32,11 @@ export class Sampler {
     return this.#perTick === 0;
   }
 
-  /** One was looked at: tells after how many operations the next one is. */
+  /** Call after a sample. Returns the number of operations until the next one. */
   next(): number {
     if (this.isOff) return NEVER;
     this.#seen++;
-    // A burst is not to cost more until the next tick.
+    // Adapt within the tick, so that a burst does not raise the cost.
     if (this.#seen > 2 * this.#perTick && this.step < STEP_MAX) {
       this.step *= 2;
       this.#seen /= 2;
@@ -57,7 +55,7 @@ export class Sampler {
     const operations = this.#seen * this.step;
     this.#seen = 0;
     if (this.isOff) return;
-    // Down at most by half: few are seen of a load that ends, and of one that pauses.
+    // Shrink by at most half: few samples may mean only a pause in the load.
     const wanted = Math.max(operations / this.#perTick, this.step / 2);
     this.step = Math.min(STEP_MAX, Math.max(1, Math.round(wanted)));
   }

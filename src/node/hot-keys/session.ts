@@ -1,6 +1,6 @@
 /**
- * What `HOTKEYS START` begins: one measurement, beside the one that is always on. It looks at each
- * operation for the sums, and at one in so many for the keys. Pure.
+ * A `HOTKEYS START` measurement, separate from the always-on one. It totals every operation, and
+ * samples their keys. Pure.
  */
 import type { ProcessFacts } from '../process-facts.ts';
 import { KeyCounters, type Counter, type Uses } from './key-counters.ts';
@@ -8,20 +8,20 @@ import { KeyCounters, type Counter, type Uses } from './key-counters.ts';
 export interface SessionOptions {
   readonly measuresCpu: boolean;
   readonly measuresNet: boolean;
-  /** Keys that are shown. */
+  /** The number of keys to show. */
   readonly count: number;
   /** 0: until it is stopped. */
   readonly durationMs: number;
-  /** One operation in so many is looked at for its keys. */
+  /** The keys of one in this many operations are counted. */
   readonly ratio: number;
   /** Undefined: all. */
   readonly slots: ReadonlySet<number> | undefined;
 }
 
-/** Followed for each key that is shown: the more, the surer is their order. */
+/** Counters for each key shown. More make the ranking more accurate. */
 const COUNTERS_PER_KEY = 10;
 
-/** Processor time of the process, since it began. */
+/** The process's CPU time since it started. */
 type CpuTimes = Pick<ProcessFacts, 'userCpuUs' | 'systemCpuUs'>;
 
 type Sum = Pick<Uses, 'bytes' | 'microseconds'>;
@@ -32,10 +32,7 @@ export class HotKeySession {
   readonly options: SessionOptions;
   readonly startedAtMs: number;
   readonly cpuBefore: CpuTimes;
-  /**
-   * Sums for all operations on keys; for those in the slots asked for; and for those looked at of
-   * these.
-   */
+  /** Totals of all operations on keys, of those in the selected slots, and of those sampled. */
   readonly all = nothing();
   readonly selected = nothing();
   readonly sampled = nothing();
@@ -75,7 +72,7 @@ export class HotKeySession {
     return durationMs === 0 ? lastedMs : Math.min(lastedMs, durationMs);
   }
 
-  /** An operation was carried out: whether its keys are to be given to `addKey`. */
+  /** Counts an operation, and returns whether its keys should be passed to `addKey`. */
   takes(slot: number, uses: Sum): boolean {
     addSum(this.all, uses);
     const { slots, ratio } = this.options;
@@ -92,7 +89,7 @@ export class HotKeySession {
     if (measuresNet) this.#byNet.add(id, uses, nameOf);
   }
 
-  /** Those that took the most time, or moved the most bytes, brought up to all operations. */
+  /** The top keys by time or bytes, scaled up by the sampling ratio. */
   top(metric: 'microseconds' | 'bytes'): Array<readonly [Uint8Array, number]> {
     const counters = metric === 'microseconds' ? this.#byCpu : this.#byNet;
     const scaled = (counter: Counter<Uint8Array>): number =>

@@ -1,12 +1,12 @@
-/** What a node tells the meta leader of the keys that are used most. Pure. */
+/** Builds a node's report of its top keys for the meta leader. Pure. */
 import type { ShardId, ToldKey } from '../../cluster/index.ts';
 import { newCounter } from './key-counters.ts';
 import { keyText } from './key-text.ts';
 import type { KeyRate } from './tracker.ts';
 
 /**
- * @param recent over the last seconds, and `minute` over the last minute: uses a second
- * @param shardOf the shard that a slot is in; undefined: there is no map yet
+ * @param recent per-second rates over the last few seconds; `minute` over the last minute
+ * @param shardOf the shard of a slot; undefined if there is no map yet
  */
 export function toldKeys(
   recent: readonly KeyRate[],

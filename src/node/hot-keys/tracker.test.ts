@@ -150,26 +150,26 @@ describe('hot keys', () => {
   test('become so after some seconds, and stay so until they are read half as often for long', () => {
     const hot = new HotSet();
     const look = (reads: number, seconds = 1): boolean => {
-      for (let second = 0; second < seconds; second++) hot.look([rate(reads)], 1000);
+      for (let second = 0; second < seconds; second++) hot.tick([rate(reads)], 1000);
       return hot.has(1);
     };
-    expect([look(1100), look(1100), look(900)]).toEqual([false, false, false]);
-    expect([look(1000), look(1000), look(1000)]).toEqual([false, false, true]);
+    expect([look(1100), tick(1100), tick(900)]).toEqual([false, false, false]);
+    expect([look(1000), tick(1000), tick(1000)]).toEqual([false, false, true]);
     expect(look(600, 100)).toBe(true);
-    expect([look(400, 29), look(400)]).toEqual([true, false]);
+    expect([look(400, 29), tick(400)]).toEqual([true, false]);
     // Clients had kept it: it is let go later each time, until it was cool for ten minutes.
-    expect([look(1000, 3), look(0, 59), look(0)]).toEqual([true, true, false]);
-    expect([look(1000, 3), look(0, 119), look(0)]).toEqual([true, true, false]);
-    expect([look(0, 601), look(1000, 3), look(0, 30)]).toEqual([false, true, false]);
+    expect([look(1000, 3), tick(0, 59), tick(0)]).toEqual([true, true, false]);
+    expect([look(1000, 3), tick(0, 119), tick(0)]).toEqual([true, true, false]);
+    expect([look(0, 601), tick(1000, 3), tick(0, 30)]).toEqual([false, true, false]);
   });
 
   test('are none that are written often, that are cut, or where the rate is 0', () => {
     const hot = new HotSet();
     const cut = rate(5000);
     for (let second = 0; second < 5; second++) {
-      hot.look([rate(5000, 2000)], 1000);
-      hot.look([{ ...cut, key: { ...cut.key, isCut: true } }], 1000);
-      hot.look([rate(5000)], 0);
+      hot.tick([rate(5000, 2000)], 1000);
+      hot.tick([{ ...cut, key: { ...cut.key, isCut: true } }], 1000);
+      hot.tick([rate(5000)], 0);
       expect(hot.keys()).toEqual([]);
     }
   });

@@ -1,34 +1,34 @@
 /**
- * The keys that are used most, by operations and by bytes, for a node and for each tenant. Pure.
+ * The top keys by operations and by bytes, for a node and for each tenant. Pure.
  *
- * Tenants have counters of their own, so that a busy one does not hide the keys of the others. Those
- * that come when too many have some share what is left, until others have been still for a minute.
+ * Each tenant has its own counters, so that a busy one does not hide the keys of others. Tenants
+ * beyond `TENANTS_MAX` share one set, until another has been idle for a minute.
  */
 import type { Counter, Metric, Uses } from './key-counters.ts';
 import { RECENT_MS, RecentKeys } from './recent-keys.ts';
 
-/** What is kept of a key. */
+/** Longer keys are truncated. */
 export const KEY_BYTES_KEPT = 256;
 const TENANTS_MAX = 32;
 const COUNTERS = 256;
-/** What is worth telling: the first of all, then the first of each tenant. */
+/** The limits of a report: the overall top keys, then those of each tenant. */
 const LEADING_MAX = 128;
-const TOLD_BY = { operations: 50, bytes: 20 } as const;
-const TOLD_OF_TENANT = 3;
+const REPORTED_BY = { operations: 50, bytes: 20 } as const;
+const REPORTED_OF_TENANT = 3;
 
 export interface TrackedKey {
-  /** Its beginning, where it is cut. */
+  /** Only a prefix if `isCut`. */
   readonly bytes: Uint8Array;
   readonly isCut: boolean;
-  /** Once somebody has asked for it. */
+  /** Cached on first use. */
   text?: string;
   readonly tenant: string;
-  /** The domain of the engine that it is in. */
+  /** The id of its engine domain. */
   readonly domain: number;
   readonly slot: number;
 }
 
-/** Uses a second, of one key. */
+/** One key's per-second rates. */
 export type KeyRate = Counter<TrackedKey>;
 
 type Ranking = Exclude<Metric, 'microseconds'>;
@@ -47,7 +47,7 @@ export class HotKeyTracker {
 
   /**
    * @param id of the key and its domain
-   * @param keyOf called where the key is new
+   * @param keyOf called if the key is new
    */
   add(
     nowMs: number,
@@ -66,7 +66,7 @@ export class HotKeyTracker {
     keys.bytes.add(nowMs, id, uses, keyOf);
   }
 
-  /** Whether a key may have been used so often over the last seconds. */
+  /** Whether any key may have reached this rate over the last few seconds. */
   mayReach(nowMs: number, perSecond: number): boolean {
     return [...this.#byTenant.values(), this.#others].some(
       ({ operations }) => operations.rateMax(nowMs) >= perSecond,
@@ -81,22 +81,22 @@ export class HotKeyTracker {
       .slice(0, count);
   }
 
-  /** Those worth telling, over the last seconds, the most operations first. */
+  /** The keys to report for the last few seconds, by operations. */
   leading(nowMs: number): KeyRate[] {
     const found = new Map<number, KeyRate>();
     const take = (rates: readonly KeyRate[]): void => {
       for (const rate of rates) if (found.size < LEADING_MAX) addRate(found, rate);
     };
     for (const metric of ['operations', 'bytes'] as const) {
-      take(this.rates(nowMs, metric, RECENT_MS, TOLD_BY[metric]));
+      take(this.rates(nowMs, metric, RECENT_MS, REPORTED_BY[metric]));
     }
     for (const { operations } of this.#byTenant.values()) {
-      take(operations.rates(nowMs, RECENT_MS, TOLD_OF_TENANT));
+      take(operations.rates(nowMs, RECENT_MS, REPORTED_OF_TENANT));
     }
     return [...found.values()].sort((one, other) => other.operations - one.operations);
   }
 
-  /** Forgets tenants that were still: to be called now and then. */
+  /** Drops idle tenants. Call it periodically. */
   tidy(nowMs: number): void {
     for (const [tenant, { operations }] of this.#byTenant) {
       if (operations.isIdle(nowMs)) this.#byTenant.delete(tenant);
@@ -111,7 +111,7 @@ export class HotKeyTracker {
   }
 }
 
-/** Whoever counted by a metric knows it best, and a key is first met by its operations. */
+/** Merges the rankings. The one by operations comes first; the other knows the bytes better. */
 function addRate(found: Map<number, KeyRate>, rate: KeyRate): void {
   const known = found.get(rate.id);
   if (known === undefined) found.set(rate.id, rate);

@@ -1,9 +1,9 @@
 /**
  * Estimates each tenant's workload from the operations that are sampled for hot keys anyway. Pure.
  *
- * Skew is measured as the probability that two operations use the same key. Keys from the start of a
- * period are compared with those from its second half, so a write that follows its own read does not
- * count as skew. Memory is limited to so many tenants and key ids.
+ * Skew is measured as the probability that two operations use the same key. Keys from the start of
+ * a period are compared with those from its second half, so a write that follows its own read does
+ * not count as skew. The numbers of tenants and key ids are limited.
  */
 import { WORKLOAD_TENANTS_MAX, type Workload } from '../../cluster/index.ts';
 import { KEY_LENGTH_MAX } from '../../engine/index.ts';

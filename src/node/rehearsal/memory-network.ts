@@ -1,8 +1,7 @@
 /**
- * A network inside the process: connections between its own parts, which nobody outside can reach,
- * and which take no port of the machine.
+ * An in-process network, which binds no port and is unreachable from outside.
  *
- * Takes all that is sent at once, so that whoever uses it must bound what is under way.
+ * It has no backpressure, so its users must limit the data in flight.
  */
 import {
   SystemError,
@@ -17,7 +16,7 @@ import {
   type Timers,
 } from '../../runtime/index.ts';
 
-/** The first that is given where 0 is asked for. */
+/** The first port assigned when 0 is requested. */
 const PORT_FIRST = 1000;
 
 export class MemoryNetwork implements Network {
@@ -76,14 +75,14 @@ class MemoryConnection implements Connection {
   readonly #timers: Timers;
   #peer: MemoryConnection | undefined;
   #handler: ConnectionHandler | undefined;
-  /** What has come and was not taken yet. */
+  /** Received data that has not been delivered yet. */
   #inbox: Uint8Array[] = [];
   #isPaused = false;
   #willTake = false;
-  /** The other side sends no more; and was told so. */
+  /** Whether the peer has closed its side, and whether the handler was told. */
   #hasEnded = false;
-  #isEndTold = false;
-  /** This side sends no more. */
+  #isEndReported = false;
+  /** Whether this side has stopped sending. */
   #isClosing = false;
   #isClosed = false;
 
@@ -166,12 +165,12 @@ class MemoryConnection implements Connection {
     if (handler === undefined) return;
     while (!this.#isPaused && !this.#isClosed && this.#inbox.length > 0) {
       const [bytes] = this.#inbox.splice(0, 1);
-      // One that is closing reads on, so that its peer can end in order.
+      // A closing connection discards its input, so that the peer can close cleanly.
       if (!this.#isClosing) handler.onData(bytes, 0, bytes.length);
     }
     if (this.#isClosed || this.#inbox.length > 0 || !this.#hasEnded) return;
-    if (!this.#isEndTold) {
-      this.#isEndTold = true;
+    if (!this.#isEndReported) {
+      this.#isEndReported = true;
       if (!this.#isClosing) handler.onEnd();
     }
     if (this.#isClosing) this.#closeSoon(undefined);

@@ -1,13 +1,12 @@
 /**
- * What a node does for practice when it starts: two small nodes inside its process serve clients and
- * hand shards to each other, over and over, by the very code that it will run.
+ * Warms up the JIT when a node starts: two small in-process nodes serve clients and move shards
+ * back and forth, using the production code.
  *
- * Code that a process runs for the first time is compiled while it runs. Where that is the code by
- * which shards change hands, on a node that was just added, clients wait for it: what that comes to
- * is printed by `npm run bench -- reshard`, and recorded in docs/benchmarks.md.
+ * Otherwise a newly added node would compile the code for moving shards while clients wait. `npm
+ * run bench -- reshard` measures the effect, and docs/benchmarks.md records it.
  *
- * Takes about half a second of processor time in two seconds, in pieces of a few milliseconds; and
- * memory of its own, which it leaves to the collector. Nothing of it is seen outside the process.
+ * It takes about half a second of CPU over two seconds, in slices of a few milliseconds, and some
+ * memory that the GC reclaims. Nothing of it is visible outside the process.
  */
 import {
   asEpoch,
@@ -35,31 +34,31 @@ import { TableLeader } from './table-leader.ts';
 
 const NAMES = ['rehearsal-1', 'rehearsal-2'] as const;
 const SHARDS = 16;
-/** The first of them change hands. */
+/** The shards that move: the first half. */
 const MOVING: readonly ShardId[] = Array.from({ length: SHARDS / 2 }, (_, id) => asShardId(id));
 const MEMORY_BYTES = 8 * 1024 * 1024;
 const BACKLOG_BYTES = 2 * 1024 * 1024;
 const KEYS = 4096;
 const VALUES = [100, 1000].map((length) => new Uint8Array(length));
 
-/** How long every other write lives, so that records expire meanwhile. */
+/** The TTL of every other write, so that expiry runs too. */
 const TTL_MS = 50;
 
 const TICK_MS = 10;
-/** Commands that each node gets; a part of them is for the other. */
+/** Commands sent to each node in a tick. Some belong to the other node. */
 const COMMANDS_A_TICK = 128;
 const PIPELINE = 16;
-/** How long clients are served before shards move, and after they have. */
+/** How long clients are served before shards move, and afterwards. */
 const SERVING_TICKS = 20;
 const MOVED_TICKS = 4;
-/** Times that shards change hands: by then what runs often is compiled as well as it ever is. */
+/** The number of moves after which the hot code is fully optimized. */
 const ROUNDS = 6;
-/** It is given up where something does not come about by then. */
+/** The warm-up is abandoned after this many ticks. */
 const TICKS_MAX = 1000;
 
 const FACTS: ProcessFacts = { pid: 0, residentBytes: 0, userCpuUs: 0, systemCpuUs: 0, version: '' };
 
-/** What is asked of the nodes that take part. */
+/** The interface of the participating nodes. */
 export interface RehearsingNode {
   readonly address: { readonly host: string; readonly port: number };
   start(done: Started): void;
@@ -72,7 +71,7 @@ export type MakeNode = (
   processFacts: () => ProcessFacts,
 ) => RehearsingNode;
 
-/** To be called at each tick; says whether what it waits for has come about. */
+/** Called at each tick; returns whether the stage is complete. */
 type Stage = () => boolean;
 
 export class Rehearsal {
@@ -83,7 +82,7 @@ export class Rehearsal {
   readonly #out = new OutputBuffer();
   #nodes: readonly RehearsingNode[] = [];
   #clients: Connection[] = [];
-  /** What comes next; begun anew with each round. */
+  /** The remaining stages of this round. */
   #stages: Stage[] = [];
   #timer: Timer | undefined;
   #ticks = 0;
@@ -91,16 +90,16 @@ export class Rehearsal {
   #round = 0;
   #key = 0;
   #freezes = 0;
-  /** Clients have heard something since this stage began. */
+  /** Whether a client has received a reply during this stage. */
   #isAnswered = false;
   #isOver = false;
 
   /**
-   * Begins at once.
+   * Starts immediately.
    *
-   * @param runtime whose clock and timers it uses, but neither its network nor its log
-   * @param makeNode makes a node as this process runs one
-   * @param onEnd called once, when nothing of it is left
+   * @param runtime provides the clock and timers; its network and log are not used
+   * @param makeNode creates a node of the kind that this process runs
+   * @param onEnd called once, when everything has stopped
    */
   constructor(runtime: Runtime, makeNode: MakeNode, onEnd: () => void = () => {}) {
     this.#makeNode = makeNode;
@@ -117,12 +116,12 @@ export class Rehearsal {
     this.#tickLater();
   }
 
-  /** How often shards have changed hands. */
+  /** The number of completed moves. */
   get rounds(): number {
     return this.#round;
   }
 
-  /** Harmless after its end. */
+  /** Idempotent. */
   stop(): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -184,7 +183,7 @@ export class Rehearsal {
     return this.#makeNode(this.#runtime, options, () => FACTS);
   }
 
-  /** The first node is the primary of all shards. */
+  /** Once both nodes have registered, makes the first the primary of all shards, and connects. */
   #meet(): boolean {
     if (this.#leader.registered.size < NAMES.length) return false;
     const epoch = asEpoch(1);
@@ -196,7 +195,7 @@ export class Rehearsal {
       epoch,
     }));
     this.#leader.pushMap({ epoch, shards });
-    // Before it knows of its tenants a node serves nobody. `default` is there without being named.
+    // A node serves no client until it knows its tenants. `default` exists implicitly.
     this.#leader.push('tenants', {
       since: asRevision(0),
       revision: asRevision(1),
@@ -223,7 +222,7 @@ export class Rehearsal {
     return true;
   }
 
-  /** The shards that move go from the one node to the other. */
+  /** Moves the shards from one node to the other. */
   #beginRound(): void {
     const from = this.#nodeAt(this.#round);
     const to = this.#nodeAt(this.#round + 1);
@@ -267,7 +266,7 @@ export class Rehearsal {
     return whole?.length === MOVING.length;
   }
 
-  /** Clients wait from now on. */
+  /** Blocks the clients of the moving shards. */
   #freeze(from: NodeId): true {
     const { registered, map, reports } = this.#leader;
     const session = registered.get(from)?.session;

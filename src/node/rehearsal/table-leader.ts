@@ -1,6 +1,6 @@
 /**
- * A meta leader that is a table in memory, over the real `RpcServer`. It decides nothing by itself:
- * whoever has it tells it what to answer and to push.
+ * A minimal in-memory meta leader on the real `RpcServer`. It makes no decisions: its owner sets
+ * what it answers and pushes.
  */
 import {
   CachectlError,
@@ -57,12 +57,12 @@ export class TableLeader {
     else this.#listener.close(done);
   }
 
-  /** Tells all nodes that are registered. */
+  /** Pushes to all registered nodes. */
   push<Topic extends PushTopic>(topic: Topic, body: Push<Topic>): void {
     for (const { session } of this.registered.values()) session.push(topic, body);
   }
 
-  /** Gives all nodes that are registered this map. */
+  /** Pushes this map to all registered nodes. */
   pushMap(map: ShardMap, nodes: readonly MapNode[] = this.nodes()): void {
     this.map = map;
     this.push('map', { map: { epoch: map.epoch, shards: [...map.shards] }, nodes: [...nodes] });
@@ -72,7 +72,7 @@ export class TableLeader {
     return [...this.registered.values()].map(({ facts }) => facts);
   }
 
-  /** Undefined: none comes. */
+  /** Undefined: the call gets no answer. */
   protected answer(session: RpcSession, method: string, body: unknown): RpcOutcome | undefined {
     switch (method) {
       case 'node.register': {

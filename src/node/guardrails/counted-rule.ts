@@ -1,4 +1,4 @@
-/** One rule of a namespace at this node: how often it was met, and by whom last. */
+/** One rule of a namespace on this node, with its violation count and a recent example. */
 import {
   formatAddress,
   type GuardrailExample,
@@ -9,28 +9,28 @@ import {
 import { keyText } from '../hot-keys/key-text.ts';
 import type { GuardedClient } from './guarded.ts';
 
-/** An example is made no more often: there may be thousands of requests a second that meet a rule. */
+/** Examples are rate-limited: thousands of requests a second may violate a rule. */
 const EXAMPLE_EVERY_MS = 1000;
 const KEY_BYTES_MAX = 64;
 const NAME_MAX = 255;
 
-/** What is known of a request that meets a rule. */
-export interface Meeting {
+/** The details of a request that violates a rule. */
+export interface Violation {
   readonly nowMs: number;
   readonly client: GuardedClient;
   readonly command: string;
-  /** A copy is made of it. */
+  /** Copied if it is kept. */
   readonly key?: Uint8Array | undefined;
-  /** What was too much, in words. */
+  /** The offending value, as text. */
   readonly found?: string | undefined;
 }
 
-export class MetRule<T> {
+export class CountedRule<T> {
   readonly name: GuardrailName;
   readonly mode: GuardrailMode;
   readonly value: T;
   count = 0;
-  /** Of the last second in which there was any. */
+  /** An example from the last second that had a violation. */
   example: GuardrailExample | undefined;
 
   constructor({ name, mode, value }: GuardrailRule<T>) {
@@ -39,19 +39,19 @@ export class MetRule<T> {
     this.value = value;
   }
 
-  /** @returns whether the request is to be refused, or changed */
-  met(describe: () => Meeting): boolean {
+  /** Counts a violation, and returns whether the request must be refused or changed. */
+  violated(describe: () => Violation): boolean {
     this.count++;
-    const meeting = describe();
-    const { nowMs } = meeting;
+    const violation = describe();
+    const { nowMs } = violation;
     if (nowMs - (this.example?.atMs ?? -Infinity) >= EXAMPLE_EVERY_MS) {
-      this.example = exampleOf(meeting);
+      this.example = exampleOf(violation);
     }
     return this.mode === 'enforce';
   }
 }
 
-function exampleOf({ nowMs, client, command, key, found }: Meeting): GuardrailExample {
+function exampleOf({ nowMs, client, command, key, found }: Violation): GuardrailExample {
   const name = client.name.slice(0, NAME_MAX);
   return {
     atMs: nowMs,
