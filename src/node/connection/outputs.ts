@@ -8,7 +8,7 @@
  * array for all of them.
  */
 import { copyBytes, invariant, OutputBuffer, SharedOutput, withView } from '../../runtime/index.ts';
-import { CARRIED_BYTES_KEPT, CarriedReplies } from './carried-replies.ts';
+import { FORWARDED_BYTES_KEPT, ForwardedReplies } from './forwarded-replies.ts';
 
 const PARKED_BYTES = 256 * 1024;
 /** Each piece starts with the offset of the client's next piece (or 0) and its own length. */
@@ -35,7 +35,7 @@ export class Outputs {
   readonly #fitting: OutputBuffer[] = [];
   readonly #shared = new SharedOutput();
   readonly #spare: OutputBuffer[] = [];
-  readonly #spareCarried: CarriedReplies[] = [];
+  readonly #spareForwarded: ForwardedReplies[] = [];
   /** Scratch space for encoding a pushed message. */
   readonly message = new OutputBuffer(FITTED_BYTES_MAX);
 
@@ -99,7 +99,7 @@ export class Outputs {
 
   /** Lends an empty buffer until `recycle`. */
   take(): OutputBuffer {
-    return this.#spare.pop() ?? OutputBuffer.borrowing(KEPT_BYTES, CARRIED_BYTES_KEPT);
+    return this.#spare.pop() ?? OutputBuffer.borrowing(KEPT_BYTES, FORWARDED_BYTES_KEPT);
   }
 
   /** Takes back a buffer whose content was sent. */
@@ -108,15 +108,15 @@ export class Outputs {
     if (this.#spare.length < SPARE_MAX) this.#spare.push(output);
   }
 
-  /** For forwarded replies, until `recycleCarried`. */
-  takeCarried(): CarriedReplies {
-    return this.#spareCarried.pop() ?? new CarriedReplies();
+  /** For forwarded replies, until `recycleForwarded`. */
+  takeForwarded(): ForwardedReplies {
+    return this.#spareForwarded.pop() ?? new ForwardedReplies();
   }
 
   /** It must be empty, with no reply still expected. */
-  recycleCarried(carried: CarriedReplies): void {
-    invariant(carried.ready.length === 0, 'recycled replies still hold output');
-    if (this.#spareCarried.length < SPARE_MAX) this.#spareCarried.push(carried);
+  recycleForwarded(forwarded: ForwardedReplies): void {
+    invariant(forwarded.ready.length === 0, 'recycled replies still hold output');
+    if (this.#spareForwarded.length < SPARE_MAX) this.#spareForwarded.push(forwarded);
   }
 
   #fit(bytes: number): OutputBuffer {

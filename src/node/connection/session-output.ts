@@ -13,7 +13,7 @@
  * - While replies are kept, none of the client's requests run, and pushes are appended to them.
  */
 import { invariant, OutputBuffer, type Connection } from '../../runtime/index.ts';
-import type { CarriedReplies } from './carried-replies.ts';
+import type { ForwardedReplies } from './forwarded-replies.ts';
 import type { Durability } from '../cluster/durability.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
 import type { NodeStats } from '../monitoring/stats.ts';
@@ -30,8 +30,8 @@ const PUSHES_BYTES = 256;
 /** Forwarded replies are sent once this much has arrived, even if more are pending. */
 const READY_BYTES = 64 * 1024;
 /** The most forwarded requests in one batch. */
-const CARRIED_MAX = 512;
-const CARRIED_REQUEST_BYTES_MAX = 1024 * 1024;
+const FORWARDED_MAX = 512;
+const FORWARDED_REQUEST_BYTES_MAX = 1024 * 1024;
 
 export interface OutputHost {
   /** The reply buffer of the current batch. */
@@ -84,7 +84,7 @@ export abstract class SessionOutput {
   /** Empty unless `#open` is undefined. */
   readonly #parked: ParkedOutput;
   /** Pending replies from other nodes; undefined if there are none. */
-  #carried: CarriedReplies | undefined;
+  #forwarded: ForwardedReplies | undefined;
   readonly noted = new NotedWrites();
   /** Messages that wait for the end of a reply which is sent in parts. */
   #betweenParts: OutputBuffer | undefined;
@@ -116,15 +116,15 @@ export abstract class SessionOutput {
 
   /** Whether the batch must stop until other nodes have answered. */
   protected mustSettle(): boolean {
-    const carried = this.#carried;
-    if (carried === undefined) return false;
-    const { isLast, count, requestBytes } = carried;
-    return isLast || count >= CARRIED_MAX || requestBytes >= CARRIED_REQUEST_BYTES_MAX;
+    const forwarded = this.#forwarded;
+    if (forwarded === undefined) return false;
+    const { isLast, count, requestBytes } = forwarded;
+    return isLast || count >= FORWARDED_MAX || requestBytes >= FORWARDED_REQUEST_BYTES_MAX;
   }
 
   /** Whether an earlier request of this batch was forwarded. */
   get isBehindOthers(): boolean {
-    return this.#carried !== undefined;
+    return this.#forwarded !== undefined;
   }
 
   /** Records that a command of this client has written to a shard. */
@@ -162,7 +162,7 @@ export abstract class SessionOutput {
 
   /** Keeps the output so far if it depends on other nodes; returns whether it did. */
   protected keepUnsettled(): boolean {
-    if (this.#carried === undefined && !this.#mustAwaitReplicas()) return false;
+    if (this.#forwarded === undefined && !this.#mustAwaitReplicas()) return false;
     this.#keepWritten();
     return true;
   }
@@ -196,21 +196,22 @@ export abstract class SessionOutput {
    */
   expectReply(isLast = false, requestBytes = 0): number {
     const { out, outputs } = this.#node;
-    const carried = (this.#carried ??= outputs.takeCarried());
-    carried.isLast = isLast;
-    carried.requestBytes += requestBytes;
-    return carried.expect(out.length);
+    const forwarded = (this.#forwarded ??= outputs.takeForwarded());
+    forwarded.isLast = isLast;
+    forwarded.requestBytes += requestBytes;
+    return forwarded.expect(out.length);
   }
 
   /** Delivers a reply, or a part of it, in a later turn than its `expectReply`. */
   giveReply(number: number, bytes: Uint8Array, start: number, end: number, isWhole = true): void {
-    const carried = this.#carried;
+    const forwarded = this.#forwarded;
     const kept = this.#keptOutput();
     // Another reply was lost, and the client was disconnected.
-    if (carried === undefined || kept === undefined || this.closed) return;
-    carried.add(number, kept, bytes, start, end, isWhole);
-    if (carried.areComplete) this.#settle(carried, kept);
-    else if (carried.ready.length + carried.earlyBytes > READY_BYTES) this.#sendReady(carried);
+    if (forwarded === undefined || kept === undefined || this.closed) return;
+    forwarded.add(number, kept, bytes, start, end, isWhole);
+    if (forwarded.areComplete) this.#settle(forwarded, kept);
+    else if (forwarded.ready.length + forwarded.earlyBytes > READY_BYTES)
+      this.#sendReady(forwarded);
   }
 
   /** Disconnects the client because a partly delivered reply cannot be completed. */
@@ -218,20 +219,20 @@ export abstract class SessionOutput {
     this.acked(false);
   }
 
-  #settle(carried: CarriedReplies, kept: OutputBuffer): void {
+  #settle(forwarded: ForwardedReplies, kept: OutputBuffer): void {
     const { outputs } = this.#node;
-    carried.finish(kept);
-    this.#open = carried.ready;
+    forwarded.finish(kept);
+    this.#open = forwarded.ready;
     kept.clear();
-    carried.ready = kept;
-    carried.clear();
-    this.#carried = undefined;
-    outputs.recycleCarried(carried);
+    forwarded.ready = kept;
+    forwarded.clear();
+    this.#forwarded = undefined;
+    outputs.recycleForwarded(forwarded);
     this.acked(true);
   }
 
   /** Sends the in-order part of long replies, unless it depends on unconfirmed writes. */
-  #sendReady({ ready }: CarriedReplies): void {
+  #sendReady({ ready }: ForwardedReplies): void {
     if (!this.noted.needsReplicas && !this.noted.isUntold) this.#send(ready);
     this.unreadGrew();
   }
@@ -257,7 +258,7 @@ export abstract class SessionOutput {
     const kept = this.#keptOutput();
     // A multi-turn command may have written more since.
     if (isAcked && (kept === undefined || this.#mustAwaitReplicas() || this.#isDoubtful())) return;
-    if (!isAcked) this.#carried = undefined;
+    if (!isAcked) this.#forwarded = undefined;
     if (kept !== undefined) {
       this.#open = undefined;
       if (isAcked) this.#send(this.#node.outputs.fitted(kept));
@@ -435,10 +436,10 @@ export abstract class SessionOutput {
   /** Updates the count of unread bytes. A disconnected client has none. */
   countUnread(): void {
     const isGone = this.closed || this.isDestroyed;
-    const { ready, earlyBytes = 0 } = this.#carried ?? {};
-    const carried = (ready?.length ?? 0) + earlyBytes;
+    const { ready, earlyBytes = 0 } = this.#forwarded ?? {};
+    const forwarded = (ready?.length ?? 0) + earlyBytes;
     const kept = (this.#betweenParts?.length ?? 0) + (this.#keptOutput()?.length ?? 0);
-    const bytes = isGone ? 0 : this.connection.bytesQueued + kept + carried;
+    const bytes = isGone ? 0 : this.connection.bytesQueued + kept + forwarded;
     this.#node.clientMemory.unreadBytes += bytes - this.unreadBytes;
     this.unreadBytes = bytes;
   }

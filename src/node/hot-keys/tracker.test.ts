@@ -149,18 +149,18 @@ describe('hot keys', () => {
 
   test('become so after some seconds, and stay so until they are read half as often for long', () => {
     const hot = new HotSet();
-    const look = (reads: number, seconds = 1): boolean => {
+    const tick = (reads: number, seconds = 1): boolean => {
       for (let second = 0; second < seconds; second++) hot.tick([rate(reads)], 1000);
       return hot.has(1);
     };
-    expect([look(1100), tick(1100), tick(900)]).toEqual([false, false, false]);
-    expect([look(1000), tick(1000), tick(1000)]).toEqual([false, false, true]);
-    expect(look(600, 100)).toBe(true);
-    expect([look(400, 29), tick(400)]).toEqual([true, false]);
+    expect([tick(1100), tick(1100), tick(900)]).toEqual([false, false, false]);
+    expect([tick(1000), tick(1000), tick(1000)]).toEqual([false, false, true]);
+    expect(tick(600, 100)).toBe(true);
+    expect([tick(400, 29), tick(400)]).toEqual([true, false]);
     // Clients had kept it: it is let go later each time, until it was cool for ten minutes.
-    expect([look(1000, 3), tick(0, 59), tick(0)]).toEqual([true, true, false]);
-    expect([look(1000, 3), tick(0, 119), tick(0)]).toEqual([true, true, false]);
-    expect([look(0, 601), tick(1000, 3), tick(0, 30)]).toEqual([false, true, false]);
+    expect([tick(1000, 3), tick(0, 59), tick(0)]).toEqual([true, true, false]);
+    expect([tick(1000, 3), tick(0, 119), tick(0)]).toEqual([true, true, false]);
+    expect([tick(0, 601), tick(1000, 3), tick(0, 30)]).toEqual([false, true, false]);
   });
 
   test('are none that are written often, that are cut, or where the rate is 0', () => {

@@ -28,11 +28,11 @@ const hostOf = (runtime: Runtime, applied: string[] = []) => ({
     applied.push(Buffer.from(effects.subarray(start, end)).toString());
     return true;
   },
-  roomShare: () => 1,
+  freeShare: () => 1,
   onReached: () => {},
   onWhole: () => {},
   onApplied: () => {},
-  makeWay: (_: unknown, done: () => void) => done(),
+  beginSync: (_: unknown, done: () => void) => done(),
   finishSync: (_: unknown, done: () => void) => done(),
 });
 

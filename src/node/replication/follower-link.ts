@@ -1,9 +1,9 @@
 /**
- * The follower's side: one connection to a node, for all shards that are followed from it.
+ * The follower's end of a connection to a node, for all shards that it follows from that node.
  *
- * Frames of an epoch that is not the followed one, or below a seal, change nothing. A stream is
- * applied where it goes on exactly where this node is; anything else means that bytes were lost, and
- * ends the connection: the next one says anew how far this node is.
+ * Frames of another epoch than the followed one, or below the fence, are ignored. Effects are only
+ * applied if they continue at exactly this node's offset. Anything else means that bytes were lost,
+ * and closes the connection: the next one presents this node's position again.
  */
 import { asEpoch, type NodeId, type ShardId } from '../../cluster/index.ts';
 import {
@@ -34,44 +34,44 @@ export interface FollowerHost {
   readonly runtime: Runtime;
   readonly clusterId: () => string | undefined;
   readonly nodeId: NodeId;
-  /** What proves to that node that this one is a member of the cluster. */
+  /** The proof of cluster membership to present to that node. */
   credentialFor(node: NodeId): string;
   readonly rules: FollowerRules;
-  /** Effects that have come together are about to be applied. */
+  /** Called before a frame's effects are applied. */
   begin(): void;
-  /** Applies `effects[start, end)`, which follow on what was applied; false: they make no sense. */
+  /** Applies the next effects, `effects[start, end)`; false if they are invalid. */
   apply(held: HeldShard, effects: Uint8Array, start: number, end: number): boolean;
-  /** Begins the shard's copy anew; `done` once it can come, unless this was called again. */
-  makeWay(held: HeldShard, done: () => void): void;
-  /** The part of the memory that copies could still have. */
-  roomShare(): number;
+  /** Prepares for a full sync. Calls `done` when ready, unless it was called again meanwhile. */
+  beginSync(held: HeldShard, done: () => void): void;
+  /** The share of memory still available to replica data. */
+  freeShare(): number;
   /** How long ago a node was last inside a long script or transaction. Absent: never. */
   readonly sinceBusyUs?: ((node: NodeId) => number) | undefined;
   /** All of a full sync has arrived: `done` once it has replaced the previous data. */
   finishSync(held: HeldShard, done: () => void): void;
-  /** The node that it is about answers at the address. */
+  /** Called when the expected node answers at the address. */
   onReached(): void;
-  /** A copy of it is whole, and known to be fresh. */
+  /** Called when a full sync is complete, and its freshness is known. */
   onWhole(held: HeldShard): void;
-  /** Effects that came together were applied. */
+  /** Called after a frame's effects were applied. */
   onApplied(): void;
 }
 
-/** Replaced by tests, which put mistakes in their place. */
+/** A seam for tests, which inject bugs here. */
 export interface FollowerRules {
-  /** Whether a frame of this epoch is to be taken. */
+  /** Whether a frame of this epoch is accepted. */
   takesEpoch(held: HeldShard, epoch: number): boolean;
   /**
-   * Since when a copy may lack something that has all it was told of.
+   * The time up to which a replica is current once it has applied all that was reported.
    *
-   * @param toldOfUs all that was written before is in what the source has told
+   * @param coveredUs the source's reports cover all writes before this time
    */
-  freshAtUs(toldOfUs: number, nowUs: number): number;
+  freshAtUs(coveredUs: number, nowUs: number): number;
 }
 
 export const FOLLOWER_RULES: FollowerRules = Object.freeze({
   takesEpoch: (held: HeldShard, epoch: number) => epoch === held.epoch && epoch >= held.epochMin,
-  freshAtUs: (toldOfUs: number) => toldOfUs,
+  freshAtUs: (coveredUs: number) => coveredUs,
 });
 
 const NOTHING = new Uint8Array(0);
@@ -79,20 +79,20 @@ const NOTHING = new Uint8Array(0);
 interface Copying {
   copy: number;
   state: 'preparing' | 'copying' | 'finishing' | 'pruning';
-  /** Whole once this is applied; `finishing` only. */
+  /** The offset at which the sync is complete; `finishing` only. */
   wholeAt: number;
-  /** All that was written before is in it then; 0: not known. */
-  toldOfUs: number;
+  /** The sync then includes all writes before this time; 0: unknown. */
+  coveredUs: number;
 }
 
-/** A shard that is followed from the node, as far as this connection goes. */
+/** The state of one followed shard on this connection. */
 interface Followed {
   readonly held: HeldShard;
-  /** Its source has been asked. */
+  /** Whether `FOLLOW` was sent, and not refused. */
   isAsked: boolean;
   refusedAtUs: number;
   copying: Copying | undefined;
-  /** The number of the last copy since it was asked for; 0: there was none. */
+  /** The number of the latest full sync since `FOLLOW`; 0: none. */
   copyTaken: number;
 }
 
@@ -102,7 +102,7 @@ const CONNECT_MS_MAX = 1000;
 const SILENT_US_MAX = 2_000_000;
 const WATCH_MS = 250;
 const ACK_GATHER_MS = 10;
-/** Then it says what time it is, so that it learns how fresh its copies are. */
+/** After this long without an `ACK` it sends its clock, to learn how fresh its replicas are. */
 const SILENCE_US_MAX = 100_000;
 
 export class FollowerLink {
@@ -111,7 +111,7 @@ export class FollowerLink {
   readonly #address: Address;
   readonly #shards = new Map<ShardId, Followed>();
   readonly #unacked = new Set<Followed>();
-  /** Have become whole, and it is not known yet how fresh they are. */
+  /** Shards whose full sync is complete, but whose freshness is not known yet. */
   readonly #newlyWhole = new Set<HeldShard>();
   readonly #retries = new CopyRetries();
   readonly #rows = new RowReader();
@@ -123,10 +123,10 @@ export class FollowerLink {
   #willAck = false;
   #willAckNow = false;
   #failures = 0;
-  #heardAtUs = 0;
+  #receivedAtUs = 0;
   #ackedAtUs = 0;
-  /** All that was written before is in what the source has told; 0: not known. */
-  #toldOfUs = 0;
+  /** The source's reports cover all writes before this time; 0: unknown. */
+  #coveredUs = 0;
   #sinceMs = 0;
   #watch: Timer | undefined;
   #isClosed = false;
@@ -150,7 +150,7 @@ export class FollowerLink {
     return { sinceMs: this.#sinceMs, bytesAllocated: this.#out.bytes.length, bytesQueued };
   }
 
-  /** Follows a shard, from where this node is now; again after its epoch has changed. */
+  /** Follows a shard from this node's position. Call it again when the epoch changes. */
   follow(held: HeldShard): void {
     let followed = this.#shards.get(held.id);
     if (followed?.held !== held) {
@@ -206,10 +206,10 @@ export class FollowerLink {
   #open(connection: Connection): void {
     const { runtime, clusterId, nodeId } = this.#host;
     this.#connection = connection;
-    this.#heardAtUs = runtime.clock.monotonicUs();
+    this.#receivedAtUs = runtime.clock.monotonicUs();
     this.#sinceMs = Math.floor(runtime.clock.wallUs() / 1000);
-    const lose = (words: string): void => {
-      if (this.#connection === connection) this.#retry(words);
+    const lose = (reason: string): void => {
+      if (this.#connection === connection) this.#retry(reason);
     };
     const fail = (error: Error): void => {
       const message = `replication link closed after an internal error: ${error.stack ?? error.message}`;
@@ -225,7 +225,7 @@ export class FollowerLink {
     connection.start({
       onData: (bytes, start, end) => {
         if (this.#connection !== connection) return;
-        this.#heardAtUs = runtime.clock.monotonicUs();
+        this.#receivedAtUs = runtime.clock.monotonicUs();
         frames.push(bytes, start, end);
       },
       onInputError: fail,
@@ -245,7 +245,7 @@ export class FollowerLink {
     this.#send();
   }
 
-  #retry(words: string): void {
+  #retry(reason: string): void {
     const { runtime } = this.#host;
     this.#connection?.destroy();
     this.#connection = undefined;
@@ -257,10 +257,10 @@ export class FollowerLink {
     }
     this.#unacked.clear();
     this.#newlyWhole.clear();
-    this.#toldOfUs = 0;
+    this.#coveredUs = 0;
     this.#out.clear();
     if (this.#isClosed) return;
-    runtime.log.write('debug', 'replication source lost', { node: this.node, reason: words });
+    runtime.log.write('debug', 'replication source lost', { node: this.node, reason });
     const delayMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** Math.min(this.#failures, 10));
     this.#failures++;
     runtime.timers.after(delayMs, () => {
@@ -269,12 +269,12 @@ export class FollowerLink {
     });
   }
 
-  /** @param isAnew a copy is wanted, whatever there is */
-  #ask(followed: Followed, isAnew = false): void {
+  /** @param isFullSync requests a full sync, whatever data this node has */
+  #ask(followed: Followed, isFullSync = false): void {
     if (!this.#isWelcome) return;
     const { held } = followed;
-    const { epoch, offset } = isAnew ? NOWHERE : held.position;
-    // The source, too, counts copies anew: else it would take no acknowledgement from now on.
+    const { epoch, offset } = isFullSync ? NOWHERE : held.position;
+    // The source resets its sync number too, and ignores acknowledgements with another.
     followed.copying = undefined;
     followed.copyTaken = 0;
     followed.isAsked = true;
@@ -302,7 +302,7 @@ export class FollowerLink {
       case 'COPIED':
         return this.#takeCopied(followed, frame);
       case 'REFUSED':
-        // It may be about what was asked before the epoch changed.
+        // It may refuse a request from before the epoch changed.
         if (frame.number(2) !== followed.held.epoch) return undefined;
         followed.isAsked = false;
         followed.refusedAtUs = this.#host.runtime.clock.monotonicUs();
@@ -355,11 +355,11 @@ export class FollowerLink {
       copy: frame.number(3),
       state: 'preparing',
       wholeAt: Infinity,
-      toldOfUs: 0,
+      coveredUs: 0,
     };
     followed.copying = copying;
     followed.copyTaken = copying.copy;
-    this.#host.makeWay(held, () => {
+    this.#host.beginSync(held, () => {
       if (followed.copying !== copying) return;
       copying.state = 'copying';
       const nowUs = this.#host.runtime.clock.monotonicUs();
@@ -374,7 +374,7 @@ export class FollowerLink {
     const beganAtUs = clock.monotonicUs();
     for (let index = 2; index + 2 < frame.count; index += 3) {
       const { held, copying, isAsked } = this.#find(frame, index) ?? {};
-      // It is for a copy that is no longer wanted.
+      // Records of an abandoned full sync.
       if (held === undefined || copying?.copy !== frame.number(index + 1)) continue;
       if (copying.state !== 'copying' || isAsked !== true) continue;
       if (!this.#takes(held, held.epoch)) continue;
@@ -407,7 +407,7 @@ export class FollowerLink {
     if (!this.#takes(held, held.epoch)) return undefined;
     copying.state = 'finishing';
     copying.wholeAt = frame.number(3);
-    copying.toldOfUs = frame.number(4);
+    copying.coveredUs = frame.number(4);
     this.#finishCopy(followed);
     return undefined;
   }
@@ -425,7 +425,7 @@ export class FollowerLink {
       this.#unacked.add(followed);
       this.#ackNow();
       this.#newlyWhole.add(held);
-      this.#freshen(held, copying.toldOfUs);
+      this.#freshen(held, copying.coveredUs);
     });
   }
 
@@ -457,8 +457,8 @@ export class FollowerLink {
   }
 
   #takeTick(frame: Frame): string | undefined {
-    this.#toldOfUs = frame.number(1);
-    if (Number.isNaN(this.#toldOfUs)) return 'malformed TICK frame';
+    this.#coveredUs = frame.number(1);
+    if (Number.isNaN(this.#coveredUs)) return 'malformed TICK frame';
     for (let index = 2; index + 4 < frame.count; index += 5) {
       const held = this.#find(frame, index)?.held;
       if (held === undefined || !this.#takes(held, frame.number(index + 1))) continue;
@@ -473,22 +473,22 @@ export class FollowerLink {
     return undefined;
   }
 
-  /** The copy has all of the stream, as it was when this was sent. */
+  /** Records that the replica has reached the end of the stream as last reported. */
   #hasAll(held: HeldShard): void {
     held.lagBytes = 0;
-    if (held.isWhole) this.#freshen(held, this.#toldOfUs);
+    if (held.isWhole) this.#freshen(held, this.#coveredUs);
   }
 
-  /** A whole copy has all that was written before; 0: not known. */
-  #freshen(held: HeldShard, toldOfUs: number): void {
-    if (toldOfUs === 0 || held.isLacking) return;
+  /** Records that a synced replica has all writes before `coveredUs`; 0: unknown. */
+  #freshen(held: HeldShard, coveredUs: number): void {
+    if (coveredUs === 0 || held.isLacking) return;
     const { rules, runtime } = this.#host;
-    const freshAtUs = rules.freshAtUs(toldOfUs, runtime.clock.monotonicUs());
+    const freshAtUs = rules.freshAtUs(coveredUs, runtime.clock.monotonicUs());
     held.freshAtUs = Math.max(held.freshAtUs, freshAtUs);
     if (this.#newlyWhole.delete(held)) this.#host.onWhole(held);
   }
 
-  /** Once for all that arrives within a few milliseconds: an ACK costs as much as several effects. */
+  /** Batches acknowledgements for a few milliseconds: an ACK costs as much as several effects. */
   #ackSoon(followed: Followed): void {
     this.#unacked.add(followed);
     if (this.#willAck) return;
@@ -499,7 +499,7 @@ export class FollowerLink {
     });
   }
 
-  /** Once for all that arrived together. */
+  /** Acknowledges once, at the end of this turn. */
   #ackNow(): void {
     if (this.#willAckNow) return;
     this.#willAckNow = true;
@@ -509,7 +509,7 @@ export class FollowerLink {
     });
   }
 
-  /** A copy is acknowledged when it is whole. */
+  /** A shard is only acknowledged when it is synced and lacks nothing. */
   #sendAcks(): void {
     const table = this.#table;
     for (const { held, isAsked, copyTaken } of this.#unacked) {
@@ -528,19 +528,19 @@ export class FollowerLink {
     this.#send();
   }
 
-  /** Asks again where it was refused, and gives up a source that has gone silent. */
+  /** Periodically retries refused requests and failed syncs, and times out a silent source. */
   #scheduleWatch(): void {
     const { runtime } = this.#host;
     this.#watch = runtime.timers.after(WATCH_MS, () => {
       const nowUs = runtime.clock.monotonicUs();
       const sinceBusyUs = this.#host.sinceBusyUs?.(this.node) ?? Infinity;
-      const silentUs = Math.min(nowUs - this.#heardAtUs, sinceBusyUs);
+      const silentUs = Math.min(nowUs - this.#receivedAtUs, sinceBusyUs);
       if (this.#connection !== undefined && silentUs > SILENT_US_MAX) {
         this.#retry('the source timed out');
       }
-      const roomShare = this.#host.roomShare();
+      const freeShare = this.#host.freeShare();
       for (const followed of this.#shards.values()) {
-        if (this.#retries.isDue(followed.held, roomShare, nowUs)) this.#ask(followed, true);
+        if (this.#retries.isDue(followed.held, freeShare, nowUs)) this.#ask(followed, true);
         const isDue = nowUs - followed.refusedAtUs > WATCH_MS * 500;
         if (!followed.isAsked && isDue) this.#ask(followed);
       }
@@ -554,7 +554,7 @@ export class FollowerLink {
   }
 }
 
-/** A history, from the frame's fourth argument on. */
+/** Parses the history of a `STREAM` frame; undefined if it is invalid. */
 function partsOf(frame: Frame): StreamPosition[] | undefined {
   const parts: StreamPosition[] = [];
   for (let index = 4; index + 1 < frame.count; index += 2) {

@@ -211,7 +211,7 @@ export class HeldShard {
   }
 
   /** Resets for a full sync. Existing data, valid up to `kept`, stays until it is replaced. */
-  beginAnew(kept: StreamPosition): void {
+  resetForSync(kept: StreamPosition): void {
     this.#copy = kept.epoch > 0 ? { kind: 'renewing', kept, isLacking: false } : EMPTY;
     this.isLoading = false;
     this.copiedBytes = 0;
@@ -225,7 +225,7 @@ export class HeldShard {
   settle(): void {
     const kept = this.#copy.kind === 'renewing' ? this.#copy.kept.offset : 0;
     const offset = Math.max(kept, this.backlog.end);
-    this.beginAnew(NOTHING);
+    this.resetForSync(NOTHING);
     this.backlog.clear(offset);
   }
 

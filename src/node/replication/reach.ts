@@ -1,10 +1,10 @@
 /**
- * Which other nodes this one cannot connect to.
+ * Tracks which other nodes this one cannot connect to.
  *
- * Whoever joins is tried at once, at the address that it has announced: before it leads anything that
- * others would have to follow. Once it was reached there, only links that follow it can tell more. A
- * link that was lost is probed until it works again, even if no shard needs it any more: otherwise the
- * leader would place replicas across it again.
+ * A joining node is probed at once at its announced address, before it leads any shard. Once it has
+ * been reached, only replication links to it give further evidence. A lost link is probed until it
+ * works again, even if no shard needs it any more: otherwise the leader would place replicas across
+ * it again.
  */
 import { formatAddress, type NodeId } from '../../cluster/index.ts';
 import type { Address } from '../../runtime/index.ts';
@@ -17,16 +17,16 @@ export interface ReachHost {
   /** Links to the nodes that are followed. */
   readonly links: ReadonlyMap<NodeId, FollowerLink>;
   connect(node: NodeId, address: Address): FollowerLink;
-  /** A node is tried from now on: it is not known whether it can be reached. */
+  /** Called when a probe starts, so that its node now counts as unreached. */
   onNews(): void;
 }
 
-/** Connections break, and come about again: a node that was reached is lost after so long without one. */
+/** Connections break and recover, so a reached node is only lost after this long without one. */
 const LOST_US = 5_000_000;
 
 export class Reach {
   readonly #host: ReachHost;
-  /** Where each node was reached last, and when. */
+  /** Where and when each node was last reached. */
   readonly #reached = new Map<NodeId, { readonly place: string; readonly atUs: number }>();
   /** Followed nodes that were lost at the last report. */
   #lost: readonly NodeId[] = [];
@@ -36,10 +36,10 @@ export class Reach {
     this.#host = host;
   }
 
-  /** The nodes that there are now. To be called once there are links to those that are followed. */
+  /** Takes the map's nodes. Call it after the links to followed nodes have been created. */
   setNodes(addresses: NodeAddresses): void {
     const { nodeId, links } = this.#host;
-    this.#look();
+    this.#checkLinks();
     const placeOf = (node: NodeId): string | undefined => {
       const address = addresses.get(node);
       return address === undefined ? undefined : formatAddress(address);
@@ -60,7 +60,7 @@ export class Reach {
   }
 
   unreached(): NodeId[] {
-    this.#look();
+    this.#checkLinks();
     const lostAtUs = this.#host.nowUs() - LOST_US;
     const isLost = (node: NodeId): boolean =>
       (this.#reached.get(node)?.atUs ?? -Infinity) <= lostAtUs;
@@ -72,7 +72,7 @@ export class Reach {
     for (const node of this.#attempts.keys()) this.#end(node);
   }
 
-  #look(): void {
+  #checkLinks(): void {
     for (const link of [...this.#attempts.values(), ...this.#host.links.values()]) {
       if (!isOpen(link)) continue;
       const place = formatAddress(link.address);

@@ -42,7 +42,7 @@ import { HeldShard } from './held-shard.ts';
 import type { LinkFacts } from './link-facts.ts';
 import { Reach } from './reach.ts';
 import { ShardData } from './shard-data.ts';
-import { roomShareOf, WALK_BUCKETS } from './shard-records.ts';
+import { freeShareOf, WALK_BUCKETS } from './shard-records.ts';
 import { SourceLink } from './source-link.ts';
 import { SOURCE_RULES, type SourceHost, type SourceRules } from './source-rules.ts';
 import { NOTHING, type StreamPosition } from './stream-history.ts';
@@ -186,9 +186,9 @@ export class Replication {
       rules: this.#rules,
       begin: () => data.beginBatch(),
       apply: (held, effects, start, end) => data.apply(held, effects, start, end),
-      makeWay: (held, done) => data.beginSync(held, done),
+      beginSync: (held, done) => data.beginSync(held, done),
       finishSync: (held, done) => data.finishSync(held, done),
-      roomShare: () => roomShareOf(spaces),
+      freeShare: () => freeShareOf(spaces),
       sinceBusyUs: options.sinceBusyUs,
       onReached: () => this.onProgress?.(),
       onWhole: () => this.onProgress?.(),
@@ -341,7 +341,7 @@ export class Replication {
   #lead(held: HeldShard, epoch: Epoch): void {
     this.#unfollow(held);
     const mustClear = !this.#data.hasCopy(held);
-    if (mustClear) held.beginAnew(NOTHING);
+    if (mustClear) held.resetForSync(NOTHING);
     else if (held.isBeingRenewed || held.isLacking) held.settle();
     held.lead(epoch, this.#options.runtime.clock.monotonicUs());
     this.#dropSources(held);

@@ -73,7 +73,7 @@ export class ShardData {
       this.#applier.apply(held, effects, start, end);
     } catch (error) {
       // Some of them have been applied, so the stream cannot be resumed: a full sync follows.
-      held.beginAnew(held.hasCopy ? held.reached : NOTHING);
+      held.resetForSync(held.hasCopy ? held.reached : NOTHING);
       throw error;
     }
     return true;
@@ -82,7 +82,7 @@ export class ShardData {
   /** Prepares for a full sync. Old records stay until it replaces them, unless obsolete. */
   beginSync(held: HeldShard, done: () => void): void {
     const isKept = this.hasCopy(held);
-    held.beginAnew(isKept ? held.reached : NOTHING);
+    held.resetForSync(isKept ? held.reached : NOTHING);
     const beginResync = (): void => {
       this.#resyncs.set(held.id, this.#resyncOf(held));
       done();

@@ -56,7 +56,7 @@ export function evictableBytesOf(domains: Iterable<Domain>): number {
 }
 
 /** The share of memory still available to replica data; negative if overcommitted. */
-export function roomShareOf({ engine, all }: KeySpaces): number {
+export function freeShareOf({ engine, all }: KeySpaces): number {
   const roomBytes = engine.memoryBytes - engine.usedBytes + evictableBytesOf(all());
   return roomBytes / engine.memoryBytes;
 }

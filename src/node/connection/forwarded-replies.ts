@@ -14,12 +14,12 @@ interface EarlyReply {
 
 const EARLY_BYTES = 256;
 /** Buffers up to this size are reused: allocating one costs as much as forwarding the replies. */
-export const CARRIED_BYTES_KEPT = 8 * 1024;
+export const FORWARDED_BYTES_KEPT = 8 * 1024;
 
 /** The forwarded replies that one client waits for. */
-export class CarriedReplies {
+export class ForwardedReplies {
   /** The bytes that can be sent to the client. */
-  ready = OutputBuffer.borrowing(EARLY_BYTES, CARRIED_BYTES_KEPT);
+  ready = OutputBuffer.borrowing(EARLY_BYTES, FORWARDED_BYTES_KEPT);
   /** Whether the client's next requests must wait for all these replies. */
   isLast = false;
   /** The size of the forwarded requests. */
