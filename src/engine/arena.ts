@@ -1,26 +1,26 @@
 /**
- * Records off the V8 heap, in segments of one size, each filled from its start.
+ * Stores records off the V8 heap, in fixed-size, append-only segments.
  *
- * A record is named by a `ref`: its position in 8-byte units over all segments, below 2^31 so that
- * it stays a small integer, which bounds an arena to 16 GiB. 0 names nothing. A record:
+ * A `ref` identifies a record by its position in 8-byte units across all segments. Refs are below
+ * 2^31 so that they stay small integers, which limits an arena to 16 GiB. 0 is null. Layout:
  *
  *     word 0   ref of the next record in the same index bucket; DEAD or HOLE once freed
  *     word 1   ref of the next older record in its eviction queue
  *     word 2   ref of the next newer one
- *     word 3   value length (30 bits), plus `ROOMY` if the value has room to grow | eviction queue (2)
- *     word 4   key length (17 bits) | domain (14) | copy (1): another node decides what becomes of it
- *     word 5   deadline, low 32 bits of the milliseconds since 1970
- *     word 6   deadline, high 10 bits | collection (1) | access bits (21), the eviction policy's own
- *     then     the key's bytes, the value's bytes, padding to a multiple of 8
+ *     word 3   value length (30 bits), plus `ROOMY` if over-allocated | eviction queue (2)
+ *     word 4   key length (17 bits) | domain (14) | copy (1): replicated from another node
+ *     word 5   deadline (expiry time in Unix milliseconds), low 32 bits
+ *     word 6   deadline, high 10 bits | collection (1) | access bits for the eviction policy (21)
+ *     then     the key, the value, padding to a multiple of 8
  *
- * A collection's record is small: its elements lie in records without a key (`collections/parts.ts`).
+ * A collection keeps its elements in separate, keyless records (`collections/parts.ts`).
  *
- * A freed record is a hole, and the next record of exactly that size fills it; so where sizes repeat,
- * replacing one record by another moves nothing. Other holes are won back by cleaning.
+ * A freed record becomes a hole that the next record of exactly that size reuses, so workloads with
+ * repeating sizes move nothing. The cleaner reclaims the other holes.
  *
- * Invariants: records lie back to back from a segment's start to its fill mark, so a segment can be
- * walked; a segment's live bytes are the sum of its records that are not freed; no hole lies in a segment that
- * is being retired behind the point that cleaning has reached.
+ * Invariants: records are contiguous from a segment's start to its fill mark, so a segment can be
+ * walked; a segment's live bytes are the sum of its unfreed records; a retiring segment has no hole
+ * behind the cleaner's position.
  */
 import { copyBytes, invariant, viewOf, withView } from '../runtime/index.ts';
 import {
@@ -47,12 +47,12 @@ import {
 import type { Slabs, Span } from './slabs.ts';
 import { lastFieldMs } from './timed-root.ts';
 
-/** Deadlines from here on, in the year 2109, are kept in a table beside the arena. */
+/** Expiry times from this one on (the year 2109) are stored in a side table. */
 const DEADLINE_NEAR_END = 2 ** 42 - 1;
 
 /** Word 0 of a record that is freed. */
 const DEAD = 0xffff_ffff;
-/** Word 0 of a freed record that is in the list of holes of its size: words 1 and 2 link it. */
+/** Word 0 of a freed record on the free list for its size. Words 1 and 2 are the links. */
 const HOLE = 0xffff_fffe;
 const COPY = 0x8000_0000;
 const DEADLINE_HIGH_MASK = 0x3ff;
@@ -62,7 +62,7 @@ const MAY_EXPIRE_MASK = DEADLINE_HIGH_MASK | COLLECTION;
 const BELOW_ACCESS_MASK = 0x7ff;
 const UNITS_MAX = 2 ** 31;
 
-/** Where a new record goes: writes of clients, or survivors that the cleaner has moved. */
+/** The destination of a new record: client writes, or survivors moved by the cleaner. */
 export const STREAM_WRITES = 0;
 export const STREAM_SURVIVORS = 1;
 export type Stream = typeof STREAM_WRITES | typeof STREAM_SURVIVORS;
@@ -79,11 +79,11 @@ export class Arena {
   bytesReserved = 0;
   /** Bytes of all records that are not freed. */
   bytesLive = 0;
-  /** Those of copies among them. */
+  /** The part of `bytesLive` that is in replica records. */
   bytesOfCopies = 0;
-  /** Counts the records that were freed: a ref is good until then. */
+  /** Count of freed records. A ref stays valid while this is unchanged. */
   freed = 0;
-  /** What was read ahead: of no meaning, kept so that the loads are not optimized away. */
+  /** Sink for prefetch loads, so that the compiler does not eliminate them. */
   warmth = 0;
   /** By segment: bytes filled, bytes live. */
   filled = new Int32Array(SEGMENTS_INITIAL);
@@ -101,22 +101,22 @@ export class Arena {
   readonly #freeNumbers: number[] = [];
   readonly #open: [number, number, number] = [NONE, NONE, NONE];
   readonly #farDeadlines = new Map<number, number>();
-  /** By size in units: the hole freed last, or 0. */
+  /** Free list heads, by size in 8-byte units; 0 if empty. */
   readonly #holes: Uint32Array;
-  /** The segment whose holes are not to be filled, since it is being cleaned; or NONE. */
+  /** The segment being cleaned, whose holes must not be reused; or NONE. */
   #retiring = NONE;
 
-  /** @param slabs whose blocks are the segments: a power of two from 4 KiB to 16 MiB */
+  /** @param slabs provides the segments; its block size is a power of two from 4 KiB to 16 MiB */
   constructor(slabs: Slabs) {
     const segmentBytes = slabs.blockBytes;
     this.segmentBytes = segmentBytes;
     this.#slabs = slabs;
     slabs.onMoved = (segment) => this.#look(segment);
     this.#shift = Math.log2(segmentBytes) - 3;
-    invariant(IS_LITTLE_ENDIAN, 'records are read as numbers whose low byte comes first');
+    invariant(IS_LITTLE_ENDIAN, 'the CPU is not little-endian');
     invariant(
       Number.isInteger(this.#shift) && this.#shift >= 9 && this.#shift <= 21,
-      'a segment is a power of two from 4 KiB to 16 MiB',
+      'the segment size is not a power of two from 4 KiB to 16 MiB',
     );
     this.#mask = (1 << this.#shift) - 1; // V8 would store the result of `**` as a double.
     this.deadlines = new DeadlineIndex(this.#shift);
@@ -129,15 +129,15 @@ export class Arena {
     return (HEADER_BYTES + keyLength + valueLength + 7) & ~7;
   }
 
-  /** Whether a record of this size can be appended to the stream; else `openSegment` comes first. */
+  /** Whether a record of this size fits the stream's open segment. If not, call `openSegment`. */
   fits(bytes: number, stream: Stream): boolean {
     const segment = this.#open[this.#slotFor(bytes, stream)];
     return segment !== NONE && this.filled[segment] + bytes <= this.#octets[segment].length;
   }
 
   /**
-   * The size of the segment that `openSegment` would add for a record of this size. One for a large
-   * record never has the common size: by that it is known as none that can be cleaned.
+   * The size of the segment that `openSegment` would add for this record. A large record's segment
+   * never has the standard size, which is how the cleaner knows to skip it.
    */
   segmentBytesFor(recordBytes: number): number {
     if (!this.#isLarge(recordBytes)) return this.segmentBytes;
@@ -146,10 +146,10 @@ export class Arena {
   }
 
   /**
-   * Adds a segment with room for `recordBytes` and closes the stream's open one; one that was opened
-   * for a large record which never came is given back.
+   * Replaces the stream's open segment with one that fits `recordBytes`. An unused segment that was
+   * opened for a large record is released.
    *
-   * @returns false where all segment numbers are taken
+   * @returns false if all segment numbers are taken
    */
   openSegment(recordBytes: number, stream: Stream): boolean {
     const slot = this.#slotFor(recordBytes, stream);
@@ -185,10 +185,10 @@ export class Arena {
     return segment;
   }
 
-  /** Finds the segment's bytes, which may have been moved. */
+  /** Creates the segment's typed array views. Called again whenever its span moves. */
   #look(segment: number): void {
     const span = this.#spans[segment];
-    invariant(span !== undefined, 'a segment has memory');
+    invariant(span !== undefined, 'the segment has no memory');
     const { buffer } = span.slab;
     this.#words[segment] = new Uint32Array(buffer, span.offset, span.bytes >>> 2);
     this.#octets[segment] = withView(new Uint8Array(buffer, span.offset, span.bytes));
@@ -207,9 +207,9 @@ export class Arena {
   }
 
   /**
-   * Makes a record with header and key; the value's bytes are the caller's to write.
+   * Allocates a record and writes its header and key. The caller writes the value.
    *
-   * There must be room (`hasHole`, or `fits` after `openSegment`). Links are 0, the deadline is none.
+   * Requires space (`hasHole`, or `fits` after `openSegment`). The links and the expiry are 0.
    */
   append(
     keyBytes: Uint8Array,
@@ -234,7 +234,7 @@ export class Arena {
     return ref;
   }
 
-  /** Copies a record with all its fields to a hole or to the survivors' stream, where there must be room. */
+  /** Copies a record to a hole or to the survivor stream, which must have space for it. */
   copyRecord(ref: number): number {
     const bytes = this.placeBytes(ref);
     const copy = this.#allocate(bytes, STREAM_SURVIVORS);
@@ -270,7 +270,7 @@ export class Arena {
     return ref;
   }
 
-  /** Takes a hole out of the list of its size. */
+  /** Removes a hole from its free list. */
   #unlinkHole(hole: number): void {
     const words = this.#words[hole >>> this.#shift];
     const word = (hole & this.#mask) << 1;
@@ -282,13 +282,13 @@ export class Arena {
     if (next !== 0) this.setOlder(next, previous);
   }
 
-  /** Frees a record. Its place is filled by a later one, or given back with its segment. */
+  /** Frees a record. Its space is reused by a later record or released with the segment. */
   free(ref: number): void {
     const segment = ref >>> this.#shift;
     const bytes = this.placeBytes(ref);
     const words = this.#words[segment];
     const word = (ref & this.#mask) << 1;
-    invariant(words[word] < HOLE, 'a record is freed once');
+    invariant(words[word] < HOLE, 'the record was already freed');
     this.freed++;
     if (this.#farDeadlines.size > 0) this.#farDeadlines.delete(ref);
     this.live[segment] -= bytes;
@@ -307,19 +307,19 @@ export class Arena {
     }
   }
 
-  /** From now on no record is put into this segment: its live ones are being moved out. */
+  /** Stops allocating in this segment, so that its live records can be moved out. */
   retire(segment: number): void {
     this.#retiring = segment;
   }
 
-  /** Cleaning has come past this freed record of the segment being retired. */
+  /** Unlinks a freed record that the cleaner has reached in the retiring segment. */
   forgetHole(ref: number): void {
     if (this.#words[ref >>> this.#shift][(ref & this.#mask) << 1] === HOLE) this.#unlinkHole(ref);
   }
 
-  /** Gives back the segment that was retired, which must hold no live record and no hole. */
+  /** Releases the retired segment, which must hold no live record and no hole. */
   releaseRetired(): void {
-    invariant(this.live[this.#retiring] === 0, 'a released segment holds no live record');
+    invariant(this.live[this.#retiring] === 0, 'the retired segment still has live records');
     this.#releaseSegment(this.#retiring);
     this.#retiring = NONE;
   }
@@ -350,7 +350,7 @@ export class Arena {
     return this.#open.includes(segment);
   }
 
-  /** The bytes that a segment occupies; 0 where there is none of this number. */
+  /** The segment's size in bytes; 0 if it has been released. */
   segmentSize(segment: number): number {
     return this.#octets[segment].length;
   }
@@ -418,9 +418,9 @@ export class Arena {
   }
 
   /**
-   * Gives a record another value, in place, where its size stays the same.
+   * Overwrites the value in place, if the record size stays the same.
    *
-   * @returns the length of the value that was there; -1 where the new one needs another record
+   * @returns the previous value length, or -1 if a new record is needed
    */
   overwrite(ref: number, value: Uint8Array, start: number, length: number): number {
     const segment = ref >>> this.#shift;
@@ -478,7 +478,7 @@ export class Arena {
     return Math.ceil(this.deadline(ref) / 1000);
   }
 
-  /** Whether the record's deadline has passed, or that of all its fields: it is as good as gone. */
+  /** Whether the key has expired, or is a hash whose fields have all expired. */
   isExpired(ref: number, nowMs: number): boolean {
     const words = this.#words[ref >>> this.#shift];
     const word = ((ref & this.#mask) << 1) + 5;
@@ -502,7 +502,7 @@ export class Arena {
     if (deadline !== 0) this.deadlines.lower(ref, deadline);
   }
 
-  /** 21 bits that are the eviction policy's own. */
+  /** 21 bits reserved for the eviction policy. */
   accessBits(ref: number): number {
     return this.#words[ref >>> this.#shift][((ref & this.#mask) << 1) + 6] >>> 11;
   }
@@ -513,33 +513,32 @@ export class Arena {
     words[word] = (words[word] & BELOW_ACCESS_MASK) | (bits << 11);
   }
 
-  /** Finds many keys at a time, given the first record of each one's bucket. */
+  /** Looks up a batch of keys, given the head of each key's bucket. */
   seek(bytes: Uint8Array, keys: SoughtKeys, count: number): void {
     this.warmth = seekKeys(this.#octets, this.#shift, bytes, keys, count);
   }
 
-  /** Adds to records that are each the first of its bucket all others of these buckets. */
+  /** Given bucket heads, appends the remaining records of their chains. */
   gather(records: GatheredRecords): void {
     gatherChains(this.#words, this.#shift, records);
   }
 
-  /** Whether the record is that of a collection, and not a string. */
   isCollection(ref: number): boolean {
     const words = this.#words[ref >>> this.#shift];
     return (words[((ref & this.#mask) << 1) + 6] & COLLECTION) !== 0;
   }
 
-  /** To be called for a record that is new, and holds what a collection's begins with. */
+  /** Call on a new record, after its collection header has been written. */
   markCollection(ref: number): void {
     this.#words[ref >>> this.#shift][((ref & this.#mask) << 1) + 6] |= COLLECTION;
   }
 
-  /** What the parts of a collection take, in bytes. */
+  /** Total size of a collection's parts, in bytes. */
   partBytes(ref: number): number {
     return viewOf(this.octets(ref)).getUint32(this.valueStart(ref) + PART_UNITS_AT, true) * 8;
   }
 
-  /** The size of the record with all that belongs to it: header, padding, parts. */
+  /** The record's total size, including header, padding and parts. */
   recordBytes(ref: number): number {
     const words = this.#words[ref >>> this.#shift];
     const word = (ref & this.#mask) << 1;
@@ -547,7 +546,7 @@ export class Arena {
     return (words[word + 6] & COLLECTION) === 0 ? bytes : bytes + this.partBytes(ref);
   }
 
-  /** What the record itself takes in its segment, header and padding included. */
+  /** The record's size in its segment: with header and padding, without parts. */
   placeBytes(ref: number): number {
     const words = this.#words[ref >>> this.#shift];
     const word = (ref & this.#mask) << 1;
@@ -573,7 +572,7 @@ export class Arena {
     return isKeyAt(octets, (ref & this.#mask) << 3, keyTag(length, domain), bytes, start);
   }
 
-  /** Forgets every record and gives back all memory, in time proportional to the segments. */
+  /** Drops all records and releases their memory, in O(segments). */
   clear(): void {
     this.freed++;
     this.bytesOfCopies = 0;

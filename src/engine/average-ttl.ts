@@ -3,7 +3,7 @@ import type { Engine } from './engine.ts';
 
 const SAMPLES = 16;
 
-/** The mean time to live, over a few records drawn at random; 0 where none of them has one. */
+/** The mean TTL of a few random records; 0 if none of them has a TTL. */
 export function averageTtlMs(engine: Engine, domain: Domain): number {
   let total = 0;
   let count = 0;

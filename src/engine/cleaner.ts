@@ -1,14 +1,14 @@
 /**
- * Wins back the space of dead records: moves the live ones out of the emptiest segment, in steps of
- * bounded size, until the segment can be given back.
+ * Compacts the arena: incrementally moves the live records out of the emptiest segment, then
+ * releases that segment.
  */
 import type { Arena } from './arena.ts';
 import type { HousekeepingJob } from './housekeeping.ts';
 import { SegmentWalk } from './segment-walk.ts';
 
-/** A segment this empty is cleaned although memory is not short. */
+/** Segments below this live share are cleaned even without memory pressure. */
 const IDLE_CLEAN_LIVE_SHARE = 0.5;
-/** Work ahead of the pace that is strictly needed, in bytes a write. */
+/** Extra bytes cleaned per write, to stay ahead of the minimum pace. */
 const PACE_EXTRA_BYTES = 256;
 
 export class Cleaner {
@@ -29,7 +29,7 @@ export class Cleaner {
     this.#walk.stop();
   }
 
-  /** Cleans as much as it takes to win back the `bytes` that are being written. */
+  /** Cleans enough to reclaim the `bytes` that are being written. */
   cleanAtPaceOf(bytes: number): void {
     if (!this.#begin(1)) return;
     const size = this.#arena.segmentSize(this.#walk.segment);
@@ -37,12 +37,12 @@ export class Cleaner {
     this.#step(Math.ceil((bytes * size) / dead) + PACE_EXTRA_BYTES);
   }
 
-  /** Looks at `budgetBytes` of the segment being cleaned, or of the emptiest. */
+  /** Scans `budgetBytes` of the segment being cleaned, or starts on the emptiest one. */
   clean(budgetBytes: number): void {
     if (this.#begin(1)) this.#step(budgetBytes);
   }
 
-  /** The same; but where memory is not short it begins only with a segment that is mostly dead. */
+  /** Cleaning as a background job. Without memory pressure it picks only mostly dead segments. */
   inTurns(isShort: () => boolean): HousekeepingJob {
     const run = (budgetBytes: number): number =>
       this.#begin(isShort() ? 1 : IDLE_CLEAN_LIVE_SHARE) ? this.#step(budgetBytes) : 0;
@@ -64,14 +64,14 @@ export class Cleaner {
     return passed;
   }
 
-  /** The closed segment with the smallest live share, if that share is below `shareMax`; else -1. */
+  /** The closed segment with the smallest live share below `shareMax`; -1 if there is none. */
   #emptiestSegment(shareMax: number): number {
     const arena = this.#arena;
     let emptiest = -1;
     let shareLeast = shareMax;
     for (let segment = 0; segment < arena.segmentCount; segment++) {
       const size = arena.segmentSize(segment);
-      // A segment that holds one large record goes when that record does.
+      // A large record's segment is released when that record is freed.
       if (size !== arena.segmentBytes || arena.isOpen(segment)) continue;
       const share = arena.live[segment] / size;
       if (share < shareLeast) {

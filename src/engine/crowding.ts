@@ -1,17 +1,18 @@
 /**
- * Who gives way where the node is full, though no bound of an account is reached: whoever is furthest above
- * its share.
+ * Chooses the tenant to evict from when the node is full but no account is at its limit: the one
+ * furthest above its fair share.
  *
- * An account with a bound may hold that much. What those do not hold is there for the others, in equal parts.
- * Where bounds promise more than there is, the one gives way that has used up the largest part of its own.
+ * An account with a limit is entitled to that limit. Accounts without one share the remaining
+ * memory equally. If the limits overcommit the node, the account that uses the largest fraction of
+ * its limit is chosen.
  */
 import type { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 
-/** After so many evictions it is looked again: there may be thousands of domains. */
+/** Evictions between rescans of the domains, of which there may be thousands. */
 const LOOK_EVERY = 64;
-/** So far above the others the writer may be before it is its own keys that go: they are the newest. */
+/** The writer may exceed the others by this factor before its own, newer keys are evicted. */
 const SLACK = 1.01;
 
 export class Crowding {
@@ -28,7 +29,7 @@ export class Crowding {
     this.#budget = budget;
   }
 
-  /** The domain that makes room for `writer`; its own where its tenant holds too much itself. */
+  /** The domain to evict from for `writer`: one of its own tenant's if that holds too much. */
   victimFor(writer: Domain, bytes: number): Domain {
     if (this.#untilLook-- <= 0) {
       this.#untilLook = LOOK_EVERY;
@@ -64,7 +65,7 @@ export class Crowding {
   }
 }
 
-/** With the most that may go; undefined: it has none. */
+/** The domain with the most evictable bytes; undefined if none has any. */
 function largestOf(domains: Iterable<Domain>): Domain | undefined {
   let largest: Domain | undefined;
   for (const domain of domains) {

@@ -1,14 +1,14 @@
 /**
- * Where in the arena records may have expired: the earliest deadline in each page of it, and over the
- * pages a tree of minima, 64 to one. So what is due is found in a few steps, however much lives, at 10
- * bytes for 16 KiB of records.
+ * Locates expired records. Stores the earliest expiry time of each arena page, under a tree of
+ * minima with a fan-out of 64. A due page is found in a few steps at any size, and the index costs
+ * 10 bytes per 16 KiB of records.
  *
- * Invariant: no record's deadline is before its page's, and none of a page before those above it. A
- * page's may be too early, since records go and are given more time: it is put right when it is due.
+ * Invariant: each entry is a lower bound for everything below it. A page's entry may be too early,
+ * because records are deleted and TTLs extended. The sweep corrects it when it comes due.
  */
 import { invariant } from '../runtime/index.ts';
 
-/** A page is 16 KiB in units of 8 bytes, or a segment where that is less. */
+/** A page is 16 KiB (2^11 units of 8 bytes), or one segment if that is smaller. */
 const PAGE_SHIFT = 11;
 const FAN_SHIFT = 6;
 const FAN = 1 << FAN_SHIFT;
@@ -17,25 +17,25 @@ const PAGES_INITIAL = 64;
 const NONE = 0xffff;
 
 export class DeadlineIndex {
-  /** From a ref to its page. */
+  /** Shift from a ref to its page number. */
   readonly #shift: number;
   readonly #pagesPerSegment: number;
   /** The pages first, the root last. */
   #levels = levelsFor(PAGES_INITIAL);
-  /** The same for fields of hashes; undefined while there was none with a deadline. */
+  /** The index for hash field expiry, created on first use. */
   fields: DeadlineIndex | undefined;
   readonly #segmentShift: number;
   /** By page: where its first record begins, in 8-byte units. */
   #first = new Uint16Array(PAGES_INITIAL).fill(NONE);
 
-  /** @param segmentShift from a ref to its segment */
+  /** @param segmentShift shift from a ref to its segment number */
   constructor(segmentShift: number) {
     this.#segmentShift = segmentShift;
     this.#shift = Math.min(segmentShift, PAGE_SHIFT);
     this.#pagesPerSegment = 1 << (segmentShift - this.#shift);
   }
 
-  /** The earliest deadline that there may be; Infinity: none. */
+  /** A lower bound on all expiry times; Infinity if there are none. */
   get earliestMs(): number {
     return this.#levels[this.#levels.length - 1][0];
   }
@@ -47,7 +47,7 @@ export class DeadlineIndex {
     return bytes;
   }
 
-  /** The record is given this deadline. */
+  /** Registers a record's expiry time. */
   lower(ref: number, deadlineMs: number): void {
     let at = ref >>> this.#shift;
     for (const level of this.#levels) {
@@ -57,7 +57,7 @@ export class DeadlineIndex {
     }
   }
 
-  /** A field of the record's hash is the next one to expire, at this time. */
+  /** Registers the earliest field expiry of a hash. */
   lowerFields(ref: number, deadlineMs: number): void {
     if (deadlineMs === Infinity) return;
     this.fields ??= new DeadlineIndex(this.#segmentShift);
@@ -65,7 +65,7 @@ export class DeadlineIndex {
     this.fields.lower(ref, deadlineMs);
   }
 
-  /** The earliest deadline in this page, now that all its records were looked at. */
+  /** Sets a page's exact earliest expiry, after a scan of all its records. */
   setEarliest(page: number, deadlineMs: number): void {
     this.#levels[0][page] = deadlineMs;
     this.#fitAbove(page);
@@ -83,7 +83,7 @@ export class DeadlineIndex {
     return at;
   }
 
-  /** The record was appended to its segment. */
+  /** Call after appending a record to a segment. */
   appended(ref: number): void {
     const page = ref >>> this.#shift;
     if (this.#first[page] === NONE) this.#first[page] = ref - (page << this.#shift);
@@ -100,7 +100,7 @@ export class DeadlineIndex {
     return (page + 1) * 2 ** this.#shift;
   }
 
-  /** The segment holds no record, from now on. */
+  /** Resets the pages of a segment that is new or released. */
   empty(segment: number): void {
     const from = segment * this.#pagesPerSegment;
     const to = from + this.#pagesPerSegment;
@@ -140,7 +140,7 @@ export class DeadlineIndex {
     this.#levels = levelsFor(first.length);
     this.#levels[0].set(pages);
     for (let page = 0; page < pages.length; page += FAN) this.#fitAbove(page);
-    invariant(this.#levels[0].length === first.length, 'each page has both');
+    invariant(this.#levels[0].length === first.length, 'the page tables differ in length');
   }
 }
 

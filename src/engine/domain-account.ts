@@ -1,34 +1,34 @@
 /**
- * A bound that several domains share: what the databases of a namespace may hold, or as the account
- * above those, what a tenant may hold over all of its namespaces.
+ * A memory limit shared by several domains: the databases of a namespace or, as the parent account,
+ * all namespaces of a tenant.
  *
- * Invariants: `bytes` is the sum of its domains' bytes, after every call; less `copyBytes` it is at
- * most `bytesMax` after every write, unless the bound was lowered or headroom is in use.
+ * Invariants: `bytes` is the sum of its domains' bytes after every call. `bytes - copyBytes` is at
+ * most `bytesMax` after every write, unless the limit was lowered or headroom is in use.
  */
 import type { Domain } from './domain.ts';
 import { Headroom } from './headroom.ts';
 
 export class DomainAccount {
-  /** No more than this many bytes of records. Infinity: whatever the node has. */
+  /** Limit on record bytes; Infinity if only the node's limit applies. */
   bytesMax: number;
   bytes = 0;
   /**
-   * Bytes that another node decides about: the bound is not for them. Whoever knows that counts
-   * them, with each record that comes and goes: see `addCopyBytes`.
+   * Bytes of replica records, which are exempt from the limit. The engine's owner maintains this
+   * through `addCopyBytes` as records are added and removed.
    */
   copyBytes = 0;
-  /** Those of the accounts below it included. */
+  /** Includes the domains of child accounts. */
   readonly domains = new Set<Domain>();
   readonly #above: DomainAccount | undefined;
   readonly #headroom = new Headroom();
 
-  /** @param above whose bound is for these domains, too */
+  /** @param above the parent account, whose limit also applies */
   constructor(bytesMax = Infinity, above?: DomainAccount) {
     this.bytesMax = bytesMax;
     this.#above = above;
   }
 
-  /** The account whose bound is for all of them: a tenant's. */
+  /** The root account, which is the tenant's. */
   get top(): DomainAccount {
     return this.#above?.top ?? this;
   }
@@ -53,17 +53,17 @@ export class DomainAccount {
     this.#above?.addCopyBytes(bytes);
   }
 
-  /** Bytes of records that this node decides about: what the bound is for. */
+  /** Bytes of non-replica records, which count against the limit. */
   get ownBytes(): number {
     return this.bytes - this.copyBytes;
   }
 
-  /** What one domain could hold at most, were the others empty. */
+  /** The lowest limit of this account and its ancestors. */
   get bytesLimit(): number {
     return Math.min(this.bytesMax, this.#above?.bytesLimit ?? Infinity);
   }
 
-  /** Whether `bytes` more of the account's own records would be too many, here or above. */
+  /** Whether `bytes` more would exceed the limit of this account or an ancestor. */
   isFullFor(bytes: number): boolean {
     return this.#isOverBy(bytes) || (this.#above?.isFullFor(bytes) ?? false);
   }
@@ -85,9 +85,8 @@ export class DomainAccount {
   }
 
   /**
-   * Which domain is to give way when `writer` needs room for `bytes`, in the first account that has
-   * none: one that is on its way out; the writer, where it holds its equal part or more; else the one
-   * that holds most.
+   * Chooses the domain to evict from, in the first account that cannot fit `bytes`: the writer if
+   * it holds at least an equal share, else a domain that is being removed, else the largest.
    */
   victimFor(writer: Domain, bytes: number): Domain {
     if (this.#above !== undefined && !this.#isOverBy(bytes)) {

@@ -1,21 +1,20 @@
 /**
- * The engine's domains by number: what stands for a domain in its records. A domain that is flushed
- * gets another number, and those that it held go under the old one until they are freed.
+ * Assigns the numbers that identify domains in record headers. A flushed domain gets a new number,
+ * and its former records keep the old one until they are freed.
  *
- * Invariants: a number stands for one domain at a time; an id, which is what the owner of the engine
- * knows a domain by, is in use until all of a removed domain's records are gone.
+ * Invariants: a number belongs to one domain at a time. An id, by which the engine's owner knows a
+ * domain, stays reserved until all records of the removed domain are freed.
  */
 import { invariant } from '../runtime/index.ts';
 import { DOMAIN_MAX } from './record-sizes.ts';
 import type { Domain } from './domain.ts';
 
-/** How many domains may be in the course of being flushed at a time. */
+/** Extra numbers for flushes that are in progress. */
 const SPARE_NUMBERS = 64;
-/** The number of those that have none. */
 const NO_NUMBER = -1;
 
 export class DomainNumbers {
-  /** By number; without gaps but for those that are to be used next. */
+  /** Indexed by number. Gaps are reused first. */
   readonly domains: Array<Domain | undefined> = [];
   readonly #ids = new Set<number>();
   readonly #free: number[] = [];
@@ -25,8 +24,8 @@ export class DomainNumbers {
   }
 
   takeId(id: number): void {
-    invariant(Number.isInteger(id) && id >= 0 && id <= DOMAIN_MAX, 'a domain has a small number');
-    invariant(this.isFree(id), 'a domain is added once');
+    invariant(Number.isInteger(id) && id >= 0 && id <= DOMAIN_MAX, 'the domain id is out of range');
+    invariant(this.isFree(id), 'the domain id is in use');
     this.#ids.add(id);
   }
 
@@ -41,7 +40,7 @@ export class DomainNumbers {
     this.domains[domain.number] = domain;
   }
 
-  /** Lets `successor` have the number of a domain, which has none then. */
+  /** Transfers a domain's number to `successor`. */
   passOn(domain: Domain, successor: Domain): void {
     successor.number = domain.number;
     this.domains[domain.number] = successor;

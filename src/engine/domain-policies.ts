@@ -1,4 +1,4 @@
-/** Makes the eviction policies of domains: with regard to copies, where an engine holds any. */
+/** Creates the domains' eviction policies, replica-aware if the engine can hold replicas. */
 import { invariant, type Random } from '../runtime/index.ts';
 import type { Arena } from './arena.ts';
 import type { Domain } from './domain.ts';
@@ -12,7 +12,7 @@ import {
 } from './policy/index.ts';
 import type { TableMemory } from './table-memory.ts';
 
-/** Whether this node decides what becomes of a key. */
+/** Whether this node is the key's primary, and so may evict or expire it. */
 export type IsOwn = (
   domain: Domain,
   octets: Uint8Array,
@@ -20,7 +20,6 @@ export type IsOwn = (
   keyLength: number,
 ) => boolean;
 
-/** Where records are, and what is kept beside them. */
 interface RecordMemory {
   readonly arena: Arena;
   readonly tables: TableMemory;
@@ -33,7 +32,7 @@ export class DomainPolicies {
   readonly #random: Random;
   readonly #marks: CopyMarks | undefined;
 
-  /** `isOwn` is absent where there are no copies. */
+  /** Without `isOwn`, the engine holds no replica records. */
   constructor(
     { arena, tables, hash }: RecordMemory,
     domains: ReadonlyArray<Domain | undefined>,
@@ -65,7 +64,7 @@ function marksIn(
     hashOf: (ref) => hash.ofRecord(arena, ref),
     isOwn: (ref) => {
       const domain = domains[arena.domain(ref)];
-      invariant(domain !== undefined, 'a live record belongs to a domain');
+      invariant(domain !== undefined, 'a live record has no domain');
       return isOwn(domain, arena.octets(ref), arena.keyStart(ref), arena.keyLength(ref));
     },
   };

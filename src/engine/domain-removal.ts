@@ -1,7 +1,4 @@
-/**
- * Removes domains with all their records, one after the other, in steps of bounded size: domains
- * that were removed, and what is left of those that were flushed.
- */
+/** Incrementally frees the records of removed and flushed domains, one domain at a time. */
 import { invariant } from '../runtime/index.ts';
 import type { Arena } from './arena.ts';
 import { DomainAccount } from './domain-account.ts';
@@ -11,7 +8,7 @@ import { WORK_BYTES_PER_RECORD, type HousekeepingJob } from './housekeeping.ts';
 import type { KeyIndex } from './key-index.ts';
 import { createPolicy } from './policy/index.ts';
 
-/** For one write. */
+/** Work budget per write. */
 const ROOM_WORK_BYTES = 16 * WORK_BYTES_PER_RECORD;
 
 export class DomainRemoval implements HousekeepingJob {
@@ -19,15 +16,15 @@ export class DomainRemoval implements HousekeepingJob {
   readonly #numbers: DomainNumbers;
   readonly #remove: (domain: Domain, ref: number) => void;
   readonly #done: (domain: Domain) => void;
-  /** In the order in which they were given. */
+  /** FIFO queue. */
   readonly #domains: Domain[] = [];
-  /** How far the first of them has got. */
+  /** Scan cursor in the first domain. */
   #cursor = 0;
   readonly #found: number[] = [];
 
   /**
    * @param remove removes one record
-   * @param done told of each domain that holds nothing any more
+   * @param done called when a domain has become empty
    */
   constructor(
     arena: Arena,
@@ -45,7 +42,7 @@ export class DomainRemoval implements HousekeepingJob {
     return this.#domains.length > 0;
   }
 
-  /** What its domains still hold, in bytes. */
+  /** Bytes still held by the queued domains. */
   get bytes(): number {
     let bytes = 0;
     for (const domain of this.#domains) bytes += domain.bytes;
@@ -53,15 +50,15 @@ export class DomainRemoval implements HousekeepingJob {
   }
 
   add(domain: Domain): void {
-    invariant(!domain.isLeaving, 'a domain is removed once');
+    invariant(!domain.isLeaving, 'the domain is already being removed');
     domain.isLeaving = true;
     this.#domains.push(domain);
   }
 
-  /** Takes all records from a domain that stays: `index` is the one with which it begins anew. */
+  /** Flushes a domain: queues its records for removal and gives it the empty `index`. */
   takeRecords(domain: Domain, index: KeyIndex): void {
     while (!this.#numbers.hasSpare) this.#finishFirst();
-    // Nobody is to decide any more in which order these records go.
+    // These records need no eviction order.
     const policy = createPolicy('noeviction', this.#arena, 0);
     const remainder = domain.partWithRecords(index, policy, new DomainAccount());
     this.#numbers.passOn(domain, remainder);
@@ -69,12 +66,12 @@ export class DomainRemoval implements HousekeepingJob {
     this.add(remainder);
   }
 
-  /** Frees some records before anything that lives has to go; false where there are none. */
+  /** Frees some records, so that live ones need not be evicted. False if there are none. */
   makeRoom(): boolean {
     return this.run(ROOM_WORK_BYTES) > 0;
   }
 
-  /** A domain and a bucket that hold no record count as one each. */
+  /** Each bucket costs as much as one record, so empty ones use up the budget too. */
   run(budgetBytes: number): number {
     let passed = 0;
     while (passed < budgetBytes && this.#domains.length > 0) {
@@ -89,7 +86,7 @@ export class DomainRemoval implements HousekeepingJob {
     while (first === this.#domains[0]) this.#step(first);
   }
 
-  /** Goes on by one bucket; gives the number of records that it held. */
+  /** Removes the records of the next bucket and returns their count. */
   #step(domain: Domain): number {
     const found = this.#found;
     found.length = 0;

@@ -1,19 +1,19 @@
-/** What all domains need from time to time: the time, and to be brought back to their limits. */
+/** Periodic work on all domains: advancing their clocks and enforcing their limits. */
 import type { Domain } from './domain.ts';
 
-/** How many domains have their turn in one call: there may be thousands. */
+/** Domains processed per call; there may be thousands. */
 const DOMAINS_A_TURN = 256;
-/** The part of the memory that ghosts may take, all in all. */
+/** Share of the memory for all ghost caches together. */
 const GHOSTS_SHARE = 1 / 64;
-/** The size of a record, as long as there is none to go by. */
+/** Assumed record size for an empty domain. */
 const RECORD_BYTES_GUESS = 128;
 
 export class DomainUpkeep {
   readonly #domains: ReadonlyArray<Domain | undefined>;
   #nowSeconds = -1;
-  /** Domains from here on are still to be told the time. */
+  /** Index of the next domain whose clock must be updated. */
   #untold = 0;
-  /** Domains with a ghost that takes memory: as of the last second, and so far in this one. */
+  /** Domains whose ghost cache uses memory: in the last pass, and so far in this one. */
   #ghosts = 1;
   #ghostsSeen = 0;
   #next = 0;
@@ -23,11 +23,10 @@ export class DomainUpkeep {
   }
 
   /**
-   * Once a second: tells all policies the time, and what their ghosts are to be compared with; a few
-   * of many at a time.
+   * Once a second, updates each policy's clock and each ghost cache's capacity, in batches.
    *
    * @param isPressed see `Engine.isPressed`
-   * @returns whether all of them know
+   * @returns whether all domains are up to date
    */
   tellTime(nowMs: number, liveBytesMax: number, isPressed: boolean): boolean {
     const nowSeconds = Math.floor(nowMs / 1000);
@@ -52,7 +51,7 @@ export class DomainUpkeep {
     return end === this.#domains.length;
   }
 
-  /** Calls `visit` for all domains, or for the next few of many, as long as it says to go on. */
+  /** Visits the next batch of domains, round-robin, until `visit` returns false. */
   forSome(visit: (domain: Domain) => boolean): void {
     const count = this.#domains.length;
     for (let turn = Math.min(count, DOMAINS_A_TURN); turn > 0; turn--) {

@@ -1,36 +1,35 @@
 /**
- * One key space in the engine: an index, an eviction order and exact accounts of its own. A tenant
- * has one for each namespace, and all of them share an account.
+ * One keyspace, with its own index, eviction policy and exact accounting. A tenant has one for each
+ * namespace, and they share an account.
  *
- * `bytes` is the sum of its records' sizes and `payloadBytes` the sum of its keys' and values'
- * lengths, after every call.
+ * After every call, `bytes` is the sum of its record sizes and `payloadBytes` the sum of its key
+ * and value lengths.
  */
 import type { DomainAccount } from './domain-account.ts';
 import { Ghost, othersThan } from './ghost.ts';
 import type { KeyIndex } from './key-index.ts';
 import type { EvictionPolicy, PolicyName } from './policy/index.ts';
 
-/** The id of what is left of a domain that was flushed. */
+/** The id of the remainder of a flushed domain. */
 const NO_ID = -1;
 
 export class Domain {
   readonly id: number;
-  /** What its records name it by; see `DomainNumbers`. */
+  /** Identifies the domain in record headers; see `DomainNumbers`. */
   number = -1;
-  /** In a cluster: the slot that all its keys are kept in; below 0: each has its own. */
+  /** The cluster slot of all its keys; negative if keys are hashed to slots individually. */
   slot = -1;
   index: KeyIndex;
   policy: EvictionPolicy;
   policyName: PolicyName;
-  /** What the hit rate would be with another capacity. */
+  /** Estimates the hit rate at other capacities. */
   ghost: Ghost;
-  /** Its bytes count there too. */
   readonly account: DomainAccount;
-  /** Its records are being removed; nothing is to be written to it any more. */
+  /** The domain is being removed and must not be written to. */
   isLeaving = false;
   bytes = 0;
   payloadBytes = 0;
-  /** Records that have a deadline. */
+  /** Records with a TTL. */
   volatileItems = 0;
   hits = 0;
   misses = 0;
@@ -38,7 +37,7 @@ export class Domain {
   /** Fields of hashes that expired. */
   expiredFields = 0;
   evicted = 0;
-  /** The part of them that went for want of room on the node, not for the account's bound. */
+  /** Evictions caused by the node's limit rather than the account's. */
   crowdedOut = 0;
 
   constructor(
@@ -56,17 +55,17 @@ export class Domain {
     this.ghost = new Ghost(policy, othersThan(policyName));
   }
 
-  /** Whether this is what a flush has left to be freed: no records that anyone may see or count. */
+  /** Whether this holds a flush's records until they are freed. They are hidden and not counted. */
   get isRemainder(): boolean {
     return this.id === NO_ID;
   }
 
   /**
-   * Parts with all records, at once: it is empty then, with `index` to begin anew.
+   * Detaches all records in O(1), leaving this domain empty, with `index` as its new index.
    *
-   * @param policy for the records, which does not decide about them
-   * @param account that they count in from now on
-   * @returns what holds the records, to be removed in steps: of the accounts it has their bytes only
+   * @param policy placeholder policy for the detached records
+   * @param account the account that they are charged to from now on
+   * @returns a remainder domain for incremental removal; of the counters it has only `bytes`
    */
   partWithRecords(index: KeyIndex, policy: EvictionPolicy, account: DomainAccount): Domain {
     const remainder = new Domain(NO_ID, this.index, policy, 'noeviction', account);
@@ -77,7 +76,7 @@ export class Domain {
     return remainder;
   }
 
-  /** Its records are gone, all at once. */
+  /** Resets the accounting after all records were dropped at once. */
   reset(): void {
     this.policy.clear();
     this.ghost.clear();
@@ -86,20 +85,19 @@ export class Domain {
     this.volatileItems = 0;
   }
 
-  /** It holds nothing any more, and never will. */
+  /** Releases the tables of a removed, empty domain. */
   close(): void {
     this.index.clear();
     this.policy.clear();
     this.account.close(this);
   }
 
-  /** Records were added, or removed where `bytes` is below 0. */
+  /** `bytes` is negative for removals. */
   addBytes(bytes: number): void {
     this.bytes += bytes;
     this.account.addBytes(bytes);
   }
 
-  /** A record goes for want of room: on the node, or in its account. */
   countEviction(isNodeFull: boolean): void {
     this.evicted++;
     if (isNodeFull) this.crowdedOut++;
@@ -110,13 +108,13 @@ export class Domain {
     return this.policyName !== 'noeviction' && this.policy.volatileBytes === undefined;
   }
 
-  /** What would give way to copies. */
+  /** Bytes that the policy could evict. Excludes replica records. */
   get evictableBytes(): number {
     if (this.policyName === 'noeviction') return 0;
     return this.policy.volatileBytes ?? this.bytes - (this.policy.copyBytes ?? 0);
   }
 
-  /** What it has learnt of hit rates begins anew. The records are the caller's to hand over. */
+  /** Restarts the hit rate estimates. The caller moves the records to the new policy. */
   setPolicy(policy: EvictionPolicy, policyName: PolicyName): void {
     this.policy = policy;
     this.policyName = policyName;
@@ -133,7 +131,7 @@ export class Domain {
   }
 }
 
-/** The one with the most that would give way to copies; undefined where none has any. */
+/** The domain with the most evictable bytes; undefined if none has any. */
 export function mostEvictable(domains: ReadonlyArray<Domain | undefined>): Domain | undefined {
   let most: Domain | undefined;
   for (const domain of domains) {

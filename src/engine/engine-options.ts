@@ -1,15 +1,15 @@
-/** What an engine is made with, and whom it tells of what happens in it. */
+/** The engine's options and listeners. */
 import type { Random } from '../runtime/index.ts';
 import type { Domain } from './domain.ts';
 import type { IsOwn } from './domain-policies.ts';
 
-/** Why a record went that no command removed; `emptied`: all fields of a hash have expired. */
+/** Why the engine removed a record. `emptied`: all fields of a hash have expired. */
 export type RemovalReason = 'expired' | 'emptied' | 'evicted';
 
-/** Told of each hash that has lost fields whose time was up, and has others left: its record. */
+/** Called with the record of a hash that lost expired fields and still has others. */
 export type FieldsListener = (domain: Domain, ref: number) => void;
 
-/** Told of each record that goes by itself, while its key can still be read. */
+/** Called for each expired or evicted record, while its key is still readable. */
 export type RemovalListener = (
   domain: Domain,
   octets: Uint8Array,
@@ -19,15 +19,15 @@ export type RemovalListener = (
 ) => void;
 
 /**
- * Told of every record that comes, and of every one that goes, for whatever reason, while it can be
- * read. A value that is replaced by one of the same size is the same record.
+ * Notified of every added and removed record, while the record is readable. Overwriting a value in
+ * place keeps the record, and is not reported.
  */
 export interface RecordObserver {
-  /** Bytes of the records that other nodes decide about, whether or not they are marked as copies yet. */
+  /** Bytes of the records that other nodes own, even if not yet marked as copies. */
   readonly copyBytes?: number;
   added(domain: Domain, ref: number): void;
   removed(domain: Domain, ref: number): void;
-  /** A collection has taken so many bytes more, or less. */
+  /** A collection grew by `bytes`, or shrank if that is negative. */
   resized(domain: Domain, ref: number, bytes: number): void;
   /** All records of the domain are gone. */
   cleared(domain: Domain): void;
@@ -39,11 +39,8 @@ export interface EngineOptions {
   random: Random;
   onRemoval?: RemovalListener;
   onFieldsExpired?: FieldsListener;
-  /** Absent: nobody counts, and nothing is spent on it. */
+  /** Optional, so that an engine without an observer pays nothing. */
   records?: RecordObserver;
-  /**
-   * Given where there may be copies of what other nodes decide about: whether a key is this node's
-   * own to evict.
-   */
+  /** Set if the engine can hold replica records: whether this node may evict a key. */
   isOwn?: IsOwn;
 }

@@ -1,15 +1,15 @@
 /**
- * The cache engine: keys and values as byte ranges, in memory that keeps to its limit.
+ * The cache engine: stores keys and values as byte ranges within a memory limit.
  *
- * Synchronous and pure: the caller sets `nowMs` before it calls, and every call does a bounded
- * amount of work. Nothing allocates on the V8 heap per key.
+ * Synchronous and deterministic: the caller sets `nowMs`, and every call does a bounded amount of
+ * work. Nothing is allocated on the V8 heap per key.
  *
- * A `ref` that a call returns is good until the next call that may write or maintain: those move
- * records. What must survive them is copied first.
+ * A returned `ref` is valid until the next write or `maintain`, either of which may move records.
  *
- * Guarantees: an expired record is never returned; bytes used are at most `memoryBytes` after every
- * call, or an eighth more for copies and headroom if nothing may be evicted; accounts are exact. What is
- * evicted for a domain is its own, but for copies, and where the node is full and another holds too much.
+ * Guarantees: an expired record is never returned. Accounting is exact. Usage is at most
+ * `memoryBytes` after every call, plus an eighth for replica records and headroom if nothing can be
+ * evicted. A write evicts from its own tenant, unless it is replicated, or the node is full and
+ * another tenant exceeds its share.
  */
 import { copyBytes, invariant, type Random } from '../runtime/index.ts';
 import { Arena, STREAM_SURVIVORS, STREAM_WRITES } from './arena.ts';
@@ -49,18 +49,18 @@ import { TableMemory } from './table-memory.ts';
 import { nextFieldMs, timedFields } from './timed-root.ts';
 
 export class Engine {
-  /** Milliseconds since 1970, as the caller last said. */
+  /** The current Unix time in milliseconds, set by the caller. */
   nowMs = 0;
-  /** Whether its node has too much to do: what only helps to advise operators is to cost less. */
+  /** Whether the node is overloaded. Hit rate estimation then samples fewer keys. */
   isPressed = false;
   readonly arena: Arena;
   readonly hash: KeyHash;
-  /** To be forgotten before any bytes with keys in them are overwritten. */
+  /** Must be reset before the buffer that holds its keys is overwritten. */
   readonly foreseen: ForeseenKeys;
   readonly #slabs: Slabs;
   readonly tables: TableMemory;
   readonly readyMemory: ReadyMemory;
-  /** Whether what is stored now is a copy. */
+  /** Whether the current write is replicated from a primary. */
   isApplying = false;
   readonly #policies: DomainPolicies;
   readonly #random: Random;
@@ -73,7 +73,7 @@ export class Engine {
   readonly #policyChanges = new PolicyChanges((ref) => this.hash.ofRecord(this.arena, ref));
   readonly #housekeeping: Housekeeping;
   readonly #cleaner: Cleaner;
-  /** While it is paused, records go only where a write needs their room. Expired ones are hidden. */
+  /** While paused, expired records are hidden, and removed only when a write needs memory. */
   readonly sweep: ExpirySweep;
   readonly #budget: MemoryBudget;
   readonly room: Room;
@@ -150,8 +150,8 @@ export class Engine {
   }
 
   /**
-   * @param id from 0 to `DOMAIN_MAX`, and free: that of a removed domain is once `isFree` says so
-   * @param account whose bound it shares with others; by default one of its own, without a bound
+   * @param id from 0 to `DOMAIN_MAX`; a removed domain's id can be reused once `isFree`
+   * @param account the limit that it shares with other domains; by default a private, unlimited one
    */
   addDomain(id: number, policyName: PolicyName, account = new DomainAccount()): Domain {
     this.#numbers.takeId(id);
@@ -164,53 +164,53 @@ export class Engine {
   }
 
   /**
-   * Removes a domain and its records, a few thousand in each `maintain`. It is not to be used any
-   * more; its bytes count until they are gone.
+   * Removes a domain, which must not be used afterwards. Each `maintain` frees a few thousand of
+   * its records, and their bytes count until then.
    */
   removeDomain(domain: Domain): void {
-    invariant(this.#domains[domain.number] === domain, 'a domain is removed where it is');
+    invariant(this.#domains[domain.number] === domain, 'the domain is not in this engine');
     this.#removal.add(domain);
   }
 
-  /** Whether no domain has this id, nor records of one that was removed. */
+  /** Whether the id is unused, including by a domain that is still being removed. */
   isFree(id: number): boolean {
     return this.#numbers.isFree(id);
   }
 
   #forgetDomain(domain: Domain): void {
-    invariant(domain.bytes === 0, 'a domain without records has no bytes');
+    invariant(domain.bytes === 0, 'an empty domain still has bytes');
     this.#policyChanges.settle(domain);
     domain.close();
     this.#budget.forget(domain.number);
     this.#numbers.release(domain);
   }
 
-  /** Changes how a domain evicts, at once; its records go over to the new policy in each `maintain`. */
+  /** Changes a domain's eviction policy. `maintain` migrates the records incrementally. */
   setPolicy(domain: Domain, policyName: PolicyName): void {
     if (domain.policyName === policyName) return;
     const policy = this.#policies.create(policyName, this.nowMs);
     this.#policyChanges.begin(domain, policy, policyName);
   }
 
-  /** Whether there is so much that a key is seldom in the CPU's cache. */
+  /** Whether the data set is too large for keys to stay in the CPU cache. */
   get isLarge(): boolean {
-    return this.arena.bytesLive > 2 * 1024 ** 2; // About what a core's own cache holds.
+    return this.arena.bytesLive > 2 * 1024 ** 2; // About one core's private cache.
   }
 
-  /** The record of this key, or 0. Counts as no use of it. */
+  /** The key's record, or 0. Does not count as an access. */
   find(domain: Domain, bytes: Uint8Array, start: number, length: number): number {
     if (length > KEY_LENGTH_MAX) return 0;
     const hash = this.foreseen.hashOf(bytes, start, length);
     return this.#findLive(domain, hash, bytes, start, length);
   }
 
-  /** The record of this key, or 0, be it expired: for copies, whose time is up when their primary says so. */
+  /** The key's record even if expired, or 0. For replicas, where the primary decides expiry. */
   findCopy(domain: Domain, bytes: Uint8Array, start: number, length: number): number {
     const hash = this.foreseen.hashOf(bytes, start, length);
     return domain.index.find(hash, bytes, start, length, domain.number) | 0;
   }
 
-  /** The record of this key, or 0; counts a hit or a miss, and as a use. */
+  /** The key's record, or 0. Counts as an access, and as a hit or a miss. */
   read(domain: Domain, bytes: Uint8Array, start: number, length: number): number {
     const hash = this.foreseen.hashOf(bytes, start, length);
     const ref = length > KEY_LENGTH_MAX ? 0 : this.#findLive(domain, hash, bytes, start, length);
@@ -225,7 +225,7 @@ export class Engine {
     return ref;
   }
 
-  /** Like `read`, but counts as no use of the key. */
+  /** Like `read`, but does not count as an access. */
   readUntouched(domain: Domain, bytes: Uint8Array, start: number, length: number): number {
     const ref = this.find(domain, bytes, start, length);
     if (ref === 0) domain.misses++;
@@ -233,7 +233,7 @@ export class Engine {
     return ref;
   }
 
-  /** The record of this key, or 0, for a command that changes it: a use, and neither a hit nor a miss. */
+  /** The key's record, or 0, for a write. Counts as an access, but not as a hit or a miss. */
   use(domain: Domain, bytes: Uint8Array, start: number, length: number): number {
     const hash = this.foreseen.hashOf(bytes, start, length);
     const ref = this.#findLive(domain, hash, bytes, start, length, true);
@@ -249,8 +249,8 @@ export class Engine {
   /**
    * Stores a value. `valueBytes` must not be the engine's own memory.
    *
-   * @param deadlineMs since 1970; 0: never
-   * @returns the record, or 0 where there is no room for it
+   * @param deadlineMs Unix expiry time; 0 for none
+   * @returns the record, or 0 if out of memory
    */
   set(
     domain: Domain,
@@ -282,11 +282,10 @@ export class Engine {
   }
 
   /**
-   * Gives the key's value a length: keeps what fits, fills the rest with zeros, keeps the deadline;
-   * a missing key is created. Making room may evict the very key: `reserve` comes first, and then
-   * whatever the caller reads of the old value.
+   * Truncates or zero-extends a value, keeping its TTL. Creates a missing key. Freeing memory may
+   * evict this very key, so call `reserve` before reading the old value.
    *
-   * @returns the record, or 0 where there is no room for it
+   * @returns the record, or 0 if out of memory
    */
   resize(
     domain: Domain,
@@ -310,15 +309,15 @@ export class Engine {
   }
 
   /**
-   * Makes room for a record of this size, evicting if need be. A `set` or `resize` up to that size
-   * which follows at once evicts nothing. `resized` is the record that a `resize` will replace.
+   * Frees memory for a record, evicting if necessary, so that an immediately following `set` or
+   * `resize` up to this size evicts nothing. `resized` is the record that `resize` will replace.
    */
   reserve(domain: Domain, keyLength: number, valueLength: number, resized = 0): boolean {
     const bytes = placeBytesOf(storedLength(this.arena, resized, valueLength), keyLength);
     return this.room.make(domain, bytes) && this.room.makeInSegment(domain, bytes);
   }
 
-  /** @param deadlineMs since 1970; 0: never */
+  /** @param deadlineMs Unix expiry time; 0 for none */
   setDeadline(domain: Domain, ref: number, deadlineMs: number): void {
     if (deadlineMs === 0 && !this.arena.hasDeadline(ref)) return;
     const before = this.arena.deadline(ref);
@@ -349,7 +348,7 @@ export class Engine {
     return this.room.canHold(domain, bytes);
   }
 
-  /** Makes room for so many bytes of a collection's elements, which may evict the collection itself. */
+  /** Frees memory for a collection's elements. May evict the collection itself. */
   reserveParts(domain: Domain, bytes: number): boolean {
     return this.room.makeForParts(domain, bytes);
   }
@@ -367,8 +366,8 @@ export class Engine {
   }
 
   /**
-   * Removes all of a domain's records, at once as far as anyone can see. Where there are others, the
-   * memory is won back in each `maintain`, or sooner where it is needed.
+   * Removes all of a domain's records. They disappear at once. If other domains hold records, the
+   * memory is reclaimed by `maintain`, or earlier on demand.
    */
   flush(domain: Domain): void {
     this.foreseen.forget();
@@ -391,11 +390,11 @@ export class Engine {
   }
 
   /**
-   * Housekeeping, to be called about ten times a second, and sooner while there is more to do:
-   * removes what has expired, been flushed or belongs to a removed domain, evicts down to a lowered
-   * limit, hands records over to a new policy, and cleans segments that are mostly dead.
+   * Runs background work: frees expired and flushed records and removed domains, evicts down to a
+   * lowered limit, migrates records to a new policy, and cleans mostly dead segments. Call about
+   * ten times a second, and sooner while work remains.
    *
-   * @param budgetBytes of records are looked at, all in all
+   * @param budgetBytes total bytes of records to scan
    */
   maintain(budgetBytes: number): HousekeepingState {
     this.#budget.adjustSlack();
@@ -423,7 +422,7 @@ export class Engine {
     return this.#budget.usedBytes;
   }
 
-  /** The share of the memory that this node's own records may take where there are copies, too. */
+  /** The share of memory for non-replica records. */
   set ownShare(share: number) {
     this.#budget.ownShare = share;
     this.#budget.refresh();
@@ -438,12 +437,12 @@ export class Engine {
     isToWrite = false,
   ): number {
     let ref = this.foreseen.recordIn(domain);
-    // A ref is below 2^31, which the compiler does not know: without the `| 0` it is made a double.
+    // The compiler cannot know that a ref is below 2^31. Without `| 0` it uses a double.
     if (ref === 0) ref = domain.index.find(hash, bytes, start, length, domain.number) | 0;
     return ref > 0 && this.#lives(domain, ref, isToWrite) ? ref : 0;
   }
 
-  /** Whether it has not expired. If it has it goes, unless it is to stay and no other has its key. */
+  /** Whether the record is unexpired. Expires it lazily; a read does not while paused. */
   #lives(domain: Domain, ref: number, isToWrite = false): boolean {
     if (!this.arena.isExpired(ref, this.nowMs)) return true;
     if (isToWrite || !this.sweep.isPaused) this.#expire(domain, ref, isToWrite);
@@ -451,10 +450,10 @@ export class Engine {
   }
 
   /**
-   * The record of this key with this `storedLength`: the one there is where the size is the
-   * same, else a new one with the old value's beginning, queue position and deadline.
+   * Returns a record for the key with this `storedLength`: the existing one if its size matches,
+   * else a new one that inherits the value's prefix, the queue position and the TTL.
    *
-   * @param found the record there is, or 0
+   * @param found the existing record, or 0
    */
   #place(
     domain: Domain,
@@ -549,9 +548,9 @@ export class Engine {
     arena.free(ref);
   }
 
-  /** A turn of the same after a limit was lowered; gives the number of evictions. */
+  /** Evicts up to `countMax` records towards a lowered limit, and returns the count. */
   #shrinkSome(domain: Domain, countMax: number): number {
-    if (this.sweep.isPaused || this.#removal.isBehind) return 0; // What is on its way out goes first.
+    if (this.sweep.isPaused || this.#removal.isBehind) return 0; // Free removed records first.
     const movesBefore = this.#moves;
     this.room.shrink(domain, 0, countMax);
     return this.#moves - movesBefore;
@@ -588,7 +587,7 @@ export class Engine {
 
   #domainOf(ref: number): Domain {
     const domain = this.#domains[this.arena.domain(ref)];
-    invariant(domain !== undefined, 'a live record belongs to a domain');
+    invariant(domain !== undefined, 'a live record has no domain');
     return domain;
   }
 }

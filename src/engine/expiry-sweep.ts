@@ -1,18 +1,18 @@
 /**
- * Removes records whose deadline has passed, page by page of the arena, led by its `DeadlineIndex`: in
- * turns of housekeeping, and before a write where there is no room.
+ * Active expiry: removes expired records from the arena pages that `DeadlineIndex` reports as due.
+ * Runs during housekeeping, and before a write that needs memory.
  */
 import type { Arena } from './arena.ts';
 import { WORK_BYTES_PER_RECORD, type HousekeepingJob } from './housekeeping.ts';
 
-/** A record that is passed on the way; its header alone is read. */
+/** Cost of skipping a record, of which only the header is read. */
 const WORK_BYTES_PER_LOOK = 8;
-/** For one write; a few tenths of a millisecond where all of them were given more time since. */
+/** Limit per write: a few tenths of a millisecond if all their TTLs have been extended. */
 const PAGES_A_WRITE = 64;
 
 export class ExpirySweep implements HousekeepingJob {
   nowMs = 0;
-  /** Whether only a write may have it remove anything. */
+  /** While set, records are removed only to free memory for a write. */
   isPaused = false;
   readonly #arena: Arena;
   readonly #expire: (ref: number) => void;
@@ -39,7 +39,7 @@ export class ExpirySweep implements HousekeepingJob {
   }
 
   /**
-   * Makes room for a write of so many bytes, as far as the looks of one write go.
+   * Tries to free `bytes` for a write, sweeping at most `PAGES_A_WRITE` pages.
    *
    * @returns whether anything was freed
    */
@@ -57,7 +57,7 @@ export class ExpirySweep implements HousekeepingJob {
     return arena.bytesLive < liveBefore;
   }
 
-  /** Removes what has expired in one page; gives the work that it was. */
+  /** Removes a page's expired records and returns the work done. */
   #sweep(page: number): number {
     const arena = this.#arena;
     const { nowMs } = this;

@@ -1,6 +1,6 @@
 /**
- * Removes fields of hashes whose deadline has passed: some at a time, in turns of housekeeping, led by the
- * earliest deadline in each page of the arena. Until then they are hidden.
+ * Active expiry of hash fields, during housekeeping, guided by the earliest field expiry of each
+ * arena page. Expired fields are hidden until they are removed.
  */
 import type { Arena } from './arena.ts';
 import type { Collections } from './collections/index.ts';
@@ -10,16 +10,16 @@ import type { ExpirySweep } from './expiry-sweep.ts';
 import { WORK_BYTES_PER_RECORD, type HousekeepingJob } from './housekeeping.ts';
 import { nextFieldMs } from './timed-root.ts';
 
-/** A record that is passed on the way. */
+/** Cost of skipping a record. */
 const WORK_BYTES_PER_LOOK = 8;
 
 export interface FieldSweepParts {
   readonly arena: Arena;
   readonly collections: Collections;
-  /** It says what time it is, and whether anything may go. */
+  /** Provides the current time and the paused state. */
   readonly sweep: ExpirySweep;
   readonly domainOf: (ref: number) => Domain;
-  /** Removes a record of which nothing is left to be seen. */
+  /** Removes a record that has expired as a whole. */
   readonly expire: (domain: Domain, ref: number) => void;
   readonly options: Pick<EngineOptions, 'isOwn' | 'onFieldsExpired'>;
 }
@@ -47,7 +47,7 @@ export class FieldSweep implements HousekeepingJob {
     return passed;
   }
 
-  /** Sees to the first hash of a page that has something due, if there is one; gives the work that it was. */
+  /** Expires fields of the page's first hash that is due, if any. Returns the work done. */
   #sweepPage(page: number, budgetBytes: number): number {
     const { arena, sweep } = this.#parts;
     const { deadlines } = arena;
@@ -60,14 +60,14 @@ export class FieldSweep implements HousekeepingJob {
       if (arena.isDead(ref) || !arena.isCollection(ref)) continue;
       const nextMs = nextFieldMs(arena, ref);
       if (nextMs > sweep.nowMs) earliestMs = Math.min(earliestMs, nextMs);
-      // Those of copies are looked at again when they are this node's own: see `adopt`.
+      // A replica's hash is indexed again when this node becomes its primary; see `adopt`.
       else if (this.#isOwn(ref)) return work + this.#expire(ref, budgetBytes);
     }
     deadlines.fields?.setEarliest(page, earliestMs);
     return work;
   }
 
-  /** Whether this node decides what becomes of the record, and somebody can see it. */
+  /** Whether this node is the record's primary and the record has not been flushed. */
   #isOwn(ref: number): boolean {
     const { arena, domainOf, options } = this.#parts;
     const domain = domainOf(ref);
@@ -76,7 +76,7 @@ export class FieldSweep implements HousekeepingJob {
     return options.isOwn?.(domain, octets, arena.keyStart(ref), arena.keyLength(ref)) ?? true;
   }
 
-  /** Records may have moved afterwards. */
+  /** May move records. */
   #expire(ref: number, budgetBytes: number): number {
     const { arena, collections, sweep, domainOf, expire, options } = this.#parts;
     const domain = domainOf(ref);

@@ -1,10 +1,9 @@
 /**
- * The keys that come next, as far as they are known: they are looked up all at once, so that the CPU
- * waits for their records together and not one after another.
+ * Looks up the keys of upcoming requests in a batch, so that their CPU cache misses overlap.
  *
- * A key is known by where it lies, not by what it is: whoever lets bytes be overwritten forgets
- * what was foreseen in them first. It is asked in about the order in which it was told. What was
- * found counts until any record is freed: a record that moves, or changes its size, is freed, too.
+ * Keys are identified by buffer position, not content, so call `forget` before overwriting the
+ * buffer. They must be requested in about the order in which they were added. Results are valid
+ * until any record is freed, which includes moving or resizing one.
  */
 import type { Arena } from './arena.ts';
 import type { Domain } from './domain.ts';
@@ -12,7 +11,7 @@ import type { KeyHash } from './hash.ts';
 import { keyTag, type SoughtKeys } from './key-search.ts';
 import { KEY_LENGTH_MAX } from './record-sizes.ts';
 
-/** Each step of a look-up waits once for all: the more the better, while a core's cache holds them. */
+/** Larger batches overlap more cache misses, as long as they fit in a core's cache. */
 export const FORESEEN_MAX = 64;
 const ABSENT = -1;
 
@@ -31,10 +30,10 @@ export class ForeseenKeys {
     left: new Int32Array(FORESEEN_MAX),
     candidates: new Int32Array(FORESEEN_MAX),
   };
-  /** As `Arena.freed` was when they were looked up; -1: they were not. */
+  /** `Arena.freed` at the time of the lookup; -1 before it. */
   #freedBefore = -1;
   #areAbsent = false;
-  /** The key that was asked for last, and whether it was among them. */
+  /** The position of the last match, and whether the last requested key was in the batch. */
   #at = 0;
   #isForeseen = false;
 
@@ -43,13 +42,13 @@ export class ForeseenKeys {
     this.#hash = hash;
   }
 
-  /** Forgets all, and takes keys in these bytes. */
+  /** Starts a new batch of keys located in `bytes`. */
   begin(bytes: Uint8Array): void {
     this.forget();
     this.#bytes = bytes;
   }
 
-  /** Adds one to those in the bytes that it began with; at most `FORESEEN_MAX`. The first's place is 0. */
+  /** Adds a key of the current buffer, at most `FORESEEN_MAX` times. Positions start at 0. */
   add(domain: Domain, start: number, length: number): void {
     if (this.#bytes === undefined || length > KEY_LENGTH_MAX) return;
     const at = this.#count;
@@ -61,7 +60,7 @@ export class ForeseenKeys {
     this.#count++;
   }
 
-  /** The bytes that it knows keys in may change from now on. */
+  /** Discards the batch, so that its buffer may be overwritten. */
   forget(): void {
     this.#count = 0;
     this.#at = 0;
@@ -71,7 +70,6 @@ export class ForeseenKeys {
     this.#bytes = undefined;
   }
 
-  /** Looks them up, all at a time. */
   lookUp(): void {
     if (this.#bytes === undefined) return;
     this.#fetchHeads();
@@ -79,7 +77,7 @@ export class ForeseenKeys {
     this.#freedBefore = this.#arena.freed;
   }
 
-  /** For keys that are known to be absent, and are each stored once: only their buckets are fetched. */
+  /** For keys known to be absent and stored once each: prefetches only their buckets. */
   assumeAbsent(): void {
     this.#fetchHeads();
     this.#areAbsent = true;
@@ -96,7 +94,7 @@ export class ForeseenKeys {
     }
   }
 
-  /** The hash of a key, foreseen or not. */
+  /** The hash of a key, taken from the batch if possible. */
   hashOf(bytes: Uint8Array, start: number, length: number): number {
     if (bytes === this.#bytes) {
       const last = Math.min(this.#at + 1, this.#count - 1);
@@ -111,12 +109,12 @@ export class ForeseenKeys {
     return this.#hash.of(bytes, start, length);
   }
 
-  /** The record of the key that was added at this place; 0 where that is to be looked up. */
+  /** The record of the key at this position; 0 if a normal lookup is needed. */
   recordAt(place: number): number {
     return this.#freedBefore === this.#arena.freed ? this.#keys.records[place] : 0;
   }
 
-  /** The record of the key whose hash was asked for last; 0: to be looked up; negative: absent. */
+  /** The record of the key last passed to `hashOf`; 0 if unknown, negative if absent. */
   recordIn(domain: Domain): number {
     if (!this.#isForeseen || this.#domains[this.#at] !== domain) return 0;
     if (this.#freedBefore === this.#arena.freed) return this.#keys.records[this.#at];

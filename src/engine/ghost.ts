@@ -1,22 +1,22 @@
 /**
- * What the hit rate would be with another capacity: miniature caches, each for a multiple of the
- * present capacity, that are shown a sample of the keys and run the same policy.
+ * Estimates the hit rate at other capacities. Miniature caches, one for each multiple of the
+ * current capacity, run the same policy on a sample of the keys.
  *
- * A miniature for capacity C at a sampling rate r holds r * C bytes of the sampled keys, so that it
- * hits them as often as a whole cache of C would (Waldspurger et al., "Cache modeling and
- * optimization using miniature simulations", USENIX ATC 2017). Each has the highest rate with which
- * its records stay below a bound. A key that is not sampled costs a multiplication and a compare.
+ * A miniature for capacity C at sampling rate r holds r * C bytes of sampled keys, and so has about
+ * the hit rate of a full cache of size C (Waldspurger et al., "Cache modeling and optimization
+ * using miniature simulations", USENIX ATC 2017). Each uses the highest rate that keeps it below a
+ * record limit. An unsampled key costs a multiplication and a comparison.
  *
- * Which keys fall into the sample is luck, and the few hottest make up much of the traffic. But what the cache
- * itself misses is known, of all keys and of those in the sample. So a miniature tells by how much it misses
- * more or less than the cache does with the same keys, and that is applied to the misses of all. On the traces
- * of `npm run bench -- traces` this is half as far off as to count the sample's missing reads as hits, which is
- * the SHARDS-adj correction (Waldspurger et al., "Efficient MRC construction with SHARDS", USENIX FAST 2015).
+ * A few hot keys make up much of the traffic, so the sample is noisy. The real cache's misses are
+ * known for both the sample and all keys, so the ratio of the miniature's misses to the real misses
+ * in the sample is applied to all misses. On the traces of `npm run bench -- traces` this halves
+ * the error of the SHARDS-adj correction, which counts the sample's shortfall in reads as hits
+ * (Waldspurger et al., "Efficient MRC construction with SHARDS", USENIX FAST 2015).
  *
- * Beside them, other policies are tried at the present capacity. Where a domain is read seldom, up to all
- * of its keys are sampled: a small cache has too few for a part of them to speak for the others.
+ * Further miniatures run other policies at the current capacity. A quiet domain samples up to all
+ * of its keys, because a small cache has too few for a representative sample.
  *
- * Deadlines are kept, so that a larger cache is not credited with values that would have expired.
+ * Miniatures honor TTLs, so a larger cache is not credited with values that would have expired.
  */
 import {
   createPolicy,
@@ -27,44 +27,44 @@ import {
   type PolicyName,
 } from './policy/index.ts';
 
-/** Multiples of the present capacity that are told. What it hits as it is need not be estimated. */
+/** The reported multiples of the current capacity. Factor 1 is measured, not estimated. */
 export const CAPACITY_FACTORS = [0.25, 0.5, 1, 2, 4] as const;
 const OTHER_FACTORS = CAPACITY_FACTORS.filter((factor) => factor !== 1);
-/** A miniature may hold so many records, and more where there is memory for them. */
+/** Range of a miniature's record limit, which depends on the available memory. */
 const RECORDS_MIN = 1024;
 const RECORDS_MAX = 16_384;
-/** What one of them takes, about, in all miniatures together. */
+/** Approximate memory per record, summed over all miniatures. */
 const RECORD_BYTES = 400;
-/** Miniatures begin again for so many times more or fewer records. */
+/** Miniatures restart when their record limit changes by this factor. */
 const RECORDS_CHANGE = 4;
-/** A miniature is laid out for this share of its bound, since records differ in size. */
+/** A miniature targets this share of its record limit, because record sizes vary. */
 const RECORDS_SHARE = 0.75;
-/** The more keys are sampled, the more a request costs: one key in 16 at the most, or all while it is quiet. */
+/** Sampling slows requests, so at most 1 key in 16 is sampled, unless the domain is quiet. */
 const SAMPLE_RATE_MAX = 1 / 16;
-/** It is quiet once there have been no more requests in any second for so long. */
+/** A domain is quiet after `QUIET_SECONDS` with at most this many requests per second. */
 const QUIET_REQUESTS = 2000;
 const QUIET_SECONDS = 60;
-/** Earlier reads count half once there have been this many for each resident record. */
+/** The counts are halved after this many reads per resident record. */
 const READS_PER_RECORD = 8;
 const READS_MIN = 65_536;
 /**
- * A miniature that is this many times emptier than it may be begins again with more keys, where it has learnt
- * little: what it knew would all be missed once more. Or where it holds fewer records than tell anything.
+ * A miniature restarts at a higher sampling rate if it could hold this many times more keys. A
+ * restart causes cold misses, so it also requires few reads so far, or too few records.
  */
 const TOO_EMPTY = 8;
 const READS_LITTLE = 8192;
 const RECORDS_ENOUGH = 128;
-/** A capacity so many times larger or smaller makes what was learnt worthless. */
+/** A capacity change by more than this factor resets the statistics. */
 const CAPACITY_CHANGE = 1.5;
-/** No hash, as 32-bit integers go. */
+/** Outside the range of 32-bit hashes. */
 const NO_HASH = 2 ** 32;
-/** Of the policies that are tried: any will do. */
+/** Arbitrary seed for the alternative policies. */
 const SEED = 7;
-/** What W-TinyLFU begins with in its paper's implementations. */
+/** The initial window of the W-TinyLFU reference implementations. */
 const WINDOW_SHARE = 0.01;
 
 export interface GhostEstimate {
-  /** Times the present capacity. */
+  /** Multiple of the current capacity. */
   readonly capacityFactor: number;
   /** 0 to 1; undefined before the first sampled read. */
   readonly hitRate: number | undefined;
@@ -72,7 +72,7 @@ export interface GhostEstimate {
   readonly readsSampled: number;
 }
 
-/** What another policy would hit with the same memory. */
+/** The estimated hit rate of another policy with the same memory. */
 export interface PolicyEstimate {
   readonly policy: PolicyName;
   readonly hitRate: number | undefined;
@@ -82,18 +82,17 @@ interface Miniature {
   /** Undefined: the policy that is in use. */
   readonly policyName: PolicyName | undefined;
   readonly capacityFactor: number;
-  /** What the cache may hold. */
   capacityBytes: number;
-  /** Made when the first key is sampled: of thousands of tenants, many are never used. */
+  /** Created on the first sampled key, because many tenants are never used. */
   cache: MiniatureCache | undefined;
-  /** A key is sampled if its hash, spread, is below this. */
+  /** A key is sampled if `spreadOf(hash)` is below this. */
   sampleBelow: number;
-  /** Reads of sampled keys. All counts have older ones at their lesser weight. */
+  /** Reads of sampled keys. All counts decay over time. */
   readsSampled: number;
-  /** Which of them have missed here, and in the cache itself. */
+  /** Sampled reads that missed in the miniature, and in the real cache. */
   misses: number;
   missesOfOwn: number;
-  /** How many reads, and misses of the cache itself, there would be in the sample, were all keys alike. */
+  /** The reads and real misses that an unbiased sample would contain. */
   readsExpected: number;
   missesExpected: number;
 }
@@ -102,28 +101,28 @@ export class Ghost {
   readonly #policy: EvictionPolicy;
   readonly #miniatures: Miniature[];
   #nowSeconds = 0;
-  /** When it was last not quiet; undefined: nobody has looked. */
+  /** When the domain was last busy; undefined before the first `adjust`. */
   #busySeconds: number | undefined;
-  /** Requests for sampled keys since the last look. */
+  /** Requests for sampled keys since the last `adjust`. */
   #sampled = 0;
   #sampleRateMax = SAMPLE_RATE_MAX;
   #recordsMax = RECORDS_MIN;
   #recordBytesMean = 1;
-  /** The highest of the miniatures' bounds. */
+  /** The highest `sampleBelow` of all miniatures. */
   #sampleBelow = 0;
-  /** Reads and misses of the cache that the miniatures' expectations lack. */
+  /** Real reads and misses not yet added to the miniatures' expected counts. */
   #readsNew = 0;
   #missesNew = 0;
-  /** Reads since earlier ones were last halved, and how many there may be. */
+  /** Reads since the counts were last halved, and the threshold for halving. */
   #reads = 0;
   #readsMax = READS_MIN;
-  /** All reads and misses of the cache; older ones at their lesser weight. */
+  /** All reads and misses of the real cache, with decay. */
   #ownReads = 0;
   #ownMisses = 0;
-  /** As it was when what is known began to be learnt, and as it is. */
+  /** The capacity when the statistics were last reset, and now. */
   #capacityBytes = 0;
   #capacityBytesNow = 0;
-  /** The sampled key that was read last, and how often it was read again at once. */
+  /** The sampled key that was read last, and its consecutive repeat reads. */
   #hashLast = NO_HASH;
   #repeats = 0;
   #repeatsMissed = 0;
@@ -164,12 +163,12 @@ export class Ghost {
   }
 
   /**
-   * Brings the miniatures in line with what they stand for; to be called every second or so.
+   * Adapts the miniatures to the real cache. Call about once a second.
    *
-   * @param capacityBytes the present capacity
-   * @param recordBytesMean the mean size of the records it holds, or may be expected to hold
+   * @param capacityBytes the current capacity
+   * @param recordBytesMean the actual or expected mean record size
    * @param bytesMax memory for the miniatures
-   * @param isPressed whether the node has too much to do: then it counts as busy, whoever is
+   * @param isPressed whether the node is overloaded, in which case every domain counts as busy
    */
   adjust(
     capacityBytes: number,
@@ -199,7 +198,7 @@ export class Ghost {
     this.#setRates();
   }
 
-  /** Miniatures that may hold another number of records begin anew. */
+  /** Restarts the miniatures if their record limit has changed enough. */
   #sizeFor(bytesMax: number): void {
     const wanted = 2 ** Math.floor(Math.log2(Math.max(1, bytesMax / RECORD_BYTES)));
     const recordsMax = Math.min(RECORDS_MAX, Math.max(RECORDS_MIN, wanted));
@@ -261,7 +260,7 @@ export class Ghost {
     return this.#sampled > QUIET_REQUESTS * this.#sampleRateMax;
   }
 
-  /** It was quiet, and is no more: the end of the second is not waited for. */
+  /** Lowers the sampling rate as soon as a quiet domain gets busy, before the next `adjust`. */
   #countSampled(): void {
     this.#sampled++;
     if (this.#sampleRateMax < 1 || !this.#isBusy()) return;
@@ -292,7 +291,7 @@ export class Ghost {
     for (const { cache } of this.#miniatures) cache?.remove(hash);
   }
 
-  /** All records were deleted. What was learnt of hit rates stays. */
+  /** Empties the miniatures after a flush. Keeps the statistics. */
   clear(): void {
     this.#countRepeats();
     for (const { cache } of this.#miniatures) cache?.clear();
@@ -313,7 +312,7 @@ export class Ghost {
     });
   }
 
-  /** Of other policies, at the present capacity. */
+  /** Estimates for the other policies, at the current capacity. */
   otherPolicies(): PolicyEstimate[] {
     return this.#miniatures.flatMap((miniature) => {
       const { policyName: policy } = miniature;
@@ -322,9 +321,9 @@ export class Ghost {
   }
 
   /**
-   * A sampled key that is read over and over costs no more than one that is not: where the first
-   * read has left it resident, the repeats have hit. Frequencies miss them, which is no matter for
-   * a key as hot as that.
+   * Counts consecutive reads of one key in bulk, so that a sampled hot key stays cheap. The repeats
+   * are hits if the first read left the key resident. The policy's frequency counts miss them,
+   * which does not matter for a key that hot.
    */
   #countRepeats(): void {
     if (this.#repeats > 0) {
@@ -375,20 +374,20 @@ export class Ghost {
   }
 }
 
-/** One that does not tune itself: that would take miniatures of its own. */
+/** Creates a policy without self-tuning, which would need miniatures of its own. */
 function plain(name: PolicyName, links: PolicyLinks): EvictionPolicy {
   return name === 'tinylfu'
     ? new TinyLfuPolicy(links, SEED, { share: WINDOW_SHARE })
     : createPolicy(name, links, SEED);
 }
 
-/** What a domain's policy is compared with: what operators may choose for any keys. */
+/** The policies to compare with: the other kinds that can evict any key. */
 export function othersThan(name: PolicyName): PolicyName[] {
   const [kind] = name.replace('allkeys-', '').split('-', 1);
   return (['tinylfu', 'lru', 'lfu'] as const).filter((other) => other !== kind);
 }
 
-/** Which keys are sampled hangs on bits of the hash that nothing else in a miniature hangs on. */
+/** Remixes the hash, so that sampling is independent of the miniature's other uses of it. */
 function spreadOf(hash: number): number {
   return Math.imul(hash, 0x85eb_ca6b) >>> 0;
 }
@@ -400,12 +399,12 @@ function hitRateOf(miniature: Miniature): number | undefined {
   return Math.min(1, Math.max(0, 1 - missesOfAll / readsExpected));
 }
 
-/** @param mayBegin whether it may begin again, to sample more keys */
+/** @param mayBegin whether the miniature may restart in order to sample more keys */
 function setRate(miniature: Miniature, rate: number, mayBegin: boolean): void {
   const sampleBelow = 2 ** (32 + Math.floor(Math.log2(rate)));
   if (sampleBelow < miniature.sampleBelow) {
     miniature.cache?.removeWhere((hash) => spreadOf(hash) >= sampleBelow);
-    // What was counted of more keys is to weigh as much as what will be.
+    // Scale the existing counts to the smaller sample.
     forget(miniature, sampleBelow / miniature.sampleBelow);
   } else if (mayBegin && sampleBelow >= miniature.sampleBelow * TOO_EMPTY) {
     miniature.cache?.clear();

@@ -2,13 +2,13 @@ import { viewOf } from '../runtime/index.ts';
 import type { Arena } from './arena.ts';
 
 /**
- * HalfSipHash-1-3: a keyed hash of 32 bits, in 32-bit arithmetic.
+ * HalfSipHash-1-3: a keyed 32-bit hash in 32-bit arithmetic.
  *
- * Keys come from clients: with an unkeyed hash one of them could send keys that all fall into one
- * bucket. Source: J.-P. Aumasson and D. J. Bernstein, "SipHash: a fast short-input PRF", and the
- * reference HalfSipHash. An unkeyed multiplicative hash would save about 10 ns on a 16-byte key.
+ * With an unkeyed hash, a client could send keys that all fall into one bucket (hash flooding). An
+ * unkeyed multiplicative hash would save about 10 ns on a 16-byte key. Source: J.-P. Aumasson and
+ * D. J. Bernstein, "SipHash: a fast short-input PRF", and the reference HalfSipHash.
  *
- * Records do not keep their hash, which would take 4 bytes of each: it is worked out again.
+ * Hashes are recomputed rather than stored, which saves 4 bytes per record.
  */
 export class KeyHash {
   readonly #seed0: number;
@@ -27,7 +27,7 @@ export class KeyHash {
   /** The hash of `bytes[start, start + length)`, as a signed 32-bit integer. */
   of(bytes: Uint8Array, start: number, length: number): number {
     const view = viewOf(bytes);
-    // What a loop begins with has to be seen to be a 32-bit integer: else the first sums are doubles.
+    // `| 0` types the loop's inputs as int32. Otherwise the first sums use doubles.
     let v0 = this.#seed0 | 0;
     let v1 = this.#seed1 | 0;
     let v2 = v0 ^ 0x6c79_6765;

@@ -1,16 +1,16 @@
 /**
- * Work that nobody waits for, in turns of bounded size: each turn's budget goes to one job after the
- * other, beginning with another one each time, so that none has to wait for the others to be done.
+ * Runs background jobs in bounded turns. The jobs share each turn's budget, and the first job
+ * rotates so that none starves.
  */
 
-/** What a record that is found and removed counts for, in bytes of records that are looked at. */
+/** Cost of finding and removing a record. Work is measured in bytes of records scanned. */
 export const WORK_BYTES_PER_RECORD = 128;
 
-/** What a turn may look at: below a millisecond's work where nothing is in the CPU's cache. */
+/** Budget per turn: under a millisecond of work with a cold CPU cache. */
 export const TURN_BYTES = 64 * 1024;
 
 export interface HousekeepingJob {
-  /** Does up to about so much work; returns how much it did: less, where no more was left. */
+  /** Does up to about this much work and returns the work done, which is less if it finished. */
   run(budgetBytes: number): number;
   /** Whether there is work that should not wait. */
   readonly isBehind: boolean;

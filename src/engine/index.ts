@@ -1,24 +1,19 @@
 /**
- * The cache engine: byte ranges in, byte ranges out, in memory off the V8 heap that never exceeds
- * its limit. Pure and synchronous; time is told, never asked.
+ * The cache engine: a key-value store for byte ranges, off the V8 heap, with a memory limit. It is
+ * synchronous and deterministic, and the caller supplies the time.
  *
- * Reading order:
- * - Memory: `slabs.ts`, `ready-memory.ts`, and `arena.ts` (records in segments) with `record-sizes.ts`,
- *   `string-records.ts`, `successor.ts` and `segment-walk.ts`.
- * - Finding records: `hash.ts`, `key-index.ts`, `key-search.ts`, `foreseen-keys.ts`.
- * - Which record goes first: `policy/`, `policy-change.ts`, and `ghost.ts` (hit rates at other sizes).
- * - A tenant's share: `domain.ts`, `domain-numbers.ts`, `domain-account.ts`, `domain-policies.ts`.
- * - How much there is for what: `memory-budget.ts`, `table-memory.ts`, `other-tables.ts`,
- *   `memory-report.ts`.
- * - Making room for more: `room.ts`, `headroom.ts` (beyond the limit), and `crowding.ts` (who gives way on a full node).
- * - Winning space back: `housekeeping.ts` with its jobs `domain-upkeep.ts`, `domain-removal.ts`,
- *   `policy-changes.ts`, `limit-eviction.ts`, `cleaner.ts`, and `expiry-sweep.ts` with
- *   `deadline-index.ts`; `field-sweep.ts` with `timed-root.ts` (fields of hashes).
- * - `collections/`: hashes, sets, sorted sets, lists and streams, whose elements lie in parts of their own.
- * - `engine-options.ts` and `engine.ts`, which ties all of it together.
+ * Records live in an arena of fixed-size segments. Each keyspace is a domain, with its own hash
+ * index, eviction policy (`policy/`) and memory account. Hashes, sets, sorted sets, lists and
+ * streams (`collections/`) keep their elements in additional records.
  *
- * Beside them: `outdated-copies.ts` (for replicas), `overwrite-copy.ts` (a short cut),
- * `random-record.ts` and `average-ttl.ts` (for commands that ask).
+ * A write first asks the allocator for memory, which frees flushed and expired records before it
+ * evicts. Everything else runs in bounded housekeeping turns: active expiry, compaction, lazy
+ * flushes and policy changes. An expired record is never returned, and accounting is exact.
+ *
+ * Two terms recur. A deadline is an absolute expiry time. A copy is a replica record: its primary
+ * decides when it is evicted.
+ *
+ * Start with `engine.ts`, then `arena.ts` (the record layout) and `room.ts`.
  */
 export {
   beginsAnew,

@@ -18,7 +18,7 @@ const CHUNK_BUCKETS = CHUNK_WORDS;
 const CHUNK_SHIFT = Math.log2(CHUNK_BUCKETS);
 const CHUNK_MASK = CHUNK_BUCKETS - 1;
 const BUCKETS_MIN = 16;
-/** A large table grows by so many at a time, whose records are read together. */
+/** A large table grows by this many buckets at a time, so that their loads overlap. */
 const GROWN_TOGETHER = 64;
 const SMALL_BUCKETS = 4096;
 
@@ -27,7 +27,7 @@ export class KeyIndex {
   readonly #hash: KeyHash;
   readonly #memory: ChunkSource;
   #chunks: Uint32Array[] = [new Uint32Array(BUCKETS_MIN)];
-  /** The chunks' numbers, but for a first one that is not full-grown. */
+  /** Chunk numbers. The first chunk has none until it reaches full size. */
   readonly #numbers: number[] = [];
   #count = BUCKETS_MIN;
   /** The largest 2^n - 1 such that all buckets up to it exist. */
@@ -58,8 +58,8 @@ export class KeyIndex {
   }
 
   /**
-   * The first records of the buckets that hashes `[start, end)` belong to, or 0. A tight loop has more
-   * loads under way at a time: half the time of one call for each, among a million keys.
+   * Writes the bucket heads of hashes `[start, end)` to `heads`. A tight loop keeps more loads in
+   * flight: with a million keys it takes half the time of one call per key.
    */
   headsOf(hashes: Int32Array, start: number, end: number, heads: Int32Array): void {
     const maskLow = this.#maskLow;
@@ -114,7 +114,7 @@ export class KeyIndex {
     this.keys = 0;
   }
 
-  /** Lets whatever points to `ref` point to `successor`. */
+  /** Redirects the link that points to `ref` to `successor`. */
   #unlink(hash: number, ref: number, successor: number): void {
     const arena = this.#arena;
     const bucket = this.#bucketOf(hash);
@@ -131,16 +131,15 @@ export class KeyIndex {
       }
       at = next;
     }
-    invariant(false, 'an indexed record is in its bucket');
+    invariant(false, 'the record is missing from its bucket');
   }
 
   /**
-   * Calls `visit` for all records of one bucket and gives the cursor of the next; 0 after the last.
+   * Visits the records of one bucket and returns the next cursor; 0 after the last bucket.
    *
-   * Cursors run through the hashes in the order of their reversed bits. A bucket is an interval in
-   * that order, and growing or shrinking splits or joins neighbouring intervals. Of an interval that
-   * was joined the part before the cursor is left out; so whoever goes from cursor 0 to cursor 0
-   * sees each key that was there all the time, once.
+   * Cursors run through the hashes in reversed bit order. A bucket is an interval in that order,
+   * and resizing splits or merges adjacent intervals. In a merged interval, the part before the
+   * cursor is skipped. So a full scan visits each key that was present throughout exactly once.
    */
   scan(cursor: number, visit: (ref: number) => void): number {
     const arena = this.#arena;
@@ -156,10 +155,10 @@ export class KeyIndex {
   }
 
   /**
-   * As `scan`, but for many buckets at a time, whose loads do not wait for each other.
+   * Like `scan`, but for many buckets at a time, so that their loads overlap.
    *
-   * @param records to be filled, in no order
-   * @param bucketsMax about as many as records, at least 1
+   * @param records receives the records, unordered
+   * @param bucketsMax at least 1; yields about as many records
    */
   gather(cursor: number, records: GatheredRecords, bucketsMax: number): number {
     records.count = 0;
@@ -167,7 +166,7 @@ export class KeyIndex {
     let at = cursor;
     let bucket = this.#bucketOf(reverseBits(at));
     if (reverseBits(bucket) >>> 0 !== at) {
-      // Somewhere in it, since it was joined: only what comes after is wanted.
+      // The cursor is inside a merged bucket: take only the records from the cursor on.
       return this.scan(at, (ref) => {
         records.reserve(1);
         records.refs[records.count++] = ref;
@@ -188,7 +187,7 @@ export class KeyIndex {
 
   #cursorAfter(bucket: number): number {
     const bits = this.#bitsOf(bucket);
-    // Not as a power of two: that is a call of libm's, and took more time than all of the rest.
+    // Shift instead of `**`, whose libm call took longer than all the rest.
     return bits === 0 ? 0 : ((reverseBits(bucket) >>> 0) + (0x8000_0000 >>> (bits - 1))) >>> 0;
   }
 
@@ -243,7 +242,7 @@ export class KeyIndex {
     for (let i = 0; i < buckets; i++) this.#addBucket();
   }
 
-  /** Moves into the new bucket the part of its buddy's chain that belongs there. */
+  /** Adds a bucket by splitting its buddy's chain. */
   #addBucket(): void {
     const bucket = this.#count;
     this.#makeRoomFor(bucket);
@@ -271,7 +270,7 @@ export class KeyIndex {
     if (this.#count === (this.#maskLow + 1) * 2) this.#maskLow = this.#count - 1;
   }
 
-  /** Takes the last bucket away and hands its chain to its buddy. */
+  /** Removes the last bucket and merges its chain into its buddy's. */
   #shrink(): void {
     if (this.#count === this.#maskLow + 1) this.#maskLow >>>= 1;
     const bucket = this.#count - 1;
@@ -311,12 +310,12 @@ export class KeyIndex {
   #removeChunk(): void {
     this.#chunks.pop();
     const number = this.#numbers.pop();
-    invariant(number !== undefined, 'all chunks are numbered once the first is full-grown');
+    invariant(number !== undefined, 'a full-size chunk has no number');
     this.#memory.give(number);
   }
 }
 
-/** Where the records of a hash are in the order of `KeyIndex.scan`, as its cursors count. */
+/** The position of a hash in `KeyIndex.scan` order, comparable with a cursor. */
 export function orderOfHash(hash: number): number {
   return reverseBits(hash) >>> 0;
 }

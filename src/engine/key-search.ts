@@ -1,41 +1,40 @@
 /**
- * Finding records by their keys, one or many at a time, in the segments of an arena.
+ * Key lookup in an arena's segments, singly or in batches.
  *
- * For many keys, all records are read first that come first in their buckets, then the next ones where
- * they are needed, and so on. The loads for one key wait for each other, those for different keys do
- * not, and a tight loop has the most of them under way: among a million keys this takes less than half
- * the time of one look-up after another.
+ * A batch loads all bucket heads first, then the next record of each unresolved chain, and so on.
+ * Loads for different keys are independent, so a tight loop overlaps their cache misses. With a
+ * million keys this takes less than half the time of sequential lookups.
  */
 import { haveSameBytes, viewOf } from '../runtime/index.ts';
 
 export const IS_LITTLE_ENDIAN = new Uint8Array(Uint32Array.of(1).buffer)[0] === 1;
-/** What a record has before its key; see `Arena`. */
+/** Size of the record header; see `Arena`. */
 export const HEADER_BYTES = 28;
 export const KEY_LENGTH_MASK = 0x1_ffff;
-/** All of a record's word 4 but whether it is a copy. */
+/** Masks out the copy flag of a record's word 4. */
 export const COPY_MASK = 0x7fff_ffff;
 
-/** Keys that are looked for together, by number. */
+/** A batch of keys to look up, as parallel arrays. */
 export interface SoughtKeys {
-  /** Where each begins. */
+  /** Offset of each key. */
   readonly starts: Int32Array;
   /** See `keyTag`. */
   readonly tags: Int32Array;
-  /** The first record of each one's bucket, then its own; 0 where there is none. */
+  /** In: the head of each key's bucket. Out: the key's record, or 0. */
   readonly records: Int32Array;
-  /** The numbers of those that are not found yet, and the records to look at next. */
+  /** Indexes of the unresolved keys, and the record to compare next for each. */
   readonly left: Int32Array;
   readonly candidates: Int32Array;
 }
 
-/** What a record says of its key, as one number. */
+/** Key length and domain, packed as in a record's word 4. */
 export const keyTag = (length: number, domain: number): number => length | (domain << 17);
 
 /**
- * Finds the first `count` keys, given the first record of each one's bucket.
+ * Looks up the first `count` keys, given the head of each key's bucket.
  *
- * @param shift from a ref to the number of its segment
- * @returns what was read, of no meaning: to be kept, or the loads would be optimized away
+ * @param shift shift from a ref to its segment number
+ * @returns a meaningless value, which the caller must store so that the loads are not eliminated
  */
 export function seekKeys(
   segments: readonly Uint8Array[],
@@ -60,7 +59,7 @@ export class GatheredRecords {
   refs = new Int32Array(256);
   count = 0;
 
-  /** Makes room for `more` of them. */
+  /** Ensures capacity for `more` refs. */
   reserve(more: number): void {
     if (this.count + more <= this.refs.length) return;
     const larger = new Int32Array(2 * (this.count + more));
@@ -69,7 +68,7 @@ export class GatheredRecords {
   }
 }
 
-/** Adds to the records, each the first of its bucket, all others of these buckets. */
+/** Given bucket heads, appends the remaining records of their chains. */
 export function gatherChains(
   segments: readonly Uint32Array[],
   shift: number,
@@ -86,7 +85,7 @@ export function gatherChains(
       const ref = refs[i];
       const next = segments[ref >>> shift][(ref & mask) << 1];
       refs[count] = next;
-      // Not by a branch: a wrong guess would throw away the loads that are under way.
+      // Branch-free: a misprediction would discard the loads in flight.
       count += -next >>> 31;
     }
     records.count = count;
@@ -94,7 +93,7 @@ export function gatherChains(
   }
 }
 
-/** Reads a word of each cache line that these short records may lie in. */
+/** Prefetches short records by reading a byte of each cache line that they may span. */
 function peek(
   segments: readonly Uint8Array[],
   shift: number,
@@ -114,7 +113,7 @@ function peek(
   return sum;
 }
 
-/** Gives those whose record is another's the next of its bucket; and how many they are. */
+/** Advances each mismatched key to the next record of its chain, and returns their count. */
 function compare(
   segments: readonly Uint8Array[],
   shift: number,

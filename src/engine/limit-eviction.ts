@@ -1,9 +1,9 @@
-/** Evicts what is too much since a limit was lowered: a bounded number of records in each turn. */
+/** Evicts down to a lowered limit, a bounded number of records per turn. */
 import type { DomainUpkeep } from './domain-upkeep.ts';
 import type { Domain } from './domain.ts';
 import type { HousekeepingJob } from './housekeeping.ts';
 
-/** An eviction's share of a turn: it touches many places of memory. */
+/** Cost of one eviction, which touches many cache lines. */
 const EVICTION_WORK_BYTES = 1024;
 
 export class LimitEviction implements HousekeepingJob {
@@ -11,7 +11,7 @@ export class LimitEviction implements HousekeepingJob {
   readonly #upkeep: DomainUpkeep;
   readonly #shrink: (domain: Domain, countMax: number) => number;
 
-  /** @param shrink brings a domain nearer to its limits; gives the number of evictions */
+  /** @param shrink evicts towards a domain's limits and returns the number of evictions */
   constructor(upkeep: DomainUpkeep, shrink: (domain: Domain, countMax: number) => number) {
     this.#upkeep = upkeep;
     this.#shrink = shrink;

@@ -1,6 +1,6 @@
 /**
- * How the engine's memory is divided: so much for tables, the rest for segments, and of those never
- * all for live records, since cleaning needs room to work in.
+ * Divides the engine's memory between tables and segments. Live records never fill all segments,
+ * because the cleaner needs free space to work in.
  */
 import { invariant } from '../runtime/index.ts';
 import type { Arena } from './arena.ts';
@@ -14,53 +14,49 @@ export const MEMORY_BYTES_MIN = 1024 * 1024;
 export const MEMORY_BYTES_MAX = 15.5 * 1024 ** 3;
 
 /**
- * Share of the memory for records that is kept free so that cleaning stays cheap: the least where
- * freed records are filled by new ones of their size and nothing needs to be moved, the most where
- * cleaning has much to do.
+ * Range of the share of record memory that is kept free so that cleaning stays cheap. It is low
+ * while holes are reused and nothing moves, and high while the cleaner is busy.
  */
 const SLACK_SHARE_MIN = 0.02;
 const SLACK_SHARE_MAX = 0.08;
-/** How far the share moves at a time. Down slower than up: a workload may come again. */
+/** Adjustment steps. The share falls more slowly than it rises, as a workload may recur. */
 const SLACK_STEP_UP = 0.0025;
 const SLACK_STEP_DOWN = 0.0005;
-/** Cleaning has much to do above the one, little below the other: bytes moved for each written. */
+/** Thresholds, in bytes moved per byte written, for raising and lowering the share. */
 const MOVED_MUCH = 0.5;
 const MOVED_LITTLE = 0.1;
-/** Over fewer bytes written, what cleaning had to do for them says little. */
+/** Minimum bytes written for a meaningful ratio. */
 const SLACK_SAMPLE_BYTES = 4 * 1024 * 1024;
 /**
  * Segments that live records never fill: one being written, one for survivors, one for tables to
  * grow into, one to spare.
  */
 const SEGMENTS_KEPT = 4;
-/** What a policy's tables may grow by without asking, beyond what they need a record. */
+/** Reserve for policy tables that grow without a grant, beyond their per-record cost. */
 const TABLE_GROWTH_BYTES = 64 * 1024;
 /** Table growth that a full node takes from the memory kept free: a segment plus this share. */
 const TOLERATED_SHARE = SLACK_SHARE_MIN / 2;
-/** How many domains are looked at each time: there may be thousands. */
+/** Domains measured per refresh; there may be thousands. */
 const DOMAINS_A_REFRESH = 256;
 /**
- * Share of the limit that copies may take beyond it where nothing can be evicted: shards are not of
- * one size, and to drop a part of one would lose it with its primary.
+ * Share by which replica records may exceed the limit if nothing can be evicted. Shards differ in
+ * size, and data that a replica drops would be lost if its primary failed.
  */
 const OVERDRAFT_SHARE = 1 / 8;
 
-/** To be called before anything is made for this limit. */
+/** Call before allocating anything for this limit. */
 export function checkLimit(bytes: number): void {
   const isPossible = bytes >= MEMORY_BYTES_MIN && bytes <= MEMORY_BYTES_MAX;
-  invariant(isPossible, 'an engine has 1 MiB to 15.5 GiB');
+  invariant(isPossible, 'the memory limit is outside 1 MiB to 15.5 GiB');
 }
 
 export class MemoryBudget {
   memoryBytes: number;
-  /** What live records may come to, as of the last `refresh`. */
+  /** Limit on live record bytes, as of the last `refresh`. */
   liveBytesMax = 0;
-  /** The part of it for records that this node decides about; the rest is for copies. */
+  /** The share of `liveBytesMax` for non-replica records. */
   ownShare = 1;
-  /**
-   * Records made, and records moved by the cleaning that they called for, since the share that is
-   * kept free was last fitted to it.
-   */
+  /** Bytes written, and bytes that those writes made the cleaner move, since `adjustSlack`. */
   bytesWritten = 0;
   bytesMoved = 0;
   /**
@@ -74,7 +70,7 @@ export class MemoryBudget {
   readonly #tables: TableMemory;
   readonly #records: RecordObserver | undefined;
   readonly #domains: ReadonlyArray<Domain | undefined>;
-  /** By domain: what its tables held, and wanted to hold more, when last looked at. */
+  /** By domain: its table bytes and requested growth, as last measured. */
   readonly #tableBytesOf: number[] = [];
   readonly #wantedBytesOf: number[] = [];
   #tableBytesSum = 0;
@@ -102,7 +98,6 @@ export class MemoryBudget {
     return this.#arena.bytesReserved + this.#tableBytes;
   }
 
-  /** What the limit leaves. */
   get unusedBytes(): number {
     return Math.max(0, this.memoryBytes - this.usedBytes);
   }
@@ -114,7 +109,7 @@ export class MemoryBudget {
     const first = this.#domainNext;
     for (let turn = 0; turn < looked; turn++) this.#lookAt((first + turn) % count);
     this.#domainNext = count === 0 ? 0 : (first + looked) % count;
-    // What many domains' tables have grown by since they were looked at shows in the memory lent.
+    // `bytesHeld` also covers the growth of domains that were not measured recently.
     const { bytesHeld, bytesSpare, bytesOfOthers } = this.#tables;
     const growingBytes = Math.max(this.#tableBytesSum + bytesOfOthers + bytesSpare, bytesHeld);
     this.#tableBytes = this.#arena.tableBytes + growingBytes;
@@ -128,15 +123,15 @@ export class MemoryBudget {
     this.liveBytesMax = this.liveBytesPromised = Math.max(fitting, promised);
   }
 
-  /** What the records may come to that this node decides about. */
+  /** Limit on the bytes of non-replica records. */
   get ownBytesMax(): number {
     const { liveBytesMax } = this;
     return Math.min(liveBytesMax * this.ownShare, liveBytesMax - this.#copyBytes());
   }
 
   /**
-   * What this node cannot evict. After a change of primaries, the marks of records follow over seconds: those
-   * of a shard that it has handed over count at once, and those of one that it has taken until they are unmarked.
+   * Bytes that this node cannot evict. After a primary change, the copy flags take seconds to catch
+   * up: a shard handed over counts at once, and one taken over counts until it is unmarked.
    */
   #copyBytes(): number {
     const records = this.#records;
@@ -144,7 +139,7 @@ export class MemoryBudget {
     return records === undefined ? bytesOfCopies : Math.max(bytesOfCopies, records.copyBytes ?? 0);
   }
 
-  /** Whether `bytes` more of live records would be too many. */
+  /** Whether `bytes` more of live records would exceed the limit. */
   isFullFor(bytes: number, isCopy: boolean): boolean {
     const { bytesLive } = this.#arena;
     if (bytesLive + bytes > this.liveBytesMax) return true;
@@ -157,7 +152,7 @@ export class MemoryBudget {
     return this.headroom.leftBytes(bytesLive - this.#copyBytes(), this.ownBytesMax, share);
   }
 
-  /** The domain of this number is no more. */
+  /** Drops a removed domain, by number, from the table totals. */
   forget(id: number): void {
     this.#note(id, 0, 0);
   }
@@ -175,7 +170,7 @@ export class MemoryBudget {
     this.#wantedBytesOf[id] = wantedBytes;
   }
 
-  /** Fits the share that is kept free to what cleaning had to do of late. */
+  /** Adapts the free share to the cleaner's recent write amplification. */
   adjustSlack(): void {
     if (this.bytesWritten < SLACK_SAMPLE_BYTES) return;
     const ratio = this.bytesMoved / this.bytesWritten;
@@ -191,12 +186,12 @@ export class MemoryBudget {
   /** Whether a segment may be opened for a record of this size. */
   mayOpenSegmentFor(bytes: number): boolean {
     const { segmentBytes } = this.#arena;
-    // Room for a segment of survivors, and for tables that grow with the records.
+    // Reserve memory for a survivor segment and for table growth.
     const kept = segmentBytes * 2.5 + TABLE_GROWTH_BYTES;
     return this.usedBytes + this.#arena.segmentBytesFor(bytes) + kept <= this.memoryBytes;
   }
 
-  /** Whether a copy of this size may exceed the limit. What a primary keeps in its headroom always may. */
+  /** Whether a replica record may exceed the limit. Data in a primary's headroom always may. */
   mayOverdraw(bytes: number): boolean {
     const { liveBytesMax } = this;
     if (this.#arena.bytesLive + bytes <= liveBytesMax + headroomBytesOf(liveBytesMax)) return true;
@@ -204,17 +199,17 @@ export class MemoryBudget {
     return this.usedBytes + this.#arena.segmentBytesFor(bytes) <= limit;
   }
 
-  /** Whether more is used than may be, since the limit was lowered or for copies. */
+  /** Whether usage exceeds the limit, as after lowering it or through replica records. */
   get isOver(): boolean {
     return this.usedBytes > this.memoryBytes;
   }
 
-  /** Whether it is time to clean: another segment could hardly be opened. */
+  /** Whether to clean now, because few more segments can be opened. */
   get isShort(): boolean {
     return this.usedBytes + 4 * this.#arena.segmentBytes > this.memoryBytes;
   }
 
-  /** Tables that are to double at the limit wait until records have made way for them. */
+  /** Lets tables double only once eviction has freed enough memory for them. */
   #grantGrowth(first: number, count: number): void {
     const roomBytes = this.memoryBytes - this.usedBytes - 2 * this.#arena.segmentBytes;
     for (let turn = 0; turn < count; turn++) {
@@ -225,20 +220,20 @@ export class MemoryBudget {
 }
 
 /**
- * To what an engine's limit may be lowered: its segments keep the size that the first limit gave
- * them, and some of them are never filled.
+ * The lowest limit that a running engine can be given. Its segment size is fixed by the initial
+ * limit, and some segments are always reserved.
  */
 export function memoryBytesMinOf({ segmentBytes }: Arena): number {
   return 2 * SEGMENTS_KEPT * segmentBytes;
 }
 
-/** Small memories have small segments, so that the ones kept aside cost a few per cent. */
+/** Small limits get small segments, so that the reserved ones cost only a few percent. */
 export function segmentBytesFor(memoryBytes: number): number {
   const wanted = memoryBytes / 128;
   return Math.min(1024 * 1024, Math.max(16 * 1024, 2 ** Math.floor(Math.log2(wanted))));
 }
 
-/** Address space for a limit: a little more, so that room is found in one piece with few moves. */
+/** Address space for a limit. The surplus lets contiguous spans be found with few moves. */
 export function spaceFor(memoryBytes: number): number {
   return memoryBytes * (1 + 1 / 32);
 }

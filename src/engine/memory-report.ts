@@ -1,4 +1,4 @@
-/** What an engine's memory is used for. */
+/** A breakdown of an engine's memory usage. */
 import type { Arena } from './arena.ts';
 import type { Domain } from './domain.ts';
 import type { MemoryBudget } from './memory-budget.ts';
@@ -17,9 +17,9 @@ export interface MemoryReport {
   payloadBytes: number;
   indexBytes: number;
   policyBytes: number;
-  /** Reserved for records over live; 1 where nothing is stored. */
+  /** Reserved record bytes divided by live bytes; 1 if the engine is empty. */
   fragmentation: number;
-  /** All that is used beyond keys and values, for each item. */
+  /** Memory per item in addition to keys and values. */
   overheadBytesPerItem: number;
 }
 
@@ -58,7 +58,7 @@ export function reportMemory(
   };
 }
 
-/** What a record holds beside its header. */
+/** Bytes of a record's key, value and parts. */
 export function payloadOf(arena: Arena, ref: number): number {
   const partBytes = arena.isCollection(ref) ? arena.partBytes(ref) : 0;
   return arena.keyLength(ref) + arena.valueLength(ref) + partBytes;

@@ -1,8 +1,8 @@
-/** Memory for tables beside those of the domains, such as who has read which key. */
+/** Memory for tables that belong to no domain, such as the client tracking table. */
 import type { Engine } from './engine.ts';
 import { CHUNK_BYTES } from './policy/index.ts';
 
-/** Chunks of the engine's memory: they count as part of its limit, and records make way for them. */
+/** Lends chunks of engine memory. They count against its limit and can cause evictions. */
 export class OtherTables {
   readonly #engine: Pick<Engine, 'tables' | 'usedBytes' | 'memoryBytes'>;
 
@@ -10,7 +10,7 @@ export class OtherTables {
     this.#engine = engine;
   }
 
-  /** Undefined while the engine holds more than it may. May move records. */
+  /** Returns undefined while the engine is over its limit. May move records. */
   take(): number | undefined {
     const { tables, usedBytes, memoryBytes } = this.#engine;
     if (usedBytes > memoryBytes) return undefined;

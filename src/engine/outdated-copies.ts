@@ -1,10 +1,10 @@
 /**
- * Marks on the copies of a shard that is being copied anew: each is good until its successor is here,
- * or until it is known that there is none. A mark has a meaning only meanwhile, from when all copies
- * of the shard have it.
+ * Marks a shard's replica records as outdated during a full sync. Each is kept until its
+ * replacement arrives, or until it is known to have none. The marks are meaningful only during the
+ * sync, once all of the shard's records have been marked.
  *
- * No policy has a copy in a queue, so the bits that name the queue are free for it. What a node has of
- * its own, from when it was the shard's primary, is made a copy first.
+ * Replica records are in no eviction queue, so the mark uses the queue bits. Records left from when
+ * this node was the shard's primary are first converted to replica records.
  */
 import type { Domain } from './domain.ts';
 import type { Engine } from './engine.ts';
@@ -20,7 +20,7 @@ export function isOutdated({ arena }: Engine, ref: number): boolean {
   return arena.isCopy(ref) && arena.queue(ref) === OUTDATED;
 }
 
-/** The copy has come anew. */
+/** Clears the mark of a record that the sync has sent again. */
 export function markRenewed(engine: Engine, ref: number): void {
   if (isOutdated(engine, ref)) engine.arena.setQueue(ref, 0);
 }

@@ -2,12 +2,11 @@ import type { Domain } from './domain.ts';
 import type { Engine } from './engine.ts';
 
 /**
- * Gives a copy another value and deadline, where its key was foreseen and the record stays the same:
- * nearly all of what `Engine.set` looks at is of no matter then. Not for this node's own records, whose
- * uses count.
+ * Fast path of `Engine.set` for a replica record whose key was prefetched and whose size stays the
+ * same. Not for this node's own records, whose accesses must be counted.
  *
- * @param place of the key among those foreseen; see `ForeseenKeys.add`
- * @returns false where it has to be `Engine.set`
+ * @param place the key's position in the batch; see `ForeseenKeys.add`
+ * @returns false if the caller must fall back to `Engine.set`
  */
 export function overwriteCopy(
   engine: Engine,

@@ -1,14 +1,14 @@
 /**
- * A policy on its way from one kind to another: the records go over in the order of the index's
- * scan, a few at a time. Those whose hash the scan has come past are the new policy's, all others
- * still the old one's; so which of the two a record belongs to needs no mark in it.
+ * Migrates a domain's records from one policy to another, incrementally, in index scan order.
+ * Records before the cursor belong to the new policy and the rest to the old one, so records need
+ * no mark.
  *
- * Until the end the old policy's records are offered as victims first: it knows their order.
+ * Victims come from the old policy first, because it knows its records' order.
  */
 import { orderOfHash, type KeyIndex } from './key-index.ts';
 import type { EvictionPolicy, PolicyLinks } from './policy/index.ts';
 
-/** How many buckets are searched in a call for a record of a new policy that may offer few. */
+/** Limit on buckets migrated per call in search of a victim. The new policy may offer few. */
 const BUCKETS_SEARCHED_MAX = 4096;
 
 export class PolicyChange implements EvictionPolicy {
@@ -17,7 +17,7 @@ export class PolicyChange implements EvictionPolicy {
   isDone = false;
   readonly #index: KeyIndex;
   readonly #hashOf: (ref: number) => number;
-  /** In the order of the index: what is below it has gone over. */
+  /** Scan cursor. Records before it have been migrated. */
   #cursor = 0;
   readonly #found: number[] = [];
 
@@ -34,12 +34,12 @@ export class PolicyChange implements EvictionPolicy {
     this.#hashOf = hashOf;
   }
 
-  /** How many changes are under way one within the other. */
+  /** The number of nested changes in progress. */
   get depth(): number {
     return this.from instanceof PolicyChange ? this.from.depth + 1 : 1;
   }
 
-  /** Hands over the records of one bucket; gives their number. */
+  /** Migrates the records of one bucket and returns their count. */
   step(): number {
     const found = this.#found;
     found.length = 0;
@@ -61,7 +61,7 @@ export class PolicyChange implements EvictionPolicy {
     this.#found.push(ref);
   };
 
-  /** The policy whose a key's record is now. */
+  /** The policy that currently owns the key with this hash. */
   #of(hash: number): EvictionPolicy {
     return this.isDone || orderOfHash(hash) < this.#cursor ? this.to : this.from;
   }
@@ -123,7 +123,7 @@ export class PolicyChange implements EvictionPolicy {
     this.#of(this.#hashOf(ref)).disown?.(ref);
   }
 
-  /** Where neither has one to offer, records go over until the new policy does. */
+  /** If neither policy has a victim, migrates records until the new one does. */
   victim(copiesMax = Infinity): number {
     let victim = this.#offered(copiesMax);
     let buckets = copiesMax === Infinity ? BUCKETS_SEARCHED_MAX : 0;
@@ -134,7 +134,7 @@ export class PolicyChange implements EvictionPolicy {
     return victim;
   }
 
-  /** A change within another does not go on: the outer one's scan has been past some of its records. */
+  /** Does not advance a nested change: the outer scan has already taken some of its records. */
   #offered(copiesMax: number): number {
     const { from, to } = this;
     const first = from instanceof PolicyChange ? from.#offered(copiesMax) : from.victim(copiesMax);

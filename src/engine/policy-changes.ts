@@ -1,12 +1,10 @@
-/** Changes how domains evict, one domain after the other, in steps of bounded size. */
+/** Runs eviction policy changes incrementally, one domain at a time. */
 import type { Domain } from './domain.ts';
 import { WORK_BYTES_PER_RECORD, type HousekeepingJob } from './housekeeping.ts';
 import { PolicyChange } from './policy-change.ts';
 import type { EvictionPolicy, PolicyName } from './policy/index.ts';
 
-/**
- * How many changes of one domain are under way at a time, where its policy changes again and again.
- */
+/** Limit on nested changes, for a domain whose policy is changed repeatedly. */
 const DEPTH_MAX = 4;
 
 export class PolicyChanges implements HousekeepingJob {
@@ -31,7 +29,7 @@ export class PolicyChanges implements HousekeepingJob {
     if (!this.#domains.includes(domain)) this.#domains.push(domain);
   }
 
-  /** The domain holds no records any more: there is nothing to hand over. */
+  /** Completes the change of a domain that has no records left. */
   settle(domain: Domain): void {
     const at = this.#domains.indexOf(domain);
     if (at !== -1) this.#domains.splice(at, 1);

@@ -1,13 +1,13 @@
-/** Draws a record of a domain that has not expired. */
+/** Picks a random unexpired record of a domain. */
 import type { Random } from '../runtime/index.ts';
 import type { Domain } from './domain.ts';
 
-/** Expired records that stay, before it gives up. */
+/** Gives up after drawing this many expired records that cannot be removed yet. */
 const PASSED_MAX = 1000;
 
 /**
- * @param lives whether a record has not expired; removes one that has, unless it is to stay
- * @returns 0 where there is none, or hardly any among those that stay
+ * @param lives whether a record is unexpired; removes an expired one if allowed
+ * @returns 0 if there is none, or too few among the retained expired records
  */
 export function randomRecord(
   domain: Domain,

@@ -1,18 +1,18 @@
-/** Memory that is got from the kernel before a call needs it, in turns of housekeeping. */
+/** Prefaults memory during housekeeping, so that requests do not pay for page faults. */
 import type { HousekeepingJob } from './housekeeping.ts';
 import type { Slabs } from './slabs.ts';
 
-/** What a page that is touched counts for in a turn: it takes up to 13 µs. */
+/** Cost of touching a page, which takes up to 13 µs. */
 const WORK_BYTES_PER_PAGE = 512;
 
 export class ReadyMemory implements HousekeepingJob {
   readonly isBehind = false;
-  /** How much is to be at hand beyond what is used; 0: nothing is got before it is needed. */
+  /** Bytes to keep prefaulted beyond current usage; 0 disables prefaulting. */
   aheadBytes = 0;
   readonly #slabs: Slabs;
   readonly #unusedBytes: () => number;
 
-  /** @param unusedBytes what the limit leaves: no more is touched */
+  /** @param unusedBytes memory left below the limit, which caps prefaulting */
   constructor(slabs: Slabs, unusedBytes: () => number) {
     this.#slabs = slabs;
     this.#unusedBytes = unusedBytes;

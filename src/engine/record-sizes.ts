@@ -1,24 +1,24 @@
-/** What the arena reckons sizes and places by, and their limits. */
+/** Record size calculations and limits. */
 import { HEADER_BYTES, KEY_LENGTH_MASK } from './key-search.ts';
 
 export const KEY_LENGTH_MAX = 65_536;
 export const VALUE_LENGTH_MAX = 512 * 1024 * 1024;
-/** What stands in the place of a domain's number where a record is a part of a collection. */
+/** The domain number of records that are parts of a collection. */
 export const PARTS_DOMAIN = 16_383;
-/** Ids of domains go from 0 to this: some of their numbers, of 14 bits, are for those being flushed. */
+/** The highest domain id. Some of the 14-bit domain numbers are reserved for flushes. */
 export const DOMAIN_MAX = PARTS_DOMAIN - 65;
 
-/** Of a record's word 3, which has the queue, too. */
+/** The value length in a record's word 3, without the queue bits. */
 export const VALUE_LENGTH_MASK = 0x3fff_ffff;
-/** What the record of a collection holds at least. */
+/** Size of the header at the start of a collection's value. */
 export const ROOT_BYTES = 20;
-/** Where it has its flags, and what its parts take, in units of 8 bytes. */
+/** Offsets in that header: the flags, and the size of the parts in 8-byte units. */
 export const FLAGS_AT = 2;
 export const PART_UNITS_AT = 8;
 
 /**
- * Added to the stored length of a string that has room to grow: the size of its record is rounded up to
- * one of eight steps per power of two, so that appending copies each byte a constant number of times.
+ * Added to the stored length of an over-allocated string. Its record size is rounded up to one of
+ * eight steps per power of two, so that appending takes amortized constant time per byte.
  */
 export const ROOMY = 0x2000_0001;
 
@@ -42,7 +42,7 @@ export function placeBytesOf(lengths: number, lengthsOfKey: number): number {
   return (bytes - ROOMY + step - 1) & -step;
 }
 
-/** Unit 0 of segment 0 is left out, so that no record has the ref 0. */
+/** The offset of a segment's first record. Segment 0 skips a unit, so that no ref is 0. */
 export function segmentHead(segment: number): number {
   return segment === 0 ? 8 : 0;
 }

@@ -1,4 +1,4 @@
-/** Makes room for what is about to be stored: by what is on its way out anyway, else by evicting. */
+/** Frees memory for writes: first from flushed and expired records, then by eviction. */
 import { invariant } from '../runtime/index.ts';
 import { STREAM_WRITES, type Arena } from './arena.ts';
 import type { Cleaner } from './cleaner.ts';
@@ -8,15 +8,15 @@ import { mostEvictable, type Domain } from './domain.ts';
 import type { ExpirySweep } from './expiry-sweep.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 
-/** Where a limit was lowered, or where what has expired may be all of other domains. */
+/** Limits a write's work after a limit was lowered, or if only other domains have expired keys. */
 const TURNS_A_WRITE = 4;
-/** For a copy it is not worth while to look long for what may go. */
+/** Limit on replica records skipped in search of a victim for a replicated write. */
 const COPIES_PASSED_MAX = 100;
-/** Segments that are cleaned for a part before another is opened beyond the limit. */
+/** Segments to clean for a part before opening one beyond the limit. */
 const CLEANED_FOR_PART = 2;
 /**
- * Memory counts as full when less than this is free, or less than this share of a small limit. It is more
- * than a small command needs, so all small commands are refused from the same point on.
+ * Memory counts as full when less than this is free, or less than this share of a small limit. That
+ * is more than a small command needs, so all small commands are refused from the same point.
  */
 const FULL_MARGIN_BYTES = 8 * 1024;
 const FULL_MARGIN_SHARE = 1 / 64;
@@ -24,14 +24,14 @@ const FULL_MARGIN_SHARE = 1 / 64;
 const HEADROOM_TO_BEGIN = 1 / 2;
 
 export interface RoomParts {
-  /** What the engine was told: the time, and whether what is stored now is a copy. */
+  /** The current time, and whether the current write is replicated. */
   readonly engine: { readonly nowMs: number; readonly isApplying: boolean };
   readonly arena: Arena;
   readonly budget: MemoryBudget;
   readonly cleaner: Cleaner;
   readonly sweep: ExpirySweep;
   readonly removal: DomainRemoval;
-  /** Parts of collections that are gone. */
+  /** Unfreed parts of deleted collections. */
   readonly leftovers: { makeRoom(): boolean };
   readonly domains: ReadonlyArray<Domain | undefined>;
   /** Removes a record that a policy has chosen. */
@@ -53,7 +53,7 @@ export class Room {
     this.#crowding = new Crowding(parts.domains, parts.budget);
   }
 
-  /** Sees to it that a record of this size can be made for the domain, whose bound is not for copies. */
+  /** Frees memory for a record of this size. Replicated writes ignore the account's limit. */
   make(domain: Domain, bytes: number): boolean {
     if (!this.#makeWithinLimits(domain, bytes)) return false;
     return this.#parts.arena.hasHole(bytes) || this.makeInSegment(domain, bytes);
@@ -78,7 +78,7 @@ export class Room {
     return Math.min(this.#parts.budget.headroomLeftBytes(share), account.headroomLeftBytes(share));
   }
 
-  /** The same, and not by a hole: a record of any smaller size will do as well. */
+  /** Ensures space in an open segment. Unlike a hole, that also fits any smaller record. */
   makeInSegment(domain: Domain, bytes: number): boolean {
     const { arena, budget, cleaner, engine, sweep } = this.#parts;
     if (budget.isShort) cleaner.cleanAtPaceOf(bytes);
@@ -91,7 +91,7 @@ export class Room {
       if (arena.bytesReserved < reservedBefore || ++cleanedInVain < 2) continue;
       const someBytes = arena.segmentBytes >>> 2;
       if (this.#freeLeftovers() || sweep.makeRoom(engine.nowMs, someBytes)) continue;
-      // Records of awkward sizes waste their segments' ends: fewer of them have to do.
+      // Awkward record sizes waste the ends of segments, so fewer records fit.
       const victim = this.#victimFor(domain, someBytes);
       if (this.#evictBytes(victim, someBytes) || this.#evictForCopy()) continue;
       const mayOpen = engine.isApplying ? budget.mayOverdraw(bytes) : this.mayUseHeadroom;
@@ -100,19 +100,19 @@ export class Room {
     return true;
   }
 
-  /** Sees to it that so many bytes can be stored, in records of whatever size. */
+  /** Frees memory for `bytes` in total, in records of any size. */
   makeForParts(domain: Domain, bytes: number): boolean {
     if (!this.#makeWithinLimits(domain, bytes)) return false;
     return this.makeInSegment(domain, Math.min(bytes, this.#parts.arena.segmentBytes >>> 2));
   }
 
-  /** The same for one record, without evicting: it may be for the very collection that would go. */
+  /** Finds space for one part without evicting, which could remove the part's own collection. */
   provide(bytes: number): void {
     const { arena, budget, cleaner } = this.#parts;
     for (let cleaned = 0; !arena.hasHole(bytes) && !arena.fits(bytes, STREAM_WRITES); cleaned++) {
       budget.refresh();
       if (budget.mayOpenSegmentFor(bytes) || cleaned === CLEANED_FOR_PART) {
-        invariant(arena.openSegment(bytes, STREAM_WRITES), 'memory is never short of numbers');
+        invariant(arena.openSegment(bytes, STREAM_WRITES), 'the arena is out of segment numbers');
         return;
       }
       cleaner.clean(arena.segmentBytes);
@@ -154,8 +154,8 @@ export class Room {
   }
 
   /**
-   * Evicts until the domain and the node hold room for `bytes` more. Where the limit itself was
-   * lowered there may be much to evict: it is then approached in turns of `countMax` records.
+   * Frees memory until the domain and the node can hold `bytes` more. After a limit was lowered, it
+   * stops early, once it has taken `countMax` steps and freed `bytes`.
    */
   shrink(domain: Domain, bytes: number, countMax: number): boolean {
     const { arena, budget, engine, sweep } = this.#parts;
@@ -178,7 +178,7 @@ export class Room {
     return true;
   }
 
-  /** At its own bound a domain makes room for itself; on a full node, whoever holds too much. */
+  /** An account at its limit evicts its own keys. A full node evicts from the heaviest tenant. */
   #victimFor(domain: Domain, bytes: number): Domain {
     const { isApplying } = this.#parts.engine;
     return isApplying || domain.account.isFullFor(bytes)
@@ -186,18 +186,18 @@ export class Room {
       : this.#crowding.victimFor(domain, bytes);
   }
 
-  /** Whether another tenant gives way for the domain, which may evict nothing itself. */
+  /** Whether another tenant's keys can be evicted for a domain that cannot evict its own. */
   #isGivenRoom(domain: Domain, bytes: number): boolean {
     const victim = this.#victimFor(domain, bytes);
     return victim.account.top !== domain.account.top && victim.evictableBytes >= bytes;
   }
 
-  /** What nobody can see any more goes before anything that lives. */
+  /** Frees deleted and flushed data, which comes before any eviction. */
   #freeLeftovers(): boolean {
     return this.#parts.leftovers.makeRoom() || this.#parts.removal.makeRoom();
   }
 
-  /** For a copy anything of the node's own gives way, whoever's it is. */
+  /** A replicated write may evict this node's own keys from any tenant. */
   #evictForCopy(): boolean {
     const domain = this.#parts.engine.isApplying && mostEvictable(this.#parts.domains);
     return domain ? this.#evictOne(domain, true) : false;

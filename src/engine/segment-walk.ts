@@ -7,9 +7,9 @@ import type { Arena } from './arena.ts';
 
 const NONE = -1;
 
-/** A freed record is passed over at a fraction of the price of a live one. */
+/** Skipping a freed record costs a fraction of visiting a live one. */
 const DEAD_PRICE_SHIFT = 3;
-/** Taking it out of the list of holes touches its neighbours there, in other places of memory. */
+/** Visiting a freed record costs more: unlinking it touches its free list neighbors. */
 const DEAD_VISIT_PRICE_SHIFT = 1;
 
 export class SegmentWalk {

@@ -1,47 +1,48 @@
 /**
- * The address space of an engine, reserved when its limit is set and handed out in spans of any size.
- * So a call that needs memory asks neither V8 nor the kernel: a new `ArrayBuffer` would count towards
- * V8's next full collection, and one that is done with would stay until that.
+ * Reserves an engine's address space when its limit is set, and allocates spans of any size from
+ * it. Allocation thus involves neither V8 nor the kernel: a new `ArrayBuffer` would count towards
+ * V8's next full collection, and a discarded one would stay until then.
  *
- * The kernel gives a page of a slab when it is first touched, so a reservation costs no memory. What
- * comes back keeps its pages and is handed out before untouched ones, in lower slabs first; a slab that
- * has had all back is exchanged for an untouched one. Who expects to need much at once can have pages
- * touched before (`makeReady`).
+ * The kernel maps a page on first touch, so a reservation costs no memory. Freed spans keep their
+ * pages and are reused before untouched memory, lowest slab first. An idle, empty slab is replaced
+ * by an untouched one. `makeReady` prefaults pages ahead of demand.
  *
- * Where there is room, but not in one piece, spans that have an owner are moved together: the owner is
- * told, and looks for its bytes in another place from then on.
+ * If free space is fragmented, spans that have an owner are compacted, and `onMoved` notifies the
+ * owner.
  *
- * Invariants: the spans of a slab lie one after the other in its list, none over another; nothing beyond
- * `touchedBytes` was ever written to.
+ * Invariants: a slab's spans are sorted by offset and do not overlap; nothing beyond `touchedBytes`
+ * has been written.
  */
 import { invariant } from '../runtime/index.ts';
 
-/** A slab is at most so many blocks, and a limit about sixteen slabs: reserving costs V8 a
- * collection each, and what is given back is whole slabs. */
+/**
+ * Slab size in blocks, aiming for about 16 slabs per limit. Each reservation costs a V8 collection,
+ * but memory can be returned only in whole slabs.
+ */
 const BLOCKS_MAX = 1024;
 const BLOCKS_MIN = 64;
 const SLABS_WANTED = 16;
-/** Spans begin and end at multiples of this part of a block, or of a page where that is more. */
+/** Spans are aligned to this fraction of a block, or to a page if that is larger. */
 const UNITS_PER_BLOCK = 64;
 const PAGE_BYTES = 4096;
-/** Memory that holds nothing is given back after so long: sooner it would often be got anew. */
+/** An empty slab is returned after this long. Sooner, it would often be needed again. */
 const IDLE_MS = 10_000;
-/** The owner of a span that must stay where it is. */
+/** The owner of a pinned span. */
 const NOBODY = -1;
 
 interface Slab {
   buffer: ArrayBuffer;
-  /** In the order of their places. */
+  /** Sorted by offset. */
   readonly spans: Span[];
   bytesHeld: number;
   /** No gap between spans is larger. */
   gapMax: number;
   touchedBytes: number;
-  /** When it was first seen with nothing handed out, though touched; NaN: it was not. */
+  /** When the slab was first seen touched but empty; otherwise NaN. */
   idleSinceMs: number;
 }
 
-/** A piece of memory; its bytes are anything at first. */
+/** A range of uninitialized memory. */
 export interface Span {
   readonly slab: { readonly buffer: ArrayBuffer };
   readonly bytes: number;
@@ -53,7 +54,7 @@ export interface Span {
 export class Slabs {
   /** The size of most spans, a power of two. */
   readonly blockBytes: number;
-  /** Told of an owner whose span was moved. */
+  /** Called with the owner of a span that was moved. */
   onMoved: (owner: number) => void = () => {};
   readonly #unitBytes: number;
   readonly #slabs: Slab[] = [];
@@ -64,23 +65,23 @@ export class Slabs {
     this.reserve(reservedBytes);
   }
 
-  /** Memory that may be resident: what was handed out at any time and not given back since. */
+  /** Memory that may be resident: touched, and not returned to the kernel since. */
   get bytesTouched(): number {
     let bytes = 0;
     for (const slab of this.#slabs) bytes += slab.touchedBytes;
     return bytes;
   }
 
-  /** What a span for so many bytes takes up. */
+  /** Rounds a size up to the span alignment. */
   bytesFor(bytes: number): number {
     return Math.ceil(bytes / this.#unitBytes) * this.#unitBytes;
   }
 
   /**
-   * Touches pages that are handed out next, until so much is free that needs nothing of the kernel.
+   * Prefaults the pages that will be allocated next, until `aheadBytes` of free memory is mapped.
    *
-   * @param pagesMax to touch now
-   * @returns how many were touched
+   * @param pagesMax limit for this call
+   * @returns the number of pages touched
    */
   makeReady(aheadBytes: number, pagesMax: number): number {
     let pages = 0;
@@ -102,7 +103,7 @@ export class Slabs {
     return pages;
   }
 
-  /** Reserves what is missing to so much, and drops untouched slabs that are beyond it. */
+  /** Grows the reservation to `bytes`, or drops untouched slabs beyond that. */
   reserve(bytes: number): void {
     const wanted = Math.ceil(bytes / this.blockBytes) * this.blockBytes;
     let reserved = 0;
@@ -120,16 +121,16 @@ export class Slabs {
   }
 
   /**
-   * A span that is the caller's until `give`.
+   * Allocates a span, which the caller frees with `give`.
    *
-   * @param owner to be told where it is moved; absent: it stays where it is
+   * @param owner passed to `onMoved` when the span moves; without one the span is pinned
    */
   take(bytes = this.blockBytes, owner = NOBODY): Span {
     const size = this.bytesFor(bytes);
     const span =
       this.#place(size, owner) ?? (this.#join(size) ? this.#place(size, owner) : undefined);
     if (span !== undefined) return span;
-    // A limit that was lowered is exceeded until records have made way; or the span is larger than a slab.
+    // Usage is still above a lowered limit, or the span is larger than a slab.
     this.#add(Math.max(BLOCKS_MIN * this.blockBytes, size));
     return this.take(bytes, owner);
   }
@@ -137,13 +138,13 @@ export class Slabs {
   give(span: Span): void {
     const slab = this.#slabOf(span);
     const at = slab.spans.indexOf(span);
-    invariant(at !== -1, 'a span comes back once');
+    invariant(at !== -1, 'the span was already freed');
     slab.spans.splice(at, 1);
     slab.bytesHeld -= span.bytes;
     slab.gapMax = Math.max(slab.gapMax, startOf(slab, at) - endOf(slab, at));
   }
 
-  /** All spans that have an owner come back. */
+  /** Frees all spans that are not pinned. */
   giveOwned(): void {
     for (const slab of this.#slabs) {
       const kept = slab.spans.filter(({ owner }) => owner === NOBODY);
@@ -155,10 +156,10 @@ export class Slabs {
   }
 
   /**
-   * Gives the memory of one slab back that has held nothing for so long; the rest is for the calls
-   * that follow. Not sooner, since memory that is given back has to be got again page by page.
+   * Returns the memory of at most one slab that has been empty for `idleMs`. The delay avoids
+   * faulting the same pages in again.
    *
-   * @returns whether there was one
+   * @returns whether a slab was returned
    */
   giveBackIdle(nowMs: number, idleMs = IDLE_MS): boolean {
     for (const slab of this.#slabs) {
@@ -178,11 +179,11 @@ export class Slabs {
 
   #slabOf({ slab }: Span): Slab {
     const found = this.#slabs.find((each) => each === slab);
-    invariant(found !== undefined, 'a span lies in a slab');
+    invariant(found !== undefined, 'the span is in no slab');
     return found;
   }
 
-  /** The first place that is large enough; undefined where there is none. */
+  /** First-fit allocation; undefined if no gap is large enough. */
   #place(bytes: number, owner: number): Span | undefined {
     for (const slab of this.#slabs) {
       if (slab.gapMax < bytes) continue;
@@ -204,7 +205,7 @@ export class Slabs {
     return undefined;
   }
 
-  /** Makes one gap of so many bytes out of several, where the least has to be moved for it. */
+  /** Merges gaps into one of at least `bytes`, moving as few bytes as possible. */
   #join(bytes: number): boolean {
     let least = Infinity;
     let best: { slab: Slab; from: number; to: number } | undefined;
@@ -239,7 +240,7 @@ export class Slabs {
     return true;
   }
 
-  /** Moves spans `[from, to)` down, so that the gaps between them are one behind them. */
+  /** Moves spans `[from, to)` down, merging their gaps into one after them. */
   #slide(slab: Slab, from: number, to: number): void {
     const octets = new Uint8Array(slab.buffer);
     for (let at = from; at < to; at++) {
@@ -265,12 +266,12 @@ export class Slabs {
   }
 }
 
-/** Where the gap before the span of this place begins. */
+/** The start of the gap before span `at`. */
 function endOf({ spans }: Slab, at: number): number {
   return at === 0 ? 0 : spans[at - 1].offset + spans[at - 1].bytes;
 }
 
-/** Where it ends. */
+/** The end of the gap before span `at`. */
 function startOf({ spans, buffer }: Slab, at: number): number {
   return at < spans.length ? spans[at].offset : buffer.byteLength;
 }

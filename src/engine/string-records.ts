@@ -28,8 +28,8 @@ export function fitsInPlace(arena: Arena, ref: number, valueLength: number): boo
 }
 
 /**
- * Whether a record stays, unseen, past its deadline until its primary removes it. The primary may have
- * extended the deadline just before, and its later changes are of no use without the rest of the value.
+ * Whether an expired replica record is kept, hidden, until its primary deletes it. The primary may
+ * have just extended the TTL, and its later patches need the rest of the value.
  */
 export function awaitsPrimary(arena: Arena, ref: number): boolean {
   if (!arena.isCopy(ref)) return false;

@@ -2,8 +2,8 @@ import { copyBytes } from '../runtime/index.ts';
 import type { Arena } from './arena.ts';
 
 /**
- * Makes `to` the successor of `from`: gives it as much of the value as fits, the deadline, and the
- * place in the policy's queue with its access bits.
+ * Copies to a replacement record as much of the value as fits, the expiry time, the eviction queue
+ * position and the access bits.
  */
 export function inherit(arena: Arena, from: number, to: number): void {
   const length = Math.min(arena.valueLength(from), arena.valueLength(to));

@@ -23,7 +23,10 @@ export class TableMemory implements ChunkSource {
   constructor(slabs: Slabs) {
     this.#slabs = slabs;
     this.#chunksPerBlock = slabs.blockBytes / CHUNK_BYTES;
-    invariant(Number.isInteger(this.#chunksPerBlock), 'a block is a number of whole chunks');
+    invariant(
+      Number.isInteger(this.#chunksPerBlock),
+      'the block size is not a multiple of a chunk',
+    );
   }
 
   /** Memory held, lent or not. */
@@ -40,7 +43,7 @@ export class TableMemory implements ChunkSource {
     const block = this.#open.at(-1) ?? this.#addBlock();
     const { free } = this.#blockOf(block);
     const chunk = free.pop();
-    invariant(chunk !== undefined, 'an open block has a chunk to lend');
+    invariant(chunk !== undefined, 'an open block has no free chunk');
     if (free.length === 0) this.#open.pop();
     this.#chunksLent++;
     return chunk;
@@ -77,7 +80,7 @@ export class TableMemory implements ChunkSource {
 
   #blockOf(number: number): { readonly span: Span; readonly free: number[] } {
     const block = this.#blocks.get(number);
-    invariant(block !== undefined, 'a chunk belongs to a block that is held');
+    invariant(block !== undefined, 'the chunk belongs to no block');
     return block;
   }
 }

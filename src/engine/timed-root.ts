@@ -1,23 +1,23 @@
 /**
- * What the record of a hash holds beside the usual where some of its fields have a deadline:
+ * The extended header of a hash that has fields with a TTL:
  *
- *     the usual, of ROOT_BYTES | when the next field expires f64 | when the last one does f64 |
- *     fields with a deadline u32
+ *     common header (ROOT_BYTES) | earliest field expiry f64 | latest field expiry f64 |
+ *     fields with a TTL u32
  *
- * So whoever has the record knows whether there is anything in the hash, and when something is to be
- * done about it, without a look at any field. The last is Infinity while a field has no deadline.
+ * It shows whether the hash is still visible and when to sweep it, without reading any field. The
+ * latest expiry is Infinity while any field has no TTL.
  */
 import { viewOf } from '../runtime/index.ts';
 import { FLAGS_AT, ROOT_BYTES } from './record-sizes.ts';
 
-/** The flag that says so. */
+/** Flag: the record has the extended header. */
 export const IS_TIMED = 8;
 export const TIMED_ROOT_BYTES = 40;
 const NEXT_AT = ROOT_BYTES;
 const END_AT = NEXT_AT + 8;
 const COUNT_AT = END_AT + 8;
 
-/** Where records are. All that follows is asked of those of collections alone. */
+/** Locates records. The functions below accept only collection records. */
 export interface RecordPlace {
   octets(ref: number): Uint8Array;
   valueStart(ref: number): number;
@@ -27,19 +27,19 @@ function isTimed(place: RecordPlace, ref: number): boolean {
   return (place.octets(ref)[place.valueStart(ref) + FLAGS_AT] & IS_TIMED) !== 0;
 }
 
-/** When the next field of a collection expires; Infinity: none does. */
+/** The earliest field expiry; Infinity if there is none. */
 export function nextFieldMs(place: RecordPlace, ref: number): number {
   if (!isTimed(place, ref)) return Infinity;
   return viewOf(place.octets(ref)).getFloat64(place.valueStart(ref) + NEXT_AT, true);
 }
 
-/** When the last field of a collection expires; Infinity: there are some that never do. */
+/** The latest field expiry; Infinity if some field has no TTL. */
 export function lastFieldMs(place: RecordPlace, ref: number): number {
   if (!isTimed(place, ref)) return Infinity;
   return viewOf(place.octets(ref)).getFloat64(place.valueStart(ref) + END_AT, true);
 }
 
-/** How many fields have a deadline, in a record that says so. */
+/** The number of fields with a TTL. Requires `IS_TIMED`. */
 export function timedFields(place: RecordPlace, ref: number): number {
   return viewOf(place.octets(ref)).getUint32(place.valueStart(ref) + COUNT_AT, true);
 }

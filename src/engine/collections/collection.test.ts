@@ -12,11 +12,11 @@ test.each(['hash', 'set', 'sortedSet', 'list'] as const)(
     const { collections } = engine;
     const cursor = collections[type];
     const put = (): boolean => cursor.put(KEY, 0, KEY.length, VALUE, 0, type === 'set' ? 0 : 8);
-    expect(() => cursor.begin()).toThrow('a cursor is open before it is used');
+    expect(() => cursor.begin()).toThrow('the cursor is not open');
     collections.create(engine.addDomain(0, 'lru'), KEY, 0, KEY.length, cursor);
     put();
     const ref = cursor.close();
-    expect(put).toThrow('elements change only between edit and close');
-    expect(() => collections.stream.open(ref)).toThrow('a cursor opens a collection of its type');
+    expect(put).toThrow('the collection is not being edited');
+    expect(() => collections.stream.open(ref)).toThrow('the cursor has the wrong collection type');
   },
 );

@@ -1,8 +1,9 @@
 /**
- * What all collections have in common: a record, whose value leads to the parts. See `root.ts`.
+ * Base class of the collection cursors. A collection is a record whose value points to its parts;
+ * see `root.ts`.
  *
- * An object of this kind stands for one collection after another: `open` for reading, `edit` for
- * changes, which end with `close`. One is edited at a time; its record may move meanwhile.
+ * A cursor is reused for many collections: `open` to read one, `edit` and `close` to change it.
+ * Only one collection is edited at a time, and its record may move during the edit.
  */
 import { invariant } from '../../runtime/index.ts';
 import type { Domain } from '../domain.ts';
@@ -16,16 +17,16 @@ import { PartTree, type LeafRules } from './part-tree.ts';
 export const TYPE = { hash: 1, set: 2, sortedSet: 3, list: 4, stream: 5 } as const;
 export type CollectionType = (typeof TYPE)[keyof typeof TYPE];
 
-/** It has outgrown the limits for small ones, and stays large. */
+/** The collection has outgrown the limits of the compact encoding. */
 export const IS_LARGE = 1;
 /** All of a set's elements are integers. */
 export const IS_OF_INTEGERS = 2;
-/** A copy of which some elements are still to come: nobody may see it. */
+/** A replica's collection that has not received all its elements. Hidden from clients. */
 export const IS_PARTIAL = 4;
 
 const NO_BYTES = new Uint8Array(0);
 
-/** The value that a record of a new collection begins with. */
+/** The record value of an empty collection. */
 export function emptyRoot(type: CollectionType): Uint8Array {
   const root = new Uint8Array(ROOT_BYTES);
   root[0] = type;
@@ -34,22 +35,22 @@ export function emptyRoot(type: CollectionType): Uint8Array {
 
 export abstract class Collection {
   readonly type: CollectionType;
-  /** The name of the element that was found last is in `octets`. */
+  /** The buffer that holds the current element's name. */
   octets: Uint8Array = NO_BYTES;
   nameStart = 0;
   nameLength = 0;
-  /** Unique for each part of a walk without a pause: `begin` and `resume` change it. */
+  /** Identifies an uninterrupted stretch of an iteration: `begin` and `resume` change it. */
   pass = 0;
   readonly tree: PartTree;
   protected readonly store: CollectionStore;
   protected readonly root: Root;
-  /** Where the present leaf's elements begin in `octets`, and how many bytes they are. */
+  /** The current leaf's offset in `octets`, and its length. */
   protected leafStart = 0;
   protected leafBytes = 0;
-  /** Where among them the element that was read last begins and ends. */
+  /** The current element's start and end, relative to the leaf. */
   protected at = 0;
   protected end = 0;
-  /** Where the elements of a leaf begin, while it is walked backwards. */
+  /** Element offsets of a leaf that is being walked backwards. */
   readonly #starts: number[] = [];
 
   constructor(store: CollectionStore, type: CollectionType, rules?: LeafRules) {
@@ -72,12 +73,12 @@ export abstract class Collection {
     this.root.flags = flags;
   }
 
-  /** Those that can be seen: see `isHidden`. */
+  /** The number of visible elements; see `isHidden`. */
   get count(): number {
     return this.tree.count;
   }
 
-  /** Whether the element that was read last is to be removed, and there for nobody any more. */
+  /** Whether the current element has expired and awaits removal. */
   get isHidden(): boolean {
     return false;
   }
@@ -86,35 +87,35 @@ export abstract class Collection {
     return (this.flags & IS_LARGE) !== 0;
   }
 
-  /** Looks at the collection of this record. */
+  /** Opens a collection for reading. */
   open(ref: number): void {
     this.root.read(ref);
-    invariant(this.root.type === this.type, 'a cursor opens a collection of its type');
+    invariant(this.root.type === this.type, 'the cursor has the wrong collection type');
     this.opened();
   }
 
-  /** The same, to change it; until `close`. */
+  /** Opens a collection for changes, until `close`. */
   edit(domain: Domain, ref: number): void {
     this.open(ref);
     this.root.edit(domain);
   }
 
-  /** The same for the collection that is open; nothing has changed or moved since. Elements must be looked up again. */
+  /** Edits the open collection, which must not have changed or moved. Look up elements again. */
   editOpen(domain: Domain): void {
     this.root.edit(domain);
   }
 
-  /** What its parts take, in bytes. */
+  /** Total size of its parts, in bytes. */
   get bytes(): number {
     const { partBytes, domain } = this.root;
     return partBytes + (domain === undefined ? 0 : this.store.parts.balance);
   }
 
-  /** Notes in the record what has become of the collection; gives the record. */
+  /** Ends the edit, writes the header back, and returns the record. */
   close(): number {
     const { root } = this;
     const { domain } = root;
-    invariant(domain !== undefined, 'what is closed was to be changed');
+    invariant(domain !== undefined, 'close was called without edit');
     this.sized();
     const { second } = this;
     root.secondDepth = second === undefined ? 0 : second.depth;
@@ -123,21 +124,21 @@ export abstract class Collection {
   }
 
   protected assertOpen(): void {
-    invariant(this.root.ref !== 0, 'a cursor is open before it is used');
+    invariant(this.root.ref !== 0, 'the cursor is not open');
   }
 
   protected assertEditing(): void {
-    invariant(this.root.domain !== undefined, 'elements change only between edit and close');
+    invariant(this.root.domain !== undefined, 'the collection is not being edited');
   }
 
-  /** Gives the record a longer value, which begins with the one that it has. */
+  /** Extends the record's value, keeping its contents. */
   protected extendRoot(valueLength: number): void {
     const { domain } = this.root;
-    invariant(domain !== undefined, 'what is extended is being changed');
+    invariant(domain !== undefined, 'extendRoot was called without edit');
     extendRoot(this.store, domain, valueLength);
   }
 
-  /** Begins anew, with no element. The parts of those that there were are freed in steps, and count no more. */
+  /** Empties the collection. The old parts are uncharged at once and freed incrementally. */
   protected abandon(): void {
     const { store, tree, second } = this;
     store.journal.begin(this.type, this.flags);
@@ -148,7 +149,7 @@ export abstract class Collection {
     store.parts.balance = -this.root.partBytes;
   }
 
-  /** An element of this name is so from now on. */
+  /** Inserts or replaces an element. Returns whether it is new. */
   abstract put(
     name: Uint8Array,
     start: number,
@@ -158,16 +159,16 @@ export abstract class Collection {
     valueLength: number,
   ): boolean;
 
-  /** There is no element of this name any more; false where there was none. */
+  /** Removes an element. Returns whether it existed. */
   abstract cut(name: Uint8Array, start: number, length: number): boolean;
 
-  /** Notes all elements. */
+  /** Writes all elements to a journal. */
   abstract describe(journal: Journal): void;
 
-  /** Notes some elements from a cursor on, and gives that of the next; 0 after the last. */
+  /** Writes some elements to a journal and returns the next cursor; 0 after the last. */
   abstract describeSome(cursor: number, journal: Journal): number;
 
-  /** Goes to the element of this rank, hidden ones included, in an order that holds until something changes. */
+  /** Moves to the element of this rank, counting hidden ones. Ranks hold until the next change. */
   seek(rank: number): void {
     this.assertOpen();
     let left = this.tree.seekRank(rank);
@@ -176,7 +177,7 @@ export abstract class Collection {
     while (left-- > 0);
   }
 
-  /** Begins to go through all elements: each `next` finds one. */
+  /** Starts an iteration; call `next` for each element. */
   begin(): void {
     this.assertOpen();
     this.pass = ++this.store.passes;
@@ -186,12 +187,12 @@ export abstract class Collection {
     this.enter();
   }
 
-  /** What the element takes that was found last. */
+  /** The current element's packed size. */
   get elementBytes(): number {
     return this.end - this.at;
   }
 
-  /** Goes on after the element that was found last, when others have had a turn. */
+  /** Resumes an iteration after the current element, after yielding to other work. */
   resume(): void {
     const { end } = this;
     this.pass = ++this.store.passes;
@@ -199,7 +200,7 @@ export abstract class Collection {
     this.end = end;
   }
 
-  /** Finds the next element; false after the last. */
+  /** Moves to the next element; false after the last. */
   next(): boolean {
     while (this.end >= this.leafBytes) {
       if (this.tree.count === 0 || !this.tree.step(1)) return false;
@@ -209,7 +210,7 @@ export abstract class Collection {
     return true;
   }
 
-  /** Like `begin` and `next`, for the leaf that the tree has sought, with hidden elements. */
+  /** Like `begin` and `next`, but within the tree's current leaf, and with hidden elements. */
   beginLeaf(): void {
     this.enter();
   }
@@ -220,7 +221,7 @@ export abstract class Collection {
     return true;
   }
 
-  /** How many elements pass a test of the one that was found last. All before one that passes do too. */
+  /** Counts the leading elements that pass a monotonic test of the current element. */
   countPassing(passes: () => boolean): number {
     const { tree } = this;
     if (tree.count === 0) return 0;
@@ -234,7 +235,7 @@ export abstract class Collection {
     return rank;
   }
 
-  /** Finds up to `count` elements one after the other, from this rank on or back; calls `visit` at each. */
+  /** Visits up to `count` elements, forwards or backwards from this rank. */
   walk(rank: number, count: number, by: 1 | -1, visit: () => void): void {
     if (by === 1) {
       let left = Math.min(count, this.count - rank);
@@ -251,7 +252,7 @@ export abstract class Collection {
     const starts = this.#starts;
     let last = this.tree.seekRank(rank);
     for (;;) {
-      // Elements are read forwards alone: first is noted where each begins.
+      // Elements can only be decoded forwards, so collect their offsets first.
       let found = 0;
       for (this.enter(); found <= last; this.read(this.end)) starts[found++] = this.end;
       for (let at = last; at >= 0; at--) {
@@ -265,13 +266,13 @@ export abstract class Collection {
   }
 
   /**
-   * Visits some elements, at least `count` if there are so many from the cursor on, and gives the cursor
-   * of those that follow; 0 after the last. Elements that are there all the time are seen once by who
-   * goes from 0 to 0. A small collection comes whole, whatever the cursor is.
+   * Visits at least `count` elements, if that many remain, and returns the next cursor; 0 after the
+   * last. A full scan visits each element that was present throughout exactly once. A small
+   * collection is visited whole, whatever the cursor.
    */
   abstract scan(cursor: number, count: number, visit: () => void): number;
 
-  /** Looks at the present leaf, before its first element. */
+  /** Positions the cursor before the first element of the current leaf. */
   protected enter(): void {
     const { parts } = this.store;
     parts.look(this.tree.leaf);
@@ -281,13 +282,13 @@ export abstract class Collection {
     this.end = 0;
   }
 
-  /** Reads the element that begins there in the present leaf. */
+  /** Decodes the element at this offset in the current leaf. */
   protected abstract read(from: number): void;
 
-  /** To be called when changes are done: the collection may have become large, or small. */
+  /** Hook at the end of an edit, to update `IS_LARGE`. */
   protected sized(): void {}
 
-  /** The root was read, and may say more: of a second tree. */
+  /** Hook after the header was read, to load further state such as a second tree. */
   protected opened(): void {}
 
   /** A second tree, where there is one. */

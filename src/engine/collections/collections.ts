@@ -1,6 +1,6 @@
 /**
- * All that an engine has for collections: an object for each type, which stands for one after another;
- * how they begin and end, and how a copy is brought up to date.
+ * The engine's entry point for collections: one reusable cursor per type, creation, renaming,
+ * copying and release, and the application of a primary's journal on a replica.
  */
 import { invariant, viewOf } from '../../runtime/index.ts';
 import type { Domain } from '../domain.ts';
@@ -20,7 +20,7 @@ import { copyTree, renameParts } from './tree-copy.ts';
 import type { CollectionStore } from './store.ts';
 import { emptyStreamRoot, Stream } from './streams/index.ts';
 
-/** What a collection needs of the engine to be made. */
+/** What creating a collection needs from the engine. */
 export interface CollectionHost {
   /** See `Engine.set`. */
   set(
@@ -38,10 +38,10 @@ export interface CollectionHost {
 const ROOTS = Object.values(TYPE).map((type) =>
   type === TYPE.stream ? emptyStreamRoot() : emptyRoot(type),
 );
-/** Each at its own number. */
+/** Indexed by type number. */
 const TYPES: ReadonlyArray<CollectionType | undefined> = [undefined, ...Object.values(TYPE)];
 
-/** So many cursors of each type are kept for commands that read several collections. */
+/** Extra cursors cached per type, for commands that read several collections. */
 const OTHERS_KEPT = 8;
 const journalRun = new ElementRun();
 
@@ -67,7 +67,7 @@ export class Collections {
     this.stream = new Stream(store);
   }
 
-  /** What stands for a set beside others, each of which has its own `place`. */
+  /** An additional set cursor, distinct for each `place`. */
   anotherSet(place: number): FieldTable {
     const set = this.#otherSets[place] ?? new FieldTable(this.store, TYPE.set);
     if (place < OTHERS_KEPT) this.#otherSets[place] = set;
@@ -84,7 +84,7 @@ export class Collections {
     return new Stream(this.store);
   }
 
-  /** Leaves these to who goes on with them in later turns: there are others for those who come meanwhile. */
+  /** Hands these cursors to a command that runs over several turns, and replaces them here. */
   giveAway(collections: readonly Collection[]): void {
     const { store } = this;
     this.#otherSets = [];
@@ -98,27 +98,26 @@ export class Collections {
     }
   }
 
-  /** The type of a record that is a collection's. */
+  /** The type of a collection record. */
   typeOf(ref: number): CollectionType {
     const { arena } = this.store;
     const type = TYPES.at(arena.octets(ref)[arena.valueStart(ref)]);
-    invariant(type !== undefined, 'a collection is of a type');
+    invariant(type !== undefined, 'the collection type is invalid');
     return type;
   }
 
-  /** Whether a record is that of a collection of this type. */
   isOfType(ref: number, type: CollectionType): boolean {
     const { arena } = this.store;
     return arena.isCollection(ref) && arena.octets(ref)[arena.valueStart(ref)] === type;
   }
 
-  /** What is known of it beside its type, such as `IS_LARGE`. */
+  /** A collection record's flags, such as `IS_LARGE`. */
   flagsOf(ref: number): number {
     const { arena } = this.store;
     return arena.octets(ref)[arena.valueStart(ref) + FLAGS_AT];
   }
 
-  /** What stands for collections of a type. */
+  /** The shared cursor for a type. */
   of(type: CollectionType): Collection {
     if (type === TYPE.hash) return this.hash;
     if (type === TYPE.set) return this.set;
@@ -127,9 +126,9 @@ export class Collections {
   }
 
   /**
-   * Makes an empty collection, whatever is at the key, and has it edited: elements are to follow.
+   * Creates an empty collection, replacing any value at the key, and opens it for editing.
    *
-   * @returns false where there is no room
+   * @returns false if out of memory
    */
   create(
     domain: Domain,
@@ -150,10 +149,10 @@ export class Collections {
   }
 
   /**
-   * Gives a collection another key, whatever is there, in the same time for large ones. Room for its record
-   * is to be there.
+   * Moves a collection to another key in O(1), replacing any value there. Memory for the new record
+   * must have been reserved.
    *
-   * @returns its record there; what is left at the old key is empty, and to be removed
+   * @returns the new record; the caller removes the empty one at the old key
    */
   rename(
     domain: Domain,
@@ -170,7 +169,7 @@ export class Collections {
     const partBytes = arena.partBytes(from);
     const deadlineMs = arena.deadline(from);
     root.fill(0, PART_UNITS_AT, PART_UNITS_AT + 4);
-    // The cleaner may move it meanwhile.
+    // The cleaner may move the record during `set`.
     store.editedRef = from;
     const to = this.#engine.set(
       domain,
@@ -184,7 +183,7 @@ export class Collections {
     );
     const old = store.editedRef;
     store.editedRef = 0;
-    invariant(to !== 0 && to !== old, 'there is room, and another key');
+    invariant(to !== 0 && to !== old, 'out of memory, or renamed to the same key');
     arena.markCollection(to);
     arena.deadlines.lowerFields(to, nextFieldMs(arena, to));
     store.account(domain, to, partBytes);
@@ -197,10 +196,10 @@ export class Collections {
   }
 
   /**
-   * Stores a copy of a collection at another key, whatever is there. Room for its record is to be there, and
-   * for its parts.
+   * Copies a collection to another key, replacing any value there. Memory for the record and its
+   * parts must have been reserved.
    *
-   * @returns the record of the copy
+   * @returns the new record
    */
   copy(
     domain: Domain,
@@ -228,9 +227,9 @@ export class Collections {
       root.length,
       deadlineMs,
     );
-    invariant(to !== 0, 'there is room');
+    invariant(to !== 0, 'out of memory for a copied collection');
     arena.markCollection(to);
-    // The cleaner may move it.
+    // The cleaner may move the record while parts are allocated.
     store.editedRef = to;
     parts.balance = 0;
     const copied = new Map<number, number>();
@@ -251,7 +250,7 @@ export class Collections {
     return ref;
   }
 
-  /** The record is about to be freed: what it leads to is freed as well, at once or in steps. */
+  /** Frees a collection's parts, at once or incrementally. Call before freeing its record. */
   release(ref: number): void {
     const { store } = this;
     const { arena } = store;
@@ -262,13 +261,13 @@ export class Collections {
     if (store.snapshots.areTaken) store.snapshots.released(ref);
   }
 
-  /** All records are gone at once. */
+  /** Resets the state after the arena was cleared. */
   clear(): void {
     this.store.leftovers.clear();
     this.store.parts.clear();
   }
 
-  /** Notes all of a collection, from its beginning. */
+  /** Writes a whole collection to a journal, starting with `BEGIN`. */
   describe(ref: number, journal: Journal): void {
     const collection = this.of(this.typeOf(ref));
     collection.open(ref);
@@ -277,14 +276,14 @@ export class Collections {
   }
 
   /**
-   * Notes some elements of a large collection, of about so many bytes, from the cursor on.
+   * Writes about `bytesMax` of a large collection's elements to a journal, from the cursor on.
    *
-   * @returns the cursor of those that follow; 0: there are none
+   * @returns the next cursor; 0 after the last element
    */
   describeSome(ref: number, cursor: number, journal: Journal, bytesMax: number): number {
     const collection = this.of(this.typeOf(ref));
     collection.open(ref);
-    // Members of sorted sets are far from each other in the order in which they are gone through.
+    // A sorted set's scan order has poor locality, so its pieces are smaller.
     const pieceBytes = collection.type === TYPE.sortedSet ? bytesMax / 8 : bytesMax;
     let next = cursor;
     do next = collection.describeSome(next, journal);
@@ -293,10 +292,10 @@ export class Collections {
   }
 
   /**
-   * Does to the copy at a key what a journal has noted of the collection.
+   * Applies a primary's journal to the replica's collection at a key.
    *
    * @param ref the record at the key, or 0
-   * @returns the record; 0 where there is nothing that the changes are about, or no room
+   * @returns the record; 0 if the collection is missing or memory is exhausted
    */
   apply(
     domain: Domain,
@@ -316,7 +315,7 @@ export class Collections {
     return applied;
   }
 
-  /** Adds to a new collection what was noted of another of its type. */
+  /** Fills a new collection from the journal of another of the same type. */
   fill(collection: Collection, bytes: Uint8Array, length: number): void {
     const reader = this.#reader;
     const { journal } = this.store;
@@ -357,7 +356,7 @@ export class Collections {
     }
   }
 
-  /** Puts the element that the reader is at, and those that follow it. */
+  /** Applies the reader's current `PUT` and the consecutive ones after it. */
   #putRun(collection: Collection, bytes: Uint8Array): void {
     journalRun.read(this.#reader, bytes);
     this.putAll(collection, journalRun);

@@ -1,18 +1,18 @@
-/** Elements as a table, such as consecutive `PUT`s of a journal, so that they can be stored together. See `loaders.ts`. */
+/** A batch of elements for bulk loading, such as a journal's `PUT`s. See `loaders.ts`. */
 import { haveSameBytes } from '../../runtime/index.ts';
 import type { KeyHash } from '../hash.ts';
 import type { JournalReader } from './journal.ts';
 import { tagOf } from './packed-fields.ts';
 
 const COUNT_MAX = 4096;
-/** Up to this many hashes are sorted by insertion, and more by their bytes. */
+/** Insertion sort is used up to this many hashes, and radix sort above. */
 const INSERTED_MAX = 48;
 const BYTE_VALUES = 256;
 
 export class ElementRun {
   bytes: Uint8Array = new Uint8Array(0);
   count = 0;
-  /** Of all names and values. */
+  /** Total length of all names and values. */
   contentBytes = 0;
   /** By element. Its value follows its name. */
   readonly starts: Int32Array;
@@ -20,9 +20,9 @@ export class ElementRun {
   readonly valueLengths: Int32Array;
   /** By element, after `sortByHash`. */
   readonly hashes: Uint32Array;
-  /** The elements in the order in which they came, or after `sortByHash` in that order. */
+  /** Element indexes in insertion order, or in hash order after `sortByHash`. */
   readonly order: Int32Array;
-  /** By element, for a loader's own use. */
+  /** By element: scratch space for loaders. */
   readonly notes: Int32Array;
   readonly #byByte = new Int32Array(BYTE_VALUES);
 
@@ -35,7 +35,7 @@ export class ElementRun {
     this.notes = new Int32Array(countMax);
   }
 
-  /** Starts over, with elements that lie in these bytes. */
+  /** Starts a new batch of elements located in `bytes`. */
   begin(bytes: Uint8Array): void {
     this.bytes = bytes;
     this.count = this.contentBytes = 0;
@@ -50,7 +50,7 @@ export class ElementRun {
     this.contentBytes += nameLength + valueLength;
   }
 
-  /** Reads the `PUT` that the reader is at, and those that follow. */
+  /** Reads the reader's current `PUT` and the consecutive ones after it. */
   read(reader: JournalReader, bytes: Uint8Array): void {
     this.begin(bytes);
     do this.add(reader.nameStart, reader.nameLength, reader.valueLength);

@@ -1,10 +1,10 @@
 /**
- * A hash: fields, of which some may have deadlines.
+ * Cursor for hashes, whose fields may have TTLs.
  *
- * A field whose time is up is hidden from then on, until `expire` removes it. One without a deadline, and
- * a hash that never had one, are as in `FieldTable`, to the byte.
+ * An expired field is hidden until `expire` removes it. Fields without a TTL, and hashes that never
+ * had one, have exactly the layout of `FieldTable`.
  *
- * What a call has found is good until the next that changes anything.
+ * The cursor's position is valid until the next change.
  */
 import { IS_TIMED, nextFieldMs, putTimes, TIMED_ROOT_BYTES, timedFields } from '../timed-root.ts';
 import { TYPE } from './collection.ts';
@@ -18,9 +18,9 @@ import type { CollectionStore } from './store.ts';
 export class ExpiringFields extends FieldTable {
   readonly #times: FieldTimes;
   #isTimed = false;
-  /** Fields are hidden whose deadline is not after it. */
+  /** Fields that expire at or before this time are hidden. */
   #nowMs = 0;
-  /** No deadline is before it. */
+  /** A lower bound on the fields' expiry times. */
   #earliestMs = Infinity;
 
   constructor(store: CollectionStore) {
@@ -39,7 +39,7 @@ export class ExpiringFields extends FieldTable {
     return deadlineMs !== 0 && deadlineMs <= this.#nowMs;
   }
 
-  /** The deadline of the field that was found last; 0: none. */
+  /** The current field's expiry time; 0 for none. */
   get deadlineMs(): number {
     return this.#isTimed ? deadlineAt(this.octets, this.leafStart + this.#headAt()) : 0;
   }
@@ -81,7 +81,7 @@ export class ExpiringFields extends FieldTable {
     this.#retime(hash, deadlineMs, 0);
   }
 
-  /** What is hidden counts as visited: otherwise there might be no end to it. */
+  /** Hidden fields count towards `count`, so that the work stays bounded. */
   override scan(cursor: number, count: number, visit: () => void): number {
     if (!this.#isTimed) return super.scan(cursor, count, visit);
     return super.scan(cursor, count, () => {
@@ -89,14 +89,14 @@ export class ExpiringFields extends FieldTable {
     });
   }
 
-  /** Gives a field another deadline, or none: 0. False where there is no such field. */
+  /** Sets a field's expiry time, or clears it with 0. False if the field does not exist. */
   setDeadline(bytes: Uint8Array, start: number, length: number, deadlineMs: number): boolean {
     if (!this.find(bytes, start, length)) return false;
     this.giveDeadline(bytes, start, length, deadlineMs);
     return true;
   }
 
-  /** The same, right after `find` has found the field. */
+  /** Like `setDeadline`, directly after a successful `find`. */
   giveDeadline(bytes: Uint8Array, start: number, length: number, deadlineMs: number): void {
     this.assertEditing();
     const { deadlineMs: beforeMs, valueLength } = this;
@@ -112,11 +112,11 @@ export class ExpiringFields extends FieldTable {
     this.#retime(hash, beforeMs, deadlineMs);
   }
 
-  /** Removes some of the fields whose time is up; gives their number. */
+  /** Removes up to `countMax` expired fields and returns their count. */
   expire(countMax: number): number {
     const times = this.#times;
     const dueMs = this.#nowMs;
-    // What is to be found and removed has to be seen.
+    // Unhide expired fields, so that they can be found and removed.
     this.#nowMs = 0;
     let count = 0;
     for (; count < countMax && times.first() <= dueMs; count++) {
@@ -161,7 +161,7 @@ export class ExpiringFields extends FieldTable {
     return this.#isTimed ? this.#times.tree : undefined;
   }
 
-  /** Goes to the field of an entry of `FieldTimes`. */
+  /** Moves to the field that an entry of `FieldTimes` refers to. */
   #findTimed(deadlineMs: number, hash: number): void {
     this.tree.seekHash(hash);
     this.enter();
@@ -169,7 +169,7 @@ export class ExpiringFields extends FieldTable {
     while (this.deadlineMs !== deadlineMs || this.nameHash() !== hash >>> 0);
   }
 
-  /** Notes in `FieldTimes` that the field of this hash has another deadline; 0: none. */
+  /** Updates `FieldTimes` for a field's new expiry time; 0 for none. */
   #retime(hash: number, beforeMs: number, deadlineMs: number): void {
     if (beforeMs === deadlineMs) return;
     if (beforeMs !== 0) this.#times.remove(beforeMs, hash);
@@ -189,13 +189,13 @@ export class ExpiringFields extends FieldTable {
     this.extendRoot(TIMED_ROOT_BYTES);
   }
 
-  /** While a copy is changed nothing is hidden: what is done to it was done to what its primary has. */
+  /** Replicated changes see expired fields too, because the primary still had them. */
   #now(): number {
     const { nowMs, isApplying } = this.store.clock;
     return isApplying ? 0 : nowMs;
   }
 
-  /** Where the length of the value begins, in its leaf, of the field that was found last. */
+  /** The offset of the current field's value length in its leaf. */
   #headAt(): number {
     return this.at + nameHeadBytes(this.nameLength);
   }

@@ -1,11 +1,10 @@
 /**
- * A set, or what a hash is without deadlines: elements in parts by hash of their names. Of a small one all are in one part, in the
- * order in which they were added; of a large one each part has those of an interval of hashes, and is
- * halved when it becomes too long.
+ * Cursor for sets, and for hashes without field TTLs. A small collection is one part, in insertion
+ * order. In a large one, each part holds a range of name hashes and is split when it grows too
+ * long.
  *
- * See `packed-fields.ts` for how an element is packed, and `expiring-fields.ts` for deadlines.
- *
- * What a call has found is good until the next that changes anything.
+ * See `packed-fields.ts` for the element format, and `expiring-fields.ts` for TTLs. The cursor's
+ * position is valid until the next change.
  */
 import { copyBytes, haveSameBytes, moveBytes, viewOf } from '../../runtime/index.ts';
 import { Collection, IS_LARGE, IS_OF_INTEGERS, TYPE } from './collection.ts';
@@ -27,31 +26,31 @@ import {
 import { BY_HASH } from './part-tree.ts';
 import type { CollectionStore } from './store.ts';
 
-/** A part of a large collection is halved above this, unless it has one element. */
+/** A large collection's part is split above this size, unless it has only one element. */
 export const FIELD_PART_BYTES_MAX = 1024;
-/** The same for their number: a search passes over half of them. */
+/** It is also split above this many elements, because lookups scan it linearly. */
 export const FIELD_PART_ELEMENTS_MAX = 24;
-/** One with so few elements is joined with another if both come to this. */
+/** A part with fewer elements is merged with a neighbor if the result is within these limits. */
 const PART_ELEMENTS_FEW = 6;
 const PART_BYTES_JOINED = 768;
 const PART_ELEMENTS_JOINED = 18;
-/** Room that a part of a large collection gets for later elements. */
+/** Spare capacity in a large collection's parts. */
 const SPARE_BYTES = 32;
 /** About what a search reads of a leaf with short elements. */
 const PREFETCHED_BYTES = 384;
 const HASHES = 2 ** 32;
 
 export class FieldTable extends Collection {
-  /** The value of the element that was found last, in `octets`. */
+  /** The current element's value, in `octets`. */
   valueStart = 0;
   valueLength = 0;
-  /** Whether the name that was sought last is there, hidden or not. */
+  /** Whether the last lookup found the name, even if hidden. */
   protected isFound = false;
   readonly #hasValues: boolean;
-  /** Of the name that was sought last. The hash is computed only if there are several parts or the name is long. */
+  /** Tag and hash of the last lookup. The hash is set only for several parts or a long name. */
   #tag = 0;
   #hash = 0;
-  /** Of the elements of the leaf that is being halved. */
+  /** Element hashes of the leaf being split. */
   readonly #hashes: number[] = [];
   #window: MemberWindow | undefined;
 
@@ -60,30 +59,30 @@ export class FieldTable extends Collection {
     this.#hasValues = type === TYPE.hash;
   }
 
-  /** Whether there is an element of this name; if so, it is found. */
+  /** Moves to the element of this name, and returns whether it exists. */
   find(bytes: Uint8Array, start: number, length: number): boolean {
     this.assertOpen();
     return (this.isFound = this.#find(bytes, start, length));
   }
 
-  /** Whether this set has the member that another is at, in a walk from `begin` on. It is not found then. */
+  /** Whether this set has `walked`'s current member, during an iteration. Does not move to it. */
   hasMemberOf(walked: FieldTable): boolean {
     return (this.#window ??= new MemberWindow(this)).has(walked);
   }
 
-  /** The tag of the element that was found last. */
+  /** The current element's tag. */
   get tag(): number {
     return this.octets[this.leafStart + this.at];
   }
 
-  /** Gives an empty collection room for the elements that are about to be put, so that its part is made once. */
+  /** Preallocates an empty collection's part for the elements that are about to be added. */
   prepare(elements: number, contentBytes: number): void {
     const { tree } = this;
     const bytes = contentBytes + elements * (this.#hasValues ? 3 : 2);
     if (tree.top === 0) tree.top = this.store.parts.make(0, Math.min(bytes, FIELD_PART_BYTES_MAX));
   }
 
-  /** Gives an element a value, in a hash, or adds it; true where it is new. */
+  /** Adds an element, or replaces a field's value. Returns whether the element is new. */
   put(
     bytes: Uint8Array,
     start: number,
@@ -99,9 +98,9 @@ export class FieldTable extends Collection {
   }
 
   /**
-   * The same, right after `find` has looked for the name.
+   * Like `put`, directly after `find` for the same name.
    *
-   * @param deadlineMs of a hash's field; 0: none
+   * @param deadlineMs the field's expiry time; 0 for none
    */
   give(
     bytes: Uint8Array,
@@ -138,7 +137,7 @@ export class FieldTable extends Collection {
     return !isThere;
   }
 
-  /** Makes room for the element that was sought and not found, at `at` in the part that is looked at. */
+  /** Opens a gap for the element that the lookup missed, at `at` in the current part. */
   #append(packedBytes: number): void {
     const { tree } = this;
     const { parts } = this.store;
@@ -152,7 +151,7 @@ export class FieldTable extends Collection {
     parts.splice(tree.leaf, used, 0, packedBytes, tree.depth > 0 ? SPARE_BYTES : 0);
   }
 
-  /** The same in a new part, so that the one large element of the present part is not copied. */
+  /** Opens the gap in a new part, to avoid copying the current part's one large element. */
   #addPart(packedBytes: number): boolean {
     const { tree } = this;
     const { parts } = this.store;
@@ -168,7 +167,6 @@ export class FieldTable extends Collection {
     return true;
   }
 
-  /** Removes an element; false where there is none. */
   cut(bytes: Uint8Array, start: number, length: number): boolean {
     this.assertEditing();
     if (!this.find(bytes, start, length)) return false;
@@ -176,7 +174,7 @@ export class FieldTable extends Collection {
     return true;
   }
 
-  /** Removes the element that was found last. */
+  /** Removes the current element. */
   cutFound(): void {
     this.assertEditing();
     const { store, tree } = this;
@@ -202,7 +200,7 @@ export class FieldTable extends Collection {
     return this.scan(cursor, 1, () => this.note(journal));
   }
 
-  /** Notes the element that was read last. */
+  /** Writes the current element to a journal. */
   protected note(journal: Journal): void {
     const { octets, nameStart, nameLength, valueStart, valueLength } = this;
     journal.put(octets, nameStart, nameLength, octets, valueStart, valueLength);
@@ -260,7 +258,7 @@ export class FieldTable extends Collection {
     this.end = this.valueStart + valueLength - this.leafStart;
   }
 
-  /** The hash of the name that was read last. */
+  /** The hash of the current element's name. */
   protected nameHash(): number {
     const { octets, nameLength } = this;
     if (nameLength <= SHORT_MAX)
@@ -268,7 +266,7 @@ export class FieldTable extends Collection {
     return viewOf(octets).getUint32(this.leafStart + this.at + 1 + LONG_BYTES, true);
   }
 
-  /** The hash of the name that was sought last, before anything has changed. */
+  /** The hash of the name last looked up. Call before any change. */
   protected soughtHash(bytes: Uint8Array, start: number, length: number): number {
     const isKnown = this.tree.depth > 0 || length > SHORT_MAX;
     return isKnown ? this.#hash : this.store.hash.of(bytes, start, length);
@@ -306,7 +304,7 @@ export class FieldTable extends Collection {
     return false;
   }
 
-  /** The flags after an element was put, with which there are `count`: large, or no more of integers. */
+  /** The flags after adding an element, which brings the collection to `count` elements. */
   flagsWith(
     flags: number,
     count: number,
@@ -338,7 +336,7 @@ export class FieldTable extends Collection {
     return highest;
   }
 
-  /** Halves the present leaf of a large collection, and its halves, as long as they are too long. */
+  /** Recursively splits a large collection's current leaf while it is too long. */
   protected halve(): void {
     if (!this.isLarge) return;
     const { tree } = this;
@@ -357,9 +355,9 @@ export class FieldTable extends Collection {
   }
 
   /**
-   * Notes the hashes of the leaf's elements.
+   * Stores the hashes of the leaf's elements in `#hashes`.
    *
-   * @returns a hash that some of them are below, and some not; undefined: all are the same
+   * @returns a hash at which to split them; undefined if all are equal
    */
   #middle(): number | undefined {
     let least = HASHES;
@@ -385,7 +383,7 @@ export class FieldTable extends Collection {
     return length;
   }
 
-  /** Moves the leaf's elements from a hash on to another part; gives their number. */
+  /** Moves the elements with hashes from `middle` on to part `next`, and returns their count. */
   #moveFrom(middle: number, next: number): number {
     const { parts } = this.store;
     parts.look(next);

@@ -1,8 +1,8 @@
 /**
- * The deadlines of a hash's fields, in order: so what is due is found, and counted, in a few steps.
+ * A sorted index of a hash's field expiry times, to find and count expired fields quickly.
  *
- * An entry is a deadline in eight bytes and the hash of a field's name in four. The field says its
- * deadline, too: by both an entry and its field find each other.
+ * An entry is an 8-byte expiry time and the 4-byte hash of the field's name. Fields store their
+ * expiry time too, so an entry and its field can each be found from the other.
  */
 import { InvariantError, viewOf } from '../../runtime/index.ts';
 import { PartTree } from './part-tree.ts';
@@ -14,18 +14,18 @@ const PART_BYTES_MAX = 1020;
 const PART_BYTES_FEW = 252;
 const PART_BYTES_JOINED = 768;
 const SPARE_BYTES = 96;
-/** Fields are mostly given times that are later than all before: what is left behind is to be full. */
+/** New expiry times are usually the latest, so splitting the last leaf leaves it nearly full. */
 const KEPT_SHARE_LAST = 0.9;
-/** Comes after every entry of its deadline. */
+/** Sorts after every entry with the same expiry time. */
 const AFTER_ALL = Infinity;
 
 export class FieldTimes {
   readonly tree: PartTree;
-  /** What the last look at the first entry has found. */
+  /** The entry last read by `first` or `last`. */
   deadlineMs = Infinity;
   hash = 0;
   readonly #parts: Parts;
-  /** What is sought among those of one deadline. */
+  /** The tie-breaker of the current search, among entries with equal expiry times. */
   #soughtHash = 0;
 
   constructor(parts: Parts) {
@@ -47,7 +47,7 @@ export class FieldTimes {
     if (parts.used(tree.leaf) > PART_BYTES_MAX) this.#split();
   }
 
-  /** Removes an entry that is there. */
+  /** Removes an entry, which must exist. */
   remove(deadlineMs: number, hash: number): void {
     const { tree } = this;
     const parts = this.#parts;
@@ -59,26 +59,26 @@ export class FieldTimes {
       entryAt < parts.end &&
       view.getFloat64(entryAt, true) === deadlineMs &&
       view.getInt32(entryAt + HASH_AT, true) === hash;
-    if (!isThere) throw new InvariantError('each deadline of a field is among those of its hash');
+    if (!isThere) throw new InvariantError('the field is missing from the expiry index');
     parts.splice(tree.leaf, at, ENTRY_BYTES, 0, tree.depth > 0 ? SPARE_BYTES : 0);
     tree.counted(-1);
     if (parts.used(tree.leaf) < PART_BYTES_FEW) tree.shrunk(PART_BYTES_JOINED);
   }
 
-  /** Looks at the first entry, and gives its deadline; Infinity where there is none. */
+  /** Reads the first entry and returns its expiry time; Infinity if empty. */
   first(): number {
     this.#look(0);
     return this.deadlineMs;
   }
 
-  /** The last deadline; -Infinity where there is none. */
+  /** The latest expiry time; -Infinity if empty. */
   last(): number {
     if (this.tree.count === 0) return -Infinity;
     this.#look(this.tree.count - 1);
     return this.deadlineMs;
   }
 
-  /** How many have this deadline, or one before. */
+  /** The number of entries that expire at or before this time. */
   countUntil(deadlineMs: number): number {
     if (this.first() > deadlineMs) return 0;
     this.#seek(deadlineMs, AFTER_ALL);
@@ -103,17 +103,17 @@ export class FieldTimes {
     this.tree.seekKey(deadlineMs);
   }
 
-  /** Whether a leaf, of the deadline that is sought, begins at or before what is sought. */
+  /** Whether a leaf whose key equals the search key starts at or before the search target. */
   #isFrom(leaf: number, deadlineMs: number): boolean {
     const parts = this.#parts;
     parts.look(leaf);
     const view = viewOf(parts.octets);
-    // Those of this deadline that it began with may be gone.
+    // The leaf's first entries with this time may have been removed.
     if (view.getFloat64(parts.start, true) !== deadlineMs) return this.#soughtHash === AFTER_ALL;
     return view.getInt32(parts.start + HASH_AT, true) >>> 0 <= this.#soughtHash;
   }
 
-  /** Where in the present leaf the first entry is that is not before this. */
+  /** The offset of the current leaf's first entry that is not before this one. */
   #placeOf(deadlineMs: number, hash: number): number {
     const parts = this.#parts;
     parts.look(this.tree.leaf);
@@ -134,7 +134,7 @@ export class FieldTimes {
     return low * ENTRY_BYTES;
   }
 
-  /** Moves the later ones of the present leaf to a new one. */
+  /** Splits the current leaf. */
   #split(): void {
     const { tree } = this;
     const parts = this.#parts;

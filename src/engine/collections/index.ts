@@ -1,14 +1,15 @@
 /**
- * Hashes, sets, sorted sets, lists and streams in the engine: many elements under one key, as dense as
- * strings are.
+ * Hashes, sets, sorted sets, lists and streams, stored in the arena as densely as strings.
  *
- * Reading order: `parts.ts` (what elements lie in), `part-tree.ts` (how they are found), `lengths.ts`
- * and `integer.ts` (how they are packed), `limits.ts`, `collection.ts` (what all types share) with
- * `root.ts`, `store.ts` and `root-extension.ts`, `field-table.ts` (hashes and sets) with `packed-fields.ts`,
- * `expiring-fields.ts` and `field-times.ts`, `sorted-set.ts` with `packed-scores.ts` and `member-index.ts`, `list.ts` with `sequence.ts`, `streams/`,
- * `snapshots.ts` (how large ones are read in several turns), `journal.ts` (what copies are told), `leftovers.ts` (how large ones are freed), `tree-copy.ts` (how they are
- * copied), `loaders.ts` with `element-run.ts` (how many elements are stored together), `member-window.ts` (how sets
- * are compared), and `collections.ts`, which ties them together.
+ * A collection's record is a small header that points to a counted B+ tree. The tree's nodes and
+ * leaves are parts: keyless records, addressed by number so that the cleaner can move them.
+ * Elements are packed into the leaves, and a small collection is a single leaf.
+ *
+ * Commands use one reusable cursor per type. Edits are recorded in a journal for replicas.
+ * Copy-on-write snapshots let a command read a large collection over several turns, and deleted
+ * trees are freed incrementally.
+ *
+ * Start with `collection.ts`, then `part-tree.ts` and `parts.ts`.
  */
 export {
   IS_LARGE,

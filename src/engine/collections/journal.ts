@@ -1,24 +1,23 @@
 /**
- * What has become of the elements of a collection, for those who hold copies of it:
+ * Records the changes to a collection, for replication:
  *
- *     BEGIN  0 | type | flags                          it is new, whatever there was before
- *     PUT    1 | length | length | name | value         an element is so from now on
- *     CUT    2 | length | name                          it is gone
- *     WHOLE  3                                          a copy in several pieces has all now
- *     TAKE   7 | length | key                           it is the one that was at that key, and is all there is
- *     SAME  16 | length | key                           it is as the one at that key is now
- *     TIME  15 | length | 8 | name | deadline           a hash's field that is there has this deadline; 0: none
+ *     BEGIN  0 | type | flags                      replace the value with an empty collection
+ *     PUT    1 | length | length | name | value    insert or replace an element
+ *     CUT    2 | length | name                     remove an element
+ *     WHOLE  3                                     a transfer in several pieces is complete
+ *     TAKE   7 | length | key                      renamed from that key; the only entry
+ *     SAME  16 | length | key                      copied from that key
+ *     TIME  15 | length | 8 | name | deadline      set a field's expiry time; 0 clears it
  *
- * Each says how things are, not what was done: a field that was PUT has no deadline until it is given one.
- * A sorted set's value is the score, in eight bytes, as a deadline is. Elements
- * of lists have no names, and what was done counts, in order:
+ * These entries state results, not operations: `PUT` clears a field's TTL. A sorted set's value is
+ * its 8-byte score. List elements have no names, so their operations are replayed in order:
  *
- *     INSERT   4 | rank u32 | length | element          it is the one of this rank from now on
+ *     INSERT   4 | rank u32 | length | element
  *     REPLACE  5 | rank u32 | length | element
  *     REMOVE   6 | rank u32 | count u32
  *
- * A copy of which elements are still to come has the first ones. What is done beyond them is not for it:
- * that comes with its piece. Who sends the pieces counts alike; see `frontierAfter`.
+ * A replica that is still receiving a list has a prefix of it. It ignores changes beyond that
+ * prefix, because later pieces include them. The sender tracks the prefix with `frontierAfter`.
  */
 import { OutputBuffer, viewOf, withView } from '../../runtime/index.ts';
 import { IS_TIMED } from '../timed-root.ts';
@@ -40,11 +39,11 @@ export const EDIT = {
 const LENGTHS_BYTES_MAX = 9;
 const RANK_BYTES = 4;
 const DEADLINE_BYTES = 8;
-/** The one that is being noted. */
+/** Scratch buffer for encoding an expiry time. */
 const deadline = withView(new Uint8Array(DEADLINE_BYTES));
 
 export class Journal {
-  /** Whether anybody wants to know. */
+  /** Whether changes are being recorded. */
   isOn = false;
   readonly out: OutputBuffer;
 
@@ -55,12 +54,12 @@ export class Journal {
   begin(type: number, flags: number): void {
     if (!this.isOn) return;
     const { out } = this;
-    // What was noted before is of no matter any more.
+    // `BEGIN` supersedes all earlier entries.
     out.length = 0;
     out.reserve(3);
     out.bytes[0] = EDIT.begin;
     out.bytes[1] = type;
-    // A copy finds out by the first deadline that it is given.
+    // The replica sets `IS_TIMED` itself, at the first `TIME`.
     out.bytes[2] = flags & ~IS_TIMED;
     out.length = 3;
   }
@@ -137,7 +136,7 @@ export class Journal {
     out.append(bytes, start, start + length);
   }
 
-  /** @param kind how it came to be what the one at that key was, or is */
+  /** @param kind whether the collection was renamed or copied from `key` */
   becomes(
     kind: typeof EDIT.take | typeof EDIT.same,
     key: Uint8Array,
@@ -161,17 +160,17 @@ export class Journal {
   }
 }
 
-/** Whether what was noted is about a new collection, from its beginning. */
+/** Whether the journal starts with `BEGIN`, and so replaces the whole collection. */
 export function beginsAnew({ bytes, length }: OutputBuffer): boolean {
   return length > 0 && bytes[0] === EDIT.begin;
 }
 
-/** Whether a change makes a collection what another is, or was. */
+/** Whether an entry renames or copies another collection. */
 export function isOfOther(kind: number): boolean {
   return kind === EDIT.take || kind === EDIT.same;
 }
 
-/** Goes through what a journal has noted, without allocating. */
+/** Iterates over a journal without allocating. */
 export class JournalReader {
   /** One of `EDIT`. */
   kind = 0;
@@ -193,7 +192,7 @@ export class JournalReader {
     this.#end = end;
   }
 
-  /** Reads the next; false after the last, or where what follows makes no sense: `isSound` tells. */
+  /** Reads the next entry. False at the end or on malformed input; `isSound` distinguishes them. */
   next(): boolean {
     if (this.#at >= this.#end) return false;
     this.kind = this.#bytes[this.#at++];
@@ -225,12 +224,12 @@ export class JournalReader {
     return this.#at <= this.#end;
   }
 
-  /** The same if a `PUT` follows; otherwise it stays where it is. */
+  /** Like `next`, but advances only if a `PUT` follows. */
   nextIfPut(): boolean {
     return this.#at < this.#end && this.#bytes[this.#at] === EDIT.put && this.next();
   }
 
-  /** Whether all was read, to the last byte. */
+  /** Whether the input was consumed exactly. */
   get isSound(): boolean {
     return this.#at === this.#end;
   }
@@ -252,15 +251,15 @@ export class JournalReader {
   }
 }
 
-/** What a deadline was noted as. */
+/** The expiry time of a `TIME` entry. */
 export function deadlineOf({ valueStart }: JournalReader, bytes: Uint8Array): number {
   return viewOf(bytes).getFloat64(valueStart, true);
 }
 
 /**
- * How many of a list's first elements a copy has after such changes, that had so many before.
+ * The length of a replica's list prefix after these changes, given its length before.
  *
- * @param edits what was noted, from its beginning
+ * @param edits the whole journal
  */
 export function frontierAfter(first: number, { bytes, length }: OutputBuffer): number {
   const reader = new JournalReader();
@@ -274,7 +273,7 @@ export function frontierAfter(first: number, { bytes, length }: OutputBuffer): n
   return frontier;
 }
 
-/** Where each element lies in what was noted of a collection, name and value together; and each deadline. */
+/** The byte range of name and value of each `PUT` and `TIME` entry in a journal. */
 export function* elementsIn({
   bytes,
   length,

@@ -1,14 +1,14 @@
-/** Frees what collections that are gone have left, some of it at a time: nobody waits for it. */
+/** Frees the parts of deleted collections incrementally, in the background. */
 import { WORK_BYTES_PER_RECORD, type HousekeepingJob } from '../housekeeping.ts';
 import { partsIn } from './part-tree.ts';
 import type { Parts } from './parts.ts';
 
-/** For one write. */
+/** Work budget per write. */
 const ROOM_WORK_BYTES = 16 * WORK_BYTES_PER_RECORD;
 
 interface Leftover {
   readonly part: number;
-  /** How many nodes are above each leaf, this one included. */
+  /** The height of the subtree at `part`; 0 for a leaf. */
   readonly depth: number;
 }
 
@@ -24,7 +24,7 @@ export class Leftovers implements HousekeepingJob {
     return this.#left.length > 0;
   }
 
-  /** Takes over a tree whose collection is gone. A small one is freed at once. */
+  /** Queues a deleted collection's tree. A single leaf is freed at once. */
   add(top: number, depth: number): void {
     if (top === 0) return;
     if (depth === 0) this.#parts.drop(top);
@@ -46,12 +46,12 @@ export class Leftovers implements HousekeepingJob {
     return passed;
   }
 
-  /** Frees some before anything that lives has to go; false where there are none. */
+  /** Frees some parts, so that live records need not be evicted. False if there are none. */
   makeRoom(): boolean {
     return this.run(ROOM_WORK_BYTES) > 0;
   }
 
-  /** All records are gone at once. */
+  /** Resets the queue after the arena was cleared. */
   clear(): void {
     this.#left.length = 0;
   }

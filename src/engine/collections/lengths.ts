@@ -1,4 +1,4 @@
-/** Lengths in packed bytes: one byte below 128, else four of which the first has its top bit set. */
+/** Variable-size lengths: one byte below 128, else four bytes with the top bit set. */
 
 export const SHORT_MAX = 127;
 
@@ -6,7 +6,7 @@ export function lengthBytes(length: number): number {
   return length <= SHORT_MAX ? 1 : 4;
 }
 
-/** @returns where it ends */
+/** @returns the offset after the length */
 export function putLength(octets: Uint8Array, at: number, length: number): number {
   if (length <= SHORT_MAX) {
     octets[at] = length;
@@ -19,7 +19,7 @@ export function putLength(octets: Uint8Array, at: number, length: number): numbe
   return at + 4;
 }
 
-/** The length at `at`, as long as that is. */
+/** Decodes a four-byte length. */
 export function longLength(octets: Uint8Array, at: number): number {
   return (
     ((octets[at] & SHORT_MAX) << 24) |
@@ -29,7 +29,7 @@ export function longLength(octets: Uint8Array, at: number): number {
   );
 }
 
-/** The length at `at`, which takes `lengthBytes` of it. */
+/** Decodes a length of either size; `lengthBytes` gives its size. */
 export function lengthAt(octets: Uint8Array, at: number): number {
   const length = octets[at];
   return length <= SHORT_MAX ? length : longLength(octets, at);

@@ -1,6 +1,6 @@
 /**
- * Up to where a collection is small: it then keeps the order that people know, and `OBJECT ENCODING`
- * says so. And what streams are trimmed by. The settings are Redis' own.
+ * Redis' settings for compact encodings and stream nodes. A collection within these limits keeps
+ * the element order that Redis has, and `OBJECT ENCODING` reports it as compact.
  */
 export interface CollectionLimits {
   hashEntriesMax: number;
@@ -10,9 +10,9 @@ export interface CollectionLimits {
   setValueBytesMax: number;
   sortedSetEntriesMax: number;
   sortedSetValueBytesMax: number;
-  /** Above 0: elements; below: -1 to -5 for 4 to 64 KiB. */
+  /** Positive: an element count. -1 to -5: 4 to 64 KiB. */
   listSizeMax: number;
-  /** Entries of a stream that lie in one block, and bytes of it; 0: as many as can be. */
+  /** Limits on a stream block's entries and bytes; 0 for no limit. */
   blockEntriesMax: number;
   blockBytesMax: number;
 }

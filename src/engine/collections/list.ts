@@ -1,8 +1,8 @@
 /**
- * A list: elements in parts, one after the other, found by rank. An element is packed as its length,
- * itself and its length again, so a part can be read from either end.
+ * Cursor for lists, whose elements are found by rank. An element is packed as length, bytes and
+ * length again, so a part can be read from either end.
  *
- * What a call has found is good until the next that changes anything.
+ * The cursor's position is valid until the next change.
  */
 import { copyBytes, OutputBuffer } from '../../runtime/index.ts';
 import { HEADER_BYTES } from '../key-search.ts';
@@ -13,25 +13,25 @@ import type { LeafRules } from './part-tree.ts';
 import { Sequence } from './sequence.ts';
 import type { CollectionStore } from './store.ts';
 
-/** A part is cut in two above this, unless it has one element: its record has 2 KiB then. */
+/** A part is split above this size (a 2 KiB record), unless it has only one element. */
 export const LIST_PART_BYTES_MAX = 2048 - HEADER_BYTES;
-/** One that has become so short is joined with another if both come to this. */
+/** A shorter part is merged with a neighbor if the result is within the second limit. */
 const PART_BYTES_FEW = 512;
 const PART_BYTES_JOINED = 1536;
-/** A list of at least this many elements keeps room for a quarter more, as far as one part holds them. */
+/** From this many elements on, a list reserves a quarter more capacity, up to one part. */
 const GROWING_ELEMENTS_MIN = 16;
 const GROWTH_SHIFT = 2;
-/** Parts in the middle are many, so each keeps little room. */
+/** Inner parts are numerous, so each gets little spare capacity. */
 const INNER_SPARE_BYTES_MAX = 256;
-/** One cut brings a part back below its limit after so much was added. */
+/** The most that can be added to a part so that one split restores its limit. */
 const INSERTED_BYTES_MAX = 1536;
-/** Of a copy in several pieces, so many elements go into one at least. */
+/** Elements written per `describeSome` call. */
 const DESCRIBED_TOGETHER = 256;
-/** To put an element into a new list takes as long as to remove so many, which go by whole parts. */
+/** Reinserting one element costs as much as removing this many, which go by whole parts. */
 const REMOVED_FOR_ONE_KEPT = 32;
 const REMOVED_SINGLY_MAX = 4096;
 const KIB = 1024;
-/** By the setting, from -1 on. */
+/** Size limits for `listSizeMax` -1 to -5. */
 const SMALL_KIBS = [4, 8, 16, 32, 64];
 
 export class List extends Sequence {
@@ -64,7 +64,7 @@ export class List extends Sequence {
     if (used + bytesAdded > LIST_PART_BYTES_MAX) this.#split();
   }
 
-  /** Gives an element, which is counted already, a new part before or after the present one, which is full. */
+  /** Puts an already counted element into a new part before or after the full current one. */
   #addPart(isFirst: boolean, bytes: Uint8Array, start: number, length: number): void {
     const { tree } = this;
     const { parts } = this.store;
@@ -78,9 +78,9 @@ export class List extends Sequence {
   }
 
   /**
-   * Inserts `count` elements of one length into a list that has others, many with one change of a part.
+   * Inserts `count` elements of equal length into a non-empty list, several per splice.
    *
-   * @param prepare makes `bytes` the element of that index
+   * @param prepare writes the element of that index into `bytes`
    */
   insertMany(
     rank: number,
@@ -127,7 +127,7 @@ export class List extends Sequence {
     }
   }
 
-  /** Finds the element before the one that was found last; there is one. */
+  /** Moves to the previous element, which must exist. */
   previous(): void {
     let end = this.at;
     if (end === 0) {
@@ -138,7 +138,7 @@ export class List extends Sequence {
     this.read(end - packedBytes(lengthBefore(this.octets, this.leafStart + end)));
   }
 
-  /** Where an element begins in the present leaf, which is read from its nearer end. */
+  /** An element's offset in the current leaf, scanning from the nearer end. */
   #offsetOf(place: number): number {
     const { octets, leafStart } = this;
     const behind = this.tree.leafCount - place;
@@ -148,7 +148,7 @@ export class List extends Sequence {
     return at - leafStart;
   }
 
-  /** Where `count` elements of the present leaf end that begin at `from`. */
+  /** The offset in the current leaf after `count` elements from `from`. */
   #skip(from: number, count: number): number {
     const { octets, leafStart } = this;
     let at = leafStart + from;
@@ -156,7 +156,7 @@ export class List extends Sequence {
     return at - leafStart;
   }
 
-  /** Removes the element of this rank, which was found last. */
+  /** Removes the current element, whose rank is given. */
   removeFound(rank: number): void {
     this.assertEditing();
     this.store.journal.remove(rank, 1);
@@ -191,12 +191,12 @@ export class List extends Sequence {
     }
   }
 
-  /** Removes `count` elements from this rank on, which are `[from, end)` of the present leaf. */
+  /** Removes `count` elements from this rank on, which occupy `[from, end)` of the leaf. */
   #removeFromLeaf(rank: number, count: number, from: number, end: number): void {
     const { tree } = this;
     const used = this.leafBytes - (end - from);
     tree.counted(-count);
-    // A part at an end of the list is about to be emptied or filled again: it is not joined or reallocated.
+    // An end part will soon be emptied or refilled, so it is not merged or reallocated.
     const isAtEnd = rank === 0 || rank === tree.count;
     if (used > 0) {
       const spare = isAtEnd && tree.depth > 0 ? LIST_PART_BYTES_MAX : used >>> GROWTH_SHIFT;
@@ -205,7 +205,7 @@ export class List extends Sequence {
     if (used === 0 || (!isAtEnd && used < PART_BYTES_FEW)) tree.shrunk(PART_BYTES_JOINED);
   }
 
-  /** Does the same where hardly anything is left: that is put into a new list. */
+  /** Removes a range that is nearly the whole list, by rebuilding the list from the rest. */
   #keepOthers(rank: number, count: number): void {
     const kept = new OutputBuffer(256);
     const ends: number[] = [];
@@ -228,7 +228,7 @@ export class List extends Sequence {
     this.replaceFound(rank, bytes, start, length);
   }
 
-  /** The same for the element of this rank, which was found last. */
+  /** Replaces the current element, whose rank is given. */
   replaceFound(rank: number, bytes: Uint8Array, start: number, length: number): void {
     this.assertEditing();
     const { tree, store } = this;
@@ -240,7 +240,7 @@ export class List extends Sequence {
     if (parts.used(tree.leaf) > LIST_PART_BYTES_MAX) this.#split();
   }
 
-  /** Adds an element at the end: that of a whole list which is being described. */
+  /** Appends an element, when loading a list from a journal. */
   put(name: Uint8Array, start: number, length: number): boolean {
     this.insert(this.count, name, start, length);
     return true;
@@ -250,19 +250,19 @@ export class List extends Sequence {
     for (this.begin(); this.next();) this.#note(journal);
   }
 
-  /** The cursor is the rank of what comes next: see `CopyItems` on what changes it. */
+  /** The cursor is the next rank. `CopyItems` adjusts it for concurrent changes. */
   describeSome(cursor: number, journal: Journal): number {
     this.walk(cursor, DESCRIBED_TOGETHER, 1, () => this.#note(journal));
     const next = cursor + DESCRIBED_TOGETHER;
     return next >= this.count ? 0 : next;
   }
 
-  /** There is no command that would scan a list. */
+  /** No command scans a list. */
   scan(): number {
     return 0;
   }
 
-  /** Unlike others a list becomes small again, at half of the limit. */
+  /** Unlike other types, a list becomes small again, at half the limit. */
   protected override sized(): void {
     const { listSizeMax } = this.store.limits;
     const isCounted = listSizeMax >= 0;
@@ -286,7 +286,7 @@ export class List extends Sequence {
     journal.put(octets, nameStart, nameLength, octets, 0, 0);
   }
 
-  /** Cuts the present leaf in two, where there are several elements. */
+  /** Splits the current leaf, if it has several elements. */
   #split(): void {
     const { tree } = this;
     const { parts } = this.store;
@@ -307,7 +307,7 @@ export class List extends Sequence {
   }
 }
 
-/** What an element of this length takes. */
+/** The packed size of an element of this length. */
 export function packedBytes(length: number): number {
   return length + 2 * lengthBytes(length);
 }
@@ -324,7 +324,7 @@ export function pack(
   putLengthReversed(to, dataAt + length, length);
 }
 
-/** Room for more elements of `elementBytes`, in a part that uses `used` bytes of a list of `count`. */
+/** Spare capacity for a part of `used` bytes, in a list of `count` elements of this size. */
 function spareFor(count: number, used: number, elementBytes: number): number {
   if (count < GROWING_ELEMENTS_MIN || used + elementBytes > LIST_PART_BYTES_MAX) return 0;
   return Math.min(LIST_PART_BYTES_MAX - used, (count >>> GROWTH_SHIFT) * elementBytes);

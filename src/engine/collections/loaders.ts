@@ -1,9 +1,10 @@
 /**
- * Stores a run of elements by writing whole leaves after a collection's last, which is several times faster
- * than to put each. Copies, dumps and the results of set operations mostly come in the order of their leaves.
+ * Bulk loaders. They append whole leaves to a collection, which is several times faster than
+ * inserting each element. Full syncs, dumps and results of set operations mostly arrive in leaf
+ * order.
  *
- * A loader returns false, and has changed nothing, if the run does not qualify. Otherwise the collection has
- * the elements and flags that `put` would have given it. Nothing is noted in the journal.
+ * A loader returns false without any change if the run does not qualify. Otherwise the collection
+ * has the elements and flags that `put` would have produced. Nothing is journaled.
  */
 import { compareBytes, copyBytes, viewOf } from '../../runtime/index.ts';
 import { IS_LARGE, TYPE, type Collection } from './collection.ts';
@@ -17,9 +18,9 @@ import { MEMBER_HEAD_BYTES, putScore, SCORE_BYTES, scoreBytes } from './packed-s
 import { SORTED_PART_BYTES_MAX, type SortedSet } from './sorted-set.ts';
 import type { CollectionStore } from './store.ts';
 
-/** A shorter run is not appended to a collection that has elements: its leaves would be too small. */
+/** Shorter runs are not appended to a non-empty collection: their leaves would be too small. */
 const APPENDED_MIN = 64;
-/** Leaves that are found by hash are filled to three quarters, so the next elements do not halve them all. */
+/** Hashed leaves are filled to three quarters, so that the next inserts do not split them all. */
 const FIELDS_A_LEAF = (FIELD_PART_ELEMENTS_MAX * 3) / 4;
 const ENTRIES_A_LEAF = 96;
 
@@ -143,7 +144,7 @@ export function loadSortedSet(store: CollectionStore, set: SortedSet, run: Eleme
 const scoreOf = ({ bytes, starts, nameLengths }: ElementRun, element: number): number =>
   viewOf(bytes).getFloat64(starts[element] + nameLengths[element], true) + 0;
 
-/** Whether each member of the run belongs after the one before, and the first after the set's last. */
+/** Whether the run is sorted, and starts after the set's last member. */
 function isAscending(set: SortedSet, run: ElementRun): boolean {
   const { bytes, starts, nameLengths, count } = run;
   if (set.count > 0) {
@@ -200,7 +201,7 @@ function appendSmall({ parts }: CollectionStore, set: SortedSet, run: ElementRun
 
 const memberBytes = (length: number): number => MEMBER_HEAD_BYTES + lengthBytes(length) + length;
 
-/** Leaves each member's leaf in the run's notes. */
+/** Stores each member's leaf in `run.notes`. */
 function appendLarge({ parts }: CollectionStore, set: SortedSet, run: ElementRun): void {
   const { bytes, starts, nameLengths, count, hashes, notes } = run;
   for (let first = 0, end = 0; first < count; first = end) {

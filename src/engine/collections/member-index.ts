@@ -1,9 +1,9 @@
 /**
- * In which part of a large sorted set each member is, by its hash: so members are stored once, where their
- * scores put them, and are found without these.
+ * Maps the hash of each member of a large sorted set to the part that holds it. Members are thus
+ * stored once, in score order, and can still be found by name.
  *
- * An entry is a hash and a part, in four bytes each. Entries are in the order of their unsigned hashes, and those
- * of one hash are in one leaf.
+ * An entry is a 4-byte hash and a 4-byte part number. Entries are sorted by unsigned hash, and
+ * equal hashes are always in one leaf.
  */
 import { InvariantError } from '../../runtime/index.ts';
 import { BY_HASH, PartTree, POSITIONS } from './part-tree.ts';
@@ -19,7 +19,7 @@ const SPARE_BYTES = 64;
 export class MemberIndex {
   readonly tree: PartTree;
   readonly #parts: Parts;
-  /** The hash that was sought, and where in the present leaf the entry is that `next` reads. */
+  /** The hash being searched for, and the leaf offset of the entry that `next` will read. */
   #hash = 0;
   #at = 0;
 
@@ -28,7 +28,7 @@ export class MemberIndex {
     this.tree = new PartTree(parts, BY_HASH);
   }
 
-  /** Begins to look for members of this hash: each `next` gives a part. */
+  /** Starts a search for this hash; `next` returns the candidate parts. */
   seek(hash: number): void {
     const { tree } = this;
     const parts = this.#parts;
@@ -45,7 +45,7 @@ export class MemberIndex {
     this.#at = at - start;
   }
 
-  /** The next part where a member of the hash sought is; 0: there is none. */
+  /** The next part that holds a member with this hash; 0 after the last. */
   next(): number {
     const parts = this.#parts;
     parts.look(this.tree.leaf);
@@ -62,7 +62,7 @@ export class MemberIndex {
     this.addSought(part);
   }
 
-  /** Adds an entry for the hash that was sought last. */
+  /** Adds an entry for the hash of the last `seek`. */
   addSought(part: number): void {
     const { tree } = this;
     const parts = this.#parts;
@@ -88,31 +88,32 @@ export class MemberIndex {
     if (used < PART_BYTES_FEW) tree.shrunk(PART_BYTES_JOINED);
   }
 
-  /** A member has gone from one part to another. */
+  /** Records that a member moved to another part. */
   replace(hash: number, from: number, to: number): void {
     this.#find(hash, from);
     this.#parts.view.setInt32(this.#foundPartAt(), to, true);
   }
 
-  /** The same for the member that `next` has found; no entry was added or removed since. */
+  /** Like `replace`, for the entry that `next` read. No entry was added or removed since. */
   move(hash: number, from: number, to: number): void {
     this.#parts.look(this.tree.leaf);
     const { view } = this.#parts;
     const at = this.#foundPartAt();
-    // If parts were joined meanwhile, other members were sought.
+    // A merge of parts in between has moved the search to other members.
     if (this.#hash === hash && view.getInt32(at, true) === from) view.setInt32(at, to, true);
     else this.replace(hash, from, to);
   }
 
-  /** Where the part is of the entry that `next` has read, in the leaf that is looked at. */
+  /** The offset of the part number in the entry that `next` read. */
   #foundPartAt(): number {
     return this.#parts.start + this.#at - MEMBER_ENTRY_BYTES + MEMBER_PART_AT;
   }
 
   /**
-   * Visits `count` entries of the leaf that was sought, from an unsigned hash on, and all others of the last hash.
+   * Visits `count` entries of the current leaf from an unsigned hash on, plus all further entries
+   * with the last hash.
    *
-   * @param visit `before`: how many earlier entries have the same hash and part
+   * @param visit `before` is the number of earlier entries with the same hash and part
    * @returns the hash of the next entry; undefined at the leaf's end
    */
   visitFrom(
@@ -142,15 +143,15 @@ export class MemberIndex {
     return undefined;
   }
 
-  /** Reads an entry that is there. */
+  /** Moves to an entry, which must exist. */
   #find(hash: number, part: number): void {
     this.seek(hash);
     for (let found = this.next(); found !== part; found = this.next()) {
-      if (found === 0) throw new InvariantError('each member is in the index');
+      if (found === 0) throw new InvariantError('the member is missing from the index');
     }
   }
 
-  /** Moves the upper half of the present leaf's hashes to a new one. */
+  /** Splits the current leaf between two different hashes. */
   #halve(): void {
     const { tree } = this;
     const parts = this.#parts;

@@ -1,24 +1,24 @@
 /**
- * Finds the members of one set in another without hashing them, while the first is walked.
+ * Tests the members of one set, during its iteration, for membership in another, without hashing.
  *
- * All sets of an engine hash alike, so the members of a leaf can only be in the few leaves of the other set
- * that cover the same hashes. The window lists the members of those by their tags.
+ * All sets of an engine use the same hash function, so a leaf's members can only be in the few
+ * leaves of the other set that cover the same hash range. The window indexes those by tag.
  */
 import { haveSameBytes } from '../../runtime/index.ts';
 import type { FieldTable } from './field-table.ts';
 
 const TAGS = 256;
-/** Where more members would have to be listed, those of the leaf are looked up. */
+/** If the window would hold more members, normal lookups are used. */
 const LISTED_MAX = 1024;
-/** To list a member takes about a sixth of the time of a lookup. */
+/** Adding a member to the window costs about a sixth of a lookup. */
 const LISTED_FOR_ONE_SOUGHT = 4;
 
 export class MemberWindow {
   readonly #set: FieldTable;
-  /** The walked leaf that it was checked for last, and the `pass` in which it was filled. */
+  /** The iterated leaf that was last checked, and the `pass` in which the window was filled. */
   #leaf = 0;
   #pass = -1;
-  /** It has all members with hashes below this, from those of the walked leaf on. 0: it is not used. */
+  /** The window covers hashes from the iterated leaf's up to this one; 0 if it is unused. */
   #end = 0;
   #count = 0;
   /** By member. */
@@ -26,7 +26,7 @@ export class MemberWindow {
   readonly #starts: number[] = [];
   readonly #lengths: number[] = [];
   readonly #tags: number[] = [];
-  /** Members are named by their place plus one; 0: none. */
+  /** Chains by tag. A link is a member's index plus one, or 0 at the end. */
   readonly #earlierOfTag: number[] = [];
   readonly #lastOfTag = new Int32Array(TAGS);
 
@@ -34,7 +34,7 @@ export class MemberWindow {
     this.#set = set;
   }
 
-  /** Whether the set has the member that `walked` is at. */
+  /** Whether the set has `walked`'s current member. */
   has(walked: FieldTable): boolean {
     if (walked.tree.leaf !== this.#leaf || walked.pass !== this.#pass) this.#move(walked);
     const { octets, nameStart, nameLength } = walked;

@@ -1,20 +1,21 @@
 /**
- * How an element of a hash or a set is packed:
+ * The packed format of a hash field or set member:
  *
- *     tag u8 | name's length | hash i32, if the name is long | value's length | deadline f64, if any | name | value
+ *     tag u8 | name length | hash i32 (long names) | value length | deadline f64 (if any) |
+ *     name | value
  *
- * The tag tells most names apart without reading them. A long name has its hash, so it is hashed only once. Members
- * of sets have nothing of a value. If there is a deadline, the value's length is a long one and says so by a bit
- * that no length has.
+ * The tag rules out most names without reading them. A long name stores its hash, so it is hashed
+ * only once. Set members have no value or value length. With a deadline, the value length uses the
+ * long form and has `HAS_DEADLINE` set.
  */
 import { viewOf } from '../../runtime/index.ts';
 import { lengthBytes, putLength, SHORT_MAX } from './lengths.ts';
 
-/** What a long length takes. */
+/** Size of a long length. */
 export const LONG_BYTES = 4;
 export const HASH_BYTES = 4;
 export const DEADLINE_BYTES = 8;
-/** In the length of a value: a deadline follows. */
+/** Flag in the value length: an expiry time follows. */
 export const HAS_DEADLINE = 2 ** 30;
 /** The first byte of such a length is at least this. */
 const HAS_DEADLINE_MARK = 0xc0;
@@ -22,14 +23,14 @@ const HAS_DEADLINE_MARK = 0xc0;
 const TAGGED_BYTES_MAX = 64;
 const GOLDEN_RATIO = 0x9e37_79b1 | 0;
 
-/** What an element has before the length of its value. */
+/** Size of an element's header before the value length. */
 export function nameHeadBytes(nameLength: number): number {
   return nameLength <= SHORT_MAX ? 2 : 1 + LONG_BYTES + HASH_BYTES;
 }
 
 /**
  * @param hash used only for a long name
- * @returns where it ends
+ * @returns the offset after the header
  */
 export function putNameHead(
   octets: Uint8Array,
@@ -45,7 +46,7 @@ export function putNameHead(
   return end + HASH_BYTES;
 }
 
-/** What the length of a value takes, with the deadline; 0: there is none. */
+/** Size of the value length plus the expiry time, if `deadlineMs` is not 0. */
 export function valueHeadBytes(valueLength: number, deadlineMs: number): number {
   return deadlineMs === 0 ? lengthBytes(valueLength) : LONG_BYTES + DEADLINE_BYTES;
 }
@@ -60,12 +61,12 @@ export function putValueHead(
   if (deadlineMs !== 0) viewOf(octets).setFloat64(at + LONG_BYTES, deadlineMs, true);
 }
 
-/** The deadline behind the length of a value that begins there; 0: none. */
+/** The expiry time after the value length at `at`; 0 for none. */
 export function deadlineAt(octets: Uint8Array, at: number): number {
   return octets[at] < HAS_DEADLINE_MARK ? 0 : viewOf(octets).getFloat64(at + LONG_BYTES, true);
 }
 
-/** Needs no key, unlike the hash: names with equal tags cost at most a comparison with each name of one part. */
+/** Unkeyed, unlike the hash: collisions cost at most one comparison per name in a part. */
 export function tagOf(bytes: Uint8Array, start: number, length: number): number {
   const view = viewOf(bytes);
   const end = (start + length) | 0;

@@ -1,27 +1,27 @@
 /**
- * How members of small sorted sets say their score: in one byte where it is a whole number below 253, else by a
- * byte that says what follows, an integer of two or four bytes or a double. In a cache there are many small
- * ones, and eight bytes for each score made them larger than in Redis.
+ * Score encoding in small sorted sets: one byte for integers from 0 to 252, else a type byte
+ * followed by an int16, an int32 or a double. Caches hold many small sets, and 8 bytes per score
+ * made them larger than in Redis.
  */
 import { viewOf } from '../../runtime/index.ts';
 
-/** What a score takes in a large set, and in a journal. */
+/** Size of a score in a large set and in a journal. */
 export const SCORE_BYTES = 8;
-/** What a member of a large set has before its length: its score and its hash. */
+/** Size of a large set member's score and hash, which precede its length. */
 export const MEMBER_HEAD_BYTES = SCORE_BYTES + 4;
 
 const SHORT = 253;
 const INTEGER = 254;
 const DOUBLE = 255;
 
-/** What a score takes. It is none that is -0. */
+/** The encoded size of a score, which must not be -0. */
 export function scoreBytes(score: number): number {
   if ((score | 0) !== score) return 9;
   if (score >= 0 && score < SHORT) return 1;
   return (score << 16) >> 16 === score ? 3 : 5;
 }
 
-/** What the one takes that begins there. */
+/** The encoded size of the score at `at`. */
 export function scoreBytesAt(octets: Uint8Array, at: number): number {
   const kind = octets[at];
   if (kind < SHORT) return 1;

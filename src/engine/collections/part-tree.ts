@@ -1,15 +1,14 @@
 /**
- * The elements of one collection, in parts that are found by a key or by rank: a B+ tree that counts.
+ * A counted B+ tree over a collection's parts, searchable by key or by rank.
  *
- * The leaves are the caller's: it knows what elements look like. Above them are nodes, one entry for
- * each part below:
+ * The owner defines the leaf format. An inner node has one entry per child:
  *
- *     part u32 | elements in it and below u32 | key f64: none before it is here, none from it on before
+ *     part u32 | elements in the subtree u32 | key f64: separates the child from the previous one
  *
- * The key of a node's first entry is not looked at: that of the node above counts. A small collection
- * is one leaf, with nothing above.
+ * The key of a node's first entry is ignored; the parent's key applies. A small collection is a
+ * single leaf without inner nodes.
  *
- * `insertAfter` and `shrunk` change the nodes: to go on from the present leaf is to seek it again.
+ * `insertAfter` and `shrunk` restructure the tree, so seek again after calling them.
  */
 import type { Parts } from './parts.ts';
 
@@ -18,43 +17,43 @@ export const ENTRY_BYTES = 1 << ENTRY_SHIFT;
 const COUNT_AT = 4;
 const KEY_AT = 8;
 const ENTRIES_MAX = 64;
-/** A node with fewer is joined with a neighbour that has room. */
+/** A node with fewer entries is merged with a neighbor if they fit. */
 const ENTRIES_FEW = 16;
-/** More than 2^32 elements would need. */
+/** Enough for more than 2^32 elements. */
 const LEVELS_MAX = 12;
 const HASHES = 2 ** 32;
 export const POSITIONS = 1024;
 
-/** What only the owner knows of the leaves. */
+/** The owner's hooks into the tree. */
 export interface LeafRules {
-  /** Of a node. */
+  /** Fan-out of an inner node. */
   readonly entriesMax?: number;
   /**
-   * Where several leaves may have elements of one key, that of what is sought: whether this leaf's first one
-   * is at or before it.
+   * Breaks ties if several leaves can hold the search key: whether this leaf's first element is at
+   * or before the search target.
    */
   readonly isFrom?: (leaf: number, key: number) => boolean;
-  /** The elements of a leaf from `at` on were in another, which is about to go. */
+  /** Called after `other` was merged into `leaf` at offset `at`, before `other` is freed. */
   readonly joined?: (leaf: number, at: number, other: number) => void;
 }
 
-/** Nodes that are searched by hash are wide: their width does not slow the search. */
+/** Hashed trees use wide nodes, because interpolation search does not slow down with width. */
 export const BY_HASH: LeafRules = { entriesMax: 126 };
 
 export class PartTree {
-  /** What its owner keeps: where it begins, the nodes above each leaf, the number of elements. */
+  /** Persisted by the owner: the root part, the number of inner levels, the element count. */
   top = 0;
   depth = 0;
   count = 0;
-  /** The leaf that was sought. */
+  /** The current leaf, as set by the last seek. */
   leaf = 0;
-  /** The elements in it, if there are nodes. */
+  /** The current leaf's element count, if `depth > 0`. */
   #leafCount = 0;
   readonly #parts: Parts;
   readonly #isLeafFrom: LeafRules['isFrom'];
   readonly #joined: LeafRules['joined'];
   readonly #entriesMax: number;
-  /** The way to the leaf, by level: 1 is above the leaves. */
+  /** The path to the current leaf, by level. Level 1 is just above the leaves. */
   readonly #nodes = new Int32Array(LEVELS_MAX);
   readonly #at = new Int32Array(LEVELS_MAX);
 
@@ -89,9 +88,9 @@ export class PartTree {
   }
 
   /**
-   * The same where keys are unsigned hashes. They are evenly spread, so an entry's place can be estimated.
+   * Like `seekKey` for unsigned hashes. They are uniform, so it uses interpolation search.
    *
-   * @returns the hash's position among those that belong in the leaf, from 0 to below `POSITIONS`
+   * @returns the hash's relative position in the leaf's range, in `[0, POSITIONS)`
    */
   seekHash(hash: number): number {
     const parts = this.#parts;
@@ -125,7 +124,7 @@ export class PartTree {
     return (((key - least) * POSITIONS) / (end - least)) | 0;
   }
 
-  /** Finds the last leaf that passes a test, or else the first. All leaves before one that passes do too. */
+  /** Finds the last leaf that passes a monotonic test, or the first leaf if none does. */
   seekLast(passes: (leaf: number) => boolean): void {
     const parts = this.#parts;
     let part = this.top;
@@ -143,7 +142,7 @@ export class PartTree {
     this.leaf = part;
   }
 
-  /** Finds the leaf with the element of this rank, and gives its place there. */
+  /** Finds the leaf with the element of this rank, and returns its index in that leaf. */
   seekRank(rank: number): number {
     const parts = this.#parts;
     let part = this.top;
@@ -174,7 +173,7 @@ export class PartTree {
     return left;
   }
 
-  /** Notes the entry of a node that leads on, and returns its part. */
+  /** Records a node's entry in the path, and returns its child. */
   #descend(level: number, node: number, entry: number, view: DataView, start: number): number {
     const at = start + (entry << ENTRY_SHIFT);
     this.#nodes[level] = node;
@@ -183,7 +182,7 @@ export class PartTree {
     return view.getInt32(at, true);
   }
 
-  /** Goes on to the next leaf, or back by one; false where there is none. */
+  /** Moves to the next or previous leaf; false if there is none. */
   step(by: 1 | -1): boolean {
     const parts = this.#parts;
     for (let level = 1; level <= this.depth; level++) {
@@ -203,7 +202,7 @@ export class PartTree {
     return false;
   }
 
-  /** How many elements are in leaves before the present one. */
+  /** The number of elements before the current leaf. */
   get rank(): number {
     const parts = this.#parts;
     let rank = 0;
@@ -218,7 +217,7 @@ export class PartTree {
     return rank;
   }
 
-  /** No element of a key below is in the present leaf. */
+  /** The lower bound of the current leaf's keys. */
   get keyFirst(): number {
     for (let level = 1; level <= this.depth; level++) {
       if (this.#at[level] > 0) return this.#keyOf(this.#nodes[level], this.#at[level]);
@@ -226,7 +225,7 @@ export class PartTree {
     return -Infinity;
   }
 
-  /** Elements from this key on are in the leaves that follow; Infinity: there are none. */
+  /** The key at which the next leaf begins; Infinity for the last leaf. */
   get keyEnd(): number {
     for (let level = 1; level <= this.depth; level++) {
       const node = this.#nodes[level];
@@ -248,12 +247,11 @@ export class PartTree {
     );
   }
 
-  /** How many elements are in the present leaf. */
   get leafCount(): number {
     return this.depth === 0 ? this.count : this.#leafCount;
   }
 
-  /** The present leaf has so many elements more. */
+  /** Adds `elements`, which may be negative, to the counts along the current path. */
   counted(elements: number): void {
     this.count += elements;
     this.#leafCount += elements;
@@ -262,7 +260,7 @@ export class PartTree {
     }
   }
 
-  /** The last `count` elements of the present leaf are in a new one now, which begins at `key`. */
+  /** Links a new leaf, starting at `key`, that took the current leaf's last `count` elements. */
   insertAfter(leaf: number, count: number, key: number): void {
     this.#insert(1, this.leaf, leaf, count, key);
   }
@@ -279,7 +277,7 @@ export class PartTree {
     this.insertAfter(leaf, count, key);
   }
 
-  /** The first `count` elements of the present leaf are in a new one now; the others begin at `key`. */
+  /** Links a new leaf that took the current leaf's first `count`. The rest start at `key`. */
   insertBefore(leaf: number, count: number, key: number): void {
     const { leaf: next, leafCount } = this;
     if (this.depth > 0) {
@@ -289,7 +287,7 @@ export class PartTree {
     this.#insert(1, leaf, next, leafCount - count, key);
   }
 
-  /** Elements have gone from the present leaf: joins it with a neighbour if both are within these limits. */
+  /** After a removal: frees the leaf if empty, else merges it with a neighbor within limits. */
   shrunk(bytesMax: number, countMax = Infinity): void {
     if (this.leafCount > 0) {
       this.#join(1, bytesMax, countMax);
@@ -300,7 +298,7 @@ export class PartTree {
     else this.#remove(1, this.#at[1]);
   }
 
-  /** Whether the part of a level's entry, which has the key sought, begins at or before what is sought. */
+  /** Tie-breaker for an entry with the search key: whether it starts at or before the target. */
   #isFrom(top: number, level: number, key: number): boolean {
     const isFrom = this.#isLeafFrom;
     return isFrom === undefined || isFrom(this.#firstLeaf(top, level), key);
@@ -313,7 +311,7 @@ export class PartTree {
     return part;
   }
 
-  /** Adds an entry after the present one of a level, whose part `before` has given `count` elements to it. */
+  /** Inserts an entry after a level's current one, whose part `before` gave it `count` elements. */
   #insert(level: number, before: number, part: number, count: number, key: number): void {
     if (level > this.depth) {
       const top = this.#parts.make(0);
@@ -332,7 +330,7 @@ export class PartTree {
       this.#split(level, entry + 2 === entries ? entries - 1 : entries >>> 1);
   }
 
-  /** Moves the entries of a level's present node from `from` on to a new one. */
+  /** Moves the entries from `from` on out of a level's current node into a new one. */
   #split(level: number, from: number): void {
     const node = this.#nodes[level];
     const key = this.#keyOf(node, from);
@@ -344,14 +342,14 @@ export class PartTree {
     this.#insert(level + 1, node, next, count, key);
   }
 
-  /** Takes an entry out of a level's present node. Its part is gone, or in another. */
+  /** Removes an entry, whose part was freed or merged, from a level's current node. */
   #remove(level: number, entry: number): void {
     const node = this.#nodes[level];
     this.#parts.splice(node, entry * ENTRY_BYTES, ENTRY_BYTES, 0, this.#parts.used(node) >>> 1);
     const entries = this.#entriesOf(node);
     if (level === this.depth) {
       if (entries > 1) return;
-      // Its one entry, or none: the tree is lower by a level, or empty.
+      // At most one entry is left: the tree loses a level, or becomes empty.
       this.top = entries === 0 ? 0 : this.#partOf(node, 0);
       this.depth = entries === 0 ? 0 : level - 1;
       this.#parts.free(node);
@@ -364,7 +362,7 @@ export class PartTree {
     }
   }
 
-  /** A top with one entry is of no use. */
+  /** Removes root nodes that have only one child. */
   #lower(): void {
     while (this.depth > 0 && this.#entriesOf(this.top) === 1) {
       const { top } = this;
@@ -374,7 +372,7 @@ export class PartTree {
     }
   }
 
-  /** Joins the part of a level's present entry with the next, or the one before, if both go into one. */
+  /** Merges the part of a level's current entry with its next or previous sibling, if they fit. */
   #join(level: number, bytesMax: number, countMax: number): void {
     if (level > this.depth) return;
     const node = this.#nodes[level];
@@ -387,7 +385,7 @@ export class PartTree {
       const used = this.#parts.used(part);
       const added = this.#parts.used(next);
       if (used + added > bytesMax) continue;
-      // What its first entry begins at was known one level up.
+      // The key of its first entry was stored only in the parent.
       if (level > 1) this.#setKey(next, 0, this.#keyOf(node, first + 1));
       this.#parts.move(next, 0, part, used, added);
       if (level === 1) this.#joined?.(part, used, next);
@@ -412,7 +410,7 @@ export class PartTree {
     return this.#parts.used(node) >>> ENTRY_SHIFT;
   }
 
-  /** Looks at a node; returns where one of its entries is in the view of the parts. */
+  /** Selects a node, and returns an entry's offset in `parts.view`. */
   #entryAt(node: number, entry: number): number {
     this.#parts.look(node);
     return this.#parts.start + (entry << ENTRY_SHIFT);
@@ -445,7 +443,7 @@ export class PartTree {
   }
 }
 
-/** The parts right below a node. */
+/** The children of an inner node. */
 export function partsIn(parts: Parts, node: number): number[] {
   parts.look(node);
   const { view, start, end } = parts;

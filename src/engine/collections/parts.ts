@@ -1,13 +1,13 @@
 /**
- * What the elements of collections lie in: records of the arena without a key, named by number.
+ * Parts hold the elements of collections. They are keyless arena records, addressed by number.
  *
- * Whatever leads to a part names it by its number, and one table leads from there to the record. So
- * the cleaner moves a part by changing one entry, and nothing else needs repair.
+ * All references use the number, and one table maps it to the record. So the cleaner moves a part
+ * by updating a single entry.
  *
- * A part's record uses the three links for its own purposes: the older link has the part's number, the newer
- * link the number of bytes in use, and the bucket link the number of unused bytes before them (the gap). With
- * room on both sides, a part changes at either end without moving its contents. Sizes are few, so that a part
- * that grows leaves a hole which the next one fills.
+ * A part reuses the record's three links: `older` is the part's number, `newer` the bytes in use,
+ * and `next` the unused bytes before them (the gap). With spare capacity on both sides, a part can
+ * change at either end without moving its contents. Sizes are rounded to a few classes, so the hole
+ * left by a growing part is soon reused.
  */
 import { copyBytes, invariant, moveBytes, viewOf, withView } from '../../runtime/index.ts';
 import { Arena, STREAM_WRITES } from '../arena.ts';
@@ -18,43 +18,43 @@ import type { TableMemory } from '../table-memory.ts';
 
 const CHUNK_SHIFT = Math.log2(CHUNK_WORDS);
 const CHUNK_MASK = CHUNK_WORDS - 1;
-/** In the table: the number is free, and what follows is the next that is. */
+/** Marks a free table entry. The other bits are the next free number. */
 const FREE = 0x8000_0000;
 const NO_BYTES = withView(new Uint8Array(0));
 
-/** Where the newer link is in a record. */
+/** Offset of the `newer` link in a record. */
 const USED_AT = 8;
 const CACHE_LINE_BYTES = 64;
 
-/** Sizes up to here are multiples of the first, above of a sixteenth, and never of more than the last. */
+/** Sizes are rounded up in steps of 1/16 of their power of two, clamped to this range. */
 const SIZE_STEP_MIN = 16;
 const SIZE_STEP_MAX = 1024;
-/** A part that shrinks is reallocated once a quarter of its room is unused, and more than this. */
+/** A shrinking part is reallocated once over a quarter, and more than this, is unused. */
 const UNUSED_BYTES_KEPT = 64;
 
-/** Who has to know of parts before they change, or sees them as they were. */
+/** Intercepts access to parts, for copy-on-write and for reading a snapshot. */
 export interface PartWatcher {
-  /** What is to be seen in the place of what the part has now; undefined: just that. */
+  /** The contents to show in place of the part's current ones; undefined for no substitution. */
   seen(part: number): Uint8Array | undefined;
 }
 
 export class Parts {
-  /** Told of each part that is looked at, changed or freed. See `snapshots.ts`. */
+  /** Called for each part that is read, changed or freed. See `snapshots.ts`. */
   watcher: PartWatcher | undefined;
-  /** After `look`: where the part's bytes are, until any part is made or changes its length. */
+  /** The selected part's bytes; valid until any part is allocated or resized. */
   octets: Uint8Array = NO_BYTES;
   view = viewOf(NO_BYTES);
   start = 0;
   end = 0;
-  /** What was made less what was freed since the collection being edited was opened, in bytes. */
+  /** Bytes allocated minus bytes freed during the current edit. */
   balance = 0;
-  /** Sees to it that a record of this size can be made, and evicts nothing. */
+  /** Ensures space for a record of this size, without evicting. */
   readonly provide: (bytes: number) => void;
   readonly #arena: Arena;
   readonly #tables: TableMemory;
   readonly #chunks: Uint32Array[] = [];
   readonly #numbers: number[] = [];
-  /** The number that was freed last; 0: none. 0 names no part. */
+  /** Head of the free list of numbers, or 0. No part has the number 0. */
   #free = 0;
   #count = 1;
 
@@ -65,9 +65,9 @@ export class Parts {
   }
 
   /**
-   * Makes a part that uses `length` bytes; they are anything at first.
+   * Allocates a part of `length` uninitialized bytes.
    *
-   * @param spare bytes to have room for beyond
+   * @param spare additional capacity
    */
   make(length: number, spare = 0): number {
     const part = this.#takeNumber();
@@ -80,7 +80,7 @@ export class Parts {
     this.drop(part);
   }
 
-  /** Frees a part of a collection that is gone. */
+  /** Frees a part of a deleted collection, without changing `balance`. */
   drop(part: number): void {
     if (this.watcher !== undefined) this.watcher.seen(part);
     this.#arena.free(this.#refOf(part));
@@ -88,14 +88,14 @@ export class Parts {
     this.#free = part;
   }
 
-  /** Sets `octets`, `view`, `start` and `end` to the bytes that the part uses. */
+  /** Selects a part: sets `octets`, `view`, `start` and `end` to its used bytes. */
   look(part: number): void {
     if (this.watcher === undefined || !this.#lookEarlier(part)) this.#lookAt(this.#refOf(part));
   }
 
   /**
-   * Fetches the start of a part from memory at once. A search would wait for one cache line after another,
-   * because each element says where the next begins.
+   * Prefetches the start of a part. A search would miss on one cache line after another, because
+   * each element determines where the next begins.
    */
   prefetch(part: number, bytes: number): void {
     // In a snapshot the part may have been freed.
@@ -122,7 +122,7 @@ export class Parts {
     this.end = (start + view.getInt32(record + USED_AT, true)) | 0;
   }
 
-  /** Looks at what the watcher shows in the part's place; false if it shows the part itself. */
+  /** Selects the watcher's version of the part; false if it has none. */
   #lookEarlier(part: number): boolean {
     const earlier = this.watcher?.seen(part);
     if (earlier === undefined) return false;
@@ -140,7 +140,7 @@ export class Parts {
     return earlier !== undefined ? earlier.length : this.#arena.newer(this.#refOf(part));
   }
 
-  /** What is in the part now. */
+  /** A copy of the part's current contents, ignoring the watcher. */
   copyOf(part: number): Uint8Array {
     const arena = this.#arena;
     const ref = this.#refOf(part);
@@ -149,10 +149,10 @@ export class Parts {
   }
 
   /**
-   * Puts `added` bytes in the place of `removed` ones, `at` so many from the part's start, and looks at
-   * it. What the new ones are is the caller's to write.
+   * Replaces `removed` bytes at offset `at` with `added` bytes, which the caller writes, and
+   * selects the part.
    *
-   * @param spare bytes that are expected to be added later: it gets, or keeps, room for them
+   * @param spare capacity to allocate or keep for later additions
    */
   splice(part: number, at: number, removed: number, added: number, spare = 0): void {
     if (this.watcher !== undefined) this.watcher.seen(part);
@@ -169,7 +169,7 @@ export class Parts {
     }
     const gap = arena.next(ref) | 0;
     const behind = used - at - removed;
-    // The shorter side moves if it has room. Otherwise all room goes to the end that grows.
+    // Move the shorter side if it has space. Otherwise give all space to the growing end.
     let newGap = gap;
     if (at < behind && growth <= gap) newGap = gap - growth;
     else if (at === 0 && behind > 0) newGap = room - length;
@@ -187,14 +187,14 @@ export class Parts {
     this.#lookAt(ref);
   }
 
-  /** Takes from a part the room that it does not need: it is not going to grow. */
+  /** Releases the spare capacity of a part that will not grow. */
   trim(part: number): void {
     const arena = this.#arena;
     const ref = this.#refOf(part);
     if (roomFor(arena.newer(ref)) < arena.valueLength(ref)) this.#renew(part, 0, 0, 0, 0);
   }
 
-  /** Does what `splice` says in a new record. */
+  /** Performs a `splice` by reallocating the part. */
   #renew(part: number, at: number, removed: number, added: number, spare: number): void {
     const arena = this.#arena;
     const used = arena.newer(this.#refOf(part));
@@ -203,7 +203,7 @@ export class Parts {
     const ref = this.#append(part, length, spare);
     if (at === 0 && added > removed && rest > 0)
       arena.setNext(ref, arena.valueLength(ref) - length);
-    // To make room may have moved it.
+    // The allocation may have moved the old record.
     const from = this.#refOf(part);
     const fromStart = arena.keyStart(from) + arena.next(from);
     const start = arena.keyStart(ref) + arena.next(ref);
@@ -221,7 +221,7 @@ export class Parts {
     this.#lookAt(ref);
   }
 
-  /** Moves bytes from one part into another, where they are put in before what is there. */
+  /** Moves bytes to another part at `toAt`, extending that part if it is too short. */
   move(from: number, fromAt: number, to: number, toAt: number, length: number): void {
     if (this.used(to) < toAt + length) this.splice(to, toAt, 0, length);
     this.look(from);
@@ -234,11 +234,11 @@ export class Parts {
   /** The cleaner has moved a part's record. */
   moved(from: number, to: number): void {
     const part = this.#arena.older(to);
-    invariant(this.#refOf(part) === from, 'a part is where its number leads to');
+    invariant(this.#refOf(part) === from, 'the part table points to another record');
     this.#put(part, to);
   }
 
-  /** All records are gone at once. */
+  /** Resets the table after the arena was cleared. */
   clear(): void {
     for (const number of this.#numbers) this.#tables.give(number);
     this.#tables.bytesOfOthers -= this.#numbers.length * CHUNK_BYTES;
@@ -285,7 +285,7 @@ export class Parts {
   }
 }
 
-/** The room for so many bytes: what a record of one of the few sizes holds. */
+/** The capacity of the smallest size class that holds `length` bytes. */
 function roomFor(length: number): number {
   const bytes = length + HEADER_BYTES;
   const sixteenth = 1 << (27 - Math.clz32(bytes));

@@ -4,15 +4,15 @@ import { inherit } from '../successor.ts';
 import type { CollectionStore } from './store.ts';
 
 /**
- * Gives the record of the collection being edited a longer value, which begins with the one that it has: by
- * another record in its place. Evicts nothing, since it could be this very collection.
+ * Replaces the record of the collection being edited with one that has a longer value and the same
+ * contents. Does not evict, since that could remove this very collection.
  */
 export function extendRoot(store: CollectionStore, domain: Domain, valueLength: number): void {
   const { arena, hash, parts, records } = store;
   const keyLength = arena.keyLength(store.editedRef);
   const bytes = Arena.bytesFor(keyLength, valueLength);
   parts.provide(bytes);
-  // To make room may have moved it.
+  // `provide` may have moved the record.
   const old = store.editedRef;
   const octets = arena.octets(old);
   const start = arena.keyStart(old);
@@ -30,6 +30,6 @@ export function extendRoot(store: CollectionStore, domain: Domain, valueLength: 
   records?.added(domain, ref);
   records?.removed(domain, old);
   store.moved(old, ref);
-  // Its parts are the other's by now.
+  // Free only the record: its parts now belong to the replacement.
   arena.free(old);
 }

@@ -1,11 +1,11 @@
 /**
- * What the record of a collection says of it: as it was read, and as it is to be written.
+ * The decoded header of a collection's record:
  *
- *     type u8 | nodes above a leaf u8 | flags u8 | the same of a second tree u8
- *     elements u32 | what all parts take, in 8 bytes, u32 | the tree's top u32 | the second one's u32
+ *     type u8 | tree depth u8 | flags u8 | second tree's depth u8
+ *     elements u32 | size of all parts in 8-byte units u32 | root part u32 | second root part u32
  *
- * Every call goes through this, for whatever type. So all types have objects of this one kind for it: V8
- * took 0.2 µs more to open a hash where the code had also seen sets, sorted sets and lists.
+ * Every command reads it, so all types share this one class to keep the code monomorphic. V8 took
+ * 0.2 µs longer to open a hash when the code had also seen sets, sorted sets and lists.
  */
 import { viewOf } from '../../runtime/index.ts';
 import type { Domain } from '../domain.ts';
@@ -24,11 +24,11 @@ export class Root {
   ref = 0;
   type = 0;
   flags = 0;
-  /** What its parts took then, in bytes. */
+  /** The size of its parts when it was opened, in bytes. */
   partBytes = 0;
   secondDepth = 0;
   secondTop = 0;
-  /** Undefined: it is only read. */
+  /** Set only during an edit. */
   domain: Domain | undefined;
   readonly #store: CollectionStore;
   readonly #tree: PartTree;
@@ -55,7 +55,7 @@ export class Root {
     this.secondTop = view.getInt32(at + SECOND_TOP_AT, true);
   }
 
-  /** What was just read is to be changed, until `write`. */
+  /** Starts an edit of the collection just read, until `write`. */
   edit(domain: Domain): void {
     const store = this.#store;
     const { ref } = this;
@@ -66,7 +66,7 @@ export class Root {
     if (store.snapshots.areTaken) store.snapshots.guard(ref);
   }
 
-  /** Notes in the record what has become of the collection; gives the record. */
+  /** Ends the edit, writes the header back, and returns the record. */
   write(domain: Domain): number {
     const store = this.#store;
     const tree = this.#tree;

@@ -1,35 +1,33 @@
-/**
- * What lists and streams have in common: their copies are told of changes by rank, in order. See `journal.ts`.
- */
+/** Base of lists and streams, whose changes are replicated by rank. See `journal.ts`. */
 import { Collection, IS_PARTIAL } from './collection.ts';
 import { EDIT, type JournalReader } from './journal.ts';
 
 export abstract class Sequence extends Collection {
-  /** Whether elements of a copy are still to come: it has the first ones. */
+  /** Whether this is a replica that has received only a prefix of the elements. */
   get isPartial(): boolean {
     return (this.flags & IS_PARTIAL) !== 0;
   }
 
-  /** How many ranks there are. */
+  /** The number of ranks. */
   get size(): number {
     return this.count;
   }
 
-  /** Puts an element before the one that has this rank now, or after the last. */
+  /** Inserts an element at this rank, which may be one past the last. */
   abstract insert(rank: number, bytes: Uint8Array, start: number, length: number): void;
 
-  /** Removes `count` elements from this rank on, all of which are there. */
+  /** Removes `count` elements from this rank on. They must exist. */
   abstract remove(rank: number, count: number): void;
 
-  /** Puts another element in the place of one that is there. */
+  /** Replaces an existing element. */
   abstract replace(rank: number, bytes: Uint8Array, start: number, length: number): void;
 
-  /** Elements have no names by which they could go. */
+  /** Elements have no names, so none can be removed by name. */
   cut(): boolean {
     return false;
   }
 
-  /** Does to a copy what was done, as far as it has the elements that this is about. */
+  /** Applies a journal entry on a replica, ignoring elements that it has not received yet. */
   apply({ kind, rank, count, nameStart, nameLength }: JournalReader, bytes: Uint8Array): void {
     const isBeyond = this.isPartial ? rank >= this.size : rank > this.size;
     if (isBeyond) return;

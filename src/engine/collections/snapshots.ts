@@ -1,26 +1,26 @@
 /**
- * Collections as they were at one moment, for who reads them in several turns while others go on to change
- * them.
+ * Copy-on-write snapshots, for commands that read collections over several turns while other
+ * commands change them.
  *
- * A snapshot costs nothing when it is taken. Before a part of its collections changes or goes, a copy is
- * kept of what was in it; and what a collection leaves that is gone stays until nobody reads it any more.
+ * Taking a snapshot copies nothing. A part is copied before it is changed or freed, and a deleted
+ * collection's trees are kept until the last snapshot of them ends.
  */
 import { invariant } from '../../runtime/index.ts';
 import type { Leftovers } from './leftovers.ts';
 import type { Parts, PartWatcher } from './parts.ts';
 
-/** A tree of a collection that is gone. */
+/** A tree of a deleted collection. */
 interface KeptTree {
   readonly top: number;
   readonly depth: number;
-  /** How many snapshots it is in. */
+  /** The number of snapshots that include it. */
   readers: number;
 }
 
 export class Snapshot implements PartWatcher {
-  /** What parts were that have changed since, in bytes. */
+  /** Total size of the saved parts. */
   bytes = 0;
-  /** The records of its collections that are there. */
+  /** The records of its collections that still exist. */
   readonly refs: Set<number>;
   readonly trees: KeptTree[] = [];
   readonly #earlier = new Map<number, Uint8Array>();
@@ -51,7 +51,6 @@ export class Snapshots {
     this.#leftovers = leftovers;
   }
 
-  /** Whether anybody reads something in several turns. */
   get areTaken(): boolean {
     return this.#taken.length > 0;
   }
@@ -63,17 +62,17 @@ export class Snapshots {
     return snapshot;
   }
 
-  /** Nobody needs it any more. */
+  /** Releases a snapshot. */
   end(snapshot: Snapshot): void {
     const at = this.#taken.indexOf(snapshot);
-    invariant(at !== -1, 'a snapshot ends once');
+    invariant(at !== -1, 'the snapshot was already released');
     this.#taken.splice(at, 1);
     for (const tree of snapshot.trees) {
       if (--tree.readers === 0) this.#leftovers.add(tree.top, tree.depth);
     }
   }
 
-  /** Until `leave` collections are seen as they were. Nothing is to be changed meanwhile. */
+  /** Shows the snapshot's contents until `leave`. Nothing may be changed in between. */
   enter(snapshot: Snapshot): void {
     this.#parts.watcher = snapshot;
   }
@@ -82,7 +81,7 @@ export class Snapshots {
     this.#parts.watcher = undefined;
   }
 
-  /** The collection of this record is about to be changed: until `leave`, each part that is looked at is kept. */
+  /** Call before editing a collection. Until `leave`, each part is saved on first access. */
   guard(ref: number): void {
     const readers = this.#taken.filter(({ refs }) => refs.has(ref));
     if (readers.length === 0) return;
@@ -96,12 +95,12 @@ export class Snapshots {
     };
   }
 
-  /** Another record has the collection now. */
+  /** Follows a collection to its new record. */
   moved(from: number, to: number): void {
     for (const { refs } of this.#taken) if (refs.delete(from)) refs.add(to);
   }
 
-  /** Takes over what the collection of this record leaves, if anybody reads it. */
+  /** Retains a deleted tree if a snapshot includes its collection, and returns whether one does. */
   keepTree(ref: number, top: number, depth: number): boolean {
     const readers = this.#taken.filter(({ refs }) => refs.has(ref));
     if (readers.length === 0 || top === 0) return false;
@@ -110,7 +109,7 @@ export class Snapshots {
     return true;
   }
 
-  /** The record is gone: another may take its place. */
+  /** Forgets a freed record, whose ref may be reused. */
   released(ref: number): void {
     for (const { refs } of this.#taken) refs.delete(ref);
   }

@@ -1,12 +1,12 @@
 /**
- * A sorted set: members in parts by score, and by bytes where that is the same.
+ * Cursor for sorted sets. Members are ordered by score, then by their bytes.
  *
- * A member is packed as its score, its length, and itself. Of a small set all are in one part, and are looked
- * for there; scores take as few bytes as they need. A large one has an index beside them, from which ZSCAN
- * goes, too. There each score takes eight bytes: it is read sooner, and changed in its place. The member's hash
- * follows its score, so members are told apart and moved between parts without reading their names.
+ * A member is packed as score, length and name. A small set is one part, searched linearly, with
+ * variable-length scores. A large set also has a member index, which ZSCAN iterates. Its scores
+ * take 8 bytes, so they decode faster and can be updated in place. Each is followed by the member's
+ * hash, so members can be compared and moved between parts without reading their names.
  *
- * What a call has found is good until the next that changes anything.
+ * The cursor's position is valid until the next change.
  */
 import {
   compareBytes,
@@ -31,36 +31,36 @@ import {
 import type { PartTree } from './part-tree.ts';
 import type { CollectionStore } from './store.ts';
 
-/** A part of a large set is cut in two above this, unless it has one member. */
+/** A large set's part is split above this size, unless it has only one member. */
 export const SORTED_PART_BYTES_MAX = 1024;
-/** One that has become so short is joined with another if both come to this. */
+/** A shorter part is merged with a neighbor if the result is within the second limit. */
 const PART_BYTES_FEW = 256;
 const PART_BYTES_JOINED = 768;
-/** Room that a part of a large set gets for later members. */
+/** Spare capacity in a large set's parts. */
 const SPARE_BYTES = 32;
-/** Where the highest scores are, the next is often higher still: what is left behind is to be full. */
+/** New scores are often the highest, so splitting the last leaf leaves it nearly full. */
 const KEPT_SHARE_LAST = 0.9;
 
-/** To put a member into a new set takes as long as to remove so many. */
+/** Reinserting one member costs as much as removing this many. */
 const REMOVED_FOR_ONE_KEPT = 4;
 const REMOVED_SINGLY_MAX = 1024;
 const DESCRIBED_TOGETHER = 64;
 
-/** The score that is being noted in a journal. */
+/** Scratch buffer for journaling a score. */
 const notedScore = withView(new Uint8Array(SCORE_BYTES));
 
-/** Where something is sought among those of its score. */
+/** Where a search lands among members of equal score. */
 type Side = 'before all' | 'in order' | 'after all';
 
 export class SortedSet extends Collection {
-  /** Of the member that was found last. */
+  /** The current member's score. */
   score = 0;
   readonly index: MemberIndex;
-  /** Where the member begins that comes before the one that was looked for last. */
+  /** The offset of the member before the one last found by name. */
   #before = 0;
-  /** The hash of that one, in a large set. */
+  /** The hash of the last lookup, in a large set. */
   #hash = 0;
-  /** Of members that leave a part. */
+  /** Scratch: hashes of members that are leaving a part. */
   readonly #hashes: number[] = [];
   #side: Side = 'in order';
   #sought: Uint8Array = notedScore;
@@ -89,7 +89,7 @@ export class SortedSet extends Collection {
     return this.index.tree;
   }
 
-  /** Whether there is such a member; if so, it is found, with its score. */
+  /** Moves to the member of this name, and returns whether it exists. */
   find(bytes: Uint8Array, start: number, length: number): boolean {
     this.assertOpen();
     const { tree } = this;
@@ -97,7 +97,7 @@ export class SortedSet extends Collection {
     return this.#findHashed(this.store.hash.of(bytes, start, length), bytes, start, length);
   }
 
-  /** The same for the member that another set has found last. */
+  /** Like `find`, for another set's current member. */
   findMemberOf(other: SortedSet): boolean {
     const { octets, nameStart, nameLength } = other;
     if (!this.isLarge || !other.isLarge) return this.find(octets, nameStart, nameLength);
@@ -116,12 +116,12 @@ export class SortedSet extends Collection {
     return false;
   }
 
-  /** Gives a member a score, or adds it; true where it is new. */
+  /** Adds a member or updates its score. Returns whether it is new. */
   set(bytes: Uint8Array, start: number, length: number, score: number): boolean {
     return this.give(bytes, start, length, score, this.find(bytes, start, length));
   }
 
-  /** The same, right after `find` has said whether the member is there. */
+  /** Like `set`, directly after `find`, whose result is `isThere`. */
   give(bytes: Uint8Array, start: number, length: number, score: number, isThere: boolean): boolean {
     this.assertEditing();
     // 0 and -0 are the same score.
@@ -158,7 +158,7 @@ export class SortedSet extends Collection {
     return true;
   }
 
-  /** Removes `count` members from this rank on, all of which are there. */
+  /** Removes `count` members from this rank on. They must exist. */
   removeRange(rank: number, count: number): void {
     this.assertEditing();
     const { tree, store } = this;
@@ -184,7 +184,7 @@ export class SortedSet extends Collection {
       }
       const used = this.leafBytes - (this.end - from);
       tree.counted(-removed);
-      // A part at an end is about to be emptied or filled again, as in a queue: it is not joined or reallocated.
+      // An end part will soon be emptied or refilled, as in a queue: do not merge or reallocate.
       const isAtEnd = tree.depth > 0 && (rank === 0 || rank === tree.count);
       if (used > 0)
         store.parts.splice(leaf, from, this.end - from, 0, isAtEnd ? SORTED_PART_BYTES_MAX : 0);
@@ -193,7 +193,7 @@ export class SortedSet extends Collection {
     }
   }
 
-  /** Does the same where few are left: those are put into a new set. */
+  /** Removes a range that is most of the set, by rebuilding the set from the rest. */
   #keepOthers(rank: number, count: number): void {
     const kept = new OutputBuffer(256);
     const ends: number[] = [];
@@ -213,7 +213,7 @@ export class SortedSet extends Collection {
     }
   }
 
-  /** How many members come before the one that was found last. */
+  /** The rank of the member just found. */
   rankOf(bytes: Uint8Array, start: number, length: number): number {
     const { at } = this;
     this.#seekMember(bytes, start, length, this.score);
@@ -222,7 +222,7 @@ export class SortedSet extends Collection {
     return rank;
   }
 
-  /** How many members have a score below this one; or at most this one. */
+  /** The number of members with a lower score; with `isAfter`, a lower or equal one. */
   rankOfScore(score: number, isAfter: boolean): number {
     if (this.count === 0) return 0;
     this.#side = isAfter ? 'after all' : 'before all';
@@ -301,7 +301,7 @@ export class SortedSet extends Collection {
     this.end = at + length - this.leafStart;
   }
 
-  /** The hash of the member of a large set that was read last. */
+  /** The current member's hash, in a large set. */
   #foundHash(): number {
     return viewOf(this.octets).getInt32(this.leafStart + this.at + SCORE_BYTES, true);
   }
@@ -331,7 +331,7 @@ export class SortedSet extends Collection {
     journal.put(name, start, length, notedScore, 0, SCORE_BYTES);
   }
 
-  /** Visits a member of a part that has this hash: the first after so many others of it. */
+  /** Visits the member of a part that has this hash, skipping `before` such members. */
   #visitHash(hash: number, part: number, before: number, visit: () => void): void {
     let left = before;
     this.tree.leaf = part;
@@ -380,7 +380,7 @@ export class SortedSet extends Collection {
     return false;
   }
 
-  /** Whether the member that was just found keeps its place with another score, as far as its part tells. */
+  /** Whether a new score can be written in place: between the neighbors in the same part. */
   #staysWith(score: number): boolean {
     const { leafStart, at, end } = this;
     if (at === 0 || end === this.leafBytes) return false;
@@ -398,7 +398,7 @@ export class SortedSet extends Collection {
     this.tree.seekKey(score);
   }
 
-  /** Whether a leaf, of the score that is sought, begins at or before what is sought. */
+  /** Whether a leaf whose key equals the search score starts at or before the search target. */
   #isFrom(leaf: number, score: number): boolean {
     if (this.#side !== 'in order') return this.#side === 'after all';
     const { leaf: before } = this.tree;
@@ -406,11 +406,11 @@ export class SortedSet extends Collection {
     this.enter();
     this.read(0);
     this.tree.leaf = before;
-    // Those of this score that it began with may be gone.
+    // The leaf's first members with this score may have been removed.
     return this.score === score && this.#compare() <= 0;
   }
 
-  /** Compares the member that was read last with the one that is sought, by their bytes. */
+  /** Compares the current member's name with the search target's. */
   #compare(): number {
     const { octets, nameStart, nameLength } = this;
     return compareBytes(
@@ -423,11 +423,11 @@ export class SortedSet extends Collection {
     );
   }
 
-  /** Removes a member that was just found from its part; what the index says of it is the caller's. */
+  /** Removes the current member from its part. The caller updates the index. */
   #takeOut(bytes: Uint8Array, start: number, length: number): void {
     const { tree, store } = this;
     const { score, at, end } = this;
-    // It is known where the member is, and not yet which nodes lead there.
+    // The index gave only the leaf; the tree also needs the path to it.
     this.#seekMember(bytes, start, length, score);
     const { parts } = store;
     parts.splice(tree.leaf, at, end - at, 0, SPARE_BYTES);
@@ -436,7 +436,7 @@ export class SortedSet extends Collection {
     if (used < PART_BYTES_FEW) tree.shrunk(PART_BYTES_JOINED);
   }
 
-  /** @param from the part where the index has the member; 0: it is new */
+  /** @param from the part that the index records for the member; 0 if it is new */
   #insert(bytes: Uint8Array, start: number, length: number, score: number, from: number): void {
     const { tree, store, isLarge } = this;
     const { limits, parts } = store;
@@ -449,7 +449,7 @@ export class SortedSet extends Collection {
     tree.counted(1);
     const at = this.#placeOf(score);
     const used = this.leafBytes + packedBytes;
-    // Scores are often times: the last part is filled up.
+    // Scores are often timestamps, so let the last part fill up.
     const isHighest = at === this.leafBytes && tree.depth > 0 && tree.keyEnd === Infinity;
     const spare = isHighest ? Math.max(0, SORTED_PART_BYTES_MAX - used) : SPARE_BYTES;
     parts.splice(tree.leaf, at, 0, packedBytes, isLarge ? spare : 0);
@@ -469,7 +469,7 @@ export class SortedSet extends Collection {
     }
   }
 
-  /** The members, which are all in the present leaf, have the form of those of large ones from now on. */
+  /** Converts the members, which are all in the current leaf, to the large format. */
   #becomeLarge(): void {
     const { tree, store } = this;
     const { parts } = store;
@@ -501,7 +501,7 @@ export class SortedSet extends Collection {
     for (let member = 0; member < count; member++) this.index.add(this.#hashes[member], tree.leaf);
   }
 
-  /** Where in the present leaf what is sought belongs. */
+  /** The search target's insertion offset in the current leaf. */
   #placeOf(score: number): number {
     this.enter();
     if (this.isLarge) this.#skipBelow(score);
@@ -513,7 +513,7 @@ export class SortedSet extends Collection {
     return this.leafBytes;
   }
 
-  /** Passes over the first members of a large set's present leaf that are below a score; gives their number. */
+  /** Skips the members below a score in a large set's current leaf, and returns their count. */
   #skipBelow(score: number): number {
     const { octets, leafStart } = this;
     const view = viewOf(octets);
@@ -529,9 +529,9 @@ export class SortedSet extends Collection {
   }
 
   /**
-   * Cuts the leaf with the element of this rank, its first, as long as its parts are too long.
+   * Recursively splits the leaf that starts at this rank while it is too long.
    *
-   * @param isHighest whether its last member is new, and the last of the set
+   * @param isHighest whether its last member was just added and is the last of the set
    */
   #split(rank: number, isHighest: boolean): void {
     const { tree } = this;
@@ -558,7 +558,7 @@ export class SortedSet extends Collection {
     if (cut > SORTED_PART_BYTES_MAX) this.#split(rank, false);
   }
 
-  /** The members of a leaf from `at` on were in another part. */
+  /** Updates the index for a leaf's members from `at` on, which came from part `other`. */
   #moveInIndex(leaf: number, at: number, other: number): void {
     const count = this.#noteHashes(leaf, at);
     for (let member = 0; member < count; member++) {
@@ -566,7 +566,7 @@ export class SortedSet extends Collection {
     }
   }
 
-  /** Notes the hashes of a leaf's members from an offset on; gives their number. */
+  /** Stores the hashes of a leaf's members from an offset on in `#hashes`; returns their count. */
   #noteHashes(leaf: number, from: number): number {
     const { tree } = this;
     const { leaf: before } = tree;

@@ -1,4 +1,4 @@
-/** What collections need of the engine: their parts, and accounts of what these take. */
+/** State that all collection cursors share: parts, snapshots, the journal and accounting. */
 import { viewOf } from '../../runtime/index.ts';
 import type { Arena } from '../arena.ts';
 import type { Domain } from '../domain.ts';
@@ -11,10 +11,9 @@ import { COLLECTION_LIMITS, type CollectionLimits } from './limits.ts';
 import type { Parts } from './parts.ts';
 import { Snapshots } from './snapshots.ts';
 
-/** What the engine was told. */
 export interface StoreClock {
   readonly nowMs: number;
-  /** Whether what is changed now is a copy: its primary says when its fields expire. */
+  /** Whether the current write is replicated. The primary then decides when fields expire. */
   readonly isApplying: boolean;
 }
 
@@ -27,7 +26,7 @@ export class CollectionStore {
   readonly snapshots: Snapshots;
   readonly journal = new Journal();
   readonly limits: CollectionLimits = { ...COLLECTION_LIMITS };
-  /** The record of the collection that is being edited: the cleaner may move it. 0: none. */
+  /** The record being edited, or 0. Updated when the cleaner moves it. */
   editedRef = 0;
   /** See `Collection.pass`. */
   passes = 0;
@@ -49,19 +48,19 @@ export class CollectionStore {
     this.records = records;
   }
 
-  /** A collection is at another record now. */
+  /** Follows a collection to its new record. */
   moved(from: number, to: number): void {
     if (this.editedRef === from) this.editedRef = to;
     if (this.snapshots.areTaken) this.snapshots.moved(from, to);
   }
 
-  /** A tree of the collection at this record is nobody's any more: it is freed in steps, and read until then. */
+  /** Queues a collection's discarded tree for freeing, once no snapshot needs it. */
   leave(ref: number, top: number, depth: number): void {
     const isRead = this.snapshots.areTaken && this.snapshots.keepTree(ref, top, depth);
     if (!isRead) this.leftovers.add(top, depth);
   }
 
-  /** The parts of a collection take so many bytes more, or less. */
+  /** Charges a change in the size of a collection's parts, which may be negative. */
   account(domain: Domain, ref: number, bytes: number): void {
     const { arena } = this;
     const before = arena.recordBytes(ref);

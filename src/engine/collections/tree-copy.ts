@@ -1,6 +1,6 @@
 /**
- * Copies the parts of a tree one by one, as they are: many times as quick as to add each element anew, since
- * all collections of an engine hash alike.
+ * Copies a tree part by part. This is many times faster than reinserting the elements, and valid
+ * because all collections of an engine use the same hash function.
  */
 import { copyBytes, viewOf } from '../../runtime/index.ts';
 import { MEMBER_ENTRY_BYTES, MEMBER_PART_AT } from './member-index.ts';
@@ -9,7 +9,7 @@ import type { Parts } from './parts.ts';
 
 /**
  * @param onLeaf called with each leaf's copy
- * @returns the top of the copy
+ * @returns the root of the copy
  */
 export function copyTree(
   parts: Parts,
@@ -33,7 +33,7 @@ export function copyTree(
   return copy;
 }
 
-/** Has a leaf of a copied index of members name the copies of the parts that it named. */
+/** Rewrites a copied member index leaf to point to the copied parts. */
 export function renameParts(parts: Parts, leaf: number, copied: ReadonlyMap<number, number>): void {
   parts.look(leaf);
   const { octets, start, end } = parts;

@@ -1,10 +1,10 @@
 /**
- * One stamp of 17 bits that says both how long ago a record was accessed and how many times all
- * frequencies have been halved since.
+ * A 17-bit timestamp that encodes both a record's idle time and the number of frequency halvings
+ * since its last access.
  *
- * The clock moves on by one for each second and for each halving. The moments of the latest
- * halvings are kept, so the two can be told apart again. Stamps wrap after 36 hours' worth: a
- * record idle for longer seems to have been used more lately than it was.
+ * The clock advances by one for each second and for each halving. The times of recent halvings are
+ * kept, so the two can be separated again. Stamps wrap after about 36 hours, so a record idle for
+ * longer appears more recent than it is.
  */
 const STAMP_MASK = 0x1_ffff;
 const HALVINGS_KEPT = 64;
@@ -14,7 +14,7 @@ export class AgingClock {
   #halvings = 0;
   /** When the latest halving was. */
   #halvedSeconds = -Infinity;
-  /** By number of the halving, modulo their length: the clock just after it. */
+  /** Ring buffer of the clock's value just after each halving. */
   readonly #moments = new Float64Array(HALVINGS_KEPT);
 
   readonly bytes = HALVINGS_KEPT * 8;
@@ -30,7 +30,7 @@ export class AgingClock {
     this.#moments[this.#halvings % HALVINGS_KEPT] = this.nowSeconds + this.#halvings;
   }
 
-  /** How many halvings came after the stamp, as far as `max`. */
+  /** The number of halvings after the stamp, up to `max`. */
   halvingsSince(stamp: number, max: number): number {
     const age = this.#ageOf(stamp);
     return age <= this.nowSeconds - this.#halvedSeconds ? 0 : this.#halvingsWithin(age, max);
@@ -43,7 +43,7 @@ export class AgingClock {
     return count;
   }
 
-  /** Exact up to 64 halvings ago. Beyond, halvings are taken to have come at the latest rate. */
+  /** Exact up to 64 halvings ago. Beyond that, it extrapolates the recent halving rate. */
   secondsSince(stamp: number): number {
     const age = this.#ageOf(stamp);
     const count = this.halvingsSince(stamp, HALVINGS_KEPT);

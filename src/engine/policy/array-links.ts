@@ -1,6 +1,6 @@
 /**
- * Records that have nothing but a weight, a hash, a deadline and a few bits of state, in typed
- * arrays. They stand in for real ones where only the policy's decisions matter.
+ * Records without keys or values, in typed arrays: only a weight, a hash, an expiry time and a few
+ * state bits. Used to simulate a policy's decisions.
  */
 import { invariant } from '../../runtime/index.ts';
 import type { PolicyLinks } from './policy.ts';
@@ -10,7 +10,7 @@ const ACCESS_MASK = 0x1f_ffff;
 const QUEUE_SHIFT = 21;
 const QUEUE_MASK = 0x3;
 const FILL_DUE = 1 << 23;
-/** What there is room for at first, with the ref 0 that names none. */
+/** Initial capacity, including the null ref 0. */
 const RECORDS_INITIAL = 16;
 
 export class ArrayLinks implements PolicyLinks {
@@ -22,7 +22,7 @@ export class ArrayLinks implements PolicyLinks {
   #bytes = new Float64Array(RECORDS_INITIAL);
   #hashes = new Int32Array(RECORDS_INITIAL);
   #deadlines = new Uint32Array(RECORDS_INITIAL);
-  /** The first freed ref; each leads to the next by its newer link. */
+  /** Head of the free list, which is chained through the `newer` links. */
   #free = 0;
   #refsUsed = 1;
 
@@ -40,7 +40,7 @@ export class ArrayLinks implements PolicyLinks {
     let ref = this.#free;
     if (ref === 0) ref = this.#refsUsed++;
     else this.#free = this.#newer[ref];
-    invariant(ref <= this.recordsMax, 'there are no more records than was said');
+    invariant(ref <= this.recordsMax, 'the record limit is exceeded');
     if (ref >= this.#older.length) this.#grow();
     this.#fields[ref] = 0;
     this.#bytes[ref] = bytes;

@@ -1,14 +1,14 @@
 /**
- * Keeps copies out of the order of eviction: records of shards of which another node is the
- * primary. That node decides what goes; here they stay until they are told to go.
+ * Keeps replica records out of the eviction order. Their primary decides what to evict, and they
+ * stay until it deletes them.
  *
- * Which records are copies is marked in them. A mark may be out of date: that of a shard whose
- * primary this node has become lasts until `adopt`; one that is missing, since this node has ceased
- * to be the primary, is made when the record would be the next to go.
+ * The copy flag in a record may be stale. After this node becomes a shard's primary, the flag stays
+ * until `adopt`. After it stops being the primary, the flag is set when the record comes up as a
+ * victim.
  */
 import type { EvictionPolicy, PolicyLinks, TableGrowth } from './policy.ts';
 
-/** The marks, and what decides where they are missing. */
+/** Access to the copy flags, and to the actual ownership. */
 export interface CopyMarks {
   isCopy(ref: number): boolean;
   setCopy(ref: number, isCopy: boolean): void;

@@ -11,7 +11,7 @@ import { TinyLfuPolicy } from './tiny-lfu.ts';
 import { VolatilePolicy } from './volatile.ts';
 
 /**
- * @param seed 32 bits, for the policies that decide some things by chance
+ * @param seed 32 bits, for the randomized policies
  * @param memory for tables that grow with the records
  */
 export function createPolicy(

@@ -1,16 +1,14 @@
 /**
- * What is remembered of keys that are not resident: how often each was used, 0 to 15, in four-bit
- * counters. A count-min sketch (Cormode and Muthukrishnan, 2005), blocked so that a key's four
- * counters share one cache line of 64 bytes (Putze, Sanders and Singler, 2007).
+ * Remembers the access frequency (0 to 15) of non-resident keys in 4-bit counters. A count-min
+ * sketch (Cormode and Muthukrishnan, 2005), blocked so that a key's four counters share one 64-byte
+ * cache line (Putze, Sanders and Singler, 2007). It may overestimate, but never underestimates.
  *
- * A frequency read back is never below what was put in, and may be above it.
+ * Counters are stored in chunks of up to 16 KiB, so that halving and growth are incremental:
  *
- * Counters lie in chunks of up to 16 KiB, so that neither halving nor growth is done in one go:
- *
- * - Each chunk knows how many halvings it has been through, and catches up when next touched.
- * - In a sketch of twice the size, a key is found at its old place or at that place of the upper
- *   half, which begins as a copy of the lower half. So to double it is to double the directory; a
- *   chunk that stands there more than once is copied when it is next written.
+ * - Each chunk counts the halvings applied to it, and catches up on its next access.
+ * - After doubling, a key maps to its old position or to the same position in the upper half, which
+ *   starts as a copy of the lower half. So doubling only duplicates the directory, and shared
+ *   chunks are copied on write.
  */
 import { CHUNK_BYTES, UNPOOLED, type ChunkSource } from './table-chunks.ts';
 
@@ -19,17 +17,17 @@ const BLOCK_WORDS_LOG2 = 4;
 const CHUNK_BLOCKS_MAX = CHUNK_BYTES / BLOCK_BYTES;
 const BLOCKS_MIN = 16;
 export const FREQUENCY_MAX = 15;
-/** After this many halvings nothing is left of any counter. */
+/** After this many halvings every counter is 0. */
 const HALVINGS_TO_ZERO = 4;
 const DIRECTORY_ENTRY_BYTES = 8;
 
 interface Chunk {
   readonly words: Uint32Array;
-  /** What the memory's owner knows it by; -1 below full size. */
+  /** Its number in the `ChunkSource`; -1 below full size. */
   readonly number: number;
   /** How many halvings its counters have been through. */
   halvings: number;
-  /** In how many places of the directory it stands. */
+  /** The number of directory entries that share it. */
   places: number;
 }
 
@@ -37,7 +35,7 @@ export class FrequencySketch {
   readonly #memory: ChunkSource;
   #chunks: Chunk[] = [];
   #blockMask = 0;
-  /** A block's number: the chunk's place in the directory above, the block in its chunk below. */
+  /** Splits a block number: high bits index the directory, low bits the block in the chunk. */
   #chunkShift = 0;
   #halvings = 0;
   /** Until the first key is removed, as during a load. */
@@ -49,19 +47,19 @@ export class FrequencySketch {
   }
 
   /**
-   * Memory that it holds or is going to hold, in bytes: chunks are shared until they are written,
-   * which goes fast once records begin to be evicted, when memory is short.
+   * Memory in bytes, counting shared chunks as copied. They are copied soon after eviction starts,
+   * which is when memory is short.
    */
   get bytes(): number {
     return this.counterBytes + this.#chunks.length * DIRECTORY_ENTRY_BYTES;
   }
 
-  /** Its size as far as accuracy goes: that of all chunks, were none shared. */
+  /** The logical size, which determines accuracy. */
   get counterBytes(): number {
     return (this.#blockMask + 1) * BLOCK_BYTES;
   }
 
-  /** How often the key was used, by what was last put in and halved since. */
+  /** The key's estimated frequency, after any halvings. */
   frequency(hash: number): number {
     if (this.#isEmpty) return 0;
     const block = hash & this.#blockMask;
@@ -76,7 +74,7 @@ export class FrequencySketch {
     );
   }
 
-  /** Remembers that the key was used this often: 1 to 15. */
+  /** Raises the key's counters to at least `frequency` (1 to 15). */
   raise(hash: number, frequency: number): void {
     this.#isEmpty = false;
     const block = hash & this.#blockMask;
@@ -157,7 +155,7 @@ function halveChunk(chunk: Chunk, halvings: number): void {
   chunk.halvings = halvings;
 }
 
-/** Further bits of a key, of which twenty choose its four counters. The finalizer of MurmurHash3. */
+/** The MurmurHash3 finalizer. Twenty of its bits choose a key's four counters. */
 function mix(hash: number): number {
   let bits = Math.imul(hash ^ (hash >>> 16), 0x85eb_ca6b);
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2_ae35);

@@ -1,21 +1,16 @@
 /**
- * Eviction policies: which record goes next when there is no room.
+ * Eviction policies, which choose the next record to evict when memory is full.
  *
- * Guarantees: every call takes a small bounded number of steps and allocates nothing per record; a
- * policy is a function of its calls, its seed and `nowSeconds`; `victim` offers a resident record
- * as long as there is one (`noeviction`: never; `volatile-*`: one that has a deadline).
+ * A policy keeps its queues in link fields of the records, and its owner reports every insert,
+ * access and removal. `VolatilePolicy` and `CopyAwarePolicy` wrap another policy to exclude keys
+ * without a TTL and replica records. `MiniatureCache` runs any policy without values, for
+ * self-tuning, hit rate estimates and trace benchmarks.
  *
- * Reading order:
- * - `policy.ts` (the interface), `record-queues.ts`, and the plain policies: `lru.ts`, `lfu.ts`,
- *   `random.ts`, `nearest-deadline.ts`, `no-eviction.ts`, `volatile.ts`. `policy-names.ts` and
- *   `create-policy.ts` have them by name.
- * - `tiny-lfu.ts`, with its parts `frequency-sketch.ts` (keys that have gone), `aging-clock.ts` (how
- *   frequencies age) and `window-tuner.ts` (how large the window should be).
- * - `miniature-cache.ts` over `array-links.ts` runs any policy without values: in the tuner, in the
- *   engine's ghosts, and against traces.
- * - `copy-aware.ts` stands around any policy where another node decides about some of the records.
+ * Guarantees: every call takes a small, bounded number of steps and allocates nothing per record. A
+ * policy is deterministic given its calls, its seed and `nowSeconds`. `victim` returns a resident
+ * record whenever there is one (`noeviction`: never; `volatile-*`: one with a TTL).
  *
- * Beside them: `access-time.ts`, `table-chunks.ts` and `xorshift.ts`.
+ * Start with `policy.ts`, then `lru.ts` and `tiny-lfu.ts`.
  */
 export { CopyAwarePolicy, type CopyMarks } from './copy-aware.ts';
 export { createPolicy } from './create-policy.ts';

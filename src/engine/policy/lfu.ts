@@ -1,19 +1,19 @@
 /**
- * Least frequently used, with decay, in constant time and eight bits a record.
+ * LFU with decay, in constant time and with an 8-bit counter per record.
  *
- * The counter is the one of Redis: it starts at 5, an access raises it with a probability of
- * 1 in (counter - 5) * 10 + 1, and it loses one for each minute without access, down to 0. So 255
- * stands for about a million accesses.
+ * The counter works as in Redis: it starts at 5, an access increments it with probability 1 /
+ * ((counter - 5) * 10 + 1), and it drops by one per idle minute, down to 0. So 255 represents about
+ * a million accesses.
  *
- * All counters fall at the same pace, so the order of two records changes only when one of them is
- * accessed or reaches 0. Records are therefore queued by rank = counter + minute of the last access,
- * which does not change with time: no record is visited to decay it. Ranks lie in a ring. Once a
- * minute, the queue of those that have just reached 0 is hung behind the queue of zeros. The victim
- * is the oldest zero, or else the oldest record of the lowest rank.
+ * All counters decay at the same rate, so the order of two records changes only when one is
+ * accessed or reaches 0. Records are therefore queued by rank = counter + minute of last access,
+ * which is constant over time, so decay visits no record. The ranks form a ring. Each minute, the
+ * queue that has just reached 0 is appended to the zero queue. The victim is the oldest record of
+ * the zero queue, or else of the lowest rank.
  *
- * Invariant: a record is in the queue of its rank, or among the zeros; its rank then was at most
- * `#minute` when it was put there. Only a queue's two ends need to know which: compare with the
- * ends of the zeros.
+ * Invariant: a record is in its rank's queue, or in the zero queue if its rank has been reached by
+ * `#minute`. Only the two ends of a queue need to know which, and they are compared with the ends
+ * of the zero queue.
  */
 import type { EvictionPolicy, PolicyLinks } from './policy.ts';
 import { RecordQueues } from './record-queues.ts';
@@ -21,7 +21,7 @@ import { Xorshift } from './xorshift.ts';
 
 const COUNTER_NEW = 5;
 const COUNTER_MAX = 255;
-/** Accesses needed for each step grow by this much a step. */
+/** Each increment takes this many more accesses than the previous one. */
 const LOG_FACTOR = 10;
 const SECONDS_PER_MINUTE = 60;
 /** The minute takes 13 of the access bits, and so wraps after 5.7 days; the counter the other 8. */
@@ -36,7 +36,7 @@ export class LfuPolicy implements EvictionPolicy {
   nowSeconds = 0;
   readonly #links: PolicyLinks;
   readonly #queues: RecordQueues;
-  /** One bit for each rank of the ring: whether its queue holds anything. */
+  /** One bit per rank: whether its queue is non-empty. */
   readonly #occupied = new Int32Array(RING / 32);
   readonly #random: Xorshift;
   #minute = 0;
@@ -86,7 +86,7 @@ export class LfuPolicy implements EvictionPolicy {
     this.#occupied.fill(0);
   }
 
-  /** To the minute. */
+  /** Accurate to one minute. */
   idleSeconds(ref: number): number {
     return this.#minutesIdle(ref) * SECONDS_PER_MINUTE;
   }
@@ -129,7 +129,7 @@ export class LfuPolicy implements EvictionPolicy {
     if (queue !== ZEROS && this.#queues.oldest(queue) === 0) this.#vacate(queue);
   }
 
-  /** The queue that `ref` is in, if it is an end of it; its place is known under `end`. */
+  /** The queue of `ref`; exact only at a queue's ends. `end` is the ref that the queue stores. */
   #queueOf(ref: number, end: number): number {
     if (this.#queues.oldest(ZEROS) === end || this.#queues.newest(ZEROS) === end) return ZEROS;
     const bits = this.#links.accessBits(ref);
@@ -140,7 +140,7 @@ export class LfuPolicy implements EvictionPolicy {
     this.#occupied[rank >>> 5] &= ~(1 << (rank & 31));
   }
 
-  /** Moves to the zeros whatever has reached 0 since the last call: at most 255 queues. */
+  /** Appends the queues that reached 0 since the last call, at most 255, to the zero queue. */
   #catchUp(): void {
     const minute = Math.floor(this.nowSeconds / SECONDS_PER_MINUTE);
     if (minute === this.#minute) return;
@@ -153,7 +153,7 @@ export class LfuPolicy implements EvictionPolicy {
     this.#minute = minute;
   }
 
-  /** The first occupied place of the ring after the present minute's, or -1. */
+  /** The first non-empty rank after the current minute's, or -1. */
   #lowestRank(): number {
     const start = (this.#minute + 1) & RING_MASK;
     const words = this.#occupied.length;

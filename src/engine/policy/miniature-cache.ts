@@ -1,8 +1,8 @@
 /**
- * A cache of keys without values: a policy, a capacity, and a table from hash to record.
+ * A simulated cache without values: a policy, a capacity, and a table from hash to record.
  *
- * It shows which requests a policy would hit, and nothing else. Keys are told apart by their 32-bit
- * hash alone. Memory grows with the records, by doubling.
+ * It only shows which requests a policy would hit. Keys are identified by their 32-bit hash alone.
+ * Its tables double as records are added.
  */
 import { ArrayLinks } from './array-links.ts';
 import type { EvictionPolicy } from './policy.ts';
@@ -45,9 +45,9 @@ export class MiniatureCache {
   }
 
   /**
-   * A read, which is followed by a fill where it misses.
+   * Simulates a read, and a fill if it misses.
    *
-   * @param bytes the weight of the record that is filled in
+   * @param bytes the weight of the filled record
    * @returns whether it hit
    */
   request(hash: number, bytes: number): boolean {
@@ -61,9 +61,8 @@ export class MiniatureCache {
   }
 
   /**
-   * A read that has missed in the cache that this one is compared with, so that a fill may follow
-   * there, as a `write`. Where the read hits here, that write is none here: it will not count as a
-   * use of the record.
+   * Simulates a read that missed in the real cache, where a fill may follow as a `write`. If the
+   * read hits here, that fill would not have happened, so it will not count as an access.
    */
   requestMissedElsewhere(hash: number): boolean {
     const ref = this.#find(hash | 0);
@@ -101,7 +100,7 @@ export class MiniatureCache {
     if (ref !== 0) this.#remove(ref);
   }
 
-  /** Removes each record whose hash `goes`. */
+  /** Removes each record whose hash satisfies the predicate. */
   removeWhere(goes: (hash: number) => boolean): void {
     for (let slot = 0; slot < this.#table.length;) {
       const ref = this.#table[slot];
@@ -162,7 +161,7 @@ export class MiniatureCache {
     this.#links.free(ref);
   }
 
-  /** Where the hash stands, or the empty slot where it would. */
+  /** The slot that holds the hash, or the empty slot where it belongs. */
   #slotOf(hash: number): number {
     let slot = hash & this.#tableMask;
     for (;;) {
@@ -172,7 +171,7 @@ export class MiniatureCache {
     }
   }
 
-  /** Empties a slot, and moves into it whatever a search could no longer find behind it. */
+  /** Empties a slot by backward-shift deletion. */
   #vacate(slot: number): void {
     const table = this.#table;
     const mask = this.#tableMask;

@@ -1,10 +1,10 @@
 /**
- * What would expire first goes first. Records stand in queues by their deadline, in five rings of
- * 256 queues: those with minutes to live in queues of a second, those with years in queues of days.
- * So no record moves from one queue to another as time passes, and the order is exact to about a
- * hundredth of the time that a record was given, or a sixth at worst.
+ * Evicts the record that expires soonest. Records are queued by expiry time in five rings of 256
+ * queues: one queue spans a second for TTLs of minutes, and days for TTLs of years. No record
+ * changes queue as time passes. The order is accurate to about 1% of a record's TTL, or a sixth at
+ * worst.
  *
- * Access bits: 3 of the ring, 18 of the last access, in units of 8 seconds.
+ * Access bits: 3 for the ring, 18 for the last access in units of 8 seconds.
  */
 import { LruPolicy } from './lru.ts';
 import type { EvictionPolicy, PolicyLinks } from './policy.ts';
@@ -14,7 +14,7 @@ import { RecordQueues } from './record-queues.ts';
 const WIDTH_SHIFTS = [0, 5, 10, 15, 20] as const;
 const RING = 256;
 const RING_MASK = RING - 1;
-/** How many queues behind the present one may hold records that have expired and are still there. */
+/** How many queues before the current one may still hold expired records. */
 const LATE = 64;
 /** Beyond all rings. */
 const FAR = WIDTH_SHIFTS.length;
@@ -84,7 +84,7 @@ export class NearestDeadlinePolicy implements EvictionPolicy {
     this.#queues.clear();
   }
 
-  /** To eight seconds. */
+  /** Accurate to eight seconds. */
   idleSeconds(ref: number): number {
     const stamp = this.#links.accessBits(ref) >>> RING_BITS;
     return (((this.nowSeconds >>> STAMP_SHIFT) - stamp) & STAMP_MASK) << STAMP_SHIFT;
@@ -94,7 +94,7 @@ export class NearestDeadlinePolicy implements EvictionPolicy {
     return undefined;
   }
 
-  /** A miniature's records need have no deadline: LRU stands in. */
+  /** A miniature's records may have no TTL, so LRU stands in. */
   miniature(links: PolicyLinks): LruPolicy {
     return new LruPolicy(links);
   }

@@ -1,4 +1,4 @@
-/** Offers no victim: a full owner refuses writes. Keeps only the time of the last access. */
+/** Never evicts, so a full cache rejects writes. Tracks only the time of the last access. */
 import { secondsSinceAccess, stampAccess } from './access-time.ts';
 import { LruPolicy } from './lru.ts';
 import type { EvictionPolicy, PolicyLinks } from './policy.ts';
@@ -40,7 +40,7 @@ export class NoEvictionPolicy implements EvictionPolicy {
     return undefined;
   }
 
-  /** What another size would do can only be told for a policy that evicts: LRU stands in. */
+  /** Estimates for other sizes need a policy that evicts, so LRU stands in. */
   miniature(links: PolicyLinks): LruPolicy {
     return new LruPolicy(links);
   }

@@ -1,13 +1,13 @@
 /**
- * What an eviction policy is, and what it needs from whoever keeps the records.
+ * The interface between an eviction policy and the owner of the records.
  *
- * A policy only decides the order in which records go. It owns no memory per record: its queues run
- * through links that lie in the records themselves. The owner tells it what happens to records, and
- * asks for a victim when it needs room, before it stores the new record. Every call is synchronous,
- * allocates nothing per record, and takes a small bounded number of steps.
+ * A policy only decides the eviction order. It owns no memory per record: its queues are linked
+ * through the records. The owner reports what happens to records, and asks for a victim before it
+ * stores a record that does not fit. Every call is synchronous, allocates nothing per record, and
+ * takes a small, bounded number of steps.
  */
 
-/** The fields in each record that belong to its policy. `ref` names a record; 0 names none. */
+/** The per-record fields that a policy uses. `ref` identifies a record; 0 is null. */
 export interface PolicyLinks {
   older(ref: number): number;
   setOlder(ref: number, older: number): void;
@@ -27,8 +27,8 @@ export interface PolicyLinks {
 }
 
 /**
- * How a policy asks for larger tables. It says what it wants; the owner makes room, and grants it
- * where there is memory. Until then the policy makes do with what it has.
+ * A policy's request for larger tables. The owner frees memory and then grants it. Until then the
+ * policy keeps its current tables.
  */
 export interface TableGrowth {
   wantedBytes: number;
@@ -36,48 +36,48 @@ export interface TableGrowth {
 }
 
 export interface EvictionPolicy {
-  /** Seconds since any fixed moment. The owner keeps it current; it never goes back. */
+  /** Monotonic seconds since any fixed time, kept current by the owner. */
   nowSeconds: number;
   /** A record is new. `hash` is 32 well-mixed bits of its key, the same in every call. */
   inserted(ref: number, hash: number): void;
   /** A record was read or overwritten. */
   accessed(ref: number, hash: number): void;
-  /** A record goes, evicted or not. Its fields are still readable. */
+  /** A record is being removed, by eviction or otherwise. Its fields are still readable. */
   removed(ref: number, hash: number): void;
-  /** The record at `from` was copied to `to`, with all the fields above, and lives there now. */
+  /** A record was moved from `from` to `to`, with all its `PolicyLinks` fields. */
   relocated(from: number, to: number): void;
   /** The record's weight has changed. */
   resized(ref: number, bytesBefore: number, bytesAfter: number): void;
-  /** Whether it is to be told of deadlines; absent: no. */
+  /** Whether to call `rescheduled`. Default: false. */
   readonly followsDeadlines?: boolean;
-  /** The record was given another deadline, or one at all, or its deadline was taken away. */
+  /** The record's expiry time was set, changed or cleared. */
   rescheduled?(ref: number, hash: number, secondsBefore: number): void;
   /**
-   * The record to go next; it stays until `removed`. 0 where the policy offers none.
+   * The next record to evict, or 0 if there is none. It stays resident until `removed`.
    *
-   * @param copiesMax gives up after so many that turn out to be copies
+   * @param copiesMax gives up after this many candidates turn out to be replica records
    */
   victim(copiesMax?: number): number;
-  /** A copy is this node's own from now on; absent where there are no copies. See `CopyAwarePolicy`. */
+  /** This node became the record's primary. Only with replicas; see `CopyAwarePolicy`. */
   adopt?(ref: number): void;
-  /** The reverse. */
+  /** Another node became the record's primary. */
   disown?(ref: number): void;
-  /** All records have gone at once. What was learnt about keys is forgotten. */
+  /** All records were dropped at once. Also resets the access history. */
   clear(): void;
   /** Seconds since the record was last inserted or accessed. */
   idleSeconds(ref: number): number;
   /** How often the record was used lately, on the policy's own scale; undefined if it has none. */
   frequency(ref: number): number | undefined;
   /**
-   * A policy of the same kind for other records, to simulate this one at another size. Where this
-   * one tunes itself, the other follows.
+   * Creates a policy of the same kind, to simulate this one at another size. It follows this one's
+   * self-tuning.
    */
   miniature(links: PolicyLinks): EvictionPolicy;
-  /** Memory held beside the records, in bytes. */
+  /** Memory used in addition to the records, in bytes. */
   readonly bytes: number;
-  /** Bytes of records that another node decides about; absent where there are none, ever. */
+  /** Bytes of replica records; absent if there can be none. */
   readonly copyBytes?: number;
-  /** Bytes of the records that it may offer; absent: it may offer all. */
+  /** Bytes of the evictable records; absent if all are evictable. */
   readonly volatileBytes?: number | undefined;
   /** Absent where the tables never grow by much at once. */
   readonly growth?: TableGrowth | undefined;

@@ -1,6 +1,6 @@
 /**
- * Any record may go, however it was used: a hand goes around all of them in the order in which they
- * came, and stops after a few steps, whose number is drawn. So each has the same chance in a round.
+ * Random eviction. A clock hand cycles through the records in insertion order and stops after a
+ * random, small number of steps, so each record has the same chance per cycle.
  */
 import { secondsSinceAccess, stampAccess } from './access-time.ts';
 import type { EvictionPolicy, PolicyLinks } from './policy.ts';
@@ -18,7 +18,7 @@ export class RandomPolicy implements EvictionPolicy {
   readonly #random: Xorshift;
   /** Where the hand is; 0: before the oldest. */
   #hand = 0;
-  /** Whether the hand's record is offered, until it goes. */
+  /** Whether the hand's record is the victim, until it is removed. */
   #isChosen = false;
 
   constructor(links: PolicyLinks, seed: number) {

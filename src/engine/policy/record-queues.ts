@@ -56,7 +56,7 @@ export class RecordQueues {
     this.pushNewest(queue, ref);
   }
 
-  /** A record of this queue was copied, with its links, to `to`: makes its neighbours follow. */
+  /** Relinks the neighbors of a record that was moved, with its links, to `to`. */
   relocated(queue: number, to: number): void {
     const links = this.#links;
     const older = links.older(to);
@@ -67,7 +67,7 @@ export class RecordQueues {
     else links.setOlder(newer, to);
   }
 
-  /** Hangs all records of `from` behind the newest of `to`, in constant time. */
+  /** Appends all records of `from` to `to`, in constant time. */
   append(from: number, to: number): void {
     const links = this.#links;
     const first = this.#oldest[from];

@@ -1,18 +1,15 @@
-/**
- * How a table that grows with the records gets its memory: in chunks of one size, from whoever has
- * set memory aside for them.
- */
+/** Tables that grow with the records get their memory in fixed-size chunks from a pool. */
 export const CHUNK_BYTES = 16 * 1024;
 export const CHUNK_WORDS = CHUNK_BYTES / 4;
 
 export interface ChunkSource {
-  /** The number of a chunk that is the caller's until `give`. Its words are anything. */
+  /** Allocates an uninitialized chunk and returns its number. Free it with `give`. */
   take(): number;
   words(chunk: number): Uint32Array;
   give(chunk: number): void;
 }
 
-/** For tables whose owner sets nothing aside: memory as it is needed, which the heap takes back. */
+/** For tables without a pool: allocates on demand and relies on garbage collection. */
 export const UNPOOLED: ChunkSource = {
   take: () => 0,
   words: () => new Uint32Array(CHUNK_WORDS),

@@ -1,26 +1,25 @@
 /**
- * W-TinyLFU (Einziger, Friedman and Manes, 2017): a new record enters a small window in recency
- * order. When it falls out of it, it must have been used more often than the record that would go
- * for it; otherwise it goes itself. What wins goes to probation, and at its next access to the
- * protected part of the main region. Recency is served by the window, frequency by the main region,
- * and a scan passes through without washing anything out.
+ * W-TinyLFU (Einziger, Friedman and Manes, 2017). A new record enters a small LRU window. On
+ * leaving the window it is admitted only if it is more frequent than the main region's victim;
+ * otherwise it is evicted. An admitted record enters probation, and its next access promotes it to
+ * the protected segment. The window serves recency, the main region serves frequency, and a scan
+ * does not flush the cache.
  *
  * Three things differ from the paper:
  *
- * - A record carries its own frequency while it is resident, exactly; the sketch only remembers
- *   the keys that have gone. So a hit never touches the sketch, and a sketch of a given size has
- *   far fewer keys to tell apart.
- * - The share of the window is found by simulating a few shares side by side (`WindowTuner`).
- * - All sizes are shares of the weight that is resident, so the policy needs to know no capacity.
+ * - A resident record stores its own exact frequency, and the sketch covers only removed keys. So a
+ *   hit never touches the sketch, and the sketch has far fewer keys to distinguish.
+ * - The window's share is tuned by simulating several shares in parallel (`WindowTuner`).
+ * - All sizes are shares of the resident weight, so the policy needs no capacity.
  *
- * Access bits: 4 of frequency as of the last access, 17 of the clock's stamp of that access.
+ * Access bits: 4 for the frequency as of the last access, 17 for that access's timestamp.
  *
- * While there is room for more, an access is only counted and nothing is moved: to move a record is to
- * touch its neighbours, which with a million records costs as much as to find it. When room becomes
- * short the counts are there, and they, not the order, decide between candidate and victim.
+ * Without memory pressure, an access is counted but does not reorder the queues. Relinking touches
+ * a record's neighbors, which with a million records costs as much as the lookup. Once memory is
+ * short, the counts rather than the order decide between candidate and victim.
  *
- * Invariants: every resident record is in the queue that its bits name; `#bytes` has the sums of
- * their weights.
+ * Invariants: every resident record is in the queue that its bits name; `#bytes` holds the total
+ * weight of each queue.
  */
 import { invariant } from '../../runtime/index.ts';
 import { AgingClock } from './aging-clock.ts';
@@ -42,27 +41,27 @@ const PROTECTED_SHARE = 0.8;
 /** Frequencies are halved once there have been this many requests for each resident record. */
 const REQUESTS_PER_RECORD = 10;
 const RECORDS_MIN = 512;
-/** Records that a call moves, at most, from one queue to another to bring them to their sizes. */
+/** Limit on the records moved per call to rebalance the queues. */
 const MOVES_MAX = 4;
-/** After this many inserts with no victim asked for there is room, and the window may overflow. */
+/** After this many inserts without a `victim` call, memory is assumed to be free. */
 const INSERTS_WITHOUT_PRESSURE = 64;
-/** A full cache lets the window overflow by this share of all, until `victim` decides on it. */
+/** In a full cache the window may overflow by this share of all weight, until `victim` runs. */
 const WINDOW_SLACK = 0.01;
 /**
- * A candidate that was used this often is let in once in 128 times although the other one was used
- * more: whoever has made some keys seem hot cannot lock the cache with them.
+ * A candidate with at least this frequency is admitted 1 time in 128 even against a more frequent
+ * victim, so that an attacker cannot pin the cache with artificially hot keys.
  */
 const FREQUENCY_WARM = 6;
 const WARM_ADMISSION_MASK = 127;
 
 /**
- * The sketch has room for the past of a small cache down to the last key, at up to 64 KiB; for a
- * large one it grows at 2 bytes a record, and so takes up to 4.
+ * A small cache gets a generous sketch, of up to 64 KiB. A large one gets 2 bytes per record, or up
+ * to 4 just after doubling.
  */
 const SKETCH_BYTES_PER_RECORD_SMALL = 16;
 const SKETCH_BYTES_SMALL = 64 * 1024;
 const SKETCH_BYTES_PER_RECORD = 2;
-/** It starts anew when it has become this many times too large. */
+/** The sketch is reset when it is this many times too large. */
 const SKETCH_SHRINK_FACTOR = 16;
 
 export class TinyLfuPolicy implements EvictionPolicy {
@@ -76,7 +75,7 @@ export class TinyLfuPolicy implements EvictionPolicy {
   /** The weight in each queue. */
   readonly #bytes = new Float64Array(QUEUES);
   #bytesResident = 0;
-  /** The share at which the window was filled, where no weight has changed since; else NaN. */
+  /** The share for which the window was last filled; NaN after any weight change. */
   #filledAtShare = NaN;
   readonly growth: TableGrowth = { wantedBytes: 0, isGranted: true };
   #records = 0;
@@ -84,8 +83,8 @@ export class TinyLfuPolicy implements EvictionPolicy {
   #insertsSinceVictim = INSERTS_WITHOUT_PRESSURE;
 
   /**
-   * @param window the window's share of the weight; without it, the policy finds it itself
-   * @param memory where the sketch lies
+   * @param window the window's share of the weight; self-tuned by default
+   * @param memory the pool for the sketch
    */
   constructor(links: PolicyLinks, seed: number, window?: WindowShare, memory?: ChunkSource) {
     this.#links = links;
@@ -147,7 +146,7 @@ export class TinyLfuPolicy implements EvictionPolicy {
     this.#weigh(queue, -this.#links.recordBytes(ref));
     invariant(
       this.#bytes[queue] >= 0 && (this.#records > 0 || this.#bytesResident === 0),
-      'the weights of the queues are those of the resident records',
+      'the queue weights do not match the resident records',
     );
   }
 
@@ -205,7 +204,7 @@ export class TinyLfuPolicy implements EvictionPolicy {
     return (this.#bytesResident - this.#windowBytesMax()) * PROTECTED_SHARE;
   }
 
-  /** Frequency decides; where it is equal, the one that is there stays. */
+  /** The higher frequency wins, and the resident wins a tie. */
   #admits(candidate: number, resident: number): boolean {
     const frequency = this.frequency(candidate);
     if (frequency > this.frequency(resident)) return true;
@@ -244,7 +243,7 @@ export class TinyLfuPolicy implements EvictionPolicy {
     }
   }
 
-  /** Moves on what overflows: all of it where there is room, else what `victim` can't keep up with. */
+  /** Moves overflow to probation: all of it if memory is free, else what `victim` lags behind. */
   #drainWindow(): void {
     let slack = 0;
     if (this.#insertsSinceVictim < INSERTS_WITHOUT_PRESSURE) {

@@ -1,8 +1,8 @@
 /**
- * Only records that have a deadline may go, in the order of another policy, which knows of no others.
+ * Restricts an inner policy to the records that have a TTL.
  *
- * A record is new before it is given its deadline: it comes to the inner policy with that
- * (`rescheduled`), and leaves it when the deadline is taken away.
+ * A record is inserted before its TTL is set. It enters the inner policy in `rescheduled`, and
+ * leaves it when the TTL is cleared.
  */
 import { NoEvictionPolicy } from './no-eviction.ts';
 import type { EvictionPolicy, PolicyLinks } from './policy.ts';
@@ -85,13 +85,13 @@ export class VolatilePolicy implements EvictionPolicy {
     return this.#of(ref).idleSeconds(ref);
   }
 
-  /** 0 for a record without a deadline, whose uses nobody counts. */
+  /** 0 for a record without a TTL, whose accesses are not counted. */
   frequency(ref: number): number | undefined {
     const frequency = this.#inner.frequency(ref);
     return frequency === undefined || this.#links.hasDeadline(ref) ? frequency : 0;
   }
 
-  /** As if all records had a deadline. */
+  /** Simulates all records as having a TTL. */
   miniature(links: PolicyLinks): EvictionPolicy {
     return this.#inner.miniature(links);
   }

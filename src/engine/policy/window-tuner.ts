@@ -1,12 +1,11 @@
 /**
- * Finds the window's share by trying a few shares at once, each in a miniature cache that sees the
- * same small sample of the keys.
+ * Tunes the window's share by simulating several shares, each in a miniature cache that sees the
+ * same small sample of keys.
  *
- * The miniatures hold the sampled part of what the real cache holds: at a sampling rate r, its
- * weight times r. They are compared pairwise with the one whose share is in use: requests that
- * only the other hits, against requests that only this one hits. A share takes over when it leads,
- * by more than chance and by enough to pay for the move, for several evaluations in a row: a burst
- * that favours another share has often passed before the cache has rearranged itself.
+ * At sampling rate r, a miniature's capacity is r times the real cache's weight. Each is compared
+ * with the miniature of the current share, by the requests that only one of the two hits. A share
+ * takes over when its lead is statistically significant, large enough to pay for the change, and
+ * lasts several evaluations: a burst often ends before the cache has adapted.
  */
 import type { ArrayLinks } from './array-links.ts';
 import { MiniatureCache } from './miniature-cache.ts';
@@ -21,15 +20,15 @@ const SHARES = [0.01, 0.2, 0.8] as const;
 /** Records in each miniature, about: from this many to twice as many. */
 const RECORDS = 128;
 const RECORDS_MAX = 4 * RECORDS;
-/** A cache of a few records would be sampled whole, which costs more than it can win. */
+/** Without this cap a tiny cache would be sampled whole, which costs more than it gains. */
 const SAMPLE_RATE_MAX = 1 / 4;
 /** Requests for each record in a miniature between two evaluations. */
 const REQUESTS_PER_RECORD = 2.5;
-/** What earlier evaluations count against the latest. */
+/** Decay factor for earlier evaluations. */
 const MEMORY = 0.5;
-/** A lead over fewer of the requests is not worth a move. */
+/** The minimum lead, as a share of the requests. */
 const LEAD_MIN = 0.01;
-/** Squared, in standard deviations. */
+/** The minimum lead in standard deviations, squared. */
 const LEAD_SIGNIFICANCE = 4;
 const EVALUATIONS_IN_A_ROW = 4;
 
@@ -52,7 +51,7 @@ export class WindowTuner implements WindowShare {
   #sampleBelow = 0;
   #recordsAtStart = 0;
   #requests = 0;
-  /** Requests, with those of earlier evaluations at their lesser weight. */
+  /** Request count, with decay. */
   #requestsWeighed = 0;
 
   constructor(makePolicy: (links: ArrayLinks, window: WindowShare) => EvictionPolicy) {

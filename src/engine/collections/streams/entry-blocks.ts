@@ -1,16 +1,17 @@
 /**
- * A stream's entries in blocks, found by id.
+ * Stores a stream's entries in append-only blocks, searchable by id.
  *
- * Entries are added at the end alone. A block begins with an id, and with the fields of its first entry:
+ * A block starts with a base id and the field names of its first entry:
  *
- *     id 16 | entries that were ever put there u32 | fields
+ *     id 16 | entries ever added u32 | fields
  *
- * An entry has what is different: by how much its id is above that of the block, and fields if they are others.
- * Its number counts from 0 where the milliseconds are others, too. Both have 0, 1, 2 or 4 bytes, as the form says:
+ * An entry stores its id as a delta from the base, and its field names only if they differ. The
+ * sequence number is absolute if the milliseconds differ. The form byte gives the size of both: 0,
+ * 1, 2 or 4 bytes.
  *
- *     length of what follows | form u8 | milliseconds | number | fields, if others | length, value …
+ *     length of the rest | form u8 | milliseconds | number | fields, if different | length, value …
  *
- * Fields are their length in all, and then length and name of each.
+ * `fields` is a total length, followed by the length and name of each field.
  */
 import { copyBytes, haveSameBytes, type OutputBuffer, viewOf } from '../../../runtime/index.ts';
 import { TYPE } from '../collection.ts';
@@ -19,12 +20,12 @@ import { lengthAt, lengthBytes, putLength } from '../lengths.ts';
 import { Sequence } from '../sequence.ts';
 import type { CollectionStore } from '../store.ts';
 
-/** Where things are in a block. */
+/** Offsets in a block. */
 const PUT_AT = ID_BYTES;
 const FIELDS_AT = PUT_AT + 4;
-/** However many entries it may have: a block grows by being copied. */
+/** Applies whatever the settings, because a block grows by copying. */
 const BLOCK_BYTES_MAX = 64 * 1024;
-/** The last block of a stream of at least this many entries keeps room for a quarter more, up to a limit. */
+/** From this many entries on, the last block reserves a quarter more capacity, up to a limit. */
 const GROWING_ENTRIES_MIN = 16;
 const GROWTH_SHIFT = 2;
 const SPARE_BYTES_MAX = 1024;
@@ -37,21 +38,21 @@ const NUMBER_MAX = 2 ** 32 - 1;
 const ZERO = newId();
 
 export abstract class EntryBlocks extends Sequence {
-  /** The value of the field that was read last, in `octets`; its name is where that of elements is. */
+  /** The current field's value, in `octets`. Its name is at `nameStart`. */
   valueStart = 0;
   valueLength = 0;
-  /** Whether the last search has found the very id. */
+  /** Whether the last search found the exact id. */
   isFound = false;
-  /** Fields of the present block's first entry, without their length in all. */
+  /** The block's shared field names, without their total length. */
   #sharedStart = 0;
   #sharedEnd = 0;
-  /** Of the entry that was read last: how its id differs from the block's. */
+  /** The current entry's id, relative to the block's. */
   #ms = 0;
   #number = 0;
   #fieldAt = 0;
   #fieldsEnd = 0;
   #valueAt = 0;
-  /** The same of the id that is sought, and where that is. */
+  /** The search id, relative to the block's and in full. */
   #msSought = 0;
   #numberSought = 0;
   #sought: Uint8Array = ZERO;
@@ -60,9 +61,7 @@ export abstract class EntryBlocks extends Sequence {
     super(store, TYPE.stream, { isFrom: (block) => this.#isFrom(block) });
   }
 
-  /**
-   * How many entries come before an id; with `isAfter`, or are of it.
-   */
+  /** The number of entries below an id; with `isAfter`, below or equal. */
   entriesBefore(id: Uint8Array, isAfter = false): number {
     this.isFound = false;
     if (this.count === 0) return 0;
@@ -73,7 +72,7 @@ export abstract class EntryBlocks extends Sequence {
     this.enter();
     this.#measure(id, 0);
     let at = this.end;
-    // Ids are compared only at every few entries, as long as those are before it.
+    // Compare only every `STRIDE`th id until one is past the target.
     for (let left = tree.leafCount; left > STRIDE; left -= STRIDE) {
       const ahead = this.#skip(at, STRIDE);
       if (this.#compareAt(ahead) > 0) break;
@@ -89,7 +88,7 @@ export abstract class EntryBlocks extends Sequence {
     return rank;
   }
 
-  /** Compares the id of an entry of the present block with the one that is sought. */
+  /** Compares the id of an entry in the current block with the search id. */
   #compareAt(from: number): number {
     const { octets } = this;
     const at = this.leafStart + from + lengthBytes(lengthAt(octets, this.leafStart + from));
@@ -108,7 +107,7 @@ export abstract class EntryBlocks extends Sequence {
     this.read(this.#skip(this.end, place));
   }
 
-  /** Where `count` entries of the present block end that begin at `from`. */
+  /** The offset in the current block after `count` entries from `from`. */
   #skip(from: number, count: number): number {
     const { octets, leafStart } = this;
     let at = leafStart + from;
@@ -119,7 +118,7 @@ export abstract class EntryBlocks extends Sequence {
     return at - leafStart;
   }
 
-  /** How many of the first `count` entries are in blocks that have no others, and no more than `limit`. */
+  /** The number of entries in leading whole blocks, at most `count` and `limit`. */
   inWholeBlocks(count: number, limit: number): number {
     const { tree } = this;
     let whole = 0;
@@ -132,12 +131,11 @@ export abstract class EntryBlocks extends Sequence {
     return whole;
   }
 
-  /** How many blocks it has. */
   get blocks(): number {
     return this.tree.leaves;
   }
 
-  /** Writes the id of the entry that was found last. */
+  /** Copies the current entry's id. */
   copyId(to: Uint8Array, at = 0): void {
     const { octets, leafStart } = this;
     putSum(to, at, octets, leafStart, this.#ms);
@@ -145,7 +143,7 @@ export abstract class EntryBlocks extends Sequence {
     else putSum(to, at + NUMBER_AT, ZERO, 0, this.#number);
   }
 
-  /** How many fields that entry has, which `nextField` reads. */
+  /** The number of fields of the current entry that `nextField` has not read yet. */
   get fieldCount(): number {
     const { octets } = this;
     let count = 0;
@@ -169,7 +167,7 @@ export abstract class EntryBlocks extends Sequence {
     return true;
   }
 
-  /** Adds fields and values of the entry that was found last, as `append` takes them. */
+  /** Appends the current entry's fields and values, in the format that `append` takes. */
   protected copyContent(to: OutputBuffer): void {
     const { octets } = this;
     appendLength(to, this.#fieldsEnd - this.#fieldAt);
@@ -177,7 +175,7 @@ export abstract class EntryBlocks extends Sequence {
     to.append(octets, this.#valueAt, this.leafStart + this.end);
   }
 
-  /** Removes the `count` entries that follow on `before` others. */
+  /** Removes `count` entries after the first `before`. */
   protected removeEntries(before: number, count: number): void {
     const { tree, store } = this;
     for (let left = count; left > 0;) {
@@ -187,13 +185,13 @@ export abstract class EntryBlocks extends Sequence {
       tree.counted(-removed);
       left -= removed;
       if (removed === leafCount) {
-        // Blocks are never joined: they hold what a Redis would have in one.
+        // Blocks are never merged, so that they match Redis' stream nodes.
         tree.shrunk(0);
         continue;
       }
       this.enter();
       const from = this.#skip(this.end, kept);
-      // The first block is about to go, so it is not reallocated.
+      // The first block will soon be freed, so it is not reallocated.
       const spare =
         before === 0 && tree.depth > 0 ? BLOCK_BYTES_MAX : this.leafBytes >>> GROWTH_SHIFT;
       store.parts.splice(tree.leaf, from, this.#skip(from, removed) - from, 0, spare);
@@ -239,7 +237,7 @@ export abstract class EntryBlocks extends Sequence {
     return compareIds(parts.octets, parts.start, this.#sought, 0) <= 0;
   }
 
-  /** Notes how an id differs from that of the present block; false where an entry could not say so. */
+  /** Computes an id's delta from the current block's id; false if it is too large to encode. */
   #measure(ids: Uint8Array, start: number): boolean {
     const { octets, leafStart } = this;
     this.#msSought = distance(ids, start, octets, leafStart);
@@ -251,9 +249,9 @@ export abstract class EntryBlocks extends Sequence {
   }
 
   /**
-   * Adds an entry after all others.
+   * Appends an entry.
    *
-   * @param content its fields with their length in all, and its values
+   * @param content the field names with their total length, then the values
    */
   protected append(
     ids: Uint8Array,
@@ -299,7 +297,7 @@ export abstract class EntryBlocks extends Sequence {
     view.setUint32(parts.start + PUT_AT, view.getUint32(parts.start + PUT_AT, true) + 1, true);
   }
 
-  /** Whether the present block takes another entry, by the settings. */
+  /** Whether the settings allow another entry in the current block. */
   #hasRoom(bytes: number): boolean {
     const { blockEntriesMax, blockBytesMax } = this.store.limits;
     const entriesPut = viewOf(this.octets).getUint32(this.leafStart + PUT_AT, true);
@@ -308,7 +306,7 @@ export abstract class EntryBlocks extends Sequence {
     return this.leafBytes + bytes < most;
   }
 
-  /** Adds a block for an entry that is about to follow, and counts that. */
+  /** Starts a new block, and counts the entry that is about to be added to it. */
   #beginBlock(
     ids: Uint8Array,
     idStart: number,
@@ -342,7 +340,7 @@ function appendLength(out: OutputBuffer, length: number): void {
   out.length = putLength(out.bytes, out.length, length);
 }
 
-/** How many bytes a number takes, as a place in `SIZES`. */
+/** The size of a number, as an index into `SIZES`. */
 function formOf(value: number): number {
   if (value < 0x100) return value === 0 ? 0 : 1;
   return value < 0x1_0000 ? 2 : 3;
@@ -354,7 +352,7 @@ function numberAt(octets: Uint8Array, at: number, bytes: number): number {
   return bytes === 2 ? octets[at] | (octets[at + 1] << 8) : viewOf(octets).getUint32(at, true);
 }
 
-/** @returns where it ends */
+/** @returns the offset after the number */
 function putNumber(octets: Uint8Array, at: number, value: number, bytes: number): number {
   for (let byte = 0; byte < bytes; byte++) octets[at + byte] = value >>> (8 * byte);
   return at + bytes;

@@ -1,15 +1,15 @@
 /**
- * Ids of a stream's entries: milliseconds and a number, in eight bytes each, the highest byte first. So ids are
- * in the order of their bytes. They are read without a `DataView`, which would cost more to make than an id.
+ * Stream entry ids: milliseconds and a sequence number, 8 bytes each, big-endian, so that ids
+ * compare bytewise. They are read without a `DataView`, which costs more to create than an id.
  */
 
 export const ID_BYTES = 16;
-/** Where the number is. */
+/** Offset of the sequence number. */
 export const NUMBER_AT = 8;
 const WORD_BYTES = 4;
 const WORDS = 2 ** 32;
 
-/** The lowest one, which no entry has. */
+/** Returns the id 0-0, which no entry has. */
 export function newId(): Uint8Array {
   return new Uint8Array(ID_BYTES);
 }
@@ -18,7 +18,7 @@ export function copyId(from: Uint8Array, fromAt: number, to: Uint8Array, toAt = 
   for (let at = 0; at < ID_BYTES; at++) to[toAt + at] = from[fromAt + at];
 }
 
-/** A copy of the id that begins there. */
+/** A copy of the id at `at`. */
 export function idAt(bytes: Uint8Array, at: number): Uint8Array {
   const id = newId();
   copyId(bytes, at, id);
@@ -36,7 +36,7 @@ function putWord(bytes: Uint8Array, at: number, word: number): void {
   bytes[at + 3] = word;
 }
 
-/** Below 0 where one id comes before the other. */
+/** Negative if `one` is lower, positive if higher, 0 if equal. */
 export function compareIds(
   one: Uint8Array,
   oneStart: number,
@@ -50,7 +50,7 @@ export function compareIds(
   return 0;
 }
 
-/** Makes it the next id; false where there is none: it is the lowest then. */
+/** Increments an id in place. On overflow it wraps and returns false. */
 export function increment(id: Uint8Array): boolean {
   for (let at = ID_BYTES - 1; at >= 0; at--) {
     id[at]++;
@@ -59,7 +59,7 @@ export function increment(id: Uint8Array): boolean {
   return false;
 }
 
-/** Makes it the id before; false where there is none: it is the highest then. */
+/** Decrements an id in place. On underflow it wraps and returns false. */
 export function decrement(id: Uint8Array): boolean {
   for (let at = ID_BYTES - 1; at >= 0; at--) {
     id[at]--;
@@ -79,7 +79,7 @@ export function putHalf(id: Uint8Array, at: number, value: number): void {
   putWord(id, at + WORD_BYTES, value);
 }
 
-/** How far half of an id is above another one; exact up to 2^53. */
+/** The difference between two id halves; exact up to 2^53. */
 export function distance(
   one: Uint8Array,
   oneAt: number,
@@ -90,7 +90,7 @@ export function distance(
   return high * WORDS + wordAt(one, oneAt + WORD_BYTES) - wordAt(other, otherAt + WORD_BYTES);
 }
 
-/** Writes what is `more`, below 2^32, above half of an id. */
+/** Writes an id half plus `more`, which is below 2^32. */
 export function putSum(
   to: Uint8Array,
   toAt: number,

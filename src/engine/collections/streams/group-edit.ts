@@ -1,8 +1,8 @@
 /**
- * A group of a stream while a command changes it. What has become of the group and of its consumers is written
- * down by `save`; what is pending, at once.
+ * Edits a consumer group during one command. Changes to the group and its consumers are written by
+ * `save`, and changes to pending entries at once.
  *
- * Several ids are given as one array in which they lie back to back.
+ * Multiple ids are passed back to back in one array.
  */
 import { compareIds, copyId, ID_BYTES, idAt } from './entry-ids.ts';
 import {
@@ -28,17 +28,17 @@ import type { Stream } from './stream.ts';
 export class GroupEdit {
   readonly group: Group;
   readonly #stream: Stream;
-  /** The consumers that were looked for: most commands need one, and others are kept by name. */
+  /** Cache of loaded consumers. Most commands need only one; the others are kept by name. */
   #first: Consumer | undefined;
   #others: Map<string, Consumer> | undefined;
 
-  /** @param stream is being edited */
+  /** @param stream must be open for editing */
   constructor(stream: Stream, group: Group) {
     this.#stream = stream;
     this.group = group;
   }
 
-  /** Makes a group, which the stream must not have. */
+  /** Creates a group, which must not exist yet. */
   static make(stream: Stream, name: Uint8Array, lastId: Uint8Array, entriesRead: number): void {
     const number = stream.groupsMade++;
     putGroup(stream.rows, { name, number, lastId, entriesRead, pending: 0, consumers: 0 });
@@ -64,7 +64,7 @@ export class GroupEdit {
     return consumer;
   }
 
-  /** An entry is a consumer's from now on, whoever had it. */
+  /** Assigns an entry to a consumer, taking it from its previous owner if it has one. */
   give(consumer: Consumer, id: Uint8Array, deliveredMs: number, times: number): void {
     const { group } = this;
     const { rows } = this.#stream;
@@ -80,7 +80,7 @@ export class GroupEdit {
     putPending(rows, group, { id, consumer: consumer.name, deliveredMs, times });
   }
 
-  /** Gives entries to a consumer that have just come, in order: most often after all that is pending. */
+  /** Assigns newly delivered entries, in id order. They usually follow all pending ones. */
   giveNew(consumer: Consumer, ids: Uint8Array, count: number, deliveredMs: number): void {
     const { group } = this;
     const { rows } = this.#stream;
@@ -107,7 +107,7 @@ export class GroupEdit {
     rows.insertMany(rank, count, out, (index) => copyId(ids, index * ID_BYTES, out.bytes, idStart));
   }
 
-  /** Nobody has these entries any more; returns how many were pending. */
+  /** Removes entries from the pending list, and returns how many were in it. */
   release(ids: Uint8Array, count: number): number {
     const { group } = this;
     const { rows } = this.#stream;
@@ -121,7 +121,7 @@ export class GroupEdit {
       }
       const known = this.#first?.name;
       const owner = known !== undefined && isOwnedBy(rows, known) ? known : ownerOf(rows);
-      // Neighbours of one consumer are neighbours among its own rows too, so they are removed together.
+      // Adjacent entries of one consumer are adjacent in its `owned` rows too: remove together.
       let together = 1;
       while (index + together < count && this.#isNext(owner, ids, index + together)) together++;
       if (index + 1 === count) rows.removeFound(rank);
@@ -133,7 +133,7 @@ export class GroupEdit {
     return before - group.pending;
   }
 
-  /** Whether the row behind that of a pending entry is that of this id and consumer. */
+  /** Advances to the next row, and checks that it is the pending row of this id and consumer. */
   #isNext(owner: Uint8Array, ids: Uint8Array, index: number): boolean {
     const { rows } = this.#stream;
     rows.seekNext();
@@ -141,7 +141,7 @@ export class GroupEdit {
     return compareIds(rows.octets, rows.nameStart + NAME_AT, ids, index * ID_BYTES) === 0;
   }
 
-  /** A consumer loses `count` entries that follow each other among its own, from the id of this index on. */
+  /** Removes `count` consecutive `owned` rows of a consumer, from the id at `index` on. */
   #take(name: Uint8Array, ids: Uint8Array, index: number, count: number): void {
     const { rows } = this.#stream;
     draftOwned(rows, this.group, name).id(ids, index * ID_BYTES);
@@ -152,7 +152,7 @@ export class GroupEdit {
     if (consumer !== undefined) consumer.pending -= count;
   }
 
-  /** Removes a consumer and all that it has; gives the number of these entries. */
+  /** Removes a consumer with its pending entries, and returns their count. */
   removeConsumer(consumer: Consumer): number {
     const { group } = this;
     const { rows } = this.#stream;
@@ -177,7 +177,7 @@ export class GroupEdit {
     return pending;
   }
 
-  /** Removes what is pending of some ids in order: at once where nothing else is between them. */
+  /** Removes the pending rows of sorted ids, as ranges wherever the rows are contiguous. */
   #cutPending(ids: Uint8Array, first: number, end: number): void {
     const { rows } = this.#stream;
     const [from, last] = [first, end - 1].map((index) => {
@@ -215,7 +215,7 @@ export class GroupEdit {
     for (const consumer of this.#others.values()) putConsumer(rows, group, consumer);
   }
 
-  /** The consumer has been given again what it has. */
+  /** Records a redelivery to the same consumer. */
   giveAgain({ id, consumer, times }: Pending, deliveredMs: number): void {
     putPending(this.#stream.rows, this.group, { id, consumer, deliveredMs, times: times + 1 });
   }

@@ -1,4 +1,4 @@
-/** What a stream's groups have read: the rows of `sorted-rows.ts` as objects. */
+/** Reads and writes consumer group state, converting the rows of `sorted-rows.ts` to objects. */
 import { copyBytes, viewOf } from '../../../runtime/index.ts';
 import { copyId, ID_BYTES, idAt, increment } from './entry-ids.ts';
 import type { RowDraft } from './row-draft.ts';
@@ -11,31 +11,31 @@ import {
 } from './sorted-rows.ts';
 import type { Stream } from './stream.ts';
 
-/** Of `entriesRead`, and of `activeMs`. */
+/** Sentinel for `entriesRead` and `activeMs`. */
 export const UNKNOWN = -1;
 
 export interface Group {
   readonly name: Uint8Array;
   readonly number: number;
-  /** Of the entry that was given out last. */
+  /** The id of the last delivered entry. */
   readonly lastId: Uint8Array;
-  /** How many entries the stream ever had up to that one, or `UNKNOWN`. */
+  /** Entries ever added to the stream up to `lastId`, or `UNKNOWN`. */
   entriesRead: number;
-  /** Entries that were given out, and not acknowledged. */
+  /** Entries delivered but not acknowledged. */
   pending: number;
   consumers: number;
 }
 
 export interface Consumer {
   readonly name: Uint8Array;
-  /** When it has asked for entries last. */
+  /** When it last tried to read. */
   seenMs: number;
-  /** When it has got any, or `UNKNOWN`. */
+  /** When it last received an entry, or `UNKNOWN`. */
   activeMs: number;
   pending: number;
 }
 
-/** An entry that a consumer has, and has not acknowledged. */
+/** An entry that was delivered but not acknowledged. */
 export interface Pending {
   readonly id: Uint8Array;
   readonly consumer: Uint8Array;
@@ -44,16 +44,16 @@ export interface Pending {
 }
 
 const WALKED_TOGETHER = 256;
-/** Where the number of its group is in a row, and what follows it. */
+/** Offsets in a row: the group's number, and the rest of the row's name. */
 const NUMBER_AT = 1;
 export const NAME_AT = 5;
-/** Where numbers are in the values of rows. */
+/** Offsets in the rows' values. */
 const IN_GROUP = { number: 0, lastId: 4, entriesRead: 20, pending: 28, consumers: 32 } as const;
 const IN_CONSUMER = { seenMs: 0, activeMs: 8, pending: 16 } as const;
 const IN_PENDING = { deliveredMs: 0, times: 8, consumer: 16 } as const;
 const OWNER_AT = PENDING_NAME_BYTES + IN_PENDING.consumer;
 
-/** The group has the very array as its name. */
+/** The result references `name` without copying it. */
 export function findGroup({ rows }: Stream, name: Uint8Array): Group | undefined {
   rows.draft.begin(ROW.group).bytes(name);
   rows.seekDraft();
@@ -70,7 +70,7 @@ export function groupsOf({ rows }: Stream): Group[] {
   return groups;
 }
 
-/** The consumer has the very array as its name. */
+/** The result references `name` without copying it. */
 export function findConsumer(
   { rows }: Stream,
   group: Group,
@@ -101,7 +101,7 @@ export function findPending(
   return rows.isFound ? pendingOf(rows) : undefined;
 }
 
-/** What is pending from an id on, in order; meanwhile what was given may change, or go. */
+/** Iterates over pending entries from an id on. Yielded entries may be changed or removed. */
 export function* pendingFrom(
   { rows }: Stream,
   { number }: Group,
@@ -117,7 +117,7 @@ export function* pendingFrom(
   } while (increment(id));
 }
 
-/** The same of one consumer. */
+/** Like `pendingFrom`, for one consumer. */
 export function* ownedFrom(
   stream: Stream,
   group: Group,
@@ -136,7 +136,7 @@ export function* ownedFrom(
   } while (increment(id));
 }
 
-/** A pending entry as it lies in memory; valid during one visit. */
+/** A zero-copy view of a pending entry, valid during one visit. */
 export class PendingView {
   octets: Uint8Array = new Uint8Array(0);
   #start = 0;
@@ -175,8 +175,8 @@ export class PendingView {
 }
 
 /**
- * Visits the pending entries from an id on without allocating, until `visit` returns false. It yields every
- * few hundred entries; the stream must look the same afterwards, as it does in a snapshot.
+ * Visits the pending entries from an id on without allocating, until `visit` returns false. It
+ * yields every few hundred entries. The stream must not change in between, as in a snapshot.
  */
 export function* walkPending(
   { rows }: Stream,
@@ -191,7 +191,7 @@ export function* walkPending(
   yield* walkRows(rows, rank, end, () => visit(view.show(rows)));
 }
 
-/** The same for the ids of all entries that a consumer has. */
+/** Like `walkPending`, for the ids of one consumer's pending entries. */
 export function* walkOwnedIds(
   { rows }: Stream,
   group: Group,
@@ -222,7 +222,7 @@ function* walkRows(
   }
 }
 
-/** Finds the first or the last entry that is pending in a group that has any; gives where its id is in the rows. */
+/** Moves to a group's first or last pending entry, which must exist. Returns its id's offset. */
 export function seekPendingEnd(
   { rows }: Stream,
   { number, pending }: Group,
@@ -233,12 +233,12 @@ export function seekPendingEnd(
   return rows.nameStart + NAME_AT;
 }
 
-/** Begins the draft of a row that belongs to a group. As it is, it comes before all of its kind in the group. */
+/** Starts a draft for a group's row. This prefix sorts before the group's rows of that kind. */
 export function draftOf({ draft }: SortedRows, kind: number, group: number): RowDraft {
   return draft.begin(kind).integer(group);
 }
 
-/** Begins the draft of a row of what a consumer has; an id is to follow. */
+/** Starts a draft for an `owned` row. The caller adds the id. */
 export function draftOwned(rows: SortedRows, { number }: Group, consumer: Uint8Array): RowDraft {
   return draftOf(rows, ROW.owned, number).integer(consumer.length).bytes(consumer);
 }
@@ -271,12 +271,12 @@ export function putPending(rows: SortedRows, { number }: Group, pending: Pending
   rows.putDraft(rank);
 }
 
-/** The name of the consumer in the row of a pending entry that was found last. */
+/** The consumer name in the current pending row. */
 export function ownerOf(rows: SortedRows): Uint8Array {
   return copyOf(rows, OWNER_AT, 0);
 }
 
-/** Whether that is this name. */
+/** Whether the current pending row belongs to this consumer. */
 export function isOwnedBy(
   { octets, nameStart, nameLength }: SortedRows,
   name: Uint8Array,
@@ -324,7 +324,7 @@ function pendingOf(rows: SortedRows): Pending {
   };
 }
 
-/** A copy of the row that was found last, without so many bytes at its beginning and its end. */
+/** A copy of the current row, without its first `before` and last `behind` bytes. */
 function copyOf(
   { octets, nameStart, nameLength }: SortedRows,
   before: number,

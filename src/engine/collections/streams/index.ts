@@ -1,8 +1,11 @@
 /**
- * Streams: entries by id, and what groups of consumers have read of them.
+ * Streams and their consumer groups.
  *
- * Reading order: `entry-ids.ts`, `entry-blocks.ts` (where entries lie), `sorted-rows.ts` with `row-draft.ts`
- * (what is known of groups), `stream.ts`, which joins both; then `groups.ts` and `group-edit.ts`, by which commands read and change groups.
+ * A stream has two trees. Entries are delta-encoded in append-only blocks, searchable by id.
+ * Groups, consumers and pending entries are rows in one sorted list. For replication, both form a
+ * single sequence addressed by rank, rows first.
+ *
+ * Start with `stream.ts`, then `entry-blocks.ts` and `sorted-rows.ts` for the two formats.
  */
 export {
   compareIds,

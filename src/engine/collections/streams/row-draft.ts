@@ -1,4 +1,4 @@
-/** A row of `sorted-rows.ts`, or the name of one, while it is put together. One buffer serves row after row. */
+/** Builds a row of `sorted-rows.ts`, or a row's name, in a reusable buffer. */
 import { OutputBuffer, viewOf } from '../../../runtime/index.ts';
 import { copyId, ID_BYTES } from './entry-ids.ts';
 
@@ -37,7 +37,7 @@ export class RowDraft {
     return this;
   }
 
-  /** Adds so many bytes, which the caller writes; returns where they begin. */
+  /** Appends `count` bytes for the caller to write, and returns their offset. */
   #take(count: number): number {
     const { out } = this;
     out.reserve(count);

@@ -1,15 +1,14 @@
 /**
- * What a stream's groups have read, in rows that are found by what they begin with: a group, one of its consumers,
- * or an entry that one has and has not acknowledged yet.
+ * A stream's consumer group state, as sorted rows that are searched by prefix:
  *
  *     group     1 | name | number u32 | last id 16 | entries read f64 | pending u32 | consumers u32
- *     consumer  2 | number of the group u32 | name | seen f64 | active f64 | pending u32
- *     pending   3 | number of the group u32 | id 16 | delivered f64 | times f64 | name of the consumer
- *     owned     4 | number of the group u32 | length u32 | name of the consumer | id 16
+ *     consumer  2 | group number u32 | name | seen f64 | active f64 | pending u32
+ *     pending   3 | group number u32 | id 16 | delivered f64 | times f64 | consumer name
+ *     owned     4 | group number u32 | length u32 | consumer name | id 16
  *
- * Numbers are big-endian, times in milliseconds since 1970. Rows are in the order of their names, which end where
- * their values begin: those of one kind and group are together. What is owned is pending as well: so all that a
- * consumer has is together, too.
+ * Numbers are big-endian, and times are Unix milliseconds. Rows are sorted by their name, the part
+ * before the value, so rows of one kind and group are contiguous. `owned` rows index the pending
+ * entries by consumer.
  */
 import { haveSameBytes, invariant, viewOf } from '../../../runtime/index.ts';
 import { lengthAt, lengthBefore, lengthBytes } from '../lengths.ts';
@@ -24,34 +23,34 @@ export const CONSUMER_VALUE_BYTES = 20;
 export const PENDING_NAME_BYTES = 21;
 
 export class SortedRows extends List {
-  /** Whether the last search has found a row of the very name. */
+  /** Whether the last search found the exact name. */
   isFound = false;
-  /** The name that is sought, or the row that is stored. */
+  /** The name to search for, or the row to store. */
   readonly draft = new RowDraft();
-  /** Whether that search has come to a row. */
+  /** Whether the cursor is on a row, rather than past the last. */
   #hasRow = false;
-  /** By kind of row: where the last search ended. Entries are mostly read and acknowledged in order. */
+  /** By row kind: the rank of the last search. Entries are mostly read and acked in order. */
   readonly #likelyRanks = new Int32Array(ROW.owned + 1);
-  /** Where the rows of the leaf begin that is being searched. */
+  /** Row offsets of the leaf being searched. */
   readonly #starts: number[] = [];
 
   constructor(store: CollectionStore) {
     super(store, { isFrom: (part) => this.#isFrom(part) });
   }
 
-  /** The rows have no record of their own: their stream is what is opened. */
+  /** The rows have no record of their own; the stream is opened instead. */
   protected override assertOpen(): void {}
 
   protected override assertEditing(): void {
-    invariant(this.store.editedRef !== 0, 'rows change only while their stream is edited');
+    invariant(this.store.editedRef !== 0, 'the stream is not being edited');
   }
 
-  /** Never begins anew: that would be for the whole stream. */
+  /** Never rebuilds the list, because `abandon` would reset the whole stream. */
   override remove(rank: number, count: number): void {
     this.removeSingly(rank, count);
   }
 
-  /** Finds the first row whose name is not before the draft, if there is one, and gives its rank. */
+  /** Moves to the first row whose name is not before the draft, if any, and returns its rank. */
   seekDraft(): number {
     const { tree } = this;
     this.isFound = this.#hasRow = false;
@@ -65,7 +64,7 @@ export class SortedRows extends List {
     return rank;
   }
 
-  /** Enters the leaf where the draft belongs, trying that of a rank first; gives the number of rows before it. */
+  /** Enters the draft's leaf, trying that of `likelyRank` first. Returns the leaf's first rank. */
   #seekLeaf(likelyRank: number): number {
     const { tree } = this;
     const before = likelyRank - tree.seekRank(likelyRank);
@@ -78,7 +77,7 @@ export class SortedRows extends List {
     return tree.rank;
   }
 
-  /** Goes on to the row behind the one that was found. */
+  /** Moves to the next row. */
   seekNext(): void {
     this.#hasRow = this.next();
   }
@@ -96,14 +95,14 @@ export class SortedRows extends List {
     else this.insert(rank, bytes, 0, length);
   }
 
-  /** How many rows of the present leaf are before the draft; the next one is read. */
+  /** Linear search in the current leaf: reads and returns the first row not before the draft. */
   #scanLeaf(): number {
     let place = 0;
     for (; this.end < this.leafBytes; place++) if (this.#arrives(this.end)) break;
     return place;
   }
 
-  /** The same by halving. */
+  /** Like `#scanLeaf`, by binary search. */
   #searchLeaf(): number {
     const { octets, leafStart } = this;
     const starts = this.#starts;
@@ -123,7 +122,7 @@ export class SortedRows extends List {
     return low;
   }
 
-  /** Reads a row of the present leaf; true if it is not before the draft. */
+  /** Reads a row of the current leaf; true if it is not before the draft. */
   #arrives(from: number): boolean {
     this.read(from);
     const order = this.#compare(this.octets, this.nameStart, this.nameLength);
@@ -142,7 +141,7 @@ export class SortedRows extends List {
     return this.#compareAt(this.octets, end - packedBytes(lengthBefore(this.octets, end)));
   }
 
-  /** The same as `#compare`, for the row whose length is there. */
+  /** Like `#compare`, for the packed row at `at`. */
   #compareAt(octets: Uint8Array, at: number): number {
     const length = lengthAt(octets, at);
     return this.#compare(octets, at + lengthBytes(length), length);

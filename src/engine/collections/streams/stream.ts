@@ -1,7 +1,7 @@
 /**
- * A stream: entries in blocks, and beside them what its groups have read.
+ * Cursor for streams: entries in blocks, plus the consumer groups' rows.
  *
- * By rank come first what groups have read, then the entries: so copies are told of both. See `Sequence`.
+ * The rows take the first ranks and the entries follow, so both replicate as one `Sequence`.
  */
 import { copyBytes, OutputBuffer, viewOf, withView } from '../../../runtime/index.ts';
 import { ROOT_BYTES } from '../../record-sizes.ts';
@@ -14,20 +14,20 @@ import type { PartTree } from '../part-tree.ts';
 import { SortedRows } from './sorted-rows.ts';
 import type { CollectionStore } from '../store.ts';
 
-/** What its record says beside what all collections do, and where. */
+/** Offsets of the stream's metadata, which follows the common collection header. */
 const NUMBERS = { lastId: 0, deletedIdMax: 16, added: 32, rows: 40, groupsMade: 44 } as const;
 const NUMBERS_BYTES = 48;
 
-/** What an element begins with that is an entry: others begin with what their row is about. */
+/** The first byte of an entry element. Rows start with their `ROW` kind instead. */
 const ENTRY = 0;
 const HEAD_BYTES = 1 + ID_BYTES;
-/** Of a copy in several pieces, so many elements go into one at least. */
+/** Elements written per `describeSome` call. */
 const DESCRIBED_TOGETHER = 256;
-/** Entries up to this size are put together without an allocation. */
+/** Entries up to this size are assembled without an allocation. */
 const ELEMENT_BYTES_KEPT = 256 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
-/** Some of a request's arguments, or what is like them. */
+/** A request's arguments, or an equivalent list of byte ranges. */
 interface Arguments {
   readonly bytes: Uint8Array;
   /** Argument i is `bytes[starts[i], ends[i])`. */
@@ -35,7 +35,7 @@ interface Arguments {
   readonly ends: ArrayLike<number>;
 }
 
-/** The value that a record of a new stream begins with. */
+/** The record value of an empty stream. */
 export function emptyStreamRoot(): Uint8Array {
   const root = new Uint8Array(ROOT_BYTES + NUMBERS_BYTES);
   root.set(emptyRoot(TYPE.stream));
@@ -43,16 +43,16 @@ export function emptyStreamRoot(): Uint8Array {
 }
 
 export class Stream extends EntryBlocks {
-  /** What the groups have read. */
+  /** Consumer group state. */
   readonly rows: SortedRows;
   readonly #numbers = withView(new Uint8Array(NUMBERS_BYTES));
-  /** The highest id that was ever given. */
+  /** The highest id ever added. */
   readonly lastId = withView(this.#numbers.subarray(NUMBERS.lastId, NUMBERS.lastId + ID_BYTES));
-  /** The highest one that was deleted by itself. */
+  /** The highest id that was deleted individually, rather than by trimming. */
   readonly deletedIdMax = withView(
     this.#numbers.subarray(NUMBERS.deletedIdMax, NUMBERS.deletedIdMax + ID_BYTES),
   );
-  /** An element as copies are told of it. */
+  /** Scratch buffer for an element in journal format. */
   readonly #element = new OutputBuffer(256, ELEMENT_BYTES_KEPT);
   readonly #id = newId();
 
@@ -70,7 +70,7 @@ export class Stream extends EntryBlocks {
     viewOf(this.#numbers).setFloat64(NUMBERS.added, count, true);
   }
 
-  /** Groups that were ever made, each of which has its number. */
+  /** Groups ever created, which is also the next group's number. */
   get groupsMade(): number {
     return viewOf(this.#numbers).getUint32(NUMBERS.groupsMade, true);
   }
@@ -107,7 +107,7 @@ export class Stream extends EntryBlocks {
     return this.rows.tree;
   }
 
-  /** Adds an entry, whose id is above all others: its fields and values are the arguments `[first, end)`. */
+  /** Appends an entry with a new highest id. Arguments `[first, end)` are its fields and values. */
   add(id: Uint8Array, { bytes, starts, ends }: Arguments, first: number, end: number): void {
     let fieldsBytes = 0;
     let valuesBytes = 0;
@@ -134,7 +134,7 @@ export class Stream extends EntryBlocks {
     this.insert(this.size, element, 0, elementBytes);
   }
 
-  /** Tells copies of the numbers, once they have been changed. */
+  /** Journals the metadata. Call after changing it. */
   noteNumbers(journal = this.store.journal): void {
     journal.put(NO_BYTES, 0, 0, this.#numbers, 0, NUMBERS_BYTES);
   }
@@ -149,7 +149,7 @@ export class Stream extends EntryBlocks {
     this.#add(bytes, start + 1, bytes, start + HEAD_BYTES, length - HEAD_BYTES);
   }
 
-  /** Adds what comes next of a stream that is being described. */
+  /** Appends the next element, when loading a stream from a journal. */
   put(
     name: Uint8Array,
     start: number,
@@ -190,17 +190,17 @@ export class Stream extends EntryBlocks {
     this.noteNumbers(journal);
   }
 
-  /** The cursor is the rank of what comes next. */
+  /** The cursor is the next rank. */
   describeSome(cursor: number, journal: Journal): number {
     this.#describe(cursor, DESCRIBED_TOGETHER, journal);
     const next = cursor + DESCRIBED_TOGETHER;
     if (next < this.size) return next;
-    // Now that it has all entries.
+    // The metadata goes last, because loading entries changes it.
     this.noteNumbers(journal);
     return 0;
   }
 
-  /** There is no command that would scan a stream. */
+  /** No command scans a stream. */
   scan(): number {
     return 0;
   }
