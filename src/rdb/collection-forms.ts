@@ -5,7 +5,7 @@ import { Span, type RdbReader } from './rdb-reader.ts';
 
 export type CollectionName = 'hash' | 'timed hash' | 'set' | 'sorted set' | 'list';
 
-/** What makes up an element: a name, a value or a score, a deadline. */
+/** Parts per element: a name, then any value or score, then any expiry time. */
 export const PARTS_OF_ELEMENTS: Readonly<Record<CollectionName, number>> = {
   list: 1,
   set: 1,
@@ -22,7 +22,7 @@ export interface Form {
   readonly type: CollectionName;
   /** See `PARTS_OF_ELEMENTS`. */
   readonly partsOfElement: number;
-  /** Whether the earliest deadline of its fields comes first. */
+  /** Whether the value starts with the earliest field expiry. */
   readonly hasEarliest: boolean;
   /** Whether the number of items precedes them; otherwise there is one. */
   readonly isCounted: boolean;
@@ -31,7 +31,7 @@ export interface Form {
   read(reader: RdbReader, into: Parts, earliestMs: number): boolean;
 }
 
-/** What stands before a node of a list that is one element, and no listpack. */
+/** Marks a quicklist node that is a plain element rather than a listpack. */
 const PLAIN = 1;
 
 const span = new Span();
@@ -83,13 +83,13 @@ function packed(type: CollectionName, unpack: Unpack): Form {
   return formWith(type, { isCounted: false, fields: ['string'], read });
 }
 
-/** Deadlines count from the earliest, plus one; 0: none. Without an earliest one they are absolute. */
+/** Expiry times are relative to the earliest, plus one, or else absolute. 0 means none. */
 const TIMED = counted('timed hash', ['length', 'string', 'string'], (reader, into, earliestMs) => {
   const after = reader.length();
   return addPair(reader, into) && addDeadline(into, after === 0 ? 0 : earliestMs + after - 1);
 });
 
-/** A deadline follows on the value; -1: none. */
+/** The expiry time follows the value; -1 means none. */
 const TIMED_OF_VALKEY = counted(
   'timed hash',
   ['string', 'string', 'eight bytes'],
@@ -126,7 +126,7 @@ const FORMS: Readonly<Record<number, Form | undefined>> = {
     reader.length() === PLAIN ? addOne(reader, into) : addPacked(reader, into, readListpack),
   ),
   20: packed('set', readListpack),
-  // Of the release candidates of Redis 7.4.
+  // Written by release candidates of Redis 7.4.
   22: TIMED,
   23: packed('timed hash', readListpack),
   24: { ...TIMED, hasEarliest: true },
@@ -164,7 +164,7 @@ function skipField(reader: RdbReader, field: Field): boolean {
   }
 }
 
-/** Decodes a whole value; false if it is damaged. See `PARTS_OF_ELEMENTS` for the order of its parts. */
+/** Decodes a whole value into parts (see `PARTS_OF_ELEMENTS`); false if it is damaged. */
 export function readCollection(reader: RdbReader, form: Form, into: Parts): boolean {
   const earliestMs = form.hasEarliest ? reader.time() : 1;
   const count = form.isCounted ? reader.length() : 1;
@@ -181,8 +181,8 @@ function readItem(reader: RdbReader, form: Form, into: Parts, earliestMs: number
 }
 
 /**
- * The same in pieces of whole items, each of about `pieceBytes`. Scores and deadlines are text.
- * Undefined is the last piece of a damaged value.
+ * Decodes a value in pieces of whole items, about `pieceBytes` each. Scores and expiry times are
+ * text. A damaged value ends with undefined.
  */
 export function* piecesOf(
   reader: RdbReader,

@@ -1,12 +1,12 @@
 /**
- * The 64-bit checksum at the end of what `DUMP` gives: polynomial 0xad93d23594c935a9, bits reflected,
- * as Redis has it. Of "123456789" it is e9c6d914c4b8d9ca.
+ * The CRC-64 of `DUMP` payloads and RDB files, as in Redis: polynomial 0xad93d23594c935a9,
+ * reflected. The check value of "123456789" is e9c6d914c4b8d9ca.
  */
 import { carriedView, viewOf } from '../runtime/index.ts';
 
 const POLYNOMIAL_REFLECTED = 0x95ac_9329_ac4b_c9b5n;
 
-/** The halves of what each byte adds, in 256 entries for each number of bytes, 0 to 7, that follow it. */
+/** Slicing-by-8 tables, split into 32-bit halves: 256 entries per number of following bytes. */
 const LOW = new Int32Array(8 * 256);
 const HIGH = new Int32Array(8 * 256);
 for (let byte = 0; byte < 256; byte++) {
@@ -23,7 +23,7 @@ for (let at = 256; at < LOW.length; at++) {
   HIGH[at] = (high >>> 8) ^ HIGH[low & 0xff];
 }
 
-/** What four bytes add, of which the last one has the entries from `first` on. */
+/** The contribution of four bytes. The last byte's table starts at `first`. */
 function sumOf(table: Int32Array, word: number, first: number): number {
   return (
     table[first + 768 + (word & 0xff)] ^
@@ -60,7 +60,7 @@ function add(view: DataView, start: number, end: number): void {
 /**
  * The checksum of `bytes[start, end)`.
  *
- * @param before that of the bytes which came before them
+ * @param before the checksum of the preceding bytes
  */
 export function crc64(bytes: Uint8Array, start: number, end: number, before = 0n): bigint {
   whole.setBigUint64(0, before, true);

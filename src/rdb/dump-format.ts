@@ -1,7 +1,7 @@
 /**
- * A value as `DUMP` gives it, in the format of Redis' RDB files: its type, its strings, the version of the
- * format in two bytes, a checksum in eight. Strings have a length before them, or are a small number, or
- * are compressed. Collections are written in the forms that every Redis since 4 reads.
+ * The `DUMP` payload format: a type code, the value in RDB encoding, a 2-byte format version and an
+ * 8-byte checksum. Strings are length-prefixed, small integers or compressed. Collections are
+ * written in the encodings that every Redis since version 4 reads.
  */
 import { parseInteger } from '../resp/index.ts';
 import { OutputBuffer, viewOf } from '../runtime/index.ts';
@@ -16,16 +16,16 @@ import { Parts } from './parts.ts';
 import { RdbReader, type Span } from './rdb-reader.ts';
 import { isStreamCode, readStream, type DumpedStream } from './stream-format.ts';
 
-/** Redis 7.0 and later take it. */
+/** Accepted by Redis 7.0 and later. */
 const FORMAT_VERSION = 10;
-/** What dumps of hashes with deadlines need: Redis 7.4. */
+/** Required for hashes with field TTLs: Redis 7.4. */
 const FORMAT_VERSION_TIMED = 12;
 /** Valkey's own versions begin here. */
 const FORMAT_VERSION_VALKEY = 80;
 const VERSION_BYTES = 2;
 export const FOOTER_BYTES = VERSION_BYTES + 8;
 const LENGTH_BYTES_MAX = 9;
-/** Valkey's hashes with deadlines. */
+/** Valkey's type code for hashes with field TTLs. */
 export const VALKEY_TIMED_CODE = 22;
 
 const LENGTH_14 = 0x4000;
@@ -94,7 +94,7 @@ export class RdbWriter {
     out.length += 8;
   }
 
-  /** The same for a number of up to 64 bits. */
+  /** Like `length`, for numbers of up to 64 bits. */
   bigLength(length: bigint): void {
     if (length < 2n ** 32n) {
       this.length(Number(length));
@@ -110,7 +110,7 @@ export class RdbWriter {
     this.#out.append(bytes, start, end);
   }
 
-  /** Uncompressed; as a number where that takes less room than its digits. */
+  /** Writes a string uncompressed, or as an integer if it is a 32-bit one. */
   string(bytes: Uint8Array, start: number, end: number): void {
     const value = end - start > INT_32_DIGITS_MAX ? NaN : parseInteger(bytes, start, end);
     const number = NUMBER;
@@ -139,11 +139,11 @@ export class RdbWriter {
 
 /** Writes a dump, piece by piece. */
 export class DumpWriter extends RdbWriter {
-  /** How much of it there is, as far as `pause` was told. */
+  /** Bytes written up to the last `pause`. */
   bytes = 0;
   readonly #out: OutputBuffer;
   readonly #version: number;
-  /** The checksum of that, and where in the output the rest begins. */
+  /** The checksum of those bytes, and the output offset at which the rest begins. */
   #sum = 0n;
   #from: number;
 
@@ -155,7 +155,7 @@ export class DumpWriter extends RdbWriter {
     this.#version = type === 'timed hash' ? FORMAT_VERSION_TIMED : FORMAT_VERSION;
   }
 
-  /** Somebody may take what is in the output, until `goOn`. */
+  /** Checksums the output so far, so that the caller may consume it until `goOn`. */
   pause(): void {
     const out = this.#out;
     this.#sum = crc64(out.bytes, this.#from, out.length, this.#sum);
@@ -166,7 +166,7 @@ export class DumpWriter extends RdbWriter {
     this.#from = this.#out.length;
   }
 
-  /** Writes what every dump ends with. */
+  /** Writes the footer. */
   finish(): void {
     const out = this.#out;
     out.reserve(FOOTER_BYTES);
@@ -178,7 +178,7 @@ export class DumpWriter extends RdbWriter {
     this.bytes += FOOTER_BYTES - VERSION_BYTES;
   }
 
-  /** The whole of it, where nobody has taken any. */
+  /** Finishes and returns the whole dump. None of the output may have been consumed. */
   end(): Buffer {
     this.finish();
     const out = this.#out;
@@ -188,7 +188,7 @@ export class DumpWriter extends RdbWriter {
 
 export type Restored =
   | { readonly kind: 'string'; readonly bytes: Uint8Array }
-  /** What its elements are made of, one after the other: see `PARTS_OF_ELEMENTS`. */
+  /** The elements' parts, in sequence; see `PARTS_OF_ELEMENTS`. */
   | {
       readonly kind: 'collection';
       readonly type: CollectionName;
@@ -197,11 +197,11 @@ export type Restored =
   | { readonly kind: 'stream'; readonly stream: DumpedStream }
   /** Its version or checksum is wrong. */
   | { readonly kind: 'damaged' }
-  /** It is longer than allowed, once it is expanded. */
+  /** It exceeds the length limit when decompressed. */
   | { readonly kind: 'too long' }
-  /** It is sound, and of a type that a node does not have. */
+  /** It has a known type that a node does not support. */
   | { readonly kind: 'other'; readonly type: string }
-  /** It is nothing that is known, or not whole. */
+  /** Its type is unknown, or its value is malformed. */
   | { readonly kind: 'unknown' };
 
 /** By the first byte of a dump. */
@@ -212,7 +212,7 @@ const OTHER_TYPES: ReadonlyMap<number, string> = new Map(
   }).flatMap(([type, codes]) => codes.map((code) => [code, type] as const)),
 );
 
-/** What collection a dump seems to hold, by its first byte; undefined: none. */
+/** The collection type that a dump's first byte indicates, if any. */
 export function collectionIn(code: number): CollectionName | undefined {
   return formOf(code, false)?.type;
 }
@@ -236,9 +236,9 @@ export function appendDump(out: OutputBuffer, code: number, isValkey: boolean, v
 }
 
 /**
- * What the dump in `bytes[start, end)`, of this node or of a Redis, holds. The result can refer to `bytes`.
+ * Decodes a dump from cachectl or Redis in `bytes[start, end)`. The result may reference `bytes`.
  *
- * @param parts empty; takes the elements of a collection
+ * @param parts must be empty; receives a collection's elements
  */
 export function readDump(
   bytes: Uint8Array,
@@ -277,7 +277,7 @@ function readValue(reader: RdbReader, code: number, isValkey: boolean, parts: Pa
   return { kind: reader.isTooLong ? 'too long' : 'unknown' };
 }
 
-/** Dumps the string `bytes[start, end)`, into `out` if that is given. It must be empty. */
+/** Dumps the string `bytes[start, end)`. `out`, if given, must be empty. */
 export function dumpString(
   bytes: Uint8Array,
   start: number,

@@ -39,7 +39,7 @@ export function isRdbFile(source: ByteSource): boolean {
 export class RdbFileReader {
   /** The key that `next` has found. */
   readonly entry = new RdbEntry();
-  /** The code of the function libraries that were passed so far. */
+  /** The source code of the function libraries read so far. */
   readonly libraries: Buffer[] = [];
   readonly version: number;
   readonly isValkey: boolean;

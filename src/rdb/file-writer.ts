@@ -8,8 +8,8 @@ import type { RdbEntry } from './rdb-entry.ts';
 import { Span } from './rdb-reader.ts';
 
 /**
- * Headers by the oldest server that loads the file. Redis 7.0 and later and Valkey all load the first,
- * which has no field TTLs; for those, the two vendors have no common encoding.
+ * Headers, by the oldest server that loads the file. Redis 7.0 and later and Valkey all load the
+ * first. It has no field TTLs, for which the two vendors have no common encoding.
  */
 const HEADERS = { 'redis-7.0': 'REDIS0010', 'redis-7.4': 'REDIS0012', 'valkey-9': 'VALKEY080' };
 

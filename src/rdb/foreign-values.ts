@@ -1,4 +1,4 @@
-/** Values that a node cannot store, and that are skipped: those of modules, and the arrays of Redis 8.8. */
+/** Skips values that a node cannot store: module values, and the arrays of Redis 8.8. */
 import type { RdbReader } from './rdb-reader.ts';
 
 export const MODULE_CODE = 7;

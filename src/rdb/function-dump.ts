@@ -1,4 +1,4 @@
-/** The payload of `FUNCTION DUMP`: the code of each library as in an RDB file, and the footer of a dump. */
+/** The `FUNCTION DUMP` payload: each library's code as in an RDB file, then a dump footer. */
 import { OutputBuffer } from '../runtime/index.ts';
 import { crc64 } from './crc64.ts';
 import { FOOTER_BYTES, RdbWriter } from './dump-format.ts';
@@ -24,9 +24,9 @@ export function dumpLibraries(codes: readonly Uint8Array[]): Buffer {
 }
 
 /**
- * The code of each library, or what is wrong with the payload.
+ * Returns each library's code, or the reason why the payload is invalid.
  *
- * @param bytesMax for all of them, once expanded
+ * @param bytesMax limit on their total decompressed size
  */
 export function readLibraries(
   dump: Buffer,

@@ -1,13 +1,11 @@
 /**
- * Redis' RDB format: `DUMP` payloads and snapshot files. It does no I/O of its own.
+ * Redis' RDB format: `DUMP` payloads and snapshot files. This module does no I/O.
  *
- * No input makes a reader hang, or allocate more than the input could expand to.
+ * Both contain the same value encodings. Readers accept those of all Redis and Valkey versions, and
+ * skip types that a node cannot store. Files are read key by key through a small window. No input
+ * makes a reader hang, or allocate more than the input could expand to.
  *
- * Reading order:
- * - Values: `rdb-reader.ts` (lengths and strings), `collection-forms.ts` with `packed-lists.ts`
- *   and `parts.ts`, `stream-format.ts` with `stream-groups.ts`, and `foreign-values.ts` (what is only skipped).
- * - `dump-format.ts`: a value with its checksum (`crc64.ts`). `function-dump.ts`: the same for function libraries.
- * - Files: `rdb-entry.ts` (one key), `file-reader.ts` and `file-writer.ts`.
+ * Start with `rdb-reader.ts`, then `dump-format.ts` and `file-reader.ts`.
  */
 export { type CollectionName, PARTS_OF_ELEMENTS, piecesOf } from './collection-forms.ts';
 export { crc64 } from './crc64.ts';

@@ -1,6 +1,6 @@
 /**
- * The packed lists in which Redis keeps small collections, and saves them: listpacks, and the ziplists,
- * intsets and zipmaps of older releases. Each adds its entries as text, and returns false if it is damaged.
+ * Redis' encodings for small collections: listpacks, intsets, and the older ziplists and zipmaps.
+ * Each reader adds the entries as text, and returns false if the input is damaged.
  */
 import { OutputBuffer, viewOf } from '../runtime/index.ts';
 import type { Parts } from './parts.ts';
@@ -24,7 +24,7 @@ function addInteger({ bytes, end }: Span, at: number, size: number, into: Parts)
 }
 
 const LISTPACK_HEADER_BYTES = 6;
-/** After an entry stands its length, in as many bytes as it has reached of these, and one. */
+/** An entry's trailing length takes one byte, plus one for each threshold that it reaches. */
 const BACK_LENGTHS = [128, 16_383, 2_097_151, 268_435_455];
 /** The sizes of integers, by first byte from 0xf1 on. */
 const LISTPACK_INTEGERS = [2, 3, 4, 8];
@@ -61,9 +61,9 @@ function addListpackEntry(list: Span, at: number, into: Parts): number {
     : addString(list, at + 5, viewOf(bytes).getUint32(at + 1, true), into);
 }
 
-/** In a listpack's header: it has to be counted. */
+/** In a listpack's header: the entries must be counted. */
 const COUNT_UNKNOWN = 0xffff;
-/** What an entry takes besides its string: its encoding and its back length. */
+/** An entry's maximum overhead: its encoding and its back length. */
 const ENTRY_BYTES_MAX = 14;
 
 /** Writes one listpack after another, of strings and numbers of up to 64 bits. */
@@ -140,14 +140,14 @@ const ZIPLIST_INTEGERS: Readonly<Record<number, number>> = {
   0xf0: 3,
   0xfe: 1,
 };
-/** In the place of a length below it: four bytes follow. */
+/** A length byte with this value is followed by a four-byte length. */
 const LONG = 254;
 
 export function readZiplist(list: Span, into: Parts): boolean {
   const { bytes, start, end } = list;
   for (let at = start + ZIPLIST_HEADER_BYTES; at < end;) {
     if (bytes[at] === END) return at + 1 === end;
-    // First comes the length of the entry before.
+    // Skip the length of the previous entry.
     at = addZiplistEntry(list, at + (bytes[at] === LONG ? 5 : 1), into);
   }
   return false;
@@ -190,7 +190,7 @@ export function readZipmap(list: Span, into: Parts): boolean {
       if (at + (isLong ? 5 : 1) >= end) return false;
       const length = isLong ? viewOf(bytes).getUint32(at + 1, true) : bytes[at];
       at += isLong ? 5 : 1;
-      // Behind a value there may be room that is not used: how much stands before it.
+      // A byte before each value gives the number of unused bytes after it.
       const spare = isValue ? bytes[at++] : 0;
       at = addString(list, at, length, into) + spare;
     }

@@ -1,4 +1,4 @@
-/** The decoded strings of a collection, in one buffer: a `Buffer` for each costs more than to store it. */
+/** A collection's decoded strings in one buffer, to avoid the cost of a `Buffer` for each. */
 import { putIntegerAtEnd } from '../resp/index.ts';
 import { haveSameBytes, OutputBuffer, viewOf, withView } from '../runtime/index.ts';
 
@@ -14,7 +14,7 @@ export class Parts {
   /** Where each part starts, and the last one ends. */
   #bounds = [0];
 
-  /** Read it again after adding. */
+  /** Invalidated by adding a part. */
   get bytes(): Uint8Array {
     return this.#out.bytes;
   }

@@ -35,12 +35,12 @@ export class RdbEntry {
   size = 0;
   #reader = new RdbReader();
 
-  /** Any time is accepted: before 1970 it is due, and beyond 2^53 ms it is rounded down. */
+  /** Accepts any time, and clamps it to between 1 ms and 2^53 ms after 1970. */
   expireAt(deadlineMs: number): void {
     this.deadlineMs = Math.min(Math.max(1, deadlineMs), Number.MAX_SAFE_INTEGER);
   }
 
-  /** Takes the value at the reader's position, and leaves the reader at its end. */
+  /** Records the extent of the value at the reader's position, and leaves the reader at its end. */
   measure(reader: RdbReader, code: number, isValkey: boolean): Measured {
     this.#reader = reader;
     this.code = code;
@@ -55,7 +55,7 @@ export class RdbEntry {
     return isSound ? 'sound' : 'damaged';
   }
 
-  /** Takes the value of a reply to `DUMP`. What cannot be read becomes an unsupported value. */
+  /** Like `measure`, for a `DUMP` reply. An unreadable value becomes `unsupported`. */
   measureDump(bytes: Uint8Array, start: number, end: number): void {
     const reader = this.#reader;
     reader.begin(bytes, start, end);
@@ -79,7 +79,7 @@ export class RdbEntry {
     return this.#reader;
   }
 
-  /** A copy that stays valid. Of a file, it holds at most one window in memory. */
+  /** A copy that stays valid. For a file, it holds at most one window in memory. */
   keep(): RdbEntry {
     const kept = new RdbEntry();
     Object.assign(kept, this, { key: kept.key });

@@ -1,8 +1,8 @@
 /**
  * Lengths and strings in the RDB encoding, read from a buffer or incrementally from a file.
  *
- * A declared length is checked against the size of the input before anything is allocated. Of a file,
- * only one window is held in memory, and buffers that were returned stay valid.
+ * A declared length is checked against the input size before anything is allocated. Only one window
+ * of a file is held in memory, and returned buffers stay valid.
  */
 import { putIntegerAtEnd } from '../resp/index.ts';
 import { withView } from '../runtime/index.ts';
@@ -70,7 +70,7 @@ export class Span {
     return this.bytes;
   }
 
-  /** Lets go of the input, which can be large. */
+  /** Drops the reference to the input, which can be large. */
   release(): void {
     this.set(NO_BYTES);
   }
@@ -97,7 +97,7 @@ export class RdbReader {
   size = 0;
   #source: ByteSource | undefined;
   #lengthMax = STRING_BYTES_MAX;
-  /** The window is `#bytes[0, #end)`, and begins at `#base` in the input. `#at` is the position in it. */
+  /** The window is `#bytes[0, #end)`, at offset `#base` of the input. `#at` is relative to it. */
   #bytes = NO_BYTES;
   #end = 0;
   #base = 0;
@@ -113,9 +113,9 @@ export class RdbReader {
   }
 
   /**
-   * Reads `bytes[start, end)` from now on. Positions are indexes of `bytes`.
+   * Starts reading `bytes[start, end)`. Positions are indexes of `bytes`.
    *
-   * @param lengthMax of a string, once it is expanded
+   * @param lengthMax limit on a string's decompressed length
    */
   begin(bytes: Uint8Array, start: number, end: number, lengthMax = STRING_BYTES_MAX): void {
     this.isTooLong = this.isCutOff = false;
@@ -127,7 +127,7 @@ export class RdbReader {
     this.size = this.#end = end;
   }
 
-  /** Lets go of the input, which can be large. */
+  /** Drops the reference to the input, which can be large. */
   release(): void {
     this.begin(NO_BYTES, 0, 0);
   }
@@ -168,7 +168,7 @@ export class RdbReader {
     return this.#has(1) ? this.#bytes[this.#at] : -1;
   }
 
-  /** NaN where there is none. */
+  /** NaN if invalid or truncated. */
   length(): number {
     const first = this.byte();
     if (first >>> 6 === LENGTH_6) return first;
@@ -180,14 +180,14 @@ export class RdbReader {
     return length;
   }
 
-  /** A length that may need all of its 64 bits; undefined where there is none. */
+  /** A length that may need all 64 bits; undefined if invalid or truncated. */
   bigLength(): bigint | undefined {
     if (this.peek() === LENGTH_64) return this.take(9)?.readBigUInt64BE(1);
     const length = this.length();
     return Number.isNaN(length) ? undefined : BigInt(length);
   }
 
-  /** The same, as eight big-endian bytes at `into[at]`; false where there is none. */
+  /** Copies a length to `into[at]` as eight big-endian bytes; false if invalid or truncated. */
   copyLength(into: Uint8Array, at: number): boolean {
     if (this.peek() === LENGTH_64) {
       if (!this.#has(9)) return false;
@@ -203,18 +203,18 @@ export class RdbReader {
     return !Number.isNaN(length);
   }
 
-  /** Passes over so many lengths; false if one is missing, or `count` is NaN. */
+  /** Skips `count` lengths; false if one is missing, or `count` is NaN. */
   skipLengths(count: number): boolean {
     for (let at = 0; at < count; at++) if (Number.isNaN(this.length())) return false;
     return !Number.isNaN(count);
   }
 
-  /** Undefined where there is none. */
+  /** Undefined if invalid or truncated. */
   string(): Buffer | undefined {
     return this.locate(shared) ? shared.keep() : undefined;
   }
 
-  /** Reads a string into `span`; false where there is none. */
+  /** Reads a string into `span`; false if invalid or truncated. */
   locate(span: Span): boolean {
     const first = this.peek();
     let isRead: boolean;
@@ -249,7 +249,7 @@ export class RdbReader {
     return true;
   }
 
-  /** A number in the digits that older releases wrote; its length may stand for one that has none. */
+  /** A double in the text encoding of older releases. Lengths 253 to 255 mean NaN and ±infinity. */
   doubleText(): Buffer | undefined {
     const length = this.byte();
     const special = { 253: 'nan', 254: 'inf', 255: '-inf' }[length];
@@ -257,7 +257,7 @@ export class RdbReader {
     return length < 0 ? undefined : this.take(length);
   }
 
-  /** Milliseconds since 1970 in eight bytes; NaN where there are none. */
+  /** An 8-byte Unix time in milliseconds; NaN if truncated. */
   time(): number {
     if (!this.#has(8)) return NaN;
     const at = (this.#at += 8) - 8;
@@ -321,7 +321,7 @@ export class RdbReader {
   }
 }
 
-/** LZF: runs of bytes as they are, and references to what came up to 8 KiB before. */
+/** Decompresses LZF: literal runs, and back references of up to 8 KiB. */
 function expandLzf(
   input: Uint8Array,
   start: number,

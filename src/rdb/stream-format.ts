@@ -1,9 +1,9 @@
 /**
- * Streams as Redis saves them: listpacks of entries, each by the id of its first one, then the numbers of the stream
- * and its groups.
+ * The RDB encoding of streams: listpacks of entries, each keyed by its first id, followed by the
+ * stream's metadata and consumer groups.
  *
- * A listpack begins with how many entries it has, how many were deleted, and the fields of the first one; an entry
- * with its flags, and by how much its id is above that of the listpack.
+ * A listpack starts with its counts of live and deleted entries and the first entry's fields. An
+ * entry starts with its flags and its id, as a delta from the listpack's.
  */
 import { parseInteger } from '../resp/index.ts';
 import { compareBytes, copyBytes, viewOf } from '../runtime/index.ts';
@@ -11,10 +11,10 @@ import { readListpack } from './packed-lists.ts';
 import { Parts } from './parts.ts';
 import { Span, type RdbReader } from './rdb-reader.ts';
 
-/** By the first byte of a dump: of Redis 5 and 6, of 7.0, 7.2, 8.6 and 8.8. Each adds to the one before. */
+/** Type codes of Redis 5 and 6, 7.0, 7.2, 8.6 and 8.8. Each format extends the previous one. */
 const CODES = { oldest: 15, counting: 19, active: 21, producers: 26, released: 27 } as const;
 const ALL_CODES: ReadonlySet<number> = new Set(Object.values(CODES));
-/** Owns the pending entries that were released by `XNACK`; Redis shows them under this name, too. */
+/** The consumer of pending entries released by `XNACK`. Redis also shows an empty name. */
 const NOBODY = Buffer.alloc(0);
 const IS_DELETED = 1;
 export const HAS_FIRST_FIELDS = 2;
@@ -24,7 +24,7 @@ const TIME_BYTES = 8;
 const WORD = 2 ** 32;
 const ZERO_ID = Buffer.alloc(ID_BYTES);
 
-/** From the pool of small buffers: a view of an array of its own would first move it off the heap. */
+/** Uses the `Buffer` pool: creating a view of a small array would first move it off the heap. */
 const newId = (): Buffer => copyOf(ZERO_ID);
 
 interface Consumer {
@@ -44,14 +44,14 @@ interface Pending {
 
 interface DumpedEntry {
   readonly id: Uint8Array;
-  /** Each field, and its value. */
+  /** Alternating fields and values. */
   readonly content: readonly Buffer[];
 }
 
 export interface DumpedGroup {
   readonly name: Uint8Array;
   readonly lastId: Uint8Array;
-  /** Undefined where the release did not say so. */
+  /** Undefined in the oldest format. */
   readonly entriesRead: number | undefined;
   readonly consumers: readonly Consumer[];
   readonly pending: readonly Pending[];
@@ -70,7 +70,7 @@ export interface DumpedStream extends StreamState {
   readonly entries: readonly DumpedEntry[];
 }
 
-/** An id as commands take it. */
+/** Formats an id as a command argument. */
 export const idText = (id: Uint8Array): string => `${halfOf(id, 0)}-${halfOf(id, NUMBER_AT)}`;
 
 export function isStreamCode(code: number): boolean {
@@ -79,7 +79,7 @@ export function isStreamCode(code: number): boolean {
 
 const halfOf = (id: Uint8Array, at: number): bigint => viewOf(id).getBigUint64(at);
 
-/** Undefined where it is damaged. */
+/** Undefined if the stream is damaged. */
 export function readStream(reader: RdbReader, code: number): DumpedStream | undefined {
   const entries: DumpedEntry[] = [];
   for (const node of streamNodesOf(reader)) {
@@ -91,7 +91,7 @@ export function readStream(reader: RdbReader, code: number): DumpedStream | unde
   return isSound ? Object.assign(state, { entries }) : undefined;
 }
 
-/** The entries of one listpack after another. Undefined is the last of a damaged stream. */
+/** Yields the entries of each listpack. A damaged stream ends with undefined. */
 export function* streamNodesOf(reader: RdbReader): Generator<DumpedEntry[] | undefined, void> {
   for (let left = reader.length(); left !== 0; left--) {
     const entries: DumpedEntry[] = [];
@@ -111,12 +111,12 @@ export function skipStreamNodes(reader: RdbReader): boolean {
   return true;
 }
 
-/** Reads what follows the entries; undefined where it is damaged. */
+/** Reads the metadata and groups after the entries; undefined if damaged. */
 export function readStreamState(reader: RdbReader, code: number): StreamState | undefined {
   const count = reader.length();
   const lastId = readId(reader);
   const isCounting = code !== CODES.oldest;
-  // What it says of the first entry follows from that.
+  // Skip the first entry's id, which the entries already give.
   if (isCounting && !reader.skipLengths(2)) return undefined;
   const deletedIdMax = isCounting ? readId(reader) : newId();
   const added = isCounting ? reader.length() : count;
@@ -129,10 +129,10 @@ export function readStreamState(reader: RdbReader, code: number): StreamState | 
   return { count, lastId, deletedIdMax, added, groups };
 }
 
-/** Passes over what follows the entries, and checks only its structure. */
+/** Skips the metadata and groups, checking only their structure. */
 export function skipStreamState(reader: RdbReader, code: number): boolean {
   const isCounting = code !== CODES.oldest;
-  // The count and the last id; then the first id, the highest deleted id and the number ever added.
+  // The count and last id; then the first id, the highest deleted id and the number ever added.
   if (!reader.skipLengths(isCounting ? 8 : 3)) return false;
   for (let groups = reader.length(); groups !== 0; groups--) {
     if (Number.isNaN(groups) || !skipGroup(reader, code)) return false;
@@ -155,7 +155,7 @@ function skipGroup(reader: RdbReader, code: number): boolean {
 
 const skipIds = (reader: RdbReader): boolean => reader.skip(reader.length() * ID_BYTES);
 
-/** Passes over the ids by which Redis deduplicates `XADD … IDMP`, which a node does not support. */
+/** Skips Redis' deduplication state for `XADD … IDMP`, which a node does not support. */
 function skipProducers(reader: RdbReader): boolean {
   if (!reader.skipLengths(2)) return false;
   for (let producers = reader.length(); producers !== 0; producers--) {
@@ -181,7 +181,7 @@ function readId(reader: RdbReader): Uint8Array | undefined {
   return reader.copyLength(id, 0) && reader.copyLength(id, NUMBER_AT) ? id : undefined;
 }
 
-/** Adds the decimal number of a part to one half of an id, modulo 2^64; false if it is no number. */
+/** Adds a part's decimal value to one half of an id, modulo 2^64; false if it is not a number. */
 function addToHalf(id: Buffer, at: number, parts: Parts, index: number): boolean {
   const small = integerAt(parts, index);
   if (Math.abs(small) < WORD) {
@@ -203,7 +203,7 @@ function integerAt(parts: Parts, index: number): number {
   return parseInteger(parts.bytes, start, start + parts.lengthOf(index));
 }
 
-/** Adds the entries of a listpack; false where it is damaged. */
+/** Adds the entries of a listpack; false if it is damaged. */
 function unpack(first: Buffer, packed: Buffer, entries: DumpedEntry[]): boolean {
   const list = new Span();
   const parts = new Parts();
@@ -284,7 +284,7 @@ function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
   if (pending.length > ownedCount && !consumers.some((consumer) => consumer.name.length === 0)) {
     consumers.push({ name: NOBODY, seenMs: 0, activeMs: -1 });
   }
-  // Each entry is somebody's.
+  // Every pending entry must have a consumer.
   const isSound = delivered.size === 0 && !Number.isNaN(count + (entriesRead ?? 0));
   if (!isSound || name === undefined || lastId === undefined) return undefined;
   // It is signed, and -1 stands for unknown.

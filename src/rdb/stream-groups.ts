@@ -1,6 +1,7 @@
 /**
- * The dump of an empty stream that has only consumer groups. A large stream is copied by restoring this
- * and then adding its entries: commands cannot recreate a pending entry whose message was deleted.
+ * Dumps an empty stream that has only consumer groups. A large stream is copied by restoring this
+ * and then adding its entries, because commands cannot recreate a pending entry whose message was
+ * deleted.
  */
 import { viewOf } from '../runtime/index.ts';
 import { DumpWriter } from './dump-format.ts';

@@ -1,6 +1,6 @@
-/** The bytes that the protocol gives a meaning, by name. */
+/** Named bytes of the protocol. */
 
-/** Who speaks TLS begins with it, and no request does. */
+/** The first byte of a TLS handshake. No request starts with it. */
 export const TLS_HANDSHAKE = 0x16;
 export const TAB = 0x09;
 export const LF = 0x0a;

@@ -1,9 +1,8 @@
 /**
- * Tells a web browser, health checker or scanner that came to the wrong port from a client that
- * types inline requests. `GET key` is both a cache request and the beginning of an HTTP one, so a
- * line counts as HTTP only where its version says so, or where its first word is `POST` or
- * `Host:`, which no cache command is. Redis drops the latter two without a word, against requests
- * forged through a browser.
+ * Detects a browser, health checker or scanner that connected to the wrong port. `GET key` is also
+ * the start of an HTTP request, so a line counts as HTTP only if it ends with an HTTP version, or
+ * if its first word is `POST` or `Host:`. Redis silently drops connections that send the latter
+ * two, to prevent cross-protocol scripting.
  */
 
 const METHODS: ReadonlySet<string> = new Set([
@@ -24,7 +23,7 @@ const PREFIX_BYTES = 16;
 const VERSION = / HTTP\/\d(\.\d)?$/;
 const VERSION_BYTES = ' HTTP/1.1'.length;
 
-/** True where `line[start, end)`, without its line end, is the first line of an HTTP request. */
+/** Whether `line[start, end)`, without its line end, starts an HTTP request. */
 export function looksLikeHttp(line: Uint8Array, start: number, end: number): boolean {
   const prefix = latin1(line, start, Math.min(end, start + PREFIX_BYTES));
   const space = prefix.indexOf(' ');

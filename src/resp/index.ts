@@ -1,20 +1,16 @@
 /**
- * RESP2 and RESP3, both sides of the wire, over byte ranges of the caller's buffers.
+ * RESP2 and RESP3, for servers and clients, over byte ranges of the caller's buffers.
  *
- * What it guarantees:
- * - Any stream of bytes, cut into any pieces, gives the same requests, replies and errors.
- * - Memory is bounded by what has arrived, never by what was declared.
- * - On the server's side a request costs no allocation, string, closure or exception.
+ * A server pushes received chunks into a `RequestReader`, which parses them in place, and writes
+ * replies straight into an output buffer. A client encodes requests the same way, and gets values
+ * from a `ReplyParser`. The skimmers only find boundaries, for key prefetching and load generators.
  *
- * Reading order:
- * - `limits.ts` and `characters.ts`.
- * - The server's side: `request-parser.ts` (one request in a range), `inline.ts` and `http.ts` (what is
- *   not in the binary form), `request-reader.ts` (all requests of a connection),
- *   `request-skimmer.ts` (a look ahead), and `writer.ts` (replies).
- * - The client's side: `request-encoder.ts`, `reply.ts` and `reply-types.ts` (what replies are),
- *   `reply-parser.ts` with `reply-scalars.ts`, and `reply-skimmer.ts` for load generators.
+ * Guarantees:
+ * - A byte stream gives the same requests, replies and errors however it is split into chunks.
+ * - Memory is bounded by the bytes received, never by a declared length.
+ * - On the server, a request costs no allocation, string, closure or exception.
  *
- * Beside them: `integer.ts` and `short-header.ts`.
+ * Start with `request-parser.ts`, `writer.ts` and `reply-parser.ts`.
  */
 
 export {

@@ -1,11 +1,10 @@
 /**
- * Inline requests: a line of words, as a person types it. Words are split and unquoted by the
- * rules of Redis: white space between words; "double quotes" with \n \r \t \b \a, \xHH, and a
- * backslash before any other byte standing for that byte; 'single quotes' with \' alone; a closing
- * quote must be followed by white space or the line's end.
+ * Splits inline requests into words, by Redis' rules: white space separates words; "double quotes"
+ * support \n \r \t \b \a and \xHH, and a backslash before any other byte yields that byte; 'single
+ * quotes' support only \'; a closing quote must be followed by white space or the line end.
  *
- * One rule is ours: a NUL byte is a byte as any other. Redis takes it for the end of its input
- * and then waits for a line end that it can never see.
+ * One difference: NUL is an ordinary byte. Redis treats it as the end of the input, and then waits
+ * forever for a line end.
  */
 
 import {
@@ -22,7 +21,7 @@ import {
 const LOWER_X = 0x78;
 const WORDS_INITIAL = 16;
 
-/** A backslash before one of these letters, inside double quotes, is the byte beside it. */
+/** Escape letters inside double quotes, and the bytes that they stand for. */
 const ESCAPES: ReadonlyMap<number, number> = new Map([
   [0x6e, LF],
   [0x72, CR],
@@ -120,7 +119,7 @@ export class InlineSplitter {
   }
 }
 
-/** A copy with room for twice as many. */
+/** A copy with twice the length. */
 export function doubled(array: Int32Array): Int32Array<ArrayBuffer> {
   const larger = new Int32Array(array.length * 2);
   larger.set(array);

@@ -1,6 +1,6 @@
 /**
- * Whole numbers as the protocol's headers write them: decimal, an optional minus sign, no plus
- * sign, no leading zero, no white space, within 64 bits. Redis refuses every other form.
+ * Integers in protocol headers: decimal, an optional minus sign, no plus sign, no leading zero, no
+ * white space, within 64 bits. Redis rejects every other form.
  */
 
 import { MINUS, ZERO } from './characters.ts';
@@ -46,9 +46,9 @@ function isInt64(value: bigint): boolean {
 }
 
 /**
- * Writes a safe integer's digits before `target[end]`, where there is room for them.
+ * Writes a safe integer's digits so that they end before `target[end]`. They must fit.
  *
- * @returns where they begin
+ * @returns the offset of the first character
  */
 export function putIntegerAtEnd(target: Uint8Array, value: number, end = target.length): number {
   let at = end;

@@ -1,16 +1,16 @@
-/** How much one client may ask for at once. All of it is configuration; these are the defaults. */
+/** Configurable limits on a single request. */
 
 import { invariant } from '../runtime/index.ts';
 
 export interface RequestLimits {
   /**
-   * Arguments of one request, its command name included. A larger count is a protocol error,
-   * since nothing after it could be told from more arguments.
+   * Arguments of one request, including the command name. Exceeding it is a protocol error, because
+   * the rest of the stream could not be distinguished from further arguments.
    */
   readonly argumentCountMax: number;
   /**
-   * Bytes of one argument. A larger one, up to `ARGUMENT_BYTES_CEILING`, is skipped as it
-   * arrives and answered with an error; the connection lives on.
+   * Bytes of one argument. A larger one, up to `ARGUMENT_BYTES_CEILING`, is discarded as it arrives
+   * and answered with an error. The connection stays open.
    */
   readonly argumentBytesMax: number;
   /** Bytes of one request, headers included. A larger one is skipped as well. */
@@ -29,42 +29,42 @@ export const REQUEST_LIMITS: RequestLimits = Object.freeze({
 /** A declared length above this is a protocol error, whatever the limits say. */
 export const ARGUMENT_BYTES_CEILING = 512 * 1024 * 1024;
 
-/** What `requestBytesMax` may be at most: positions in a request are 32-bit. */
+/** The maximum of `requestBytesMax`, because offsets in a request are 32-bit. */
 export const REQUEST_BYTES_CEILING = 1024 * 1024 * 1024;
 
-/** What a client that has yet to authenticate may ask for; the figures are Redis'. */
+/** Limits for unauthenticated clients, as in Redis. */
 export const UNAUTHENTICATED_ARGUMENT_COUNT_MAX = 10;
 export const UNAUTHENTICATED_ARGUMENT_BYTES_MAX = 16 * 1024;
 
-/** @throws {InvariantError} where a limit is outside of what the parser can keep. */
+/** @throws {InvariantError} if a limit is outside the range that the parser supports. */
 export function checkRequestLimits(limits: RequestLimits): void {
   const { argumentCountMax, argumentBytesMax, requestBytesMax, lineBytesMax } = limits;
   invariant(
     isWithin(argumentCountMax, 16, 2 ** 31 - 1),
-    'argumentCountMax is from 16 to 2,147,483,647',
+    'argumentCountMax is outside 16 to 2,147,483,647',
   );
   invariant(
     isWithin(argumentBytesMax, 1024, ARGUMENT_BYTES_CEILING),
-    'argumentBytesMax is from 1 KiB to 512 MiB',
+    'argumentBytesMax is outside 1 KiB to 512 MiB',
   );
   invariant(
     isWithin(requestBytesMax, 1024, REQUEST_BYTES_CEILING),
-    'requestBytesMax is from 1 KiB to 1 GiB',
+    'requestBytesMax is outside 1 KiB to 1 GiB',
   );
-  invariant(isWithin(lineBytesMax, 32, 2 ** 24), 'lineBytesMax is from 32 bytes to 16 MiB');
+  invariant(isWithin(lineBytesMax, 32, 2 ** 24), 'lineBytesMax is outside 32 bytes to 16 MiB');
 }
 
 function isWithin(value: number, min: number, max: number): boolean {
   return Number.isInteger(value) && value >= min && value <= max;
 }
 
-/** How much a client takes from a server. */
+/** Limits on the replies that a client accepts. */
 export interface ReplyLimits {
-  /** Arrays, maps and sets inside each other. */
+  /** Nesting depth of arrays, maps and sets. */
   readonly depthMax: number;
   /** Elements of one array or set, or keys and values of one map. */
   readonly elementCountMax: number;
-  /** Bytes of one reply with all that is in it. */
+  /** Total bytes of one reply, including nested elements. */
   readonly replyBytesMax: number;
   /** Bytes of a header or of a reply that is one line. */
   readonly lineBytesMax: number;

@@ -1,13 +1,12 @@
 /**
- * The client's side of the protocol: the replies of one connection, in order, as values.
+ * Parses the replies of one connection into values, in order.
  *
- * For each piece that the transport delivers: `push` it, then call `next` until it says
- * `INCOMPLETE` or an error; after that the piece is not looked at again. Values are the caller's
- * to keep. A bulk string is copied once, from the piece to bytes of its own, also where it comes
- * in many pieces; those grow as they arrive, whatever length was declared. Arrays inside each
- * other cost no stack.
+ * `push` each received chunk, then call `next` until it returns `INCOMPLETE` or an error. After
+ * that the chunk is no longer referenced, and the caller owns the returned values. A bulk string is
+ * copied from the chunks into its own buffer, which grows with the bytes received, not the declared
+ * length. Nested arrays are parsed without recursion.
  *
- * Attributes are read and dropped: they tell about a reply, and are no part of it.
+ * RESP3 attributes are parsed and dropped.
  *
  * Reference: "Redis serialization protocol specification", RESP2 and RESP3 without streamed types.
  */
@@ -28,7 +27,7 @@ export const PUSH = 4;
 
 export type ReplyCode = typeof INCOMPLETE | typeof REPLY | typeof PROTOCOL_ERROR | typeof PUSH;
 
-/** Within a reply: go on with its next part. */
+/** Internal: continue with the reply's next part. */
 const MORE = -1;
 
 const BLOCK_BYTES_TRUSTED = 64 * 1024;
@@ -39,7 +38,7 @@ const SAMPLE_BYTES_MAX = 32;
 
 const NO_BYTES = new Uint8Array(0);
 
-/** An array, map, set, attribute or push message of which elements are still to come. */
+/** An incomplete array, map, set, attribute or push message. */
 interface Aggregate {
   readonly type: number;
   readonly elements: Reply[];
@@ -49,25 +48,25 @@ interface Aggregate {
 export class ReplyParser {
   /** After `REPLY`: the reply. After `PUSH`: the message, an array. */
   reply: Reply = null;
-  /** After `PROTOCOL_ERROR`: what was wrong. The connection is of no more use. */
+  /** After `PROTOCOL_ERROR`: the reason. The connection is unusable. */
   errorText = '';
 
   readonly #limits: ReplyLimits;
 
-  /** What is left of the piece: `#piece[#position, #end)`. */
+  /** The unparsed rest of the chunk: `#piece[#position, #end)`. */
   #piece: Uint8Array = NO_BYTES;
   #position = 0;
   #end = 0;
 
-  /** The beginning of a line whose end has not come: `#line[0, #lineLength)`. */
+  /** An incomplete line: `#line[0, #lineLength)`. */
   #line = NO_BYTES;
   #lineLength = 0;
 
-  /** The block whose end has not come, or type 0. */
+  /** The incomplete block; the type is 0 if there is none. */
   #blockType = 0;
   #block: Uint8Array = NO_BYTES;
   #blockLength = 0;
-  /** Bytes of it that have come, of `#blockLength` and two for the line end. */
+  /** Bytes received so far, out of `#blockLength` plus two for the CRLF. */
   #blockFilled = 0;
 
   /** The aggregates that are open, outermost first. */
@@ -81,9 +80,9 @@ export class ReplyParser {
     this.#bytesLeft = limits.replyBytesMax;
   }
 
-  /** Takes `bytes[start, end)`, which must stay as it is until `next` says `INCOMPLETE`. */
+  /** Adds `bytes[start, end)`, which must not change until `next` returns `INCOMPLETE`. */
   push(bytes: Uint8Array, start: number, end: number): void {
-    invariant(this.#position === this.#end, 'all replies of a piece are taken before the next');
+    invariant(this.#position === this.#end, 'the previous chunk has unread replies');
     this.#piece = bytes;
     this.#position = start;
     this.#end = end;
@@ -192,7 +191,7 @@ export class ReplyParser {
     return value === undefined ? this.#fail('invalid verbatim text') : this.#add(value);
   }
 
-  /** Small blocks share memory that `Buffer` keeps for them: a tenth of the cost of their own. */
+  /** Small blocks come from the `Buffer` pool, at a tenth of the cost of an allocation. */
   #growBlock(needed: number): void {
     if (needed <= this.#block.length) return;
     const capacity = Math.max(BLOCK_BYTES_TRUSTED, needed * 2);
@@ -220,7 +219,7 @@ export class ReplyParser {
     return this.#closeComplete();
   }
 
-  /** Puts `value` where it belongs, which may complete what it is part of. */
+  /** Adds a value to the innermost open aggregate, or returns it as the reply. */
   #add(value: Reply): ReplyCode | typeof MORE {
     const innermost = this.#open.at(-1);
     if (innermost === undefined) {
@@ -274,7 +273,7 @@ function pairsOf(elements: readonly Reply[]): Array<readonly [Reply, Reply]> {
   return pairs;
 }
 
-/** The first bytes of what was not understood, for an error text. */
+/** A quoted prefix of invalid input, for an error message. */
 function quoted(bytes: Uint8Array, start: number, end: number): string {
   const sample = bytes.subarray(start, Math.min(end, start + SAMPLE_BYTES_MAX));
   return JSON.stringify(String.fromCharCode(...sample));

@@ -1,4 +1,4 @@
-/** Replies that are one line, or one block of bytes, and hold no other: from bytes to a value. */
+/** Decodes scalar replies: a single line or a single block. */
 
 import { parseBigInteger, parseInteger } from './integer.ts';
 import { type Reply, ReplyError, VerbatimText } from './reply.ts';
@@ -16,9 +16,9 @@ const FORMAT_BYTES = 4;
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /**
- * The value of a line of type `lineType` whose text is `bytes[start, end)`.
+ * Decodes a line of type `lineType` whose text is `bytes[start, end)`.
  *
- * @returns undefined where the text is not one of that type.
+ * @returns undefined if the text is invalid for that type.
  */
 export function parseLine(
   lineType: number,
@@ -47,9 +47,9 @@ export function parseLine(
 }
 
 /**
- * The value of a block of type `blockType` with these contents, which become the value's own.
+ * Decodes a block of type `blockType`. The value takes ownership of `content`.
  *
- * @returns undefined where they are not of that type.
+ * @returns undefined if the content is invalid for that type.
  */
 export function parseBlock(blockType: number, content: Uint8Array): Reply | undefined {
   if (blockType === type.BULK_STRING) return content;
@@ -59,7 +59,7 @@ export function parseBlock(blockType: number, content: Uint8Array): Reply | unde
   return new VerbatimText(text.slice(0, FORMAT_BYTES - 1), text.slice(FORMAT_BYTES));
 }
 
-/** By far the most frequent line, so no string is made of it. */
+/** `OK` is by far the most frequent line, so it is not decoded. */
 function isOk(bytes: Uint8Array, start: number, end: number): boolean {
   return end - start === 2 && bytes[start] === UPPER_O && bytes[start + 1] === UPPER_K;
 }

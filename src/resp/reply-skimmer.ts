@@ -1,29 +1,29 @@
 /**
- * Steps over replies without making values of them, for a client that sends as fast as it can and
- * needs to know of each answer only whether it is an error or a null. It allocates nothing but the
- * texts of errors, looks at each byte of a header once, and at a block's bytes never.
+ * Finds reply boundaries without building values, for a load generator that only needs to know
+ * whether each reply is an error or a null. It allocates only error texts, reads each header byte
+ * once, and skips block contents.
  *
- * It trusts its server: what is not a reply is an error, but no limit is kept, since nothing
- * here grows with what arrives.
+ * It trusts the server: malformed input is an error, but there are no limits, since its memory does
+ * not grow with the input.
  */
 
 import { CR, LF, MINUS, ZERO } from './characters.ts';
 import * as type from './reply-types.ts';
 
-/** What a reply is, as far as it is looked at. */
+/** Values of `ReplySkimmer.kind`. */
 export const SKIMMED_VALUE = 1;
 export const SKIMMED_NULL = 2;
 export const SKIMMED_ERROR = 3;
 
 /** Waits for the first byte of a reply or of a part of one. */
 const AT_TYPE = 0;
-/** In a line that has nothing to count. */
+/** In a line without a length or count. */
 const IN_LINE = 1;
 /** In the line with the length of a block or the count of an aggregate. */
 const IN_NUMBER = 2;
 /** In a block or its line end. */
 const IN_BLOCK = 3;
-/** After something that is not a reply. */
+/** After malformed input. */
 const FAILED = 4;
 
 const ERROR_TEXT_MAX = 200;
@@ -31,9 +31,9 @@ const ERROR_TEXT_MAX = 200;
 const NO_BYTES = new Uint8Array(0);
 
 export class ReplySkimmer {
-  /** After `next` was true: what the reply is itself, whatever an array holds. */
+  /** After `next` returned true: the kind of the top-level reply. */
   kind = SKIMMED_VALUE;
-  /** After `next` was true and found an error: its beginning, up to 200 bytes. */
+  /** After `next` found an error: up to 200 bytes of its text. */
   errorText = '';
 
   #piece: Uint8Array = NO_BYTES;
@@ -41,40 +41,40 @@ export class ReplySkimmer {
   #end = 0;
 
   #state = AT_TYPE;
-  /** The type of what is now being read. */
+  /** The type of the current part. */
   #type = 0;
   #number = 0;
   #isNegative = false;
   #blockBytesLeft = 0;
-  /** How many parts are to come until the reply is complete, with the one now being read. */
+  /** Parts left in the reply, including the current one. */
   #partsLeft = 0;
   #isPushMessage = false;
-  /** Whether that which is now being read is the reply itself, and not a part of one. */
+  /** Whether the current part is the top-level reply. */
   #isTop = false;
   #topHasBegun = false;
   readonly #tellsPushes: boolean;
 
-  /** @param tellsPushes whether push messages are found like replies, and not passed over */
+  /** @param tellsPushes whether `next` reports push messages instead of skipping them */
   constructor({ tellsPushes = false } = {}) {
     this.#tellsPushes = tellsPushes;
   }
 
-  /** After `next` was true: whether it has found a push message. */
+  /** After `next` returned true: whether it found a push message. */
   get isPush(): boolean {
     return this.#isPushMessage;
   }
 
-  /** After `next` was true: where in the piece the reply ends. */
+  /** After `next` returned true: the reply's end offset in the chunk. */
   get position(): number {
     return this.#position;
   }
 
-  /** True once the stream can't be understood any more. */
+  /** True after malformed input. */
   get hasFailed(): boolean {
     return this.#state === FAILED;
   }
 
-  /** Takes `bytes[start, end)`, which must stay as it is until `next` is false. */
+  /** Adds `bytes[start, end)`, which must not change until `next` returns false. */
   push(bytes: Uint8Array, start: number, end: number): void {
     this.#piece = bytes;
     this.#position = start;
@@ -111,7 +111,7 @@ export class ReplySkimmer {
       this.#partsLeft = 1;
       this.#topHasBegun = false;
     }
-    // An attribute comes before the reply that it is about.
+    // An attribute precedes the reply that it describes.
     this.#isTop = this.#partsLeft === 1 && !this.#topHasBegun;
     if (this.#isTop) this.#startTop(firstByte);
     this.#type = firstByte;
@@ -167,7 +167,7 @@ export class ReplySkimmer {
     return false;
   }
 
-  /** True where that was all of the reply. */
+  /** Returns whether the reply is complete. */
   #endNumber(): boolean {
     if (this.#isNegative) {
       if (this.#isTop) this.kind = SKIMMED_NULL;
@@ -183,7 +183,7 @@ export class ReplySkimmer {
     return this.#endPart();
   }
 
-  /** True where the reply is complete with it. */
+  /** Returns whether the reply is complete. */
   #endPart(): boolean {
     this.#state = AT_TYPE;
     this.#partsLeft--;

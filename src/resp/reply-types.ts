@@ -1,4 +1,4 @@
-/** The first byte of a reply, which tells its type, and what comes after it. */
+/** The type byte of each reply, and the framing that follows it. */
 
 export const SIMPLE_STRING = 0x2b; // +
 export const ERROR = 0x2d; // -
@@ -18,7 +18,7 @@ export const SET = 0x7e; // ~
 export const ATTRIBUTE = 0x7c; // |
 export const PUSH_MESSAGE = 0x3e; // >
 
-/** One line is all of it. */
+/** A single line. */
 export const LINE = 1;
 /** A line with a length, then as many bytes and a line end. */
 export const BLOCK = 2;

@@ -1,6 +1,5 @@
 /**
- * What a reply is to a client's code: a plain value where JavaScript has one that fits, and one
- * of four small classes where it has none.
+ * A parsed reply: a plain JavaScript value if one fits, otherwise one of four small classes.
  *
  * | on the wire                     | here                                     |
  * |---------------------------------|------------------------------------------|
@@ -17,8 +16,7 @@
  * | error `-`, `!`                  | `ReplyError`                             |
  * | verbatim text `=`               | `VerbatimText`                           |
  *
- * The bytes of a short bulk string are a part of a larger `buffer` that others share, so one that is
- * kept for long is better copied.
+ * A short bulk string shares a pooled `buffer`, so copy it if it is kept for long.
  */
 
 export type Reply =
@@ -34,9 +32,9 @@ export type Reply =
   | ReplyError
   | VerbatimText;
 
-/** An error that the server answered. A value, not an exception: it arrives in its turn. */
+/** An error reply. It is a value rather than an exception, so that it keeps its order. */
 export class ReplyError {
-  /** All of it, such as `MOVED 3999 127.0.0.1:6381`. */
+  /** The full text, such as `MOVED 3999 127.0.0.1:6381`. */
   readonly text: string;
 
   constructor(text: string) {
@@ -86,7 +84,7 @@ export class VerbatimText {
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** The text of a string of any kind; undefined for what is not one. */
+/** The text of a simple, bulk or verbatim string; undefined for other replies. */
 export function replyText(reply: Reply): string | undefined {
   if (typeof reply === 'string') return reply;
   if (reply instanceof Uint8Array) return decoder.decode(reply);

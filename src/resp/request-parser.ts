@@ -1,14 +1,13 @@
 /**
- * The server's side of the protocol: finds one request at a time in a range of bytes.
+ * The request parser: finds one request at a time in a range of bytes.
  *
- * It works in place. A request that lies in the range as a whole is found without an allocation,
- * a string, a closure or an exception: `starts` and `ends` say where its arguments are, and that
- * is all. A request of which a part is missing is remembered relative to its first byte, so that
- * the next call goes on where the last one stopped, however the bytes were moved in between.
- * Any stream of bytes cut into any pieces therefore gives the same requests and the same errors.
+ * It works in place. A complete request is parsed without an allocation, string, closure or
+ * exception, and `starts` and `ends` locate its arguments. The state of an incomplete request is
+ * relative to its first byte, so the next call resumes even if the bytes have been moved. A byte
+ * stream therefore gives the same requests and errors however it is split.
  *
- * The wording of errors is that of Redis 7. Where this parser is stricter, or says more, the
- * reason stands beside it.
+ * Error texts are those of Redis 7. Comments explain where this parser is stricter or more
+ * detailed.
  *
  * Reference: "Redis serialization protocol specification", sections on requests and inline
  * commands; the rest follows the observed behaviour of redis-server 7.0.
@@ -33,7 +32,7 @@ import { LINE_END, numberOf, shortHeaderAt, sizeOf } from './short-header.ts';
 export const INCOMPLETE = 0;
 /** One request was found. */
 export const REQUEST = 1;
-/** The stream can't be understood any more. The connection is to say so and close. */
+/** The stream is malformed. Reply with the error and close the connection. */
 export const PROTOCOL_ERROR = 2;
 /** One request was over a limit and has been skipped as a whole. Answer with `errorText`. */
 export const OVERSIZED = 3;
@@ -50,12 +49,12 @@ const FRESH = 0;
 const FIRST_LINE = 1;
 /** Inside of a request's arguments. */
 const ARGUMENTS = 2;
-/** Inside of a request that is over a limit, and is passed over. */
+/** Discarding an oversized request. */
 const SKIPPING = 3;
 /** After a protocol error. */
 const FAILED = 4;
 
-/** What a header or line can be instead of whole. */
+/** Negative results of reading a header or line. */
 const PARTIAL = -1;
 const TOO_LONG = -2;
 const REFUSED = -3;
@@ -77,8 +76,8 @@ export class RequestParser {
    */
   argumentBytes: Uint8Array = NO_BYTES;
   /**
-   * The first byte after what was found. After `INCOMPLETE`: the first byte that is still
-   * needed; the next range must begin with it. All before it may be dropped.
+   * The offset after the result. After `INCOMPLETE`: the first byte that is still needed. The next
+   * range must begin with it, and earlier bytes may be dropped.
    */
   position = 0;
   /** After `PROTOCOL_ERROR` or `OVERSIZED`: the error reply, without `-ERR ` before it. */
@@ -94,24 +93,24 @@ export class RequestParser {
   #inline: InlineSplitter | undefined;
 
   #phase = FRESH;
-  /** Arguments that the request has, found or not. */
+  /** The request's declared argument count. */
   #argumentTotal = 0;
   /** Arguments found so far. */
   #argumentsFound = 0;
-  /** Where `starts` and `ends` count from, in a request that is not whole yet. */
+  /** The request's start offset when `starts` and `ends` were last written. */
   #origin = 0;
-  /** Relative to the request's first byte: where the argument begins that is not whole yet. */
+  /** The start of the incomplete argument, relative to the request. */
   #offset = 0;
-  /** Relative to the request's first byte: up to where a line end was looked for in vain. */
+  /** How far the search for a line end has got, relative to the request. */
   #scanned = 0;
-  /** Bytes of the argument now being skipped that have yet to pass, its line end left out. */
+  /** Bytes left to discard of the current argument, without its line end. */
   #bytesToSkip = 0;
-  /** True from an argument's skipped bytes to its line end. */
+  /** True while discarding an argument, until its line end is consumed. */
   #skipsLineEnd = false;
   /** Set by `#bulkHeader`: where the argument's bytes begin. */
   #contentStart = 0;
 
-  /** @throws {InvariantError} where a limit is impossible. */
+  /** @throws {InvariantError} if a limit is out of range. */
   constructor(limits: RequestLimits = REQUEST_LIMITS) {
     checkRequestLimits(limits);
     this.#limits = limits;
@@ -120,15 +119,15 @@ export class RequestParser {
     this.#requestBytesMax = limits.requestBytesMax;
   }
 
-  /** True where the first bytes of a request have come, but not its last, be they kept or not. */
+  /** Whether a request has been partly received, even if it is being discarded. */
   get isInsideRequest(): boolean {
     return this.#phase !== FRESH && this.#phase !== FAILED;
   }
 
   /**
-   * Puts other limits in force, from the next argument on.
+   * Changes the limits, from the next argument on.
    *
-   * @throws {InvariantError} where a limit is impossible.
+   * @throws {InvariantError} if a limit is out of range.
    */
   setLimits(limits: RequestLimits): void {
     checkRequestLimits(limits);
@@ -149,12 +148,12 @@ export class RequestParser {
       : Math.min(argumentBytesMax, UNAUTHENTICATED_ARGUMENT_BYTES_MAX);
   }
 
-  /** Forgets a request that is not whole, or an error: the next range begins a new one. */
+  /** Discards a partial request or an error. The next range starts a new request. */
   reset(): void {
     this.#startAfresh();
   }
 
-  /** Gives back what a request with many arguments, or an inline one, took. It is over by now. */
+  /** Releases the memory used by a finished inline request or one with many arguments. */
   trim(): void {
     if (this.#inline !== undefined) {
       this.#inline = undefined;
@@ -166,10 +165,10 @@ export class RequestParser {
   }
 
   /**
-   * Looks for one request in `bytes[start, end)`.
+   * Parses one request from `bytes[start, end)`.
    *
-   * After `INCOMPLETE` the next range must begin with the byte that `position` was at, wherever
-   * it lies by then, and hold more bytes after those that this one held.
+   * After `INCOMPLETE`, the next range must begin with the byte at `position`, which may have been
+   * moved, and contain additional bytes.
    */
   parse(bytes: Uint8Array, start: number, end: number): ParseCode {
     if (this.#phase !== FRESH) return this.#resume(bytes, start, end);
@@ -177,7 +176,7 @@ export class RequestParser {
     const first = shortHeaderAt(view, start, end, STAR);
     const total = numberOf(first);
     if (total < 1 || total > this.#argumentCountMax) return this.#firstLine(bytes, start, end);
-    // Complete, ordinary arguments are read here. `#arguments` continues at the first other one.
+    // Fast path for complete, ordinary arguments. `#arguments` continues at the first other.
     const { starts, ends } = this;
     const fitting = Math.min(total, starts.length) | 0;
     const endMax = Math.min(end, start + this.#requestBytesMax) | 0;
@@ -232,7 +231,7 @@ export class RequestParser {
     }
   }
 
-  /** Arguments from number `index`, which begins at `position`, to the last. */
+  /** Parses the arguments from number `index` on, which begins at `position`. */
   #arguments(
     bytes: Uint8Array,
     start: number,
@@ -285,7 +284,7 @@ export class RequestParser {
     return this.#found(bytes, total, position);
   }
 
-  /** Reads a first line in any form: empty requests are passed over, as Redis does. */
+  /** Slow path for the first line. Empty requests are skipped, as in Redis. */
   #firstLine(bytes: Uint8Array, start: number, end: number): ParseCode {
     for (;;) {
       if (start === end) return this.#waitForLine(start, end);
@@ -355,15 +354,15 @@ export class RequestParser {
   }
 
   /**
-   * Looks for the CR that ends the header at `position`, and for a byte after it. Redis judges a
-   * header only once that is there, and so does this.
+   * Finds the CR that ends the header at `position`. Like Redis, it validates a header only once a
+   * byte after the CR has arrived.
    */
   #findHeaderEnd(bytes: Uint8Array, start: number, position: number, end: number): number {
     const headerEnd = this.#find(CR, bytes, start, position, end);
     return headerEnd === end - 1 ? PARTIAL : headerEnd;
   }
 
-  /** Where the line at `position` has its first `byte`; `PARTIAL`, or `TOO_LONG` without one. */
+  /** The offset of the first `byte` in the line at `position`, or `PARTIAL` or `TOO_LONG`. */
   #find(byte: number, bytes: Uint8Array, start: number, position: number, end: number): number {
     const lineBytesMax = this.#limits.lineBytesMax;
     const stop = Math.min(end, position + lineBytesMax + 1);
@@ -399,7 +398,7 @@ export class RequestParser {
     return true;
   }
 
-  /** Passes over what is left of an oversized request, beginning with an argument's bytes. */
+  /** Starts discarding the rest of an oversized request, at an argument's content. */
   #startSkipping(
     bytes: Uint8Array,
     end: number,
@@ -489,9 +488,8 @@ export class RequestParser {
   }
 
   /**
-   * Redis takes the two bytes after an argument for its line end without a look, and so reads a
-   * request with a wrong length as another request. This is refused here: what was counted
-   * wrong must not be stored.
+   * Redis skips the two bytes after an argument unchecked, and so misreads a request with a wrong
+   * length. This parser rejects it, so that a miscounted value is never stored.
    */
   #failUnterminated(position: number): ParseCode {
     return this.#failWith(position, 'Protocol error: expected CRLF after bulk argument');

@@ -1,13 +1,12 @@
 /**
- * The requests of one connection, in order, out of the pieces that its transport delivers.
+ * Reads the requests of one connection, in order, from the chunks that its transport delivers.
  *
- * For each piece: `push` it, call `next` until it says `INCOMPLETE` or an error (or until the
- * connection has had enough for now), then `finish`. Requests are parsed where the transport put
- * them. Only a request that is cut by the end of a piece is copied, and only as much of it as is
- * there: what a client declares never makes this allocate, what it has sent does.
+ * For each chunk: `push` it, call `next` until it returns `INCOMPLETE` or an error (or the
+ * connection's turn is over), then `finish`. Requests are parsed in the transport's buffer. Only
+ * unparsed bytes are copied to the carry buffer, so memory depends on what a client has sent, never
+ * on what it declares.
  *
- * Between pieces it holds memory for at most four times what is left to parse, or 4 KiB, or what it
- * was told to keep.
+ * Between chunks it holds at most four times the unparsed bytes, or `bytesKept` (default 4 KiB).
  */
 
 import { giveBytes, invariant, takeBytes } from '../runtime/index.ts';
@@ -16,9 +15,9 @@ import { INCOMPLETE, type ParseCode, RequestParser } from './request-parser.ts';
 
 const CARRY_BYTES_MIN = 512;
 const CARRY_BYTES_KEPT = 4096;
-/** How much of the next piece is added to a cut request at first, where its length is unknown. */
+/** Bytes first copied from the next chunk to complete a request of unknown length. */
 const STEP_BYTES = 256;
-/** Room for what follows a long argument, such as the options of `SET`. */
+/** Extra capacity for what follows a long argument, such as the options of `SET`. */
 const TAIL_BYTES = 256;
 const TAILED_BYTES_MAX = 4 * 1024 * 1024;
 /** A longer request is given memory by its declared length, not a pooled power of two. */
@@ -26,45 +25,45 @@ const LONG_BYTES = 64 * 1024;
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Whoever wants to see requests before their turn. */
+/** Previews upcoming requests, to prefetch their keys. */
 export interface RequestScout {
   scout(bytes: Uint8Array, start: number, end: number): number;
-  /** The reader's own memory, which it was shown, is about to change. */
+  /** The carry buffer that `scout` was shown is about to change. */
   forget(): void;
 }
 
 export class RequestReader {
-  /** Where to find the arguments and errors of what `next` has found. */
+  /** Holds the arguments or the error that `next` found. */
   readonly request: RequestParser;
 
-  /** The piece: what is left of it is `#piece[#position, #end)`. */
+  /** The unparsed rest of the chunk: `#piece[#position, #end)`. */
   #piece: Uint8Array = NO_BYTES;
   #position = 0;
   #end = 0;
 
-  /** What earlier pieces left: `#carry[#carryStart, #carryEnd)`. It comes before the piece. */
+  /** Left over from earlier chunks, and parsed first: `#carry[#carryStart, #carryEnd)`. */
   #carry = NO_BYTES;
   #carryStart = 0;
   #carryEnd = 0;
-  /** The last bytes of the carry that are still before `#position` in the piece as well. */
+  /** Bytes at the carry's end that were copied from the current chunk. */
   #borrowed = 0;
-  /** Who has seen the carry since the last `finish`. */
+  /** The scout that has seen the carry since the last `finish`. */
   #scoutOfCarry: RequestScout | undefined;
 
   readonly #bytesKept: number;
 
-  /** @param bytesKept what it may hold though nothing is left to parse: for the next cut request */
+  /** @param bytesKept carry capacity retained while idle, for the next split request */
   constructor(limits: RequestLimits = REQUEST_LIMITS, bytesKept = CARRY_BYTES_KEPT) {
     this.request = new RequestParser(limits);
     this.#bytesKept = bytesKept;
   }
 
-  /** True where a request has begun and not ended, or whole ones wait to be parsed. */
+  /** Whether a request is incomplete, or carried requests wait to be parsed. */
   get hasUnfinished(): boolean {
     return this.bytesCarried > 0 || this.request.isInsideRequest;
   }
 
-  /** True where there is anything beyond the requests that `next` has found. */
+  /** Whether any input remains after the requests that `next` has found. */
   get hasMore(): boolean {
     return this.hasUnfinished || this.#position < this.#end;
   }
@@ -74,14 +73,14 @@ export class RequestReader {
     return this.#carryEnd - this.#carryStart;
   }
 
-  /** Bytes of memory held for what waits. */
+  /** The carry's capacity. */
   get bytesAllocated(): number {
     return this.#carry.length;
   }
 
-  /** Takes `bytes[start, end)`, which must stay as it is until `finish`. */
+  /** Adds `bytes[start, end)`, which must not change until `finish`. */
   push(bytes: Uint8Array, start: number, end: number): void {
-    invariant(this.#position === this.#end, 'a piece is finished before the next is pushed');
+    invariant(this.#position === this.#end, 'the previous chunk was not finished');
     this.#piece = bytes;
     this.#position = start;
     this.#end = end;
@@ -90,7 +89,7 @@ export class RequestReader {
   /**
    * Finds the next request. Its arguments are valid until the next call of any method.
    *
-   * May be called without a piece, to go on with what a connection had enough of before.
+   * May be called without a chunk, to continue with requests carried over from an earlier turn.
    */
   next(): ParseCode {
     if (this.#carryEnd !== 0) return this.#nextCarried();
@@ -99,7 +98,7 @@ export class RequestReader {
     return code;
   }
 
-  /** Shows `look` the requests that come next, and returns its result; 0 if there is nothing to show. */
+  /** Shows the scout the upcoming requests and returns its result; 0 if there are none. */
   lookAhead(look: RequestScout): number {
     const hasPiece = this.#position < this.#end;
     // With both, `next` moves bytes from the piece to the carry.
@@ -109,7 +108,7 @@ export class RequestReader {
     return look.scout(this.#carry, this.#carryStart, this.#carryEnd);
   }
 
-  /** Ends the use of the piece: what was not parsed is copied. */
+  /** Releases the chunk, after copying its unparsed bytes to the carry. */
   finish(): void {
     if (this.#scoutOfCarry !== undefined) {
       this.#scoutOfCarry.forget();
@@ -141,7 +140,7 @@ export class RequestReader {
     }
   }
 
-  /** Goes on in the piece, of which the last `rest` bytes were copied for nothing. */
+  /** Resumes parsing in the chunk, which still has the carry's last `rest` bytes. */
   #leaveCarry(rest: number): void {
     this.#position -= rest;
     this.#carryStart = 0;
@@ -171,8 +170,8 @@ export class RequestReader {
   }
 
   /**
-   * What a large request will take in all, once a quarter of it is there: so it takes no more, and is
-   * copied seldom. Twice as much as is needed now, where the end is far off, or not known.
+   * Allocates a carry buffer. Once a quarter of a large request has arrived it gets its full size,
+   * which avoids both waste and repeated copying. Otherwise the size is twice `needed`.
    */
   #takeCarry(needed: number): Uint8Array<ArrayBuffer> {
     const { bytesNeeded } = this.request;
@@ -185,7 +184,7 @@ export class RequestReader {
     return takeBytes(needed, Math.max(CARRY_BYTES_MIN, needed * 2));
   }
 
-  /** Gives back what a large request took. */
+  /** Releases the memory used by a large request. */
   #trim(): void {
     this.request.trim();
     const needed = this.bytesCarried;

@@ -1,8 +1,8 @@
 /**
- * Steps over requests before their turn, to see which keys they are about. It allocates nothing, keeps
- * nothing between calls, and takes half the time of parsing them.
+ * Previews upcoming requests to find their keys. It allocates nothing, keeps no state between
+ * calls, and takes half the time of parsing.
  *
- * What it says is a guess: that a request is as it should be is for its parser to find out.
+ * The result is only a hint: validation is left to the parser.
  */
 import { viewOf } from '../runtime/index.ts';
 import { DOLLAR, STAR } from './characters.ts';
@@ -12,15 +12,15 @@ import { NO_HEADER, numberOf, shortHeaderAt, sizeOf } from './short-header.ts';
 const ARGUMENTS_MAX = 99;
 
 export class RequestSkimmer {
-  /** After `next`: the second argument, which is the key of most commands; -1 where there is none. */
+  /** After `next`: the second argument, which is the key of most commands; -1 if absent. */
   keyStart = -1;
   keyLength = 0;
 
   /**
-   * Looks at the request that begins at `at`.
+   * Skims the request that begins at `at`.
    *
-   * @returns where the next one begins; -1 where there is no whole one before `end`, or one of a form
-   *   that clients of a program do not send
+   * @returns the start of the next one; -1 if it is incomplete, or not in the form that client
+   * libraries send
    */
   next(bytes: Uint8Array, at: number, end: number): number {
     const view = viewOf(bytes);

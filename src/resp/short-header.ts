@@ -1,6 +1,6 @@
 /**
- * Reads the headers that clients send nearly always, `*3\r\n` or `$100\r\n`, four bytes at a time: each load from
- * an array costs a bounds check.
+ * Fast path for common headers such as `*3\r\n` or `$100\r\n`. It reads four bytes at a time,
+ * because each array load costs a bounds check.
  */
 import { CR, LF, ZERO } from './characters.ts';
 
@@ -44,5 +44,5 @@ function withMoreDigits(view: DataView, at: number, end: number, firstTwo: numbe
 
 /** The length or count that a header declares; negative for `NO_HEADER`. */
 export const numberOf = (header: number): number => header >> SIZE_BITS;
-/** Its own bytes, with the line end. */
+/** The header's own size, including the line end. */
 export const sizeOf = (header: number): number => header & ((1 << SIZE_BITS) - 1);

@@ -1,9 +1,8 @@
 /**
- * Replies, written straight into an output buffer. A reply in pieces (an array and its elements)
- * is written in order: its header with the count, then that many elements.
+ * Writes replies straight into an output buffer. For an aggregate, write the header with the count
+ * and then that many elements.
  *
- * Functions that take a `version` write what RESP3 has a type of its own for, and for RESP2 what
- * Redis writes in its place.
+ * Functions that take a `version` write a RESP3 type, or the substitute that Redis uses in RESP2.
  *
  * Reference: "Redis serialization protocol specification"; for RESP2, `addReply*` as observed.
  */
@@ -23,7 +22,7 @@ export type RespVersion = 2 | 3;
 
 /** The type, a sign, 16 digits of 2^53, and the line end. */
 const HEADER_BYTES_MAX = 20;
-/** The longest that one UTF-16 code unit takes. */
+/** The maximum UTF-8 size of one UTF-16 code unit. */
 const UTF8_BYTES_MAX = 3;
 const WORD_BYTES = 8;
 /** Digits are written four at a time. */
@@ -31,15 +30,15 @@ const GROUP = 10_000;
 /** Whole numbers up to here are written with all their digits. */
 const WHOLE_MAX = 2 ** 62;
 
-/** Up to here a loop is cheaper than the native encoder, which costs the same for 24 bytes as for 128. */
+/** Up to this length a loop beats the native encoder, which costs the same for 24 or 128 bytes. */
 const TEXT_LOOP_MAX = 24;
 
 const encoder = new TextEncoder();
 
-/** Text of medium length is encoded here first, which tells its length in bytes as well. */
+/** Medium-length text is encoded here first, which also gives its length in bytes. */
 const scratch = withView(new Uint8Array(4096));
 
-/** Text as bytes, with a type that needs none of Node's, since clients see it. */
+/** Returns a `Uint8Array`, so that the types that clients see do not depend on Node's. */
 const bytesOf = (text: string): Uint8Array => withView(encoder.encode(text));
 
 /** Replies that are always the same, ready to send. */
@@ -59,7 +58,7 @@ const NULL_RESP3 = bytesOf('_\r\n');
 const TRUE_RESP3 = bytesOf('#t\r\n');
 const FALSE_RESP3 = bytesOf('#f\r\n');
 
-/** Writes what is encoded already, such as one of `REPLIES`. */
+/** Writes a pre-encoded reply, such as one of `REPLIES`. */
 export function writeEncoded(out: OutputBuffer, encoded: Uint8Array): void {
   const { length } = encoded;
   out.reserve(length);
@@ -102,7 +101,7 @@ export function writeBulk(
   const at = putHeader(to, out.length, type.BULK_STRING, length);
   const from = carriedView(bytes);
   if (length <= WORD_BYTES * 2 && from !== undefined && start + WORD_BYTES * 2 <= from.byteLength) {
-    // Two words whatever the length: what is copied beyond it is within the reserve, and is never sent.
+    // Always copy two words. The excess stays within the reserve and is never sent.
     to.setBigInt64(at, from.getBigInt64(start, true), true);
     to.setBigInt64(at + WORD_BYTES, from.getBigInt64(start + WORD_BYTES, true), true);
   } else {
@@ -112,7 +111,7 @@ export function writeBulk(
   out.length = at + length + 2;
 }
 
-/** Begins a string of so many bytes: they follow, and a line's end. */
+/** Starts a bulk string. The caller writes its bytes and the line end. */
 export function writeBulkHeader(out: OutputBuffer, length: number): void {
   writeHeader(out, type.BULK_STRING, length);
 }
@@ -172,9 +171,9 @@ export function writePushHeader(out: OutputBuffer, count: number, version: RespV
   writeHeader(out, version === 2 ? type.ARRAY : type.PUSH_MESSAGE, count);
 }
 
-/** As `doubleText` has it. */
+/** Formats the value as `doubleText` does. */
 export function writeDouble(out: OutputBuffer, value: number, version: RespVersion): void {
-  // As most scores are: to make a text of one takes ten times as long.
+  // Most scores are integers, and formatting them as strings takes ten times as long.
   if (Number.isSafeInteger(value) && !Object.is(value, -0)) {
     if (version === 2) writeBulkInteger(out, value);
     else writeHeader(out, type.DOUBLE, value);
@@ -185,7 +184,7 @@ export function writeDouble(out: OutputBuffer, value: number, version: RespVersi
   else writeLine(out, type.DOUBLE, text);
 }
 
-/** The same as `doubleText`, sooner, for most fractions; undefined for other numbers. */
+/** A faster `doubleText` for most fractions; undefined for other numbers. */
 function shortFractionText(value: number): string | undefined {
   const magnitude = Math.abs(value);
   if (!(magnitude >= 1e-3 && magnitude < 2 ** 52)) return undefined;
@@ -211,7 +210,7 @@ export function writeVerbatim(
   text: string,
   version: RespVersion,
 ): void {
-  invariant(/^[\x21-\x7e]{3}$/.test(format), 'a verbatim format is three ASCII letters');
+  invariant(/^[\x21-\x7e]{3}$/.test(format), 'the verbatim format is not three ASCII letters');
   if (version === 2) {
     writeBulkText(out, text);
     return;
@@ -288,7 +287,7 @@ function putGroup(view: DataView, at: number, value: number): number {
 }
 
 function putGroups(view: DataView, at: number, value: number): number {
-  invariant(Number.isSafeInteger(value), 'an integer reply is exact');
+  invariant(Number.isSafeInteger(value), 'the integer reply is not exact');
   if (value < 0) {
     view.setUint8(at, MINUS);
     return putGroups(view, at + 1, -value);
@@ -300,7 +299,7 @@ function putGroups(view: DataView, at: number, value: number): number {
   return end + 4;
 }
 
-/** The digits of a number below `GROUP`, as a little-endian word. Both halves are divided by ten at once. */
+/** The digits of a number below `GROUP`, as a little-endian word. Divides both pairs at once. */
 function fourDigits(value: number): number {
   const hundreds = Math.imul(value, 5243) >> 19;
   const pairs = hundreds | ((value - Math.imul(hundreds, 100)) << 16);
@@ -315,7 +314,7 @@ function digitCount(value: number): number {
   return count;
 }
 
-/** Writes `text` in UTF-8; returns how many bytes it took. There must be room for the most. */
+/** Writes `text` in UTF-8 and returns its size. The worst case must fit. */
 function putText(target: Uint8Array, at: number, text: string): number {
   if (text.length <= TEXT_LOOP_MAX && putAscii(target, at, text)) return text.length;
   return encoder.encodeInto(text, target.subarray(at)).written;
@@ -332,8 +331,8 @@ function putAscii(target: Uint8Array, at: number, text: string): boolean {
 }
 
 /**
- * The text of a number, in the form in which Redis writes it: a whole one with all its digits, others with
- * the fewest from which the same number is read.
+ * Formats a double as Redis does: integers with all their digits, other numbers with the fewest
+ * digits that round-trip.
  */
 export function doubleText(value: number): string {
   if (Number.isNaN(value)) return 'nan';

@@ -1,8 +1,8 @@
 /**
- * A placement in the making: which nodes hold a copy of each shard, and whether one may stand in
- * for another without harm to the spread over zones and machines.
+ * A placement under construction: the nodes that hold a copy of each shard, and whether one node
+ * can replace another without worsening the spread over zones and machines.
  *
- * Invariants: a node holds a shard at most once; `shardsOf` and the sets say the same.
+ * Invariants: a node holds a shard at most once; `shardsOf` agrees with `nodesOf`.
  */
 import { invariant } from '../../runtime/index.ts';
 import type { Topology } from './ideal.ts';
@@ -12,12 +12,12 @@ const NONE = -1;
 export class Assignment {
   readonly topology: Topology;
   readonly shardCount: number;
-  /** By shard, `topology.copies` places for indexes of nodes, of which the first `#sizes` count. */
+  /** `topology.copies` slots per shard for node indexes. The first `#sizes[shard]` are used. */
   readonly #places: Int32Array;
   readonly #sizes: Uint8Array;
   /** By node: the shards of which it holds a copy. */
   readonly shardsOf: number[][];
-  /** Whether each zone may hold one copy of a shard: then zones are all that matters. */
+  /** Whether every copy of a shard gets its own zone, so that only zones need checking. */
   readonly #isOneAZone: boolean;
   readonly #zoneMarks: Int32Array;
   readonly #machineMarks: Int32Array;
@@ -53,7 +53,10 @@ export class Assignment {
 
   add(shard: number, node: number): void {
     const size = this.#sizes[shard];
-    invariant(size < this.topology.copies && !this.holds(shard, node), 'there is a place for it');
+    invariant(
+      size < this.topology.copies && !this.holds(shard, node),
+      'the shard is full, or the node already holds it',
+    );
     this.#places[shard * this.topology.copies + size] = node;
     this.#sizes[shard] = size + 1;
     this.shardsOf[node].push(shard);
@@ -63,7 +66,7 @@ export class Assignment {
     const start = shard * this.topology.copies;
     const at = this.#places.indexOf(node, start);
     const last = start + this.#sizes[shard] - 1;
-    invariant(at >= start && at <= last, 'it holds the shard');
+    invariant(at >= start && at <= last, 'the node does not hold the shard');
     this.#places[at] = this.#places[last];
     this.#places[last] = NONE;
     this.#sizes[shard]--;
@@ -76,7 +79,7 @@ export class Assignment {
     this.add(shard, to);
   }
 
-  /** Whether `to` may join the shard, for `from` where one is given, with no harm to the spread. */
+  /** Whether `to` can join the shard, replacing `from` if given, without worsening the spread. */
   mayJoin(shard: number, to: number, from = NONE): boolean {
     if (this.holds(shard, to)) return false;
     if (this.#isOneAZone) return this.#isZoneFree(shard, this.topology.zoneOf[to], from);
@@ -84,15 +87,14 @@ export class Assignment {
   }
 
   /**
-   * By how much the spread of a shard's copies falls short of the best there is: copies above the
-   * most that a zone should have, zones that will have none, machines that will have none, and
-   * those of a zone that have none while copies share another one.
+   * Counts a shard's spread violations: copies above a zone's maximum, zones and machines that must
+   * have a copy but will not, and copies that share a machine while their zone has a free one.
    */
   faults(shard: number): number {
     return this.#faults(shard, NONE, NONE);
   }
 
-  /** As `faults`, were `to` in for `from`. */
+  /** `faults` after replacing `from` with `to`. */
   faultsAfter(shard: number, from: number, to: number): number {
     return this.#faults(shard, from, to);
   }
@@ -108,7 +110,6 @@ export class Assignment {
     return true;
   }
 
-  /** As `faults`, were `from` out and `to` in. */
   #faults(shard: number, from: number, to: number): number {
     const { zoneOf, zoneCount, machineOf, machineCount, copies } = this.topology;
     const { machinesIn, copiesMaxOfZone } = this.topology;
@@ -119,7 +120,7 @@ export class Assignment {
     let zones = 0;
     let machines = 0;
     let faults = 0;
-    // A zone's mark counts its copies in the low bits, a machine's mark says that it has one.
+    // A zone's mark counts its copies in the low bits. A machine's mark means it has one.
     for (let at = start; at <= end; at++) {
       const node = at < end ? this.#places[at] : to;
       if (node === NONE || node === from) continue;
@@ -140,7 +141,7 @@ export class Assignment {
     return faults;
   }
 
-  /** Above all marks that are in use: a zone's mark grows by the copies it counts. */
+  /** A mark above all those in use, leaving space for the zones' copy counts. */
   #nextMark(): number {
     this.#mark += 16;
     if (this.#mark > 0x7fff_0000) {

@@ -1,10 +1,10 @@
 /**
- * Where the copies of every shard are to be: what is there is kept as far as it may be, what is
- * missing is filled by rendezvous among the nodes that have room, and then it is balanced.
+ * Places the copies of every shard: keeps existing copies where allowed, fills missing ones by
+ * rendezvous hashing among the nodes with spare capacity, and then balances.
  *
- * Where a primary's copy goes to another node, the lead goes along, in the same move. So of the
- * copies that are moved those are the primaries' that take the leads, too, where they are wanted;
- * else leads would be switched from node to node afterwards, each with a pause.
+ * Moving a primary's copy also moves the primary role. Balancing therefore prefers to move those
+ * copies whose role should move too. Otherwise the roles would have to be switched afterwards, each
+ * with a pause.
  */
 import type { NodeId } from '../ids.ts';
 import { replicaSet, type ShardMap } from '../shard-map.ts';
@@ -18,13 +18,13 @@ const NONE = -1;
 
 export class CopyPlacer {
   readonly assignment: Assignment;
-  /** By shard, the holder that leads it; below 0 where none does yet. */
+  /** By shard: the primary; negative if there is none yet. */
   readonly leads: Int32Array;
   readonly #topology: Topology;
   readonly #rendezvous: Rendezvous;
   readonly #bounds: Bounds;
   readonly #nodes: Int32Array;
-  /** By node, how many it leads. */
+  /** By node: the number of shards whose primary it is. */
   readonly #leadCounts: Int32Array;
 
   constructor(topology: Topology, shardCount: number) {
@@ -37,7 +37,7 @@ export class CopyPlacer {
     this.#leadCounts = new Int32Array(topology.nodes.length);
   }
 
-  /** Takes over what the nodes hold, the primary's copy first; what is too much is left out. */
+  /** Starts from the current map, primaries first, and drops surplus copies. */
   keep(map: ShardMap, indexOf: ReadonlyMap<NodeId, number>): void {
     for (const [shard, present] of map.shards.entries()) {
       const held = replicaSet(present).flatMap((id) => indexOf.get(id) ?? []);
@@ -56,7 +56,7 @@ export class CopyPlacer {
     }
   }
 
-  /** Gives every shard as many copies as it is to have. */
+  /** Adds the missing copies of every shard. */
   fill(): void {
     const { nodes, copies } = this.#topology;
     const scores = new Float64Array(nodes.length);
@@ -64,7 +64,7 @@ export class CopyPlacer {
       if (this.assignment.size(shard) === copies) continue;
       for (const node of this.#nodes) scores[node] = this.#rendezvous.score(shard, node);
       while (this.assignment.size(shard) < copies) {
-        // Nodes above the lower bound come second, since only so many of them may be.
+        // Prefer nodes below their lower bound, since only some nodes may exceed it.
         const node =
           this.#bestJoiner(shard, scores, this.#bounds.low) ??
           this.#bestJoiner(shard, scores, this.#bounds.high) ??
@@ -116,7 +116,7 @@ export class CopyPlacer {
     );
   }
 
-  /** How many it leads beyond its ideal. */
+  /** The node's primary count minus its ideal. */
   #leadsOver(node: number): number {
     const { primaryShare } = this.#topology;
     return this.#leadCounts[node] - primaryShare[node] * this.assignment.shardCount;
@@ -130,7 +130,7 @@ export class CopyPlacer {
     this.#leadCounts[to]++;
   }
 
-  /** That with the best score, of those which do no harm and hold fewer copies than `bounds`. */
+  /** The best-scoring node that keeps the spread and holds fewer copies than its bound. */
   #bestJoiner(shard: number, scores: Float64Array, bounds: Int32Array): number | undefined {
     let best: number | undefined;
     let bestScore = Infinity;
@@ -141,7 +141,7 @@ export class CopyPlacer {
     return best;
   }
 
-  /** Where none has room: those that do no harm before others, and of them the emptiest. */
+  /** Fallback if all nodes are full: the emptiest one, preferring those that keep the spread. */
   #leastFilled(shard: number): number {
     const absent = [...this.#nodes].filter((node) => !this.assignment.holds(shard, node));
     const harmless = absent.filter((node) => this.assignment.mayJoin(shard, node));
@@ -174,7 +174,7 @@ export class CopyPlacer {
     return this.assignment.shardsOf[node].length;
   }
 
-  /** Its copies, were one more to come, in parts of its ideal. */
+  /** The node's copy count after adding one, relative to its ideal. */
   #filled(node: number): number {
     return (this.#count(node) + 1) / this.#topology.copyShare[node];
   }

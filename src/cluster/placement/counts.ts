@@ -1,27 +1,26 @@
 /**
- * Balance by number: changes an assignment as little as possible until each node holds its ideal,
+ * Balances by count: changes an assignment as little as possible until each node holds its ideal,
  * rounded up or down.
  *
- * Nodes are the vertices of a graph. An edge leads from `o` to `v` where a shard of `o` may go to
- * `v` instead; a path from a node that holds too much to one that has room moves one shard along
- * each edge and leaves all between them as they were. Shortest paths are taken first, so that most
- * of what moves goes straight. That such a path exists while anything is out of balance is the
- * augmenting-path theorem of flows; see `ideal.ts` for why there is a whole solution.
+ * Nodes are the vertices of a graph, with an edge from `o` to `v` if a shard of `o` can move to
+ * `v`. A path from an overfull node to one with spare capacity moves one shard along each edge, and
+ * leaves the counts in between unchanged. Shortest paths come first, so most moves are direct. By
+ * the augmenting path theorem, such a path exists while anything is unbalanced; `ideal.ts` explains
+ * why an integral solution exists.
  */
-/** What is balanced: copies, or the primary roles among them. */
+/** The resource to balance: copies, or primary roles. */
 export interface Balanced {
   readonly nodeCount: number;
-  /** In how many shards the node has it. */
   count(node: number): number;
-  /** The shards in which the node has it. */
+  /** The shards for which the node holds the resource. */
   shardsOf(node: number): readonly number[];
-  /** Among these are the nodes that may have it instead. */
+  /** A superset of the nodes that can take it over. */
   candidates(shard: number): ArrayLike<number>;
   mayPass(shard: number, from: number, to: number): boolean;
   pass(shard: number, from: number, to: number): void;
-  /** Whether this pass is one to take before others. Absent: all are alike. */
+  /** Whether this move is preferred over others. By default all are. */
   isWelcome?(shard: number, from: number, to: number): boolean;
-  /** The least is preferred, among those that are as welcome. */
+  /** Tie-breaker among equally preferred moves; the lowest wins. */
   score(shard: number, node: number): number;
 }
 
@@ -31,7 +30,7 @@ export interface Bounds {
   readonly high: Int32Array;
 }
 
-/** Less than this from a whole number is rounding of floating point. */
+/** Tolerance for floating-point error when rounding. */
 const EPSILON = 1e-6;
 
 export function boundsOf(shares: Float64Array, shardCount: number): Bounds {
@@ -79,19 +78,19 @@ export function balanceCounts(balanced: Balanced, { low, high }: Bounds): void {
   }
 }
 
-/** From the end, so that what passes through a node between has left it before it comes. */
+/** Applies the hops in reverse, so that each node gives up a shard before it receives one. */
 function follow(balanced: Balanced, path: readonly Hop[]): void {
   for (const { shard, from, to } of path.toReversed()) balanced.pass(shard, from, to);
 }
 
-/** The shortest path from a start to one of `ends`; of those, the last hop decides. */
+/** Breadth-first search from `starts` to one of `ends`. The last hop breaks ties. */
 function shortestPath(
   balanced: Balanced,
   starts: readonly number[],
   ends: readonly number[],
   hopsMax = Infinity,
 ): Hop[] | undefined {
-  /** By which each node was come to; undefined for the starts. */
+  /** The hop that reached each node; undefined for the starts. */
   const hopTo = new Map<number, Hop | undefined>(starts.map((start) => [start, undefined]));
   let frontier = starts;
   for (let hops = 1; hops <= hopsMax && frontier.length > 0; hops++) {
@@ -116,7 +115,7 @@ function shortestPath(
   return undefined;
 }
 
-/** What one hop more leads to, and nothing shorter does. */
+/** The unvisited nodes that are one hop further. */
 function nextFrontier(
   balanced: Balanced,
   frontier: readonly number[],
@@ -138,7 +137,7 @@ function nextFrontier(
   return next;
 }
 
-/** Whether the way here passes the shard on: then a second time would not be as computed. */
+/** Whether the path to `node` already moves the shard, which would invalidate a second move. */
 function isOnPath(
   hopTo: ReadonlyMap<number, Hop | undefined>,
   node: number,

@@ -1,15 +1,14 @@
 /**
- * What each node ideally holds: the number of copies of every shard that falls to it, as a fraction
- * between 0 and 1, in proportion to the weights as far as the spread over zones and machines
- * allows.
+ * Computes each node's ideal share: the fraction of all shards of which it holds a copy. Shares are
+ * proportional to weight, as far as the spread over zones and machines allows.
  *
- * Nodes stand on machines, machines in zones: a tree. At each level what is to be held is poured
- * over the children like water: by weight, none below its minimum, none above its maximum. Every
- * shard's copies obey the same bounds, so the constraints are those of a flow, and a flow with whole
- * bounds has a whole solution: there always is a placement in which each node holds its ideal
- * rounded up or down (`counts.ts` finds it).
+ * Zones, machines and nodes form a tree. At each level the total is divided among the children by
+ * water-filling: by weight, within each child's minimum and maximum. Every shard's copies obey the
+ * same bounds, so this is a flow problem, and a flow with integral bounds has an integral solution.
+ * Hence there is always a placement in which each node holds its ideal, rounded up or down
+ * (`counts.ts` finds it).
  *
- * A machine that nodes of several zones claim to stand on counts as one in each of the zones.
+ * A machine name that appears in several zones counts as a separate machine in each.
  */
 import { invariant } from '../../runtime/index.ts';
 import type { NodeRecord } from '../node-record.ts';
@@ -19,7 +18,7 @@ export type PlacementNode = Pick<
   'id' | 'zone' | 'machine' | 'weight' | 'memoryBytes' | 'state'
 >;
 
-/** The nodes that may be given shards, by index, and where they stand. */
+/** The nodes that can take shards, by index, with their zones and machines. */
 export interface Topology {
   /** In the order of their ids. */
   readonly nodes: readonly PlacementNode[];
@@ -28,9 +27,9 @@ export interface Topology {
   readonly machineOf: Int32Array;
   readonly zoneCount: number;
   readonly machineCount: number;
-  /** By zone: how many machines stand in it. */
+  /** By zone: the number of machines. */
   readonly machinesIn: Int32Array;
-  /** Copies of each shard: what was asked for, or the number of nodes where that is less. */
+  /** Copies per shard: as requested, but at most the number of nodes. */
   readonly copies: number;
   /** By zone: the most copies of one shard it may hold, so that they are spread evenly. */
   readonly copiesMaxOfZone: Int32Array;
@@ -46,7 +45,7 @@ interface Vessel {
   readonly max: number;
 }
 
-/** Divides `total` by weight, within each one's bounds, which must leave room for a solution. */
+/** Divides `total` by weight, within each item's bounds, which must be feasible. */
 function pour(total: number, vessels: readonly Vessel[]): number[] {
   const amounts = vessels.map(({ min }) => min);
   let open = vessels.map((_, index) => index);
@@ -60,7 +59,7 @@ function pour(total: number, vessels: readonly Vessel[]): number[] {
       amounts[index] = Math.min(Math.max(fair, min), max);
       overflow += amounts[index] - fair;
     }
-    // Those on the side that outweighs the other are settled; the rest is divided anew.
+    // Fix the items clamped on the dominant side, and divide the remainder again.
     const settled = open.filter((index) => {
       const fair = (left * vessels[index].weight) / weight;
       return overflow > 0 ? amounts[index] > fair : overflow < 0 && amounts[index] < fair;
@@ -72,14 +71,14 @@ function pour(total: number, vessels: readonly Vessel[]): number[] {
   return amounts;
 }
 
-/** The least bound under which vessels of these sizes hold `total` together. */
+/** The smallest per-item cap with which items of these sizes can hold `total`. */
 function evenBound(total: number, sizes: readonly number[]): number {
   let bound = 1;
   while (sizes.reduce((sum, size) => sum + Math.min(size, bound), 0) < total) bound++;
   return bound;
 }
 
-/** As even as can be while copies are on as many machines as there are. */
+/** The most even per-zone caps that still spread copies over as many machines as possible. */
 function zoneMaxima(
   copies: number,
   zones: ReadonlyArray<readonly number[]>,
@@ -98,7 +97,7 @@ function sumOf(nodes: readonly number[], values: ArrayLike<number>): number {
   return nodes.reduce((sum, node) => sum + values[node], 0);
 }
 
-/** Numbers what `keyOf` tells apart, in order of appearance, and lists the members of each. */
+/** Groups items by key. Returns each item's group number, and each group's members. */
 function group<T>(items: readonly T[], keyOf: (item: T) => string): [Int32Array, number[][]] {
   const numbers = new Map<string, number>();
   const members: number[][] = [];
@@ -112,7 +111,7 @@ function group<T>(items: readonly T[], keyOf: (item: T) => string): [Int32Array,
   return [groupOf, members];
 }
 
-/** @param copiesAsked of each shard, the primary's included */
+/** @param copiesAsked copies per shard, including the primary */
 export function topologyOf(all: Iterable<PlacementNode>, copiesAsked: number): Topology {
   const nodes = [...all]
     .filter(({ state, weight }) => state === 'up' && weight > 0)
@@ -164,7 +163,7 @@ export function topologyOf(all: Iterable<PlacementNode>, copiesAsked: number): T
     ),
   );
   const total = copyShare.reduce((sum, share) => sum + share, 0);
-  invariant(Math.abs(total - copies) < 1e-6, 'all copies are divided');
+  invariant(Math.abs(total - copies) < 1e-6, 'the shares do not add up to the number of copies');
   return {
     nodes,
     zoneOf,

@@ -1,14 +1,15 @@
 /**
- * Placement: which nodes hold which shards. Pure, and a function of its input alone.
+ * Placement decides which nodes hold which shards. It is a pure, deterministic function.
  *
- * It guarantees: copies of a shard are on as many zones, and within them machines, as there are;
- * each node holds its share by weight, to one shard, of copies and of primaries, as far as the
- * spread allows; where loads are known, its share of bytes and operations instead; and no more
- * moves than that takes.
+ * It computes each node's ideal share, keeps the existing copies, fills missing ones by rendezvous
+ * hashing, and balances copies and then primaries. The difference from the current map is the plan.
  *
- * Read `ideal.ts` (what each node should hold), `assignment.ts` (what keeps copies apart),
- * `rendezvous.ts`, `copies.ts` and `primaries.ts` (how a placement is come to), `counts.ts` and
- * `loads.ts` (how it is balanced), then `plan.ts`: the face, and how a plan follows.
+ * Guarantees: a shard's copies are spread over as many zones, and then machines, as possible. As
+ * far as that allows, each node holds its weighted share of copies and primaries to within one
+ * shard, or its share of bytes and operations if loads are known. No more shards move than
+ * necessary.
+ *
+ * Start with `plan.ts`, then `ideal.ts` and `copies.ts`.
  */
 export type { PlacementNode } from './ideal.ts';
 export type { ShardLoad } from './loads.ts';

@@ -1,13 +1,12 @@
 /**
- * Balance by what shards weigh, where that is known: bytes of copies, and operations.
+ * Balances by reported load: bytes and operations.
  *
- * Steps downhill on the squared deviation of every node from its ideal, in each dimension, relative
- * to the ideal: a shard goes from one node to another, or two shards change places. It works only
- * on nodes that are out by more than the tolerance, and takes only steps that gain clearly more than
- * nothing, so that loads which waver move no data; and it begins with what is there, so that a map
- * that was balanced is left alone.
+ * A greedy descent on each node's squared relative deviation from its ideal, summed over the
+ * dimensions. A step moves one shard or swaps two. It considers only nodes outside the tolerance
+ * and only steps with a clear gain, so fluctuating loads move no data. It starts from the current
+ * placement, so a balanced map stays unchanged.
  */
-/** What one shard takes, as its primary reports it. */
+/** One shard's load, as reported by its primary. */
 export interface ShardLoad {
   readonly bytes: number;
   readonly opsPerSecond: number;
@@ -16,19 +15,19 @@ export interface ShardLoad {
 /** A dimension of load: by shard, scaled to 1 on average. */
 export type Costs = Float64Array;
 
-/** What every shard weighs besides: one that is empty or idle now may fill up. */
+/** Added to every shard's load, because an empty or idle shard may fill up. */
 const BASE: ShardLoad = Object.freeze({ bytes: 1024 * 1024, opsPerSecond: 50 });
 
 /** Nodes within this of their ideal are left alone. */
 const TOLERANCE = 0.05;
 
-/** A step has to gain this fraction of what moving the same between equals would cost. */
+/** A step must gain this fraction of what the same move would cost between balanced nodes. */
 const GAIN_MIN = 0.1;
 
-/** In squared deviations; so that there are not endlessly many steps. */
+/** Minimum gain in squared deviations, which guarantees termination. */
 const GAIN_FLOOR = 1e-4;
 
-/** How many of the nodes with most room are tried for an exchange. */
+/** The number of most dissimilar nodes that are tried for a swap. */
 const EXCHANGE_NODES_MAX = 24;
 
 export function costsOf(
@@ -51,15 +50,15 @@ export interface Dimension {
   readonly shares: Float64Array;
 }
 
-/** What is balanced: copies by bytes and operations, or primaries by operations. */
+/** The resource to balance: copies by bytes and operations, or primaries by operations. */
 export interface Weighed {
   readonly dimensions: readonly Dimension[];
   /**
-   * What goes along with some of what is passed. It calls for no step of its own: of the steps that
-   * the dimensions are worth, those are taken first that bring this closer to its ideal too.
+   * A secondary load that moves with some shards. It never causes a step, but among worthwhile
+   * steps, those that also balance it are preferred.
    */
   readonly companion?: Dimension & {
-    /** Whether it goes along when the node passes the shard on. */
+    /** Whether this load moves when the node gives up the shard. */
     isWith(shard: number, node: number): boolean;
   };
   shardsOf(node: number): readonly number[];
@@ -74,13 +73,13 @@ interface Step {
   readonly shard: number;
   readonly from: number;
   readonly to: number;
-  /** Goes the other way. */
+  /** In a swap, the shard that moves the other way. */
   readonly back?: number;
 }
 
 export function balanceLoads(weighed: Weighed, shardCount: number): void {
   const scale = new Scale(weighed, shardCount);
-  // Every step lowers the deviation, so that there is a last one.
+  // Every step lowers the deviation, so the loop terminates.
   for (let isMoving = true; isMoving;) {
     isMoving = false;
     const settled = new Set<number>();
@@ -96,7 +95,7 @@ export function balanceLoads(weighed: Weighed, shardCount: number): void {
   }
 }
 
-/** How far the nodes are from their ideal in one dimension, kept up to date. */
+/** Tracks each node's load and ideal in one dimension. */
 class Level {
   readonly ideal: Float64Array;
   readonly loads: Float64Array;
@@ -122,8 +121,8 @@ class Level {
   }
 
   /**
-   * By how much the deviation falls when `shard` goes from one to the other, and `back` the other
-   * way, less what a step must gain; above 0 it is worth it.
+   * The decrease in deviation if `shard` moves one way and `back` the other, minus the required
+   * gain. The step is worthwhile if this is positive.
    */
   gain(from: number, to: number, shard: number, back: number): number {
     const { ideal, loads } = this;
@@ -133,7 +132,7 @@ class Level {
     return 2 * cost * slope - cost * cost * steepness;
   }
 
-  /** Above the gain of any shard that goes from one to the other, whatever it weighs. */
+  /** An upper bound on the gain of any move between these nodes. */
   gainMax(from: number, to: number): number {
     const { ideal, loads } = this;
     const steepness = (1 + GAIN_MIN) * (1 / ideal[from] + 1 / ideal[to]);
@@ -164,7 +163,7 @@ class Scale {
     }
   }
 
-  /** The node that is out by most, if by more than the tolerance. */
+  /** The node with the largest deviation, if that exceeds the tolerance. */
   worst(settled: ReadonlySet<number>): number | undefined {
     let worst: number | undefined;
     let mostOut = TOLERANCE;
@@ -225,7 +224,7 @@ class Scale {
     this.#weighed.pass(shard, from, to);
   }
 
-  /** The most is to be taken first; `NO_STEP` where it is not worth it. */
+  /** A step's priority, highest first; `NO_STEP` if it is not worthwhile. */
   #rank(from: number, to: number, shard: number, back: number): number {
     let gain = 0;
     for (const level of this.#levels) gain += level.gain(from, to, shard, back);
@@ -233,14 +232,14 @@ class Scale {
     return gain + (this.#companion?.gain(from, to, shard, back) ?? 0);
   }
 
-  /** Whether some shard that goes from one to the other may be worth it, and rank above `rank`. */
+  /** Whether any move between these nodes could be worthwhile and outrank `rank`. */
   #mayGain(from: number, to: number, rank: number): boolean {
     let gain = 0;
     for (const level of this.#levels) gain += level.gainMax(from, to);
     return gain > GAIN_FLOOR && gain + (this.#companion?.gainMax(from, to) ?? 0) > rank;
   }
 
-  /** The nodes that differ from this one by most in the sum of their deviations. */
+  /** The nodes whose summed relative load differs most from this node's. */
   #opposite(node: number): number[] {
     const out = this.#nodes.map((other) =>
       this.#levels.reduce((sum, { loads, ideal }) => sum + loads[other] / ideal[other], 0),

@@ -1,9 +1,9 @@
 /**
- * From the map that is to the map that is wanted, as a list of moves.
+ * Plans the moves from the current map to the desired one.
  *
- * Same input, same plan. Of a plan that is carried out in order, shard by shard, no step leaves a
- * shard with fewer live copies than it had or is to have: whoever leaves does so after another has
- * joined.
+ * The same input gives the same plan. If each shard's moves are executed in order, no step leaves a
+ * shard with fewer live copies than it had or should have: a node leaves only after its replacement
+ * has joined.
  */
 import { asShardId, type Epoch, type NodeId, type ShardId } from '../ids.ts';
 import type { PlannedMove } from '../move.ts';
@@ -21,31 +21,31 @@ import type { ShardLoad } from './loads.ts';
 import { Primaries } from './primaries.ts';
 
 export interface PlacementRequest {
-  /** As it will be when the moves under way are done. */
+  /** The map as it will be after the moves in progress. */
   readonly map: ShardMap;
-  /** All that there are. Those that are up and weigh more than 0 are given shards. */
+  /** All nodes. Only those that are up and have a positive weight get shards. */
   readonly nodes: Iterable<PlacementNode>;
-  /** Copies beside the primary. */
+  /** Copies in addition to the primary. */
   readonly replicas: number;
   /**
-   * `repair`: moves only what must: copies are filled that are missing or on nodes that are down,
-   * draining or without weight. `rebalance`: that, and then spread and balance.
+   * `repair` only replaces copies that are missing, or on nodes that are down, draining or have no
+   * weight. `rebalance` also improves spread and balance.
    */
   readonly scope: 'repair' | 'rebalance';
-  /** Nobody can copy from these: they are given nothing more, and keep what they are not to leave. */
+  /** Unreachable nodes. They get no new shards, and keep theirs unless they must give them up. */
   readonly unreached?: ReadonlySet<NodeId>;
-  /** What is known of the shards; absent: they are balanced by number. */
+  /** Reported shard loads. Without them, shards are balanced by count. */
   readonly loads?: ReadonlyMap<ShardId, ShardLoad>;
 }
 
 export interface Plan {
-  /** Those of one shard are to be carried out in this order, one at a time. */
+  /** The moves of one shard must be executed in this order, one at a time. */
   readonly moves: readonly PlannedMove[];
-  /** Shards that stay with fewer copies than they should have, for want of nodes. */
+  /** Shards that remain under-replicated because there are too few nodes. */
   readonly short: ReadonlyArray<{ readonly shard: ShardId; readonly missing: number }>;
 }
 
-/** The first map of a cluster. Without nodes that take shards, nobody serves any. */
+/** A cluster's first map. If no node can take shards, they have no primary. */
 export function placeShards(request: {
   readonly shardCount: number;
   readonly replicas: number;
@@ -75,7 +75,7 @@ export function placeShards(request: {
   return { epoch, shards };
 }
 
-/** Whom a shard is to have. */
+/** A shard's desired replica set. */
 interface Wanted {
   readonly primary: NodeId | undefined;
   readonly nodes: readonly NodeId[];
@@ -101,7 +101,7 @@ export function planMoves(request: PlacementRequest): Plan {
   for (const [index, shard] of map.shards.entries()) {
     const missing = replicas + 1 - wanted[index].nodes.length;
     if (missing > 0) short.push({ shard: shard.id, missing });
-    // A shard that no live node holds cannot be copied: it is for those who promote.
+    // A shard without a live copy cannot be copied. Failover handles it.
     if (!replicaSet(shard).some(states.isLive)) continue;
     if (shard.primary !== null && isUnreached(shard.primary)) continue;
     const moves = movesOf(shard, wanted[index], states).filter(
@@ -131,7 +131,7 @@ function wantedOf(
   if (scope === 'rebalance') primaries.balance(loads);
   return map.shards.map((shard, index) => {
     const placed = [...placer.assignment.nodesOf(index)].map((node) => topology.nodes[node].id);
-    // Who is to leave stays as long as nobody is there to take the place.
+    // A departing node stays until there is a node to replace it.
     const staying = replicaSet(shard).filter((id) => isLive(id) && !indexOf.has(id));
     const places = Math.max(0, replicas + 1 - placed.length);
     const primary = topology.nodes[primaries.of(index)]?.id ?? staying[0];
@@ -139,14 +139,12 @@ function wantedOf(
   });
 }
 
-/** Which nodes live, and which may be given shards. */
 interface NodeStates {
   isLive(id: NodeId): boolean;
-  /** May be given shards. */
   takesShards(id: NodeId): boolean;
 }
 
-/** The moves that make a shard what is wanted. A dead primary is left to those who promote. */
+/** The moves that give a shard its desired replica set. A dead primary is left to failover. */
 function movesOf(shard: Shard, wanted: Wanted, states: NodeStates): PlannedMove[] {
   const primary = shard.primary !== null && states.isLive(shard.primary) ? shard.primary : null;
   const present = replicaSet(shard);
@@ -169,7 +167,7 @@ function movesOf(shard: Shard, wanted: Wanted, states: NodeStates): PlannedMove[
       moves.push({ shard: shard.id, reason: 'switch', from: null, to: successor, toPrimary: true });
     }
   }
-  // The dead first: their copies are missing already.
+  // Replace dead nodes first: their copies are already lost.
   leaving.sort((a, b) => Number(states.isLive(a)) - Number(states.isLive(b)));
   for (const to of joining) move(leaving.shift() ?? null, to, false);
   for (const from of leaving) move(from, null, false);
@@ -185,7 +183,7 @@ function reasonOf(from: NodeId | null, { isLive, takesShards }: NodeStates): Pla
   return takesShards(from) ? 'rebalance' : 'drain';
 }
 
-/** What is urgent comes first. */
+/** More urgent moves rank lower. */
 function rankOf({ reason }: PlannedMove): number {
   return ['repair', 'drain', 'rebalance', 'switch'].indexOf(reason);
 }

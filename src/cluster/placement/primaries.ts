@@ -1,4 +1,4 @@
-/** Which holder of each shard is its primary: kept as far as it may be, then balanced. */
+/** Chooses each shard's primary: keeps the current one if possible, then balances. */
 import type { Assignment } from './assignment.ts';
 import { balanceCounts, boundsOf } from './counts.ts';
 import { balanceLoads, costsOf, type ShardLoad } from './loads.ts';
@@ -20,7 +20,7 @@ export class Primaries {
     return this.#primaryOf[shard];
   }
 
-  /** Each shard is led by whom `leads` says, else by the holder that leads fewest. */
+  /** Takes each primary from `leads`, or else picks the holder with the fewest for its share. */
   settle(leads: Int32Array): void {
     const { shardCount } = this.#assignment;
     const open: number[] = [];

@@ -1,10 +1,10 @@
 /**
- * Weighted rendezvous hashing: every node has a score for every shard, which depends on nothing
- * else, so that the preferences of a shard stay when other nodes come and go.
+ * Weighted rendezvous hashing. A node's score for a shard depends on nothing else, so a shard's
+ * preferences are stable when other nodes join or leave.
  *
- * The score is an exponentially distributed number of rate `weight`; of several such numbers each is
- * the least with a probability in proportion to its rate. Reference: Schindelhauer and Schomaker,
- * "Weighted distributed hash tables", 2005.
+ * Scores are exponentially distributed with rate `weight`, so each node has the lowest with a
+ * probability proportional to its weight. Reference: Schindelhauer and Schomaker, "Weighted
+ * distributed hash tables", 2005.
  */
 import type { PlacementNode } from './ideal.ts';
 
