@@ -7,7 +7,7 @@
  *     word 0   ref of the next record in the same index bucket; DEAD or HOLE once freed
  *     word 1   ref of the next older record in its eviction queue
  *     word 2   ref of the next newer one
- *     word 3   value length (30 bits), plus `ROOMY` if over-allocated | eviction queue (2)
+ *     word 3   value length (30 bits), plus `OVERALLOCATED` if over-allocated | eviction queue (2)
  *     word 4   key length (17 bits) | domain (14) | copy (1): replicated from another node
  *     word 5   deadline (expiry time in Unix milliseconds), low 32 bits
  *     word 6   deadline, high 10 bits | collection (1) | access bits for the eviction policy (21)
@@ -84,7 +84,7 @@ export class Arena {
   /** Count of freed records. A ref stays valid while this is unchanged. */
   freed = 0;
   /** Sink for prefetch loads, so that the compiler does not eliminate them. */
-  warmth = 0;
+  prefetchSink = 0;
   /** By segment: bytes filled, bytes live. */
   filled = new Int32Array(SEGMENTS_INITIAL);
   live = new Int32Array(SEGMENTS_INITIAL);
@@ -111,7 +111,7 @@ export class Arena {
     const segmentBytes = slabs.blockBytes;
     this.segmentBytes = segmentBytes;
     this.#slabs = slabs;
-    slabs.onMoved = (segment) => this.#look(segment);
+    slabs.onMoved = (segment) => this.#mapSegment(segment);
     this.#shift = Math.log2(segmentBytes) - 3;
     invariant(IS_LITTLE_ENDIAN, 'the CPU is not little-endian');
     invariant(
@@ -177,7 +177,7 @@ export class Arena {
       this.live = grown(this.live, segment * 2);
     }
     this.#spans[segment] = this.#slabs.take(bytes, segment);
-    this.#look(segment);
+    this.#mapSegment(segment);
     this.filled[segment] = segmentHead(segment);
     this.live[segment] = 0;
     this.deadlines.empty(segment);
@@ -186,7 +186,7 @@ export class Arena {
   }
 
   /** Creates the segment's typed array views. Called again whenever its span moves. */
-  #look(segment: number): void {
+  #mapSegment(segment: number): void {
     const span = this.#spans[segment];
     invariant(span !== undefined, 'the segment has no memory');
     const { buffer } = span.slab;
@@ -515,7 +515,7 @@ export class Arena {
 
   /** Looks up a batch of keys, given the head of each key's bucket. */
   seek(bytes: Uint8Array, keys: SoughtKeys, count: number): void {
-    this.warmth = seekKeys(this.#octets, this.#shift, bytes, keys, count);
+    this.prefetchSink = seekKeys(this.#octets, this.#shift, bytes, keys, count);
   }
 
   /** Given bucket heads, appends the remaining records of their chains. */

@@ -11,7 +11,7 @@ import type { Domain } from './domain.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 
 /** Evictions between rescans of the domains, of which there may be thousands. */
-const LOOK_EVERY = 64;
+const RESCAN_EVERY = 64;
 /** The writer may exceed the others by this factor before its own, newer keys are evicted. */
 const SLACK = 1.01;
 
@@ -19,7 +19,7 @@ export class Crowding {
   readonly #domains: ReadonlyArray<Domain | undefined>;
   readonly #budget: Pick<MemoryBudget, 'ownBytesMax'>;
   #furthest: DomainAccount | undefined;
-  #untilLook = 0;
+  #untilRescan = 0;
 
   constructor(
     domains: ReadonlyArray<Domain | undefined>,
@@ -31,9 +31,9 @@ export class Crowding {
 
   /** The domain to evict from for `writer`: one of its own tenant's if that holds too much. */
   victimFor(writer: Domain, bytes: number): Domain {
-    if (this.#untilLook-- <= 0) {
-      this.#untilLook = LOOK_EVERY;
-      this.#furthest = this.#look(writer.account.top);
+    if (this.#untilRescan-- <= 0) {
+      this.#untilRescan = RESCAN_EVERY;
+      this.#furthest = this.#findHeaviest(writer.account.top);
     }
     const account = this.#furthest;
     const own = writer.account.victimFor(writer, bytes);
@@ -41,7 +41,7 @@ export class Crowding {
     return largestOf(account.domains) ?? own;
   }
 
-  #look(writer: DomainAccount): DomainAccount | undefined {
+  #findHeaviest(writer: DomainAccount): DomainAccount | undefined {
     const accounts = new Set<DomainAccount>();
     for (const domain of this.#domains) if (domain !== undefined) accounts.add(domain.account.top);
     if (accounts.size === 1) return writer;

@@ -9,7 +9,7 @@ import type { KeyIndex } from './key-index.ts';
 import { createPolicy } from './policy/index.ts';
 
 /** Work budget per write. */
-const ROOM_WORK_BYTES = 16 * WORK_BYTES_PER_RECORD;
+const RECLAIM_WORK_BYTES = 16 * WORK_BYTES_PER_RECORD;
 
 export class DomainRemoval implements HousekeepingJob {
   readonly #arena: Arena;
@@ -60,15 +60,15 @@ export class DomainRemoval implements HousekeepingJob {
     while (!this.#numbers.hasSpare) this.#finishFirst();
     // These records need no eviction order.
     const policy = createPolicy('noeviction', this.#arena, 0);
-    const remainder = domain.partWithRecords(index, policy, new DomainAccount());
+    const remainder = domain.detachRecords(index, policy, new DomainAccount());
     this.#numbers.passOn(domain, remainder);
     this.#numbers.assign(domain);
     this.add(remainder);
   }
 
   /** Frees some records, so that live ones need not be evicted. False if there are none. */
-  makeRoom(): boolean {
-    return this.run(ROOM_WORK_BYTES) > 0;
+  reclaim(): boolean {
+    return this.run(RECLAIM_WORK_BYTES) > 0;
   }
 
   /** Each bucket costs as much as one record, so empty ones use up the budget too. */

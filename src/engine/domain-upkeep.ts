@@ -12,7 +12,7 @@ export class DomainUpkeep {
   readonly #domains: ReadonlyArray<Domain | undefined>;
   #nowSeconds = -1;
   /** Index of the next domain whose clock must be updated. */
-  #untold = 0;
+  #nextToUpdate = 0;
   /** Domains whose ghost cache uses memory: in the last pass, and so far in this one. */
   #ghosts = 1;
   #ghostsSeen = 0;
@@ -28,18 +28,18 @@ export class DomainUpkeep {
    * @param isPressed see `Engine.isPressed`
    * @returns whether all domains are up to date
    */
-  tellTime(nowMs: number, liveBytesMax: number, isPressed: boolean): boolean {
+  updateClocks(nowMs: number, liveBytesMax: number, isPressed: boolean): boolean {
     const nowSeconds = Math.floor(nowMs / 1000);
-    if (this.#untold >= this.#domains.length) {
+    if (this.#nextToUpdate >= this.#domains.length) {
       if (nowSeconds === this.#nowSeconds) return true;
       this.#nowSeconds = nowSeconds;
-      this.#untold = 0;
+      this.#nextToUpdate = 0;
       this.#ghosts = Math.max(1, this.#ghostsSeen);
       this.#ghostsSeen = 0;
     }
-    const end = Math.min(this.#untold + DOMAINS_A_TURN, this.#domains.length);
-    for (; this.#untold < end; this.#untold++) {
-      const domain = this.#domains[this.#untold];
+    const end = Math.min(this.#nextToUpdate + DOMAINS_A_TURN, this.#domains.length);
+    for (; this.#nextToUpdate < end; this.#nextToUpdate++) {
+      const domain = this.#domains[this.#nextToUpdate];
       if (domain === undefined) continue;
       domain.policy.nowSeconds = nowSeconds;
       const capacityBytes = Math.min(domain.account.bytesLimit, liveBytesMax);

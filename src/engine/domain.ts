@@ -67,7 +67,7 @@ export class Domain {
    * @param account the account that they are charged to from now on
    * @returns a remainder domain for incremental removal; of the counters it has only `bytes`
    */
-  partWithRecords(index: KeyIndex, policy: EvictionPolicy, account: DomainAccount): Domain {
+  detachRecords(index: KeyIndex, policy: EvictionPolicy, account: DomainAccount): Domain {
     const remainder = new Domain(NO_ID, this.index, policy, 'noeviction', account);
     remainder.slot = this.slot;
     remainder.addBytes(this.bytes);

@@ -153,8 +153,9 @@ class Model {
     before?.value.copy(value);
     // A long string that needs another record gets room to grow: up to the next eighth of a power of two.
     const exact = exactBytes(name, length);
-    const isRoomy = before !== undefined && length >= 512 && exact !== bytesOf(name, before);
-    const step = isRoomy ? 2 ** Math.floor(Math.log2(28 + key.length + length)) / 8 : 8;
+    const isOverallocated =
+      before !== undefined && length >= 512 && exact !== bytesOf(name, before);
+    const step = isOverallocated ? 2 ** Math.floor(Math.log2(28 + key.length + length)) / 8 : 8;
     const bytes = Math.ceil(exact / step) * step;
     this.items.set(name, { value, deadlineMs: before?.deadlineMs ?? 0, bytes });
   }

@@ -29,7 +29,7 @@ import type {
 } from './engine-options.ts';
 import { ExpirySweep } from './expiry-sweep.ts';
 import { FieldSweep } from './field-sweep.ts';
-import { ForeseenKeys } from './foreseen-keys.ts';
+import { PrefetchedKeys } from './prefetched-keys.ts';
 import { KeyHash } from './hash.ts';
 import { Housekeeping, type HousekeepingState } from './housekeeping.ts';
 import { KeyIndex } from './key-index.ts';
@@ -41,7 +41,7 @@ import type { PolicyName } from './policy/index.ts';
 import { randomRecord } from './random-record.ts';
 import { ReadyMemory } from './ready-memory.ts';
 import { KEY_LENGTH_MAX, PARTS_DOMAIN, placeBytesOf, valueLengthOf } from './record-sizes.ts';
-import { Room } from './room.ts';
+import { Allocator } from './allocator.ts';
 import { Slabs } from './slabs.ts';
 import { awaitsPrimary, storedLength } from './string-records.ts';
 import { inherit } from './successor.ts';
@@ -56,7 +56,7 @@ export class Engine {
   readonly arena: Arena;
   readonly hash: KeyHash;
   /** Must be reset before the buffer that holds its keys is overwritten. */
-  readonly foreseen: ForeseenKeys;
+  readonly foreseen: PrefetchedKeys;
   readonly #slabs: Slabs;
   readonly tables: TableMemory;
   readonly readyMemory: ReadyMemory;
@@ -76,7 +76,7 @@ export class Engine {
   /** While paused, expired records are hidden, and removed only when a write needs memory. */
   readonly sweep: ExpirySweep;
   readonly #budget: MemoryBudget;
-  readonly room: Room;
+  readonly allocator: Allocator;
   readonly collections: Collections;
   /** Counts every eviction and relocation, so that a caller can see that its refs went stale. */
   #moves = 0;
@@ -92,7 +92,7 @@ export class Engine {
     this.#slabs = new Slabs(segmentBytesFor(options.memoryBytes), spaceFor(options.memoryBytes));
     this.tables = new TableMemory(this.#slabs);
     this.arena = new Arena(this.#slabs);
-    this.foreseen = new ForeseenKeys(this.arena, this.hash);
+    this.foreseen = new PrefetchedKeys(this.arena, this.hash);
     this.#policies = new DomainPolicies(this, this.#domains, options);
     this.#cleaner = new Cleaner(this.arena, (ref) => this.#relocate(ref));
     this.sweep = new ExpirySweep(this.arena, (ref) => this.#expire(this.#domainOf(ref), ref));
@@ -100,7 +100,7 @@ export class Engine {
     this.#removal = new DomainRemoval(this.arena, this.#numbers, remove, (domain) =>
       this.#forgetDomain(domain),
     );
-    const parts = new Parts(this.arena, this.tables, (bytes) => this.room.provide(bytes));
+    const parts = new Parts(this.arena, this.tables, (bytes) => this.allocator.provide(bytes));
     const store = new CollectionStore(this, this.arena, this.hash, parts, options.records);
     this.collections = new Collections(this, store);
     this.readyMemory = new ReadyMemory(this.#slabs, () => this.#budget.unusedBytes);
@@ -120,7 +120,7 @@ export class Engine {
       this.readyMemory,
     ]);
     this.#budget = new MemoryBudget(options, this.arena, this.tables, this.#domains);
-    this.room = new Room({
+    this.allocator = new Allocator({
       engine: this,
       arena: this.arena,
       budget: this.#budget,
@@ -131,7 +131,7 @@ export class Engine {
       domains: this.#domains,
       evict: (domain, ref) => {
         this.#moves++;
-        this.#removeUnasked(domain, ref, 'evicted');
+        this.#removeAndNotify(domain, ref, 'evicted');
       },
     });
   }
@@ -314,7 +314,7 @@ export class Engine {
    */
   reserve(domain: Domain, keyLength: number, valueLength: number, resized = 0): boolean {
     const bytes = placeBytesOf(storedLength(this.arena, resized, valueLength), keyLength);
-    return this.room.make(domain, bytes) && this.room.makeInSegment(domain, bytes);
+    return this.allocator.reserve(domain, bytes) && this.allocator.reserveInSegment(domain, bytes);
   }
 
   /** @param deadlineMs Unix expiry time; 0 for none */
@@ -345,12 +345,12 @@ export class Engine {
 
   /** Whether `bytes` more of records could be stored, by evicting if need be. */
   hasRoomFor(domain: Domain, bytes: number): boolean {
-    return this.room.canHold(domain, bytes);
+    return this.allocator.canHold(domain, bytes);
   }
 
   /** Frees memory for a collection's elements. May evict the collection itself. */
   reserveParts(domain: Domain, bytes: number): boolean {
-    return this.room.makeForParts(domain, bytes);
+    return this.allocator.reserveForParts(domain, bytes);
   }
 
   /** Visits the live records of one bucket; see `KeyIndex.scan` for the cursor. */
@@ -362,7 +362,7 @@ export class Engine {
 
   /** A random live record, or 0 where there is none. */
   randomRecord(domain: Domain): number {
-    return randomRecord(domain, this.#random, (ref) => this.#lives(domain, ref));
+    return randomRecord(domain, this.#random, (ref) => this.#isLive(domain, ref));
   }
 
   /**
@@ -400,7 +400,7 @@ export class Engine {
     this.#budget.adjustSlack();
     this.#budget.refresh();
     const { bytesMoved } = this.#budget;
-    const allKnowTheTime = this.#upkeep.tellTime(
+    const areClocksCurrent = this.#upkeep.updateClocks(
       this.nowMs,
       this.#budget.liveBytesMax,
       this.isPressed,
@@ -409,7 +409,7 @@ export class Engine {
     const state = this.#housekeeping.run(budgetBytes);
     this.#budget.bytesMoved = bytesMoved;
     this.#slabs.giveBackIdle(this.nowMs);
-    return state === 'done' && !allKnowTheTime ? 'more' : state;
+    return state === 'done' && !areClocksCurrent ? 'more' : state;
   }
 
   report(): MemoryReport {
@@ -439,11 +439,11 @@ export class Engine {
     let ref = this.foreseen.recordIn(domain);
     // The compiler cannot know that a ref is below 2^31. Without `| 0` it uses a double.
     if (ref === 0) ref = domain.index.find(hash, bytes, start, length, domain.number) | 0;
-    return ref > 0 && this.#lives(domain, ref, isToWrite) ? ref : 0;
+    return ref > 0 && this.#isLive(domain, ref, isToWrite) ? ref : 0;
   }
 
   /** Whether the record is unexpired. Expires it lazily; a read does not while paused. */
-  #lives(domain: Domain, ref: number, isToWrite = false): boolean {
+  #isLive(domain: Domain, ref: number, isToWrite = false): boolean {
     if (!this.arena.isExpired(ref, this.nowMs)) return true;
     if (isToWrite || !this.sweep.isPaused) this.#expire(domain, ref, isToWrite);
     return false;
@@ -475,7 +475,7 @@ export class Engine {
       return old;
     }
     const movesBefore = this.#moves;
-    if (!this.room.make(domain, bytes)) return 0;
+    if (!this.allocator.reserve(domain, bytes)) return 0;
     if (old !== 0 && movesBefore !== this.#moves) {
       old = domain.index.find(hash, keyBytes, keyStart, keyLength, domain.number);
     }
@@ -518,14 +518,14 @@ export class Engine {
     const { arena } = this;
     if (arena.hasDeadline(ref) && arena.deadline(ref) <= this.nowMs) {
       domain.expired++;
-      this.#removeUnasked(domain, ref, 'expired');
+      this.#removeAndNotify(domain, ref, 'expired');
     } else {
       domain.expiredFields += timedFields(arena, ref);
-      this.#removeUnasked(domain, ref, 'emptied');
+      this.#removeAndNotify(domain, ref, 'emptied');
     }
   }
 
-  #removeUnasked(domain: Domain, ref: number, reason: RemovalReason): void {
+  #removeAndNotify(domain: Domain, ref: number, reason: RemovalReason): void {
     const arena = this.arena;
     this.#onRemoval?.(domain, arena.octets(ref), arena.keyStart(ref), arena.keyLength(ref), reason);
     this.remove(domain, ref);
@@ -552,7 +552,7 @@ export class Engine {
   #shrinkSome(domain: Domain, countMax: number): number {
     if (this.sweep.isPaused || this.#removal.isBehind) return 0; // Free removed records first.
     const movesBefore = this.#moves;
-    this.room.shrink(domain, 0, countMax);
+    this.allocator.shrink(domain, 0, countMax);
     return this.#moves - movesBefore;
   }
 

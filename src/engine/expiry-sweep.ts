@@ -6,7 +6,7 @@ import type { Arena } from './arena.ts';
 import { WORK_BYTES_PER_RECORD, type HousekeepingJob } from './housekeeping.ts';
 
 /** Cost of skipping a record, of which only the header is read. */
-const WORK_BYTES_PER_LOOK = 8;
+const WORK_BYTES_PER_SKIP = 8;
 /** Limit per write: a few tenths of a millisecond if all their TTLs have been extended. */
 const PAGES_A_WRITE = 64;
 
@@ -43,7 +43,7 @@ export class ExpirySweep implements HousekeepingJob {
    *
    * @returns whether anything was freed
    */
-  makeRoom(nowMs: number, bytes: number): boolean {
+  reclaim(nowMs: number, bytes: number): boolean {
     const arena = this.#arena;
     if (arena.deadlines.earliestMs > nowMs) return false;
     this.nowMs = nowMs;
@@ -67,7 +67,7 @@ export class ExpirySweep implements HousekeepingJob {
     const end = Math.min(arena.deadlines.endOf(page), arena.endOf(arena.segmentOf(first)));
     for (let ref = first; ref < end;) {
       const next = ref + (arena.placeBytes(ref) >>> 3);
-      work += WORK_BYTES_PER_LOOK;
+      work += WORK_BYTES_PER_SKIP;
       const deadline = arena.isDead(ref) ? 0 : arena.deadline(ref);
       if (deadline > nowMs) {
         if (deadline < earliestMs) earliestMs = deadline;

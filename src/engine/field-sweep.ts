@@ -11,7 +11,7 @@ import { WORK_BYTES_PER_RECORD, type HousekeepingJob } from './housekeeping.ts';
 import { nextFieldMs } from './timed-root.ts';
 
 /** Cost of skipping a record. */
-const WORK_BYTES_PER_LOOK = 8;
+const WORK_BYTES_PER_SKIP = 8;
 
 export interface FieldSweepParts {
   readonly arena: Arena;
@@ -56,7 +56,7 @@ export class FieldSweep implements HousekeepingJob {
     const first = deadlines.firstOf(page);
     const end = Math.min(deadlines.endOf(page), arena.endOf(arena.segmentOf(first)));
     for (let ref = first; ref < end; ref += arena.placeBytes(ref) >>> 3) {
-      work += WORK_BYTES_PER_LOOK;
+      work += WORK_BYTES_PER_SKIP;
       if (arena.isDead(ref) || !arena.isCollection(ref)) continue;
       const nextMs = nextFieldMs(arena, ref);
       if (nextMs > sweep.nowMs) earliestMs = Math.min(earliestMs, nextMs);

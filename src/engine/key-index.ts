@@ -245,7 +245,7 @@ export class KeyIndex {
   /** Adds a bucket by splitting its buddy's chain. */
   #addBucket(): void {
     const bucket = this.#count;
-    this.#makeRoomFor(bucket);
+    this.#ensureBucket(bucket);
     const bit = this.#maskLow + 1;
     const buddy = bucket - bit;
     let stay = 0;
@@ -288,7 +288,7 @@ export class KeyIndex {
     if ((this.#count & CHUNK_MASK) === 0 && this.#chunks.length > 1) this.#removeChunk();
   }
 
-  #makeRoomFor(bucket: number): void {
+  #ensureBucket(bucket: number): void {
     const first = this.#chunks[0];
     if (bucket < CHUNK_BUCKETS) {
       if (bucket < first.length) return;

@@ -45,13 +45,13 @@ export function seekKeys(
 ): number {
   const { left, records, candidates } = keys;
   for (let i = 0; i < count; i++) left[i] = i;
-  let warmth = peek(segments, shift, records, count);
+  let prefetchSink = peek(segments, shift, records, count);
   let leftCount = compare(segments, shift, bytes, keys, count);
   while (leftCount > 0) {
-    warmth ^= peek(segments, shift, candidates, leftCount);
+    prefetchSink ^= peek(segments, shift, candidates, leftCount);
     leftCount = compare(segments, shift, bytes, keys, leftCount);
   }
-  return warmth;
+  return prefetchSink;
 }
 
 /** Records that were gathered: the first `count` of `refs`. */

@@ -14,7 +14,7 @@ const keyOf = (at: number): Buffer => Buffer.from(`key:${`${at}`.padStart(7, '0'
 
 /** Writes as a command does. @returns whether the write was admitted and stored */
 function write(engine: Engine, domain: Domain, at: number, value: Buffer): boolean {
-  if (engine.room.isFull(domain)) return false;
+  if (engine.allocator.isFull(domain)) return false;
   const key = keyOf(at);
   return engine.set(domain, key, 0, key.length, value, 0, value.length, 0) !== 0;
 }

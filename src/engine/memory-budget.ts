@@ -105,15 +105,15 @@ export class MemoryBudget {
   /** To be called when tables may have grown, and before a segment is opened. */
   refresh(): void {
     const count = this.#domains.length;
-    const looked = Math.min(count, DOMAINS_A_REFRESH);
+    const measured = Math.min(count, DOMAINS_A_REFRESH);
     const first = this.#domainNext;
-    for (let turn = 0; turn < looked; turn++) this.#lookAt((first + turn) % count);
-    this.#domainNext = count === 0 ? 0 : (first + looked) % count;
+    for (let turn = 0; turn < measured; turn++) this.#measure((first + turn) % count);
+    this.#domainNext = count === 0 ? 0 : (first + measured) % count;
     // `bytesHeld` also covers the growth of domains that were not measured recently.
     const { bytesHeld, bytesSpare, bytesOfOthers } = this.#tables;
     const growingBytes = Math.max(this.#tableBytesSum + bytesOfOthers + bytesSpare, bytesHeld);
     this.#tableBytes = this.#arena.tableBytes + growingBytes;
-    this.#grantGrowth(first, looked);
+    this.#grantGrowth(first, measured);
     const forRecords = this.memoryBytes - this.#tableBytes - this.#wantedBytesSum;
     const { bytesLive, segmentBytes } = this.#arena;
     const kept = SEGMENTS_KEPT * segmentBytes + TABLE_GROWTH_BYTES;
@@ -157,7 +157,7 @@ export class MemoryBudget {
     this.#note(id, 0, 0);
   }
 
-  #lookAt(id: number): void {
+  #measure(id: number): void {
     const domain = this.#domains[id];
     if (domain === undefined) return;
     this.#note(id, domain.tableBytes, domain.policy.growth?.wantedBytes ?? 0);
@@ -211,10 +211,10 @@ export class MemoryBudget {
 
   /** Lets tables double only once eviction has freed enough memory for them. */
   #grantGrowth(first: number, count: number): void {
-    const roomBytes = this.memoryBytes - this.usedBytes - 2 * this.#arena.segmentBytes;
+    const freeBytes = this.memoryBytes - this.usedBytes - 2 * this.#arena.segmentBytes;
     for (let turn = 0; turn < count; turn++) {
       const growth = this.#domains[(first + turn) % this.#domains.length]?.policy.growth;
-      if (growth !== undefined) growth.isGranted = this.#wantedBytesSum <= roomBytes;
+      if (growth !== undefined) growth.isGranted = this.#wantedBytesSum <= freeBytes;
     }
   }
 }

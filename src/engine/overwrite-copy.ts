@@ -5,7 +5,7 @@ import type { Engine } from './engine.ts';
  * Fast path of `Engine.set` for a replica record whose key was prefetched and whose size stays the
  * same. Not for this node's own records, whose accesses must be counted.
  *
- * @param place the key's position in the batch; see `ForeseenKeys.add`
+ * @param place the key's position in the batch; see `PrefetchedKeys.add`
  * @returns false if the caller must fall back to `Engine.set`
  */
 export function overwriteCopy(

@@ -20,26 +20,26 @@ export const PART_UNITS_AT = 8;
  * Added to the stored length of an over-allocated string. Its record size is rounded up to one of
  * eight steps per power of two, so that appending takes amortized constant time per byte.
  */
-export const ROOMY = 0x2000_0001;
+export const OVERALLOCATED = 0x2000_0001;
 
-/** A record without a key is never roomy: a part of a collection may really be that long. */
-function isRoomy(stored: number, lengthsOfKey: number): boolean {
-  return stored >= ROOMY && (lengthsOfKey & KEY_LENGTH_MASK) !== 0;
+/** A keyless record is never over-allocated: a collection's part may really be that long. */
+function isOverallocated(stored: number, lengthsOfKey: number): boolean {
+  return stored >= OVERALLOCATED && (lengthsOfKey & KEY_LENGTH_MASK) !== 0;
 }
 
 /** @param lengths words 3 and 4 of a record */
 export function valueLengthOf(lengths: number, lengthsOfKey: number): number {
   const stored = lengths & VALUE_LENGTH_MASK;
-  return isRoomy(stored, lengthsOfKey) ? stored - ROOMY : stored;
+  return isOverallocated(stored, lengthsOfKey) ? stored - OVERALLOCATED : stored;
 }
 
 /** @param lengths words 3 and 4 of a record */
 export function placeBytesOf(lengths: number, lengthsOfKey: number): number {
   const stored = lengths & VALUE_LENGTH_MASK;
   const bytes = HEADER_BYTES + stored + (lengthsOfKey & KEY_LENGTH_MASK);
-  if (!isRoomy(stored, lengthsOfKey)) return (bytes + 7) & ~7;
-  const step = 1 << (28 - Math.clz32(bytes - ROOMY));
-  return (bytes - ROOMY + step - 1) & -step;
+  if (!isOverallocated(stored, lengthsOfKey)) return (bytes + 7) & ~7;
+  const step = 1 << (28 - Math.clz32(bytes - OVERALLOCATED));
+  return (bytes - OVERALLOCATED + step - 1) & -step;
 }
 
 /** The offset of a segment's first record. Segment 0 skips a unit, so that no ref is 0. */

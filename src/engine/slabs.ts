@@ -28,7 +28,7 @@ const PAGE_BYTES = 4096;
 /** An empty slab is returned after this long. Sooner, it would often be needed again. */
 const IDLE_MS = 10_000;
 /** The owner of a pinned span. */
-const NOBODY = -1;
+const PINNED = -1;
 
 interface Slab {
   buffer: ArrayBuffer;
@@ -125,7 +125,7 @@ export class Slabs {
    *
    * @param owner passed to `onMoved` when the span moves; without one the span is pinned
    */
-  take(bytes = this.blockBytes, owner = NOBODY): Span {
+  take(bytes = this.blockBytes, owner = PINNED): Span {
     const size = this.bytesFor(bytes);
     const span =
       this.#place(size, owner) ?? (this.#join(size) ? this.#place(size, owner) : undefined);
@@ -147,7 +147,7 @@ export class Slabs {
   /** Frees all spans that are not pinned. */
   giveOwned(): void {
     for (const slab of this.#slabs) {
-      const kept = slab.spans.filter(({ owner }) => owner === NOBODY);
+      const kept = slab.spans.filter(({ owner }) => owner === PINNED);
       slab.spans.length = 0;
       slab.spans.push(...kept);
       slab.bytesHeld = kept.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -226,7 +226,7 @@ export class Slabs {
           best = { slab, from, to };
         }
         if (to === slab.spans.length) break;
-        if (slab.spans[to].owner === NOBODY) {
+        if (slab.spans[to].owner === PINNED) {
           from = to + 1;
           free = 0;
           moved = 0;

@@ -1,24 +1,24 @@
 /** Rules for strings that are changed in parts: by `APPEND`, `SETRANGE`, `SETBIT` or a new TTL. */
 import { Arena } from './arena.ts';
-import { placeBytesOf, ROOMY, VALUE_LENGTH_MASK } from './record-sizes.ts';
+import { placeBytesOf, OVERALLOCATED, VALUE_LENGTH_MASK } from './record-sizes.ts';
 
 /** A shorter string is cheap enough to copy whenever it grows. */
-const ROOMY_BYTES_MIN = 512;
+const OVERALLOCATED_BYTES_MIN = 512;
 
 /** Replicas are sent only the changed part of a string of this length or more. */
 export const PATCHED_BYTES_MIN = 1024;
 
 /**
- * The length to store when a string is resized: see `ROOMY`.
+ * The length to store when a string is resized: see `OVERALLOCATED`.
  *
  * @param ref its record; 0: it is new
  */
 export function storedLength(arena: Arena, ref: number, valueLength: number): number {
-  if (ref === 0 || valueLength < ROOMY_BYTES_MIN) return valueLength;
+  if (ref === 0 || valueLength < OVERALLOCATED_BYTES_MIN) return valueLength;
   const keyLength = arena.keyLength(ref);
   const isExact = Arena.bytesFor(keyLength, valueLength) === arena.placeBytes(ref);
-  const canBeRoomy = keyLength > 0 && ROOMY + valueLength <= VALUE_LENGTH_MASK;
-  return canBeRoomy && !isExact ? ROOMY + valueLength : valueLength;
+  const canOverallocate = keyLength > 0 && OVERALLOCATED + valueLength <= VALUE_LENGTH_MASK;
+  return canOverallocate && !isExact ? OVERALLOCATED + valueLength : valueLength;
 }
 
 /** Whether the string can be resized without a new record. */

@@ -80,7 +80,7 @@ export function hasCrc64(bytes: Uint8Array, start: number, end: number): boolean
   return view.getInt32(end, true) === sum[0] && view.getInt32(end + 4, true) === sum[1];
 }
 
-/** Stores the checksum of `bytes[start, end)` in the eight bytes that follow, without allocating. */
+/** Stores the checksum of `bytes[start, end)` in the next eight bytes, without allocating. */
 export function putCrc64(bytes: Uint8Array, start: number, end: number): void {
   const view = viewOf(bytes);
   sum[0] = sum[1] = 0;

@@ -1,6 +1,6 @@
 /**
- * Reads an RDB file key by key: versions 1 to 14 of Redis, and 80 of Valkey. A later version is read
- * until its first unknown code. Memory use does not depend on the size of the file or of its values.
+ * Reads an RDB file key by key: Redis versions 1 to 14, and Valkey's 80. Later versions are read
+ * up to the first unknown code. Memory use does not depend on the size of the file or its values.
  */
 import { crc64 } from './crc64.ts';
 import { KEY_METADATA, skipKeyMetadata, skipModuleValue } from './foreign-values.ts';

@@ -118,7 +118,7 @@ export class ListpackWriter {
     return out.bytes.subarray(0, out.length);
   }
 
-  /** The back length has seven bits a byte, the highest first: those that follow have their top bit set. */
+  /** Writes the back length: 7 bits per byte, highest first, top bit set on all but the first. */
   #endEntry(start: number): void {
     const out = this.#out;
     const length = out.length - start;

@@ -15,7 +15,7 @@ import { Span, type RdbReader } from './rdb-reader.ts';
 const CODES = { oldest: 15, counting: 19, active: 21, producers: 26, released: 27 } as const;
 const ALL_CODES: ReadonlySet<number> = new Set(Object.values(CODES));
 /** The consumer of pending entries released by `XNACK`. Redis also shows an empty name. */
-const NOBODY = Buffer.alloc(0);
+const NO_CONSUMER = Buffer.alloc(0);
 const IS_DELETED = 1;
 export const HAS_FIRST_FIELDS = 2;
 export const NUMBER_AT = 8;
@@ -280,9 +280,9 @@ function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
     if (!readOwned(consumer)) return undefined;
   }
   const ownedCount = pending.length;
-  if (code >= CODES.released && !readOwned(NOBODY)) return undefined;
+  if (code >= CODES.released && !readOwned(NO_CONSUMER)) return undefined;
   if (pending.length > ownedCount && !consumers.some((consumer) => consumer.name.length === 0)) {
-    consumers.push({ name: NOBODY, seenMs: 0, activeMs: -1 });
+    consumers.push({ name: NO_CONSUMER, seenMs: 0, activeMs: -1 });
   }
   // Every pending entry must have a consumer.
   const isSound = delivered.size === 0 && !Number.isNaN(count + (entriesRead ?? 0));

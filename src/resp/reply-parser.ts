@@ -248,8 +248,8 @@ export class ReplyParser {
     }
   }
 
-  #fail(words: string): ReplyCode {
-    this.errorText = `Protocol error: ${words}`;
+  #fail(message: string): ReplyCode {
+    this.errorText = `Protocol error: ${message}`;
     this.#hasFailed = true;
     return PROTOCOL_ERROR;
   }

@@ -52,11 +52,11 @@ export class ReplySkimmer {
   /** Whether the current part is the top-level reply. */
   #isTop = false;
   #topHasBegun = false;
-  readonly #tellsPushes: boolean;
+  readonly #reportsPushes: boolean;
 
   /** @param tellsPushes whether `next` reports push messages instead of skipping them */
   constructor({ tellsPushes = false } = {}) {
-    this.#tellsPushes = tellsPushes;
+    this.#reportsPushes = tellsPushes;
   }
 
   /** After `next` returned true: whether it found a push message. */
@@ -91,13 +91,13 @@ export class ReplySkimmer {
           this.#startPart(bytes[this.#position++]);
           break;
         case IN_LINE:
-          if (this.#passLine(bytes, end) && this.#endPart()) return true;
+          if (this.#skipLine(bytes, end) && this.#endPart()) return true;
           break;
         case IN_NUMBER:
           if (this.#readNumber(bytes, end) && this.#endNumber()) return true;
           break;
         case IN_BLOCK:
-          if (this.#passBlock(bytes, end) && this.#endPart()) return true;
+          if (this.#skipBlock(bytes, end) && this.#endPart()) return true;
           break;
         default:
           return false;
@@ -132,7 +132,7 @@ export class ReplySkimmer {
     }
   }
 
-  #passLine(bytes: Uint8Array, end: number): boolean {
+  #skipLine(bytes: Uint8Array, end: number): boolean {
     const start = this.#position;
     let position = start;
     while (position < end && bytes[position] !== LF) position++;
@@ -141,7 +141,7 @@ export class ReplySkimmer {
     return position < end;
   }
 
-  #passBlock(bytes: Uint8Array, end: number): boolean {
+  #skipBlock(bytes: Uint8Array, end: number): boolean {
     const passed = Math.min(this.#blockBytesLeft, end - this.#position);
     if (this.kind === SKIMMED_ERROR) this.#keepText(bytes, this.#position, this.#position + passed);
     this.#position += passed;
@@ -187,7 +187,7 @@ export class ReplySkimmer {
   #endPart(): boolean {
     this.#state = AT_TYPE;
     this.#partsLeft--;
-    return this.#partsLeft === 0 && (!this.#isPushMessage || this.#tellsPushes);
+    return this.#partsLeft === 0 && (!this.#isPushMessage || this.#reportsPushes);
   }
 
   #keepText(bytes: Uint8Array, start: number, end: number): void {

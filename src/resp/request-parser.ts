@@ -150,7 +150,7 @@ export class RequestParser {
 
   /** Discards a partial request or an error. The next range starts a new request. */
   reset(): void {
-    this.#startAfresh();
+    this.#restart();
   }
 
   /** Releases the memory used by a finished inline request or one with many arguments. */
@@ -280,7 +280,7 @@ export class RequestParser {
       ends[index] = contentEnd;
       position = contentEnd + 2;
     }
-    if (this.#phase !== FRESH) this.#startAfresh();
+    if (this.#phase !== FRESH) this.#restart();
     return this.#found(bytes, total, position);
   }
 
@@ -299,7 +299,7 @@ export class RequestParser {
         }
         if (!this.#splitLine(bytes, start, lineEnd)) return this.#fail(start);
         start = lineEnd + 1;
-        this.#startAfresh();
+        this.#restart();
         if (this.argumentCount === 0) continue;
         this.position = start;
         return REQUEST;
@@ -319,7 +319,7 @@ export class RequestParser {
         return this.#arguments(bytes, start, end, headerEnd + 2, 0, count);
       }
       start = headerEnd + 2;
-      this.#startAfresh();
+      this.#restart();
     }
   }
 
@@ -427,7 +427,7 @@ export class RequestParser {
         this.#argumentTotal--;
         if (this.#argumentTotal === 0) {
           this.position = start;
-          this.#startAfresh();
+          this.#restart();
           return OVERSIZED;
         }
       }
@@ -471,7 +471,7 @@ export class RequestParser {
     return INCOMPLETE;
   }
 
-  #startAfresh(): void {
+  #restart(): void {
     this.#phase = FRESH;
     this.#scanned = 0;
   }

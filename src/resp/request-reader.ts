@@ -99,13 +99,13 @@ export class RequestReader {
   }
 
   /** Shows the scout the upcoming requests and returns its result; 0 if there are none. */
-  lookAhead(look: RequestScout): number {
+  lookAhead(scout: RequestScout): number {
     const hasPiece = this.#position < this.#end;
     // With both, `next` moves bytes from the piece to the carry.
     if (hasPiece === (this.#carryEnd !== 0)) return 0;
-    if (hasPiece) return look.scout(this.#piece, this.#position, this.#end);
-    this.#scoutOfCarry = look;
-    return look.scout(this.#carry, this.#carryStart, this.#carryEnd);
+    if (hasPiece) return scout.scout(this.#piece, this.#position, this.#end);
+    this.#scoutOfCarry = scout;
+    return scout.scout(this.#carry, this.#carryStart, this.#carryEnd);
   }
 
   /** Releases the chunk, after copying its unparsed bytes to the carry. */

@@ -106,7 +106,7 @@ export class CopyPlacer {
         nodeCount: this.#nodes.length,
         count: (node) => assignment.shardsOf[node].length,
         candidates: () => this.#nodes,
-        isWelcome: (shard, from, to) => {
+        isPreferred: (shard, from, to) => {
           const isWanted = this.#leadsOver(from) > 0 && this.#leadsOver(to) < 0;
           return isWanted === (this.leads[shard] === from);
         },

@@ -19,7 +19,7 @@ export interface Balanced {
   mayPass(shard: number, from: number, to: number): boolean;
   pass(shard: number, from: number, to: number): void;
   /** Whether this move is preferred over others. By default all are. */
-  isWelcome?(shard: number, from: number, to: number): boolean;
+  isPreferred?(shard: number, from: number, to: number): boolean;
   /** Tie-breaker among equally preferred moves; the lowest wins. */
   score(shard: number, node: number): number;
 }
@@ -96,16 +96,16 @@ function shortestPath(
   for (let hops = 1; hops <= hopsMax && frontier.length > 0; hops++) {
     let best: Hop | undefined;
     let bestScore = Infinity;
-    let isBestWelcome = false;
+    let isBestPreferred = false;
     for (const from of frontier) {
       for (const shard of balanced.shardsOf(from)) {
         for (const to of ends) {
           if (!balanced.mayPass(shard, from, to)) continue;
           const score = balanced.score(shard, to);
-          const isWelcome = balanced.isWelcome?.(shard, from, to) ?? true;
-          const isBetter = isWelcome === isBestWelcome ? score < bestScore : isWelcome;
+          const isPreferred = balanced.isPreferred?.(shard, from, to) ?? true;
+          const isBetter = isPreferred === isBestPreferred ? score < bestScore : isPreferred;
           if (!isBetter || isOnPath(hopTo, from, shard)) continue;
-          [best, bestScore, isBestWelcome] = [{ shard, from, to }, score, isWelcome];
+          [best, bestScore, isBestPreferred] = [{ shard, from, to }, score, isPreferred];
         }
       }
     }

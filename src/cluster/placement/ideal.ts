@@ -46,7 +46,7 @@ interface Vessel {
 }
 
 /** Divides `total` by weight, within each item's bounds, which must be feasible. */
-function pour(total: number, vessels: readonly Vessel[]): number[] {
+function waterFill(total: number, vessels: readonly Vessel[]): number[] {
   const amounts = vessels.map(({ min }) => min);
   let open = vessels.map((_, index) => index);
   let left = total;
@@ -85,11 +85,11 @@ function zoneMaxima(
   machinesIn: Int32Array,
 ): Int32Array {
   const machineCount = machinesIn.reduce((sum, count) => sum + count, 0);
-  const isRoomy = machineCount >= copies;
-  const sizes = zones.map(({ length }, zone) => (isRoomy ? machinesIn[zone] : length));
+  const hasEnoughMachines = machineCount >= copies;
+  const sizes = zones.map(({ length }, zone) => (hasEnoughMachines ? machinesIn[zone] : length));
   const bound = evenBound(copies, sizes);
   return Int32Array.from(sizes, (size, zone) =>
-    Math.min(size, isRoomy ? bound : Math.max(bound, machinesIn[zone])),
+    Math.min(size, hasEnoughMachines ? bound : Math.max(bound, machinesIn[zone])),
   );
 }
 
@@ -128,7 +128,7 @@ export function topologyOf(all: Iterable<PlacementNode>, copiesAsked: number): T
   const copiesMaxOfZone = zoneMaxima(copies, zones, machinesIn);
 
   const copyShare = new Float64Array(nodes.length);
-  const amounts = pour(
+  const amounts = waterFill(
     copies,
     zones.map((members, zone) => ({
       weight: sumOf(members, weights),
@@ -142,7 +142,7 @@ export function topologyOf(all: Iterable<PlacementNode>, copiesAsked: number): T
       Math.ceil(amount - 1e-9),
       within.map(({ length }) => length),
     );
-    const ofMachines = pour(
+    const ofMachines = waterFill(
       amount,
       within.map((members) => ({
         weight: sumOf(members, weights),
@@ -152,12 +152,12 @@ export function topologyOf(all: Iterable<PlacementNode>, copiesAsked: number): T
     );
     for (const [index, members] of within.entries()) {
       const vessels = members.map((node) => ({ weight: weights[node], min: 0, max: 1 }));
-      const ofNodes = pour(ofMachines[index], vessels);
+      const ofNodes = waterFill(ofMachines[index], vessels);
       for (const [at, node] of members.entries()) copyShare[node] = ofNodes[at];
     }
   }
   const primaryShare = Float64Array.from(
-    pour(
+    waterFill(
       Math.min(1, copies),
       nodes.map(({ weight }, node) => ({ weight, min: 0, max: copyShare[node] })),
     ),

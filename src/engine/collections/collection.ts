@@ -275,7 +275,7 @@ export abstract class Collection {
   /** Positions the cursor before the first element of the current leaf. */
   protected enter(): void {
     const { parts } = this.store;
-    parts.look(this.tree.leaf);
+    parts.select(this.tree.leaf);
     this.octets = parts.octets;
     this.leafStart = parts.start;
     this.leafBytes = parts.end - parts.start;

@@ -163,7 +163,7 @@ export class FieldTable extends Collection {
     if (hash > other) tree.insertAfter(leaf, 1, middleOf(other, hash));
     else tree.insertBefore(leaf, 1, middleOf(hash, other));
     tree.seekHash(hash);
-    parts.look(leaf);
+    parts.select(leaf);
     return true;
   }
 
@@ -386,7 +386,7 @@ export class FieldTable extends Collection {
   /** Moves the elements with hashes from `middle` on to part `next`, and returns their count. */
   #moveFrom(middle: number, next: number): number {
     const { parts } = this.store;
-    parts.look(next);
+    parts.select(next);
     const target = parts.octets;
     let targetAt = parts.start;
     let kept = 0;

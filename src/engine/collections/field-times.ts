@@ -67,14 +67,14 @@ export class FieldTimes {
 
   /** Reads the first entry and returns its expiry time; Infinity if empty. */
   first(): number {
-    this.#look(0);
+    this.#readEntry(0);
     return this.deadlineMs;
   }
 
   /** The latest expiry time; -Infinity if empty. */
   last(): number {
     if (this.tree.count === 0) return -Infinity;
-    this.#look(this.tree.count - 1);
+    this.#readEntry(this.tree.count - 1);
     return this.deadlineMs;
   }
 
@@ -86,12 +86,12 @@ export class FieldTimes {
     return rank + this.#placeOf(deadlineMs, AFTER_ALL) / ENTRY_BYTES;
   }
 
-  #look(rank: number): void {
+  #readEntry(rank: number): void {
     this.deadlineMs = Infinity;
     if (this.tree.count === 0) return;
     const place = this.tree.seekRank(rank);
     const parts = this.#parts;
-    parts.look(this.tree.leaf);
+    parts.select(this.tree.leaf);
     const at = parts.start + place * ENTRY_BYTES;
     const view = viewOf(parts.octets);
     this.deadlineMs = view.getFloat64(at, true);
@@ -106,7 +106,7 @@ export class FieldTimes {
   /** Whether a leaf whose key equals the search key starts at or before the search target. */
   #isFrom(leaf: number, deadlineMs: number): boolean {
     const parts = this.#parts;
-    parts.look(leaf);
+    parts.select(leaf);
     const view = viewOf(parts.octets);
     // The leaf's first entries with this time may have been removed.
     if (view.getFloat64(parts.start, true) !== deadlineMs) return this.#soughtHash === AFTER_ALL;
@@ -116,7 +116,7 @@ export class FieldTimes {
   /** The offset of the current leaf's first entry that is not before this one. */
   #placeOf(deadlineMs: number, hash: number): number {
     const parts = this.#parts;
-    parts.look(this.tree.leaf);
+    parts.select(this.tree.leaf);
     const { octets, start, end } = parts;
     const view = viewOf(octets);
     let low = 0;
@@ -144,7 +144,7 @@ export class FieldTimes {
     const moved = leafCount - kept;
     const next = parts.make(moved * ENTRY_BYTES);
     parts.move(leaf, kept * ENTRY_BYTES, next, 0, moved * ENTRY_BYTES);
-    parts.look(next);
+    parts.select(next);
     const firstMs = viewOf(parts.octets).getFloat64(parts.start, true);
     tree.insertAfter(next, moved, firstMs);
   }

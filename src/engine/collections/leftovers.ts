@@ -4,7 +4,7 @@ import { partsIn } from './part-tree.ts';
 import type { Parts } from './parts.ts';
 
 /** Work budget per write. */
-const ROOM_WORK_BYTES = 16 * WORK_BYTES_PER_RECORD;
+const RECLAIM_WORK_BYTES = 16 * WORK_BYTES_PER_RECORD;
 
 interface Leftover {
   readonly part: number;
@@ -47,8 +47,8 @@ export class Leftovers implements HousekeepingJob {
   }
 
   /** Frees some parts, so that live records need not be evicted. False if there are none. */
-  makeRoom(): boolean {
-    return this.run(ROOM_WORK_BYTES) > 0;
+  reclaim(): boolean {
+    return this.run(RECLAIM_WORK_BYTES) > 0;
   }
 
   /** Resets the queue after the arena was cleared. */

@@ -71,7 +71,7 @@ export class List extends Sequence {
     const bytesAdded = packedBytes(length);
     parts.trim(tree.leaf);
     const leaf = parts.make(bytesAdded, spareFor(tree.count, bytesAdded, bytesAdded));
-    parts.look(leaf);
+    parts.select(leaf);
     pack(parts.octets, parts.start, bytes, start, length);
     if (isFirst) tree.insertBefore(leaf, 1, 0);
     else tree.insertAfter(leaf, 1, 0);

@@ -43,7 +43,7 @@ export function loadList({ parts }: CollectionStore, list: List, run: ElementRun
       used += packedBytes(nameLengths[end++]);
     }
     const leaf = parts.make(used);
-    parts.look(leaf);
+    parts.select(leaf);
     for (let element = first, at = parts.start; element < end; element++) {
       pack(parts.octets, at, bytes, starts[element], nameLengths[element]);
       at += packedBytes(nameLengths[element]);
@@ -106,7 +106,7 @@ function appendFields(
 ): void {
   const hasValues = table.type === TYPE.hash;
   const leaf = parts.make(used);
-  parts.look(leaf);
+  parts.select(leaf);
   const { octets } = parts;
   for (let place = first, at = parts.start; place < end; place++) {
     const element = order[place];
@@ -187,7 +187,7 @@ function appendSmall({ parts }: CollectionStore, set: SortedSet, run: ElementRun
     used += scoreBytes(scoreOf(run, element)) + lengthBytes(length) + length;
   }
   const leaf = parts.make(used);
-  parts.look(leaf);
+  parts.select(leaf);
   const { octets } = parts;
   for (let element = 0, at = parts.start; element < count; element++) {
     const score = scoreOf(run, element);
@@ -210,7 +210,7 @@ function appendLarge({ parts }: CollectionStore, set: SortedSet, run: ElementRun
       used += memberBytes(nameLengths[end++]);
     }
     const leaf = parts.make(used);
-    parts.look(leaf);
+    parts.select(leaf);
     const { octets, view } = parts;
     for (let element = first, at = parts.start; element < end; element++) {
       view.setFloat64(at, scoreOf(run, element), true);
@@ -235,7 +235,7 @@ function addToIndex({ parts }: CollectionStore, { index }: SortedSet, run: Eleme
   for (let first = 0; first < count; first += ENTRIES_A_LEAF) {
     const end = Math.min(count, first + ENTRIES_A_LEAF);
     const leaf = parts.make((end - first) * MEMBER_ENTRY_BYTES);
-    parts.look(leaf);
+    parts.select(leaf);
     const { view } = parts;
     for (let place = first, at = parts.start; place < end; place++, at += MEMBER_ENTRY_BYTES) {
       view.setUint32(at, hashes[order[place]], true);

@@ -33,7 +33,7 @@ export class MemberIndex {
     const { tree } = this;
     const parts = this.#parts;
     const position = tree.seekHash(hash);
-    parts.look(tree.leaf);
+    parts.select(tree.leaf);
     const { view, start, end } = parts;
     const key = hash >>> 0;
     let at = start + ((((end - start) * position) / POSITIONS) & -MEMBER_ENTRY_BYTES);
@@ -48,7 +48,7 @@ export class MemberIndex {
   /** The next part that holds a member with this hash; 0 after the last. */
   next(): number {
     const parts = this.#parts;
-    parts.look(this.tree.leaf);
+    parts.select(this.tree.leaf);
     const at = parts.start + this.#at;
     if (at >= parts.end || parts.view.getInt32(at, true) !== this.#hash) return 0;
     this.#at += MEMBER_ENTRY_BYTES;
@@ -96,7 +96,7 @@ export class MemberIndex {
 
   /** Like `replace`, for the entry that `next` read. No entry was added or removed since. */
   move(hash: number, from: number, to: number): void {
-    this.#parts.look(this.tree.leaf);
+    this.#parts.select(this.tree.leaf);
     const { view } = this.#parts;
     const at = this.#foundPartAt();
     // A merge of parts in between has moved the search to other members.
@@ -122,7 +122,7 @@ export class MemberIndex {
     visit: (hash: number, part: number, before: number) => void,
   ): number | undefined {
     const parts = this.#parts;
-    parts.look(this.tree.leaf);
+    parts.select(this.tree.leaf);
     const { view, start, end } = parts;
     let left = count;
     let last = -1;
@@ -155,7 +155,7 @@ export class MemberIndex {
   #halve(): void {
     const { tree } = this;
     const parts = this.#parts;
-    parts.look(tree.leaf);
+    parts.select(tree.leaf);
     const { view, start, end } = parts;
     let at = start + (((end - start) >>> 1) & -MEMBER_ENTRY_BYTES);
     const last = view.getUint32(at - MEMBER_ENTRY_BYTES, true);

@@ -69,7 +69,7 @@ export class PartTree {
     const parts = this.#parts;
     let part = this.top;
     for (let level = this.depth; level > 0; level--) {
-      parts.look(part);
+      parts.select(part);
       const { view, start } = parts;
       let low = 0;
       let high = ((parts.end - start) >>> ENTRY_SHIFT) - 1;
@@ -99,7 +99,7 @@ export class PartTree {
     let end = HASHES;
     let part = this.top;
     for (let level = this.depth; level > 0; level--) {
-      parts.look(part);
+      parts.select(part);
       const { view, start } = parts;
       const entries = (parts.end - start) >>> ENTRY_SHIFT;
       const keys = start + KEY_AT;
@@ -136,7 +136,7 @@ export class PartTree {
         if (passes(this.#firstLeaf(this.#partOf(part, middle), level))) low = middle;
         else high = middle - 1;
       }
-      parts.look(part);
+      parts.select(part);
       part = this.#descend(level, part, low, parts.view, parts.start);
     }
     this.leaf = part;
@@ -149,7 +149,7 @@ export class PartTree {
     let left = rank | 0;
     let count = this.count | 0;
     for (let level = this.depth; level > 0; level--) {
-      parts.look(part);
+      parts.select(part);
       const { view, start } = parts;
       const last = parts.end - ENTRY_BYTES;
       let at = start;
@@ -188,11 +188,11 @@ export class PartTree {
     for (let level = 1; level <= this.depth; level++) {
       const node = this.#nodes[level];
       const entry = this.#at[level] + by;
-      parts.look(node);
+      parts.select(node);
       if (entry < 0 || parts.start + (entry << ENTRY_SHIFT) >= parts.end) continue;
       let part = this.#descend(level, node, entry, parts.view, parts.start);
       for (let below = level - 1; below > 0; below--) {
-        parts.look(part);
+        parts.select(part);
         const nearest = by === 1 ? 0 : ((parts.end - parts.start) >>> ENTRY_SHIFT) - 1;
         part = this.#descend(below, part, nearest, parts.view, parts.start);
       }
@@ -207,7 +207,7 @@ export class PartTree {
     const parts = this.#parts;
     let rank = 0;
     for (let level = 1; level <= this.depth; level++) {
-      parts.look(this.#nodes[level]);
+      parts.select(this.#nodes[level]);
       const { view } = parts;
       const end = parts.start + (this.#at[level] << ENTRY_SHIFT);
       for (let at = parts.start; at < end; at += ENTRY_BYTES) {
@@ -412,7 +412,7 @@ export class PartTree {
 
   /** Selects a node, and returns an entry's offset in `parts.view`. */
   #entryAt(node: number, entry: number): number {
-    this.#parts.look(node);
+    this.#parts.select(node);
     return this.#parts.start + (entry << ENTRY_SHIFT);
   }
 
@@ -445,7 +445,7 @@ export class PartTree {
 
 /** The children of an inner node. */
 export function partsIn(parts: Parts, node: number): number[] {
-  parts.look(node);
+  parts.select(node);
   const { view, start, end } = parts;
   const below: number[] = [];
   for (let at = start; at < end; at += ENTRY_BYTES) below.push(view.getInt32(at, true));

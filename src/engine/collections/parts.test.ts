@@ -30,7 +30,7 @@ describe('a part', () => {
           parts.splice(part, from, model.splice(from, removed, ...bytes).length, added, spare);
           parts.octets.set(bytes, parts.start + from);
           for (const each of pairs) {
-            parts.look(each.part);
+            parts.select(each.part);
             deepStrictEqual([...parts.octets.subarray(parts.start, parts.end)], each.model);
             deepStrictEqual([...parts.copyOf(each.part)], each.model);
           }

@@ -89,8 +89,9 @@ export class Parts {
   }
 
   /** Selects a part: sets `octets`, `view`, `start` and `end` to its used bytes. */
-  look(part: number): void {
-    if (this.watcher === undefined || !this.#lookEarlier(part)) this.#lookAt(this.#refOf(part));
+  select(part: number): void {
+    if (this.watcher === undefined || !this.#selectSaved(part))
+      this.#selectRecord(this.#refOf(part));
   }
 
   /**
@@ -107,10 +108,10 @@ export class Parts {
     const end = Math.min(record + bytes, octets.length) | 0;
     let sum = 0;
     for (let at = record; at < end; at = (at + CACHE_LINE_BYTES) | 0) sum ^= octets[at];
-    arena.warmth = sum;
+    arena.prefetchSink = sum;
   }
 
-  #lookAt(ref: number): void {
+  #selectRecord(ref: number): void {
     const arena = this.#arena;
     const octets = arena.octets(ref);
     const view = viewOf(octets);
@@ -123,7 +124,7 @@ export class Parts {
   }
 
   /** Selects the watcher's version of the part; false if it has none. */
-  #lookEarlier(part: number): boolean {
+  #selectSaved(part: number): boolean {
     const earlier = this.watcher?.seen(part);
     if (earlier === undefined) return false;
     this.octets = earlier;
@@ -159,12 +160,15 @@ export class Parts {
     const arena = this.#arena;
     const ref = this.#refOf(part);
     const used = arena.newer(ref) | 0;
-    const room = arena.valueLength(ref);
+    const capacity = arena.valueLength(ref);
     const growth = added - removed;
     const length = used + growth;
-    const unused = room - length - spare;
-    if (length > room || (growth < 0 && unused > UNUSED_BYTES_KEPT && unused > room >>> 2)) {
-      this.#renew(part, at, removed, added, spare);
+    const unused = capacity - length - spare;
+    if (
+      length > capacity ||
+      (growth < 0 && unused > UNUSED_BYTES_KEPT && unused > capacity >>> 2)
+    ) {
+      this.#reallocate(part, at, removed, added, spare);
       return;
     }
     const gap = arena.next(ref) | 0;
@@ -172,8 +176,8 @@ export class Parts {
     // Move the shorter side if it has space. Otherwise give all space to the growing end.
     let newGap = gap;
     if (at < behind && growth <= gap) newGap = gap - growth;
-    else if (at === 0 && behind > 0) newGap = room - length;
-    else if (gap + length > room) newGap = 0;
+    else if (at === 0 && behind > 0) newGap = capacity - length;
+    else if (gap + length > capacity) newGap = 0;
     const octets = arena.octets(ref);
     const from = arena.keyStart(ref) + gap;
     const shift = newGap - gap;
@@ -184,18 +188,18 @@ export class Parts {
     if (shift > 0 && at > 0) moveBytes(octets, from, from + shift, at);
     arena.setNext(ref, newGap);
     arena.setNewer(ref, length);
-    this.#lookAt(ref);
+    this.#selectRecord(ref);
   }
 
   /** Releases the spare capacity of a part that will not grow. */
   trim(part: number): void {
     const arena = this.#arena;
     const ref = this.#refOf(part);
-    if (roomFor(arena.newer(ref)) < arena.valueLength(ref)) this.#renew(part, 0, 0, 0, 0);
+    if (capacityFor(arena.newer(ref)) < arena.valueLength(ref)) this.#reallocate(part, 0, 0, 0, 0);
   }
 
   /** Performs a `splice` by reallocating the part. */
-  #renew(part: number, at: number, removed: number, added: number, spare: number): void {
+  #reallocate(part: number, at: number, removed: number, added: number, spare: number): void {
     const arena = this.#arena;
     const used = arena.newer(this.#refOf(part));
     const rest = used - at - removed;
@@ -218,15 +222,15 @@ export class Parts {
     this.balance -= arena.placeBytes(from);
     arena.free(from);
     this.#put(part, ref);
-    this.#lookAt(ref);
+    this.#selectRecord(ref);
   }
 
   /** Moves bytes to another part at `toAt`, extending that part if it is too short. */
   move(from: number, fromAt: number, to: number, toAt: number, length: number): void {
     if (this.used(to) < toAt + length) this.splice(to, toAt, 0, length);
-    this.look(from);
+    this.select(from);
     const { octets, start } = this;
-    this.look(to);
+    this.select(to);
     copyBytes(octets, start + fromAt, this.octets, this.start + toAt, length);
     this.splice(from, fromAt, length, 0);
   }
@@ -250,10 +254,10 @@ export class Parts {
 
   #append(part: number, length: number, spare: number): number {
     const arena = this.#arena;
-    const room = roomFor(length + spare);
-    const bytes = Arena.bytesFor(0, room);
+    const capacity = capacityFor(length + spare);
+    const bytes = Arena.bytesFor(0, capacity);
     this.provide(bytes);
-    const ref = arena.append(NO_BYTES, 0, 0, room, PARTS_DOMAIN, STREAM_WRITES);
+    const ref = arena.append(NO_BYTES, 0, 0, capacity, PARTS_DOMAIN, STREAM_WRITES);
     arena.setOlder(ref, part);
     arena.setNewer(ref, length);
     this.balance += bytes;
@@ -286,7 +290,7 @@ export class Parts {
 }
 
 /** The capacity of the smallest size class that holds `length` bytes. */
-function roomFor(length: number): number {
+function capacityFor(length: number): number {
   const bytes = length + HEADER_BYTES;
   const sixteenth = 1 << (27 - Math.clz32(bytes));
   const step = Math.min(SIZE_STEP_MAX, Math.max(SIZE_STEP_MIN, sixteenth));

@@ -24,10 +24,10 @@ export function copyTree(
     return copy;
   }
   for (let at = 0; at < parts.used(copy); at += ENTRY_BYTES) {
-    parts.look(copy);
+    parts.select(copy);
     const below = viewOf(parts.octets).getInt32(parts.start + at, true);
     const copyBelow = copyTree(parts, below, depth - 1, onLeaf);
-    parts.look(copy);
+    parts.select(copy);
     viewOf(parts.octets).setInt32(parts.start + at, copyBelow, true);
   }
   return copy;
@@ -35,7 +35,7 @@ export function copyTree(
 
 /** Rewrites a copied member index leaf to point to the copied parts. */
 export function renameParts(parts: Parts, leaf: number, copied: ReadonlyMap<number, number>): void {
-  parts.look(leaf);
+  parts.select(leaf);
   const { octets, start, end } = parts;
   const view = viewOf(octets);
   for (let at = start + MEMBER_PART_AT; at < end; at += MEMBER_ENTRY_BYTES) {
@@ -46,9 +46,9 @@ export function renameParts(parts: Parts, leaf: number, copied: ReadonlyMap<numb
 function copyPart(parts: Parts, part: number): number {
   const length = parts.used(part);
   const copy = parts.make(length);
-  parts.look(part);
+  parts.select(part);
   const { octets, start } = parts;
-  parts.look(copy);
+  parts.select(copy);
   copyBytes(octets, start, parts.octets, parts.start, length);
   return copy;
 }

@@ -41,7 +41,7 @@ export class MiniatureCache {
   /** Evicts down to a lower capacity at once. */
   setCapacity(bytes: number): void {
     this.#capacityBytes = bytes;
-    this.#makeRoom(0);
+    this.#evictFor(0);
   }
 
   /**
@@ -91,7 +91,7 @@ export class MiniatureCache {
     this.#policy.resized(ref, bytesBefore, bytes);
     if (this.#links.isFillDue(ref)) this.#links.setFillDue(ref, false);
     else this.#policy.accessed(ref, hash);
-    this.#makeRoom(0);
+    this.#evictFor(0);
   }
 
   /** Removes the record of this hash, if there is one. */
@@ -101,11 +101,11 @@ export class MiniatureCache {
   }
 
   /** Removes each record whose hash satisfies the predicate. */
-  removeWhere(goes: (hash: number) => boolean): void {
+  removeWhere(matches: (hash: number) => boolean): void {
     for (let slot = 0; slot < this.#table.length;) {
       const ref = this.#table[slot];
       // A removal may move another record to this slot.
-      if (ref !== 0 && goes(this.#links.hash(ref))) this.#remove(ref);
+      if (ref !== 0 && matches(this.#links.hash(ref))) this.#remove(ref);
       else slot++;
     }
   }
@@ -130,7 +130,7 @@ export class MiniatureCache {
 
   #insert(hash: number, bytes: number, deadlineSeconds: number): void {
     if (bytes > this.#capacityBytes) return;
-    this.#makeRoom(bytes);
+    this.#evictFor(bytes);
     if (this.records === this.#links.recordsMax) this.#remove(this.#policy.victim());
     if ((this.records + 1) * 2 > this.#table.length) this.#growTable();
     const ref = this.#links.add(hash, bytes);
@@ -148,7 +148,7 @@ export class MiniatureCache {
     for (const ref of before) if (ref !== 0) this.#table[this.#slotOf(this.#links.hash(ref))] = ref;
   }
 
-  #makeRoom(bytes: number): void {
+  #evictFor(bytes: number): void {
     while (this.bytes + bytes > this.#capacityBytes) this.#remove(this.#policy.victim());
   }
 

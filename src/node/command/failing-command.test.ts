@@ -42,10 +42,10 @@ test('so is one that throws in a later turn than its first', () => {
   world.ask('SADD', 'key', ...members);
   world.run(100);
   const { parts, snapshots } = world.cacheNode.engine.collections.store;
-  const look = parts.look.bind(parts);
-  parts.look = (part) => {
+  const select = parts.select.bind(parts);
+  parts.select = (part) => {
     if (snapshots.areTaken) throw new RangeError('too much for today');
-    look(part);
+    select(part);
   };
   world.ask('SMEMBERS', 'key');
   world.ask('SCARD', 'key');

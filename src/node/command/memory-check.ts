@@ -46,10 +46,10 @@ export class MemoryCheck {
 
   /** Whether a command that changes keys may run now; otherwise it replies with an error. */
   admits(call: Call, command: Command): boolean {
-    const { room } = this.#node.engine;
+    const { allocator } = this.#node.engine;
     const isSingle = this.#state === 'single';
     const isAdmitted = isSingle
-      ? !command.deniesOom || !room.isFull(call.domain) || this.#isExempt(call, command)
+      ? !command.deniesOom || !allocator.isFull(call.domain) || this.#isExempt(call, command)
       : this.#admitsPart(call, command);
     if (!isAdmitted) {
       this.#wasRefused = true;
@@ -57,8 +57,8 @@ export class MemoryCheck {
       call.fail(ERRORS.noRoom);
       return false;
     }
-    room.mayUseHeadroom = !isSingle || !command.deniesOom;
-    room.replacedBytes = room.mayUseHeadroom ? replacedBytesOf(call, command) : 0;
+    allocator.mayUseHeadroom = !isSingle || !command.deniesOom;
+    allocator.replacedBytes = allocator.mayUseHeadroom ? replacedBytesOf(call, command) : 0;
     return true;
   }
 
@@ -81,9 +81,9 @@ export class MemoryCheck {
   }
 
   #mayBegin(domain: Domain, deniesOom: boolean, bytes: number): boolean {
-    const { room } = this.#node.engine;
-    const isFull = room.isFull(domain);
-    return !(isFull && deniesOom) && room.canFinish(domain, bytes);
+    const { allocator } = this.#node.engine;
+    const isFull = allocator.isFull(domain);
+    return !(isFull && deniesOom) && allocator.canFinish(domain, bytes);
   }
 
   /** A transaction with a `denyoom` command is refused as a whole. */
@@ -124,7 +124,7 @@ export class MemoryCheck {
 
   end(): void {
     this.#state = 'single';
-    this.#node.engine.room.mayUseHeadroom = false;
+    this.#node.engine.allocator.mayUseHeadroom = false;
   }
 }
 

@@ -72,7 +72,7 @@ export class Steps {
   begin(): void {
     this.isUnderWay = true;
     this.#isCutShort = false;
-    this.#headroomFailures = this.#node.engine.room.headroomFailures;
+    this.#headroomFailures = this.#node.engine.allocator.headroomFailures;
     this.#node.cluster?.replication.writer.beginStep();
   }
 
@@ -99,7 +99,7 @@ export class Steps {
 
   /** Whether one of its writes has failed because the headroom is used up. */
   get isOutOfMemory(): boolean {
-    return this.#node.engine.room.headroomFailures !== this.#headroomFailures;
+    return this.#node.engine.allocator.headroomFailures !== this.#headroomFailures;
   }
 
   /** Records that a limit stopped the transaction or script; reported once, if it has written. */

@@ -215,7 +215,7 @@ export class StoresInSteps {
     if (!making.isBegun) keyAndEdits.append(Uint8Array.of(EDIT.begin, type, 0));
     making.maker.takePiece(keyAndEdits);
     const { bytes, length: end } = keyAndEdits;
-    engine.room.mayUseHeadroom = false;
+    engine.allocator.mayUseHeadroom = false;
     const partsBytes = (end - length) * SHARE_OF_PARTS + OVERHEAD_BYTES;
     const hasRoom =
       engine.reserveParts(domain, partsBytes) && engine.reserve(domain, length, OVERHEAD_BYTES);

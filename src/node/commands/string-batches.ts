@@ -106,10 +106,10 @@ function storePairs(
     if (!call.fitsLimits(i, call.length(i + 1))) return false;
     bytes += Arena.bytesFor(call.length(i), call.length(i + 1));
   }
-  const { room } = call.engine;
-  if (!room.mayUseHeadroom && !call.hasRoomFor(bytes)) return false;
+  const { allocator } = call.engine;
+  if (!allocator.mayUseHeadroom && !call.hasRoomFor(bytes)) return false;
   // The index grows with the keys, and takes its memory from the records.
-  room.mayUseHeadroom = true;
+  allocator.mayUseHeadroom = true;
   for (let i = from; i < end; i += 2) {
     if (!call.storeArgument(i, i + 1, deadlineOf(i))) return false;
   }

@@ -233,7 +233,7 @@ export abstract class EntryBlocks extends Sequence {
 
   #isFrom(block: number): boolean {
     const { parts } = this.store;
-    parts.look(block);
+    parts.select(block);
     return compareIds(parts.octets, parts.start, this.#sought, 0) <= 0;
   }
 
@@ -268,7 +268,7 @@ export abstract class EntryBlocks extends Sequence {
       tree.seekRank(tree.count - 1);
       this.enter();
     }
-    if (tree.top !== 0 && this.#hasRoom(length) && this.#measure(ids, idStart)) tree.counted(1);
+    if (tree.top !== 0 && this.#fitsBlock(length) && this.#measure(ids, idStart)) tree.counted(1);
     else this.#beginBlock(ids, idStart, content, start, valuesStart);
     const sharedBytes = this.#sharedEnd - this.#sharedStart;
     const isAlike =
@@ -298,7 +298,7 @@ export abstract class EntryBlocks extends Sequence {
   }
 
   /** Whether the settings allow another entry in the current block. */
-  #hasRoom(bytes: number): boolean {
+  #fitsBlock(bytes: number): boolean {
     const { blockEntriesMax, blockBytesMax } = this.store.limits;
     const entriesPut = viewOf(this.octets).getUint32(this.leafStart + PUT_AT, true);
     if (blockEntriesMax > 0 && entriesPut >= blockEntriesMax) return false;
@@ -318,7 +318,7 @@ export abstract class EntryBlocks extends Sequence {
     const { parts } = this.store;
     if (tree.top !== 0) parts.trim(tree.leaf);
     const block = parts.make(FIELDS_AT + fieldsEnd - start);
-    parts.look(block);
+    parts.select(block);
     copyBytes(ids, idStart, parts.octets, parts.start, ID_BYTES);
     viewOf(parts.octets).setUint32(parts.start + PUT_AT, 0, true);
     copyBytes(content, start, parts.octets, parts.start + FIELDS_AT, fieldsEnd - start);

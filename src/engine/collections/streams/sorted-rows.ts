@@ -132,7 +132,7 @@ export class SortedRows extends List {
 
   #isFrom(part: number): boolean {
     const { parts } = this.store;
-    parts.look(part);
+    parts.select(part);
     return this.#compareAt(parts.octets, parts.start) <= 0;
   }
 

@@ -36,7 +36,7 @@ const REBUILD_ROOM = 1.5;
 export function canRebuild(call: Call, node: NodeParts, { bytes }: Collection): boolean {
   if (node.steps.isUnderWay || node.waiting.isServing) return false;
   const hasBegun = node.longCommands.stores.isStoring(call.session);
-  return hasBegun || call.engine.room.canHold(call.domain, bytes * REBUILD_ROOM);
+  return hasBegun || call.engine.allocator.canHold(call.domain, bytes * REBUILD_ROOM);
 }
 
 /** Stores what the plan makes, at once or in steps, and replies. */

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Engine } from './engine.ts';
-import { FORESEEN_MAX } from './foreseen-keys.ts';
+import { FORESEEN_MAX } from './prefetched-keys.ts';
 
 const engine = new Engine({
   memoryBytes: 1024 ** 2,

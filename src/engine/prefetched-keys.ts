@@ -15,7 +15,7 @@ import { KEY_LENGTH_MAX } from './record-sizes.ts';
 export const FORESEEN_MAX = 64;
 const ABSENT = -1;
 
-export class ForeseenKeys {
+export class PrefetchedKeys {
   readonly #arena: Arena;
   readonly #hash: KeyHash;
   #bytes: Uint8Array | undefined;
@@ -35,7 +35,7 @@ export class ForeseenKeys {
   #areAbsent = false;
   /** The position of the last match, and whether the last requested key was in the batch. */
   #at = 0;
-  #isForeseen = false;
+  #isPrefetched = false;
 
   constructor(arena: Arena, hash: KeyHash) {
     this.#arena = arena;
@@ -64,7 +64,7 @@ export class ForeseenKeys {
   forget(): void {
     this.#count = 0;
     this.#at = 0;
-    this.#isForeseen = false;
+    this.#isPrefetched = false;
     this.#freedBefore = -1;
     this.#areAbsent = false;
     this.#bytes = undefined;
@@ -101,11 +101,11 @@ export class ForeseenKeys {
       for (let at = this.#at; at <= last; at++) {
         if (this.#keys.starts[at] !== start || this.#lengths[at] !== length) continue;
         this.#at = at;
-        this.#isForeseen = true;
+        this.#isPrefetched = true;
         return this.#hashes[at];
       }
     }
-    this.#isForeseen = false;
+    this.#isPrefetched = false;
     return this.#hash.of(bytes, start, length);
   }
 
@@ -116,7 +116,7 @@ export class ForeseenKeys {
 
   /** The record of the key last passed to `hashOf`; 0 if unknown, negative if absent. */
   recordIn(domain: Domain): number {
-    if (!this.#isForeseen || this.#domains[this.#at] !== domain) return 0;
+    if (!this.#isPrefetched || this.#domains[this.#at] !== domain) return 0;
     if (this.#freedBefore === this.#arena.freed) return this.#keys.records[this.#at];
     return this.#areAbsent ? ABSENT : 0;
   }

@@ -11,7 +11,7 @@ import type { MemoryBudget } from './memory-budget.ts';
 /** Limits a write's work after a limit was lowered, or if only other domains have expired keys. */
 const TURNS_A_WRITE = 4;
 /** Limit on replica records skipped in search of a victim for a replicated write. */
-const COPIES_PASSED_MAX = 100;
+const COPIES_SKIPPED_MAX = 100;
 /** Segments to clean for a part before opening one beyond the limit. */
 const CLEANED_FOR_PART = 2;
 /**
@@ -23,7 +23,7 @@ const FULL_MARGIN_SHARE = 1 / 64;
 /** A series of writes may begin within this share of the headroom. The rest lets it finish. */
 const HEADROOM_TO_BEGIN = 1 / 2;
 
-export interface RoomParts {
+export interface AllocatorParts {
   /** The current time, and whether the current write is replicated. */
   readonly engine: { readonly nowMs: number; readonly isApplying: boolean };
   readonly arena: Arena;
@@ -32,34 +32,34 @@ export interface RoomParts {
   readonly sweep: ExpirySweep;
   readonly removal: DomainRemoval;
   /** Unfreed parts of deleted collections. */
-  readonly leftovers: { makeRoom(): boolean };
+  readonly leftovers: { reclaim(): boolean };
   readonly domains: ReadonlyArray<Domain | undefined>;
   /** Removes a record that a policy has chosen. */
   readonly evict: (domain: Domain, ref: number) => void;
 }
 
-export class Room {
+export class Allocator {
   /** Whether writes may use the headroom: see `headroom.ts`. */
   mayUseHeadroom = false;
   /** Size of a record that the current write frees after it has allocated the replacement. */
   replacedBytes = 0;
   /** Writes that failed although they were allowed to use the headroom. */
   headroomFailures = 0;
-  readonly #parts: RoomParts;
+  readonly #parts: AllocatorParts;
   readonly #crowding: Crowding;
 
-  constructor(parts: RoomParts) {
+  constructor(parts: AllocatorParts) {
     this.#parts = parts;
     this.#crowding = new Crowding(parts.domains, parts.budget);
   }
 
   /** Frees memory for a record of this size. Replicated writes ignore the account's limit. */
-  make(domain: Domain, bytes: number): boolean {
-    if (!this.#makeWithinLimits(domain, bytes)) return false;
-    return this.#parts.arena.hasHole(bytes) || this.makeInSegment(domain, bytes);
+  reserve(domain: Domain, bytes: number): boolean {
+    if (!this.#reserveWithinLimits(domain, bytes)) return false;
+    return this.#parts.arena.hasHole(bytes) || this.reserveInSegment(domain, bytes);
   }
 
-  #makeWithinLimits(domain: Domain, bytes: number): boolean {
+  #reserveWithinLimits(domain: Domain, bytes: number): boolean {
     const { budget, engine } = this.#parts;
     const canEverFit =
       bytes <= budget.liveBytesMax && (engine.isApplying || bytes <= domain.account.bytesLimit);
@@ -79,18 +79,18 @@ export class Room {
   }
 
   /** Ensures space in an open segment. Unlike a hole, that also fits any smaller record. */
-  makeInSegment(domain: Domain, bytes: number): boolean {
+  reserveInSegment(domain: Domain, bytes: number): boolean {
     const { arena, budget, cleaner, engine, sweep } = this.#parts;
     if (budget.isShort) cleaner.cleanAtPaceOf(bytes);
-    let cleanedInVain = 0;
+    let futileCleanings = 0;
     while (!arena.fits(bytes, STREAM_WRITES)) {
       budget.refresh();
       if (budget.mayOpenSegmentFor(bytes) && arena.openSegment(bytes, STREAM_WRITES)) return true;
       const reservedBefore = arena.bytesReserved;
       cleaner.clean(arena.segmentBytes);
-      if (arena.bytesReserved < reservedBefore || ++cleanedInVain < 2) continue;
+      if (arena.bytesReserved < reservedBefore || ++futileCleanings < 2) continue;
       const someBytes = arena.segmentBytes >>> 2;
-      if (this.#freeLeftovers() || sweep.makeRoom(engine.nowMs, someBytes)) continue;
+      if (this.#freeLeftovers() || sweep.reclaim(engine.nowMs, someBytes)) continue;
       // Awkward record sizes waste the ends of segments, so fewer records fit.
       const victim = this.#victimFor(domain, someBytes);
       if (this.#evictBytes(victim, someBytes) || this.#evictForCopy()) continue;
@@ -101,9 +101,9 @@ export class Room {
   }
 
   /** Frees memory for `bytes` in total, in records of any size. */
-  makeForParts(domain: Domain, bytes: number): boolean {
-    if (!this.#makeWithinLimits(domain, bytes)) return false;
-    return this.makeInSegment(domain, Math.min(bytes, this.#parts.arena.segmentBytes >>> 2));
+  reserveForParts(domain: Domain, bytes: number): boolean {
+    if (!this.#reserveWithinLimits(domain, bytes)) return false;
+    return this.reserveInSegment(domain, Math.min(bytes, this.#parts.arena.segmentBytes >>> 2));
   }
 
   /** Finds space for one part without evicting, which could remove the part's own collection. */
@@ -147,9 +147,9 @@ export class Room {
       const isFull = budget.isFullFor(missing - removal.bytes, engine.isApplying);
       const isOwnFull = domain.account.isFullFor(missing);
       if (!isFull && !isOwnFull) return true;
-      if (isFull && leftovers.makeRoom()) continue;
-      if (!isOwnFull && this.#isGivenRoom(domain, bytes)) return true;
-      if (sweeps++ === TURNS_A_WRITE || !sweep.makeRoom(engine.nowMs, bytes)) return false;
+      if (isFull && leftovers.reclaim()) continue;
+      if (!isOwnFull && this.#canEvictOtherTenant(domain, bytes)) return true;
+      if (sweeps++ === TURNS_A_WRITE || !sweep.reclaim(engine.nowMs, bytes)) return false;
     }
   }
 
@@ -170,7 +170,7 @@ export class Room {
       const isNodeFull = budget.isFullFor(bytes, engine.isApplying);
       if (isNodeFull && this.#freeLeftovers()) continue;
       const mayFind = isNodeFull || sweeps++ < TURNS_A_WRITE;
-      if (mayFind && sweep.makeRoom(engine.nowMs, bytes)) continue;
+      if (mayFind && sweep.reclaim(engine.nowMs, bytes)) continue;
       const victim = this.#victimFor(domain, bytes);
       if (this.#evictOne(victim, isNodeFull) || this.#evictForCopy()) continue;
       return engine.isApplying && budget.mayOverdraw(bytes);
@@ -187,14 +187,14 @@ export class Room {
   }
 
   /** Whether another tenant's keys can be evicted for a domain that cannot evict its own. */
-  #isGivenRoom(domain: Domain, bytes: number): boolean {
+  #canEvictOtherTenant(domain: Domain, bytes: number): boolean {
     const victim = this.#victimFor(domain, bytes);
     return victim.account.top !== domain.account.top && victim.evictableBytes >= bytes;
   }
 
   /** Frees deleted and flushed data, which comes before any eviction. */
   #freeLeftovers(): boolean {
-    return this.#parts.leftovers.makeRoom() || this.#parts.removal.makeRoom();
+    return this.#parts.leftovers.reclaim() || this.#parts.removal.reclaim();
   }
 
   /** A replicated write may evict this node's own keys from any tenant. */
@@ -213,7 +213,7 @@ export class Room {
   #evictOne(domain: Domain, isNodeFull: boolean): boolean {
     if (domain.policyName === 'noeviction') return false;
     const { budget, engine, evict } = this.#parts;
-    const victim = domain.policy.victim(engine.isApplying ? COPIES_PASSED_MAX : Infinity);
+    const victim = domain.policy.victim(engine.isApplying ? COPIES_SKIPPED_MAX : Infinity);
     if (victim === 0) return false;
     domain.countEviction(isNodeFull);
     if (isNodeFull) budget.liveBytesPromised = 0;
