@@ -9,7 +9,7 @@
  * Reading order:
  * - The kernel: `keyed-random.ts` (all randomness), `event-queue.ts` (time), `simulation.ts`,
  *   `trace.ts` (the hash), `globals.ts` (bans nondeterministic globals) and `promises.ts`.
- * - The runtime of a process: `process.ts` with `process-timers.ts`, `clock.ts`, `network.ts` with `connection.ts`,
+ * - The runtime of a process: `process.ts` with `process-timers.ts` and `scheduler.ts`, `clock.ts`, `network.ts` with `connection.ts`,
  *   `dial.ts`, `tls.ts` and `latency.ts`, `disk.ts` with `disk-files.ts` and `crash-states.ts`, and
  *   `script-time.ts`.
  * - A run: `scenario.ts`, `faults/`, `draw.ts`, `injector.ts`, `world.ts`, `points.ts`, `run.ts`.

@@ -14,6 +14,7 @@ import { SimDisk, type DiskCall, type DiskOutcome } from './disk.ts';
 import type { SimEvent } from './event-queue.ts';
 import type { Stream } from './keyed-random.ts';
 import { processTimers } from './process-timers.ts';
+import { Scheduler, type SchedulingDelays } from './scheduler.ts';
 import type { Simulation } from './simulation.ts';
 import type { SimTls } from './tls.ts';
 
@@ -35,6 +36,8 @@ export interface ProcessSettings {
   readonly decideDisk: (process: SimProcess, call: DiskCall) => DiskOutcome;
   /** Timers fire up to this much late. */
   readonly timerLatenessUsMax: number;
+  /** Default: it gets the CPU as soon as it has work. */
+  readonly schedulingDelays?: SchedulingDelays | undefined;
 }
 
 interface Waiting {
@@ -62,6 +65,7 @@ export class SimProcess {
   readonly #simulation: Simulation;
   readonly #settings: ProcessSettings;
   readonly #lateness: Stream;
+  readonly #scheduler: Scheduler | undefined;
   #status: 'running' | 'paused' | 'down' = 'down';
   #hasPower = true;
   #life = 0;
@@ -89,6 +93,8 @@ export class SimProcess {
     this.#simulation = simulation;
     this.#settings = settings;
     this.#lateness = simulation.stream('timers');
+    const { schedulingDelays: delays } = settings;
+    this.#scheduler = delays && new Scheduler(delays, simulation.stream('scheduler').sequence(id));
     this.clock = new SimClock(simulation.queue, settings.clock);
     this.disk = new SimDisk({
       schedule: (delayUs, run) => void this.schedule(delayUs, 'disk', run),
@@ -256,7 +262,10 @@ export class SimProcess {
   /** Runs a callback in incarnation `life` now, or once the process is no longer paused or busy. */
   enter(life: number, what: string, run: () => void): void {
     if (life !== this.#life || this.#status === 'down') return;
-    const isBusy = this.#busyUntilUs > this.#simulation.queue.nowUs;
+    const { nowUs } = this.#simulation.queue;
+    const delayUs = this.#scheduler?.delayUs(nowUs) ?? 0;
+    if (delayUs > 0) this.#busyUntilUs = Math.max(this.#busyUntilUs, nowUs + delayUs);
+    const isBusy = this.#busyUntilUs > nowUs;
     if (this.#status === 'running' && !isBusy && this.#backlog.length === 0) {
       this.#call(what, run);
       return;

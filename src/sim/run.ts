@@ -231,6 +231,7 @@ class Run<Options, Op extends ScenarioOperation> {
       zone: peer.zone,
       clock: { offsetUs: peer.clockOffsetUs, driftPpm: peer.driftPpm, wallUs: WALL_START_US },
       timerLatenessUsMax: peer.timerLatenessUsMax,
+      schedulingDelays: peer.schedulingDelays,
       program,
       decideDisk: (process, call) => this.#injector.decideDisk(process, call),
     });

@@ -48,6 +48,9 @@ const peer = z.strictObject({
   driftPpm,
   clockOffsetUs: microseconds,
   timerLatenessUsMax: microseconds,
+  schedulingDelays: z
+    .strictObject({ everyMs: milliseconds.min(1), msMax: milliseconds })
+    .optional(),
 });
 
 const timing = z.strictObject({

@@ -1,9 +1,11 @@
 /** Makes what the simulator runs of a service's file: peers, faults and operations, for a seed. */
 import { z } from 'zod';
+import { isMetaPeer } from '../cluster/scenario.ts';
 import { NEVER, Stream } from '../keyed-random.ts';
 import type { Fault } from '../faults/index.ts';
 import { SCENARIO_VERSION, type PeerSettings, type Scenario } from '../scenario.ts';
 import type { Raw } from '../scenario-source.ts';
+import { SHARED_MACHINE } from '../scheduler.ts';
 import { LIMITS } from './limits.ts';
 import type { ServiceOperation } from './operation.ts';
 import type { ReadServiceFile } from './service-file.ts';
@@ -99,5 +101,7 @@ function peersOf(service: ServiceFile, seed: number): PeerSettings[] {
     driftPpm: stream.between(-DRIFT_PPM, DRIFT_PPM, i),
     clockOffsetUs: stream.between(0, 1_000_000, i, 1),
     timerLatenessUsMax: 0,
+    // Not for nodes: the simulator does not predict the latency of requests.
+    ...(isMetaPeer(name) && { schedulingDelays: SHARED_MACHINE }),
   }));
 }

@@ -90,6 +90,8 @@ export interface ScriptedOptions {
   /** Makes and starts each cache node, in place of the default. */
   readonly runNode?: (process: SimProcess, runtime: Runtime, options: NodeOptions) => CacheNode;
   readonly decideDisk?: ProcessSettings['decideDisk'];
+  /** Of every process. */
+  readonly schedulingDelays?: ProcessSettings['schedulingDelays'];
 }
 
 export interface Client {
@@ -277,6 +279,7 @@ export class ScriptedCluster {
       zone: name,
       clock: { offsetUs: 0, driftPpm: 0, wallUs: 1_767_225_600_000_000 },
       timerLatenessUsMax: 0,
+      schedulingDelays: this.#options.schedulingDelays,
       decideDisk: this.#options.decideDisk ?? (() => ({ delayUs: 100 })),
       program,
     });
