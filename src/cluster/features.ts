@@ -40,6 +40,8 @@ const INTRODUCED_IN = Object.freeze({
   countedReceipts: 3,
   /** Heartbeats list broken links and refused requests: see `data-path.ts`. */
   dataPathReports: 3,
+  /** A meta peer's vote says how long ago it last heard from a leader. */
+  leaderSilence: 3,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

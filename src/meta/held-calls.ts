@@ -1,6 +1,6 @@
 /**
- * Calls that came while nobody was known to lead: they are kept for a moment, since an election takes
- * no longer, and callers who are sent away come back later than that.
+ * Calls that arrive while there is no leader, or a silent one. They are held briefly, because an
+ * election ends sooner than a refused caller would retry or give up connecting to a lost leader.
  */
 import { TIMING } from '../cluster/index.ts';
 import type { Timers } from '../runtime/index.ts';

@@ -1,5 +1,5 @@
 /** Opens a meta peer: with a log on its own disk, or with one that an external store keeps. */
-import { TIMING } from '../cluster/index.ts';
+import { hasFeature, TIMING } from '../cluster/index.ts';
 import {
   asClusterId,
   asPeerId,
@@ -103,6 +103,7 @@ function openMetaPeerAs(
       transport: (store) =>
         (transport = new PeerTransport(runtime, { cluster, peer: id, store, address, ...proof })),
       onSync: (report) => raftCounts.synced(report),
+      reportsLeaderSilence: () => hasFeature(peer?.state.featureVersion ?? 0, 'leaderSilence'),
       observer: {
         onStep: (core, input, effects) => {
           raftCounts.stepped(core.role, core.term);

@@ -478,6 +478,7 @@ export class MetaPeer {
         times,
         rules: this.#rules,
         electedAtUs,
+        leaderlessSinceUs: this.#raft.status().leaderlessSinceUs,
         initialNodes,
         initialNodesMs,
         alerts,
@@ -560,14 +561,17 @@ export class MetaPeer {
     }
   }
 
-  /** Another one, or nobody ever by this peer's doing: calls are not to wait for it. */
+  /** Whether calls need not wait for an election: another peer leads and is heard, or this one has stopped. */
   #isLeaderKnown(): boolean {
-    const { role, leader, isStopped } = this.#raft.status();
-    return this.#isStopped || isStopped || (role !== 'leader' && leader !== undefined);
+    const { role, leader, isLeaderSilent, isStopped } = this.#raft.status();
+    return (
+      this.#isStopped || isStopped || (role !== 'leader' && leader !== undefined && !isLeaderSilent)
+    );
   }
 
   #notLeading(): CachectlError {
-    const address = this.#raft.status().role === 'leader' ? undefined : this.leaderAddress;
+    const { role, isLeaderSilent } = this.#raft.status();
+    const address = role === 'leader' || isLeaderSilent ? undefined : this.leaderAddress;
     const leader = address === undefined ? null : formatAddress(address);
     const { problem } = this;
     const words =

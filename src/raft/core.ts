@@ -13,6 +13,7 @@ import type { AdministrationOutcome, Effects, Input, Role } from './effects.ts';
 import { Follower } from './follower.ts';
 import { foundGroup } from './founding.ts';
 import { ForwardedReads } from './forwarded-reads.ts';
+import { isSilent } from './leader-probe.ts';
 import { Leader } from './leader.ts';
 import type { RaftLog } from './log.ts';
 import { checkLimits } from './options.ts';
@@ -34,6 +35,8 @@ export interface RaftCoreOptions {
   readonly contents: LogContents;
   /** Monotonic, as in every step. */
   readonly nowUs: number;
+  /** Whether all peers can decode a vote with `leaderSilentMs`. Default: no. */
+  readonly reportsLeaderSilence?: (() => boolean) | undefined;
 }
 
 export class RaftCore {
@@ -41,6 +44,8 @@ export class RaftCore {
   readonly #random: Pick<Random, 'uint32'>;
   readonly #follower: Follower;
   readonly #forwardedReads: ForwardedReads;
+  readonly #reportsLeaderSilence: () => boolean;
+  #leaderlessSinceUs: number | undefined;
   #candidacy: Candidacy | undefined;
   #leader: Leader | undefined;
   #waitsSinceUs = 0;
@@ -52,6 +57,7 @@ export class RaftCore {
     checkLimits(options.limits);
     const { identity, limits, rules, contents, nowUs } = options;
     this.#random = options.random;
+    this.#reportsLeaderSilence = options.reportsLeaderSilence ?? (() => false);
     this.#state = new RaftState(identity, limits, rules, contents, nowUs);
     this.#follower = new Follower(this.#state);
     this.#forwardedReads = new ForwardedReads(this.#state, options.random);
@@ -77,6 +83,18 @@ export class RaftCore {
   /** Whom this peer follows, itself where it leads. */
   get leader(): PeerId | undefined {
     return this.#state.leader;
+  }
+
+  /** Whether the leader that this peer follows is unreachable, or has missed heartbeats. */
+  isLeaderSilent(nowUs: number): boolean {
+    const { leader, id, limits, leaderHeardAtUs, isLeaderUnreachable } = this.#state;
+    if (leader === undefined || leader === id) return false;
+    return isLeaderUnreachable || isSilent(limits, nowUs - leaderHeardAtUs);
+  }
+
+  /** While this peer leads: no earlier leader has confirmed a read that it received after this time. */
+  get leaderlessSinceUs(): number | undefined {
+    return this.#leader === undefined ? undefined : this.#leaderlessSinceUs;
   }
 
   get log(): RaftLog {
@@ -212,10 +230,12 @@ export class RaftCore {
         }
         break;
       case 'vote':
-        if (answerVote(state, message)) this.#resetElectionTimer();
+        if (answerVote(state, message, this.#reportsLeaderSilence())) this.#resetElectionTimer();
         break;
       case 'voteResponse':
-        if (this.#candidacy?.role === 'candidate') this.#count(message.from, message.granted);
+        if (this.#candidacy?.role !== 'candidate') break;
+        this.#candidacy.noteSilence(message);
+        this.#count(message.from, message.granted);
         break;
       case 'append':
         this.#followLeader(message.from);
@@ -365,6 +385,7 @@ export class RaftCore {
   }
 
   #lead(): void {
+    this.#leaderlessSinceUs = this.#candidacy?.leaderlessSinceUs;
     this.#candidacy = undefined;
     this.#state.setLeader(this.#state.id);
     this.#leader = new Leader(this.#state);

@@ -7,6 +7,9 @@
  *
  * Who hears from a leader refuses pre-votes and does not even look at requests for votes, unless
  * the leader itself has asked for the election.
+ *
+ * Votes also limit when an earlier leader can last have confirmed its leadership. That takes a
+ * majority, which includes one of the voters, and no voter follows an earlier leader after its vote.
  */
 import { isVoter, membersOf } from './configuration.ts';
 import type { Role } from './effects.ts';
@@ -14,7 +17,7 @@ import { quorumVote } from './quorum.ts';
 import type { VoteResult } from './quorum.ts';
 import type { RaftState } from './state.ts';
 import { asTerm } from './types.ts';
-import type { PeerId, PreVote, PreVoteResponse, Term, Vote } from './types.ts';
+import type { PeerId, PreVote, PreVoteResponse, Term, Vote, VoteResponse } from './types.ts';
 
 /** Answers so far. */
 export type Tally = Map<PeerId, boolean>;
@@ -28,17 +31,21 @@ export class Candidacy {
   readonly term: Term;
   /** One's own vote counts when this write is durable. */
   readonly ownVoteSequence: number;
+  /** The latest time at which this peer or one of its voters may have had a leader. */
+  leaderlessSinceUs: number;
 
   private constructor(state: RaftState, role: 'preCandidate' | 'candidate', term: Term) {
     this.#state = state;
     this.role = role;
     this.term = term;
     this.ownVoteSequence = state.outbox.nextSequence;
+    this.leaderlessSinceUs = state.leaderContactAtUs ?? state.nowUs;
   }
 
   /** Asks everyone whether they would vote for this peer. */
   static preVote(state: RaftState): Candidacy {
     state.setLeader(undefined);
+    state.elections++;
     const candidacy = new Candidacy(state, 'preCandidate', asTerm(state.term + 1));
     const { index: lastIndex, term: lastTerm } = state.log.last;
     for (const to of candidacy.#otherVoters()) {
@@ -66,6 +73,12 @@ export class Candidacy {
 
   count(from: PeerId, granted: boolean): void {
     this.#state.rules.countVote(this.#tally, this.#state.configuration, from, granted);
+  }
+
+  noteSilence({ granted, leaderSilentMs = 0 }: VoteResponse): void {
+    if (!granted) return;
+    const contactAtUs = this.#state.nowUs - leaderSilentMs * 1000;
+    this.leaderlessSinceUs = Math.max(this.leaderlessSinceUs, contactAtUs);
   }
 
   /** Whether the answer is to this very pre-vote, and not to an older one. */
@@ -109,13 +122,18 @@ export function answerPreVote(state: RaftState, message: PreVote, loyal: boolean
  * Answers a request for a vote in the current term.
  * @returns whether the vote was given.
  */
-export function answerVote(state: RaftState, message: Vote): boolean {
+export function answerVote(state: RaftState, message: Vote, reportsSilence: boolean): boolean {
   const granted =
     state.leader === undefined &&
     state.rules.mayVoteFor(state.vote, message.from) &&
     state.rules.isUpToDate(positionOf(message), state.votingPosition);
   if (granted) state.voteFor(message.from);
-  state.send(message.from, { kind: 'voteResponse', granted });
+  const { nowUs, leaderContactAtUs } = state;
+  const silence =
+    reportsSilence && leaderContactAtUs !== undefined
+      ? { leaderSilentMs: Math.floor((nowUs - leaderContactAtUs) / 1000) }
+      : {};
+  state.send(message.from, { kind: 'voteResponse', granted, ...silence });
   return granted;
 }
 

@@ -17,7 +17,7 @@
  * - Its network: `transport.ts`, `transport-outbound.ts` and `transport-inbound.ts`, with
  *   `transport-frames.ts` and `transport-codec.ts`.
  * - The peer, which joins them: `peer.ts`, `peer-open.ts` with `recovery.ts`, `peer-storage.ts`,
- *   `peer-machine.ts`, `peer-requests.ts`. `sessions.ts` and `proposer.ts` have commands applied once.
+ *   `peer-machine.ts`, `peer-requests.ts`, `leader-probe.ts`. `sessions.ts` and `proposer.ts` have commands applied once.
  *   `founding.ts`, `seed.ts` and `handover.ts` begin a group, and `peer-read.ts` reads a peer that has stopped.
  * - What all this promises: `judge/promises.ts`, checked by `judge/judge.ts` with `judge/states.ts`,
  *   `judge/durable.ts`, `judge/ballots.ts`, `judge/comparisons.ts`, `judge/memberships.ts` and
@@ -58,3 +58,4 @@ export type {
   SnapshotMetadata,
   Term,
 } from './types.ts';
+export { isSilent, LeaderProbe } from './leader-probe.ts';

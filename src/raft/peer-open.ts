@@ -59,6 +59,8 @@ export interface PeerOptions {
   /** Told what the disk held. */
   readonly onRecovered?: (contents: LogContents) => void;
   readonly observer?: PeerObserver;
+  /** Whether all peers can decode a vote with `leaderSilentMs`. Default: no. */
+  readonly reportsLeaderSilence?: () => boolean;
   /** Replaced by tests, which put historical mistakes in their place. */
   readonly rules?: Partial<Rules>;
   readonly sessionRules?: Partial<SessionRules>;
@@ -174,6 +176,7 @@ function* begin(
   if (snapshot !== undefined) yield* restoreSteps(machine, snapshots, snapshot);
   const limits = { ...RAFT_LIMITS, ...options.limits };
   const core = new RaftCore({
+    reportsLeaderSilence: options.reportsLeaderSilence,
     identity: { cluster, id: peer },
     limits,
     rules: { ...RAFT_RULES, ...options.rules },

@@ -24,6 +24,7 @@ import type {
   Role,
   SnapshotReadRequest,
 } from './effects.ts';
+import { LeaderProbe } from './leader-probe.ts';
 import type { RaftLimits } from './options.ts';
 import { PeerMachine } from './peer-machine.ts';
 import { PendingProposals, PendingReads } from './peer-requests.ts';
@@ -49,6 +50,10 @@ export interface PeerStatus {
   readonly role: Role;
   readonly term: Term;
   readonly leader: PeerId | undefined;
+  /** Whether that leader is unreachable or has missed heartbeats, so an election may follow. */
+  readonly isLeaderSilent: boolean;
+  /** See `RaftCore`. Undefined where it is not known. */
+  readonly leaderlessSinceUs?: number | undefined;
   readonly commitIndex: Index;
   readonly appliedIndex: Index;
   readonly lastIndex: Index;
@@ -102,6 +107,7 @@ export class RaftPeer {
   readonly #proposals = new PendingProposals();
   readonly #reads = new PendingReads();
   readonly #proposer: Proposer;
+  readonly #leaderProbe: LeaderProbe;
   #inputs: Input[] = [];
   #isStepping = false;
   #isStopped = false;
@@ -119,6 +125,7 @@ export class RaftPeer {
     const { runtime, limits, core, machine, log, snapshots, transport } = parts;
     this.id = id;
     this.#parts = parts;
+    this.#leaderProbe = new LeaderProbe(runtime, limits);
     this.#lastNumber = runtime.random.uint32() * NUMBERS_PER_LIFE;
     this.#storage = new PeerStorage(
       log,
@@ -226,6 +233,8 @@ export class RaftPeer {
       role: core.role,
       term: core.term,
       leader: core.leader,
+      isLeaderSilent: core.isLeaderSilent(nowUs),
+      leaderlessSinceUs: core.leaderlessSinceUs,
       commitIndex: log.commit,
       appliedIndex: log.applied,
       lastIndex: log.lastIndex,
@@ -395,8 +404,19 @@ export class RaftPeer {
       this.#patienceUs = patienceUs;
       this.#step({ kind: 'patience', patienceUs });
     }
+    if (patienceUs > 0 && core.isLeaderSilent(nowUs)) this.#probeLeader();
     if (core.wakeAtUs <= nowUs) this.#step({ kind: 'tick' });
     else this.#armTimer();
+  }
+
+  #probeLeader(): void {
+    const { core, runtime } = this.#parts;
+    const { leader: peer, log } = core;
+    if (peer === undefined) return;
+    this.#leaderProbe.start(log.configuration.addresses.get(peer), () => {
+      if (core.isLeaderSilent(runtime.clock.monotonicUs()))
+        this.#step({ kind: 'unreachable', peer });
+    });
   }
 
   #fail(error: Error): void {
@@ -414,6 +434,7 @@ export class RaftPeer {
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#wake?.timer.cancel();
+    this.#leaderProbe.cancel();
     this.#proposals.abandon();
     this.#reads.abandon();
     for (const done of this.#administrations.splice(0)) done(STOPPED);

@@ -26,6 +26,12 @@ type Without<T, Keys extends PropertyKey> = T extends unknown ? Omit<T, Keys> : 
 /** A message but for its envelope. */
 export type MessageBody = Without<Message, 'cluster' | 'from' | 'to' | 'term'>;
 
+/**
+ * After a lost leader, this many failed elections are repeated without the adaptive timeout. If more
+ * fail, the peers are probably too slow for the fixed one.
+ */
+const URGENT_ELECTIONS_MAX = 2;
+
 export class RaftState {
   readonly id: PeerId;
   readonly cluster: ClusterId;
@@ -40,10 +46,14 @@ export class RaftState {
   nowUs: number;
   /** When the leader was last heard from, or this peer has come back from where it could not listen. */
   leaderHeardAtUs = 0;
+  /** When this peer last heard from a leader or stopped being one. Undefined: not since it started. */
+  leaderContactAtUs: number | undefined;
   /** What the last input of that kind has said. */
   patienceUs = 0;
-  /** The transport has lost the leader since its last word: then it is more likely dead than late. */
+  /** The last leader has been unreachable since its last message, so it is more likely dead than late. */
   isLeaderUnreachable = false;
+  /** Elections that this peer has started since it last knew a leader. */
+  elections = 0;
 
   constructor(
     identity: RaftIdentity,
@@ -81,7 +91,8 @@ export class RaftState {
   }
 
   get electionTimeoutUs(): number {
-    return this.limits.electionTimeoutMs * 1000 + (this.isLeaderUnreachable ? 0 : this.patienceUs);
+    const isUrgent = this.isLeaderUnreachable && this.elections <= URGENT_ELECTIONS_MAX;
+    return this.limits.electionTimeoutMs * 1000 + (isUrgent ? 0 : this.patienceUs);
   }
 
   get heartbeatIntervalUs(): number {
@@ -120,8 +131,12 @@ export class RaftState {
 
   setLeader(leader: PeerId | undefined): void {
     if (leader === this.#leader) return;
+    if (this.#leader === this.id) this.leaderContactAtUs = this.nowUs;
     this.#leader = leader;
-    this.isLeaderUnreachable = false;
+    if (leader !== undefined) {
+      this.isLeaderUnreachable = false;
+      this.elections = 0;
+    }
     this.outbox.event({ kind: 'leader', leader, term: this.term });
   }
 
@@ -133,6 +148,7 @@ export class RaftState {
     );
     this.setLeader(leader);
     this.leaderHeardAtUs = this.nowUs;
+    this.leaderContactAtUs = this.nowUs;
     this.isLeaderUnreachable = false;
   }
 

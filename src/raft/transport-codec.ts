@@ -84,6 +84,7 @@ export function encodeMessage(message: Message): Uint8Array {
       break;
     case 'voteResponse':
       writeFlag(writer, message.granted);
+      if (message.leaderSilentMs !== undefined) writer.uint53(message.leaderSilentMs);
       break;
     case 'append':
       writer.uint53(message.previousIndex);
@@ -179,8 +180,10 @@ function readMessage(reader: ByteReader, route: Route): Message | undefined {
         transfer: readFlag(reader),
       };
     }
-    case 'voteResponse':
-      return { kind, ...envelope, granted: readFlag(reader) };
+    case 'voteResponse': {
+      const response = { kind, ...envelope, granted: readFlag(reader) };
+      return reader.isAtEnd ? response : { ...response, leaderSilentMs: reader.uint53() };
+    }
     case 'append': {
       const previousIndex = readIndex(reader);
       const previousTerm = readTerm(reader);

@@ -155,6 +155,8 @@ export interface Vote extends Envelope {
 export interface VoteResponse extends Envelope {
   readonly kind: 'voteResponse';
   readonly granted: boolean;
+  /** How long ago the voter last heard from a leader or was one. Absent: unknown. */
+  readonly leaderSilentMs?: number;
 }
 
 export interface Append extends Envelope {

@@ -7,12 +7,21 @@ import type { Address, Runtime } from '../runtime/index.ts';
 export class AddressBook {
   readonly #random: Runtime['random'];
   readonly #given: readonly Address[];
+  readonly #isAvoided: (address: Address) => boolean;
   #learned: readonly Address[] = [];
   /** Addresses that this round has not tried. */
   #left: Address[] = [];
 
-  /** @param given at least one */
-  constructor(random: Runtime['random'], given: readonly Address[]) {
+  /**
+   * @param given at least one
+   * @param isAvoided such addresses are skipped, unless there are no others
+   */
+  constructor(
+    random: Runtime['random'],
+    given: readonly Address[],
+    isAvoided: (address: Address) => boolean,
+  ) {
+    this.#isAvoided = isAvoided;
     this.#random = random;
     this.#given = given;
   }
@@ -29,7 +38,7 @@ export class AddressBook {
 
   /** Whether the round is over, or none has begun. */
   get isRoundOver(): boolean {
-    return this.#left.length === 0;
+    return this.#left.every(this.#isAvoided);
   }
 
   /** An empty list says nothing. */
@@ -54,9 +63,8 @@ export class AddressBook {
   /** The next of the round; of a new one, where it is over. */
   next(): Address {
     if (this.isRoundOver) this.beginRound();
-    const [address, ...rest] = this.#left;
-    this.#left = rest;
-    return address;
+    const index = this.#left.findIndex((address) => !this.#isAvoided(address));
+    return this.#left.splice(Math.max(0, index), 1)[0];
   }
 
   #turned(addresses: readonly Address[]): Address[] {

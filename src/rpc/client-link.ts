@@ -4,7 +4,7 @@
  *
  * A server that owes something (it is asked for a sign of life where nothing else is owed) and
  * sends no byte for `silenceMs` to twice that is given up: a paused process keeps its connections.
- * The adaptive timeout is added to that.
+ * The adaptive timeout is added to that, unless a probe finds the server's machine unreachable.
  */
 import { CachectlError } from '../cluster/errors.ts';
 import { formatAddress } from '../cluster/quantities.ts';
@@ -17,7 +17,7 @@ import {
   ReplyError,
   ReplyParser,
 } from '../resp/index.ts';
-import { adaptiveTimeouts, localLagUs, OutputBuffer } from '../runtime/index.ts';
+import { adaptiveTimeouts, localLagUs, OutputBuffer, probeMachine } from '../runtime/index.ts';
 import type {
   Address,
   ConnectAttempt,
@@ -43,8 +43,8 @@ export interface LinkHandler {
   onPush(topic: string, body: unknown): void;
   /** See `RpcClientOptions`. */
   onTlsWrite(): void;
-  /** The last call; not after `close`. */
-  onLost(error: CachectlError): void;
+  /** The last call; not after `close`. `isSilent`: the server timed out. */
+  onLost(error: CachectlError, isSilent: boolean): void;
 }
 
 export interface LinkSettings {
@@ -72,6 +72,7 @@ export class ClientLink implements ConnectionHandler {
   #isOver = false;
   #willFlush = false;
   #timer: Timer;
+  #probe: Timer | undefined;
   #hasArrived = false;
   /** Undefined: no sign of life is owed. */
   #pingedAtUs: number | undefined;
@@ -96,8 +97,9 @@ export class ClientLink implements ConnectionHandler {
       replyBytesMax,
     });
     this.#timer = runtime.timers.after(connectTimeoutMs, () => {
-      this.#lose('ERR_CACHECTL_CONNECT', `no connection within ${connectTimeoutMs} ms`);
+      this.#timeOut(`no connection within ${connectTimeoutMs} ms`);
     });
+    this.#probeServer(settings.connectTimeoutMs);
     const dialed: ConnectHandler = {
       onConnect: (connection) => this.#greet(connection),
       onError: (error) => {
@@ -134,6 +136,7 @@ export class ClientLink implements ConnectionHandler {
     this.#isOver = true;
     this.#isReady = false;
     this.#timer.cancel();
+    this.#probe?.cancel();
     this.#attempt?.cancel();
     this.#connection?.destroy();
   }
@@ -144,6 +147,7 @@ export class ClientLink implements ConnectionHandler {
       this.#settings.serverLag.note(this.#pingedAtUs, this.#runtime.clock.monotonicUs());
     }
     this.#hasArrived = true;
+    this.#probe?.cancel();
     this.#parser.push(bytes, start, end);
     for (;;) {
       const code = this.#parser.next();
@@ -226,11 +230,21 @@ export class ClientLink implements ConnectionHandler {
         this.#pingedAtUs = nowUs;
         encodeRequest(this.#output, ['PING']);
         this.#flushLater();
+        this.#probeServer(silenceMs);
       } else if (nowUs - this.#pingedAtUs >= this.#adaptiveUs()) {
-        this.#lose('ERR_CACHECTL_CONNECT', 'the server stopped responding');
+        this.#timeOut('the server stopped responding');
         return;
       }
       this.#watch();
+    });
+  }
+
+  /** Ends the adaptive part of a wait early if the server is lost rather than late. */
+  #probeServer(timeoutMs: number): void {
+    if (this.#adaptiveUs() === 0) return;
+    this.#probe?.cancel();
+    this.#probe = probeMachine(this.#runtime, [this.address], timeoutMs, (isUnreachable) => {
+      if (isUnreachable) this.#timeOut(`its machine did not respond within ${timeoutMs} ms`);
     });
   }
 
@@ -250,10 +264,19 @@ export class ClientLink implements ConnectionHandler {
     });
   }
 
+  #timeOut(message: string): void {
+    if (this.#isOver) return;
+    this.close();
+    this.#handler.onLost(
+      new CachectlError('ERR_CACHECTL_CONNECT', `${this.name}: ${message}`),
+      true,
+    );
+  }
+
   #lose(code: 'ERR_CACHECTL_AUTH' | 'ERR_CACHECTL_CONNECT', words: string, cause?: Error): void {
     if (this.#isOver) return;
     this.close();
     const options = cause === undefined ? {} : { cause };
-    this.#handler.onLost(new CachectlError(code, `${this.name}: ${words}`, options));
+    this.#handler.onLost(new CachectlError(code, `${this.name}: ${words}`, options), false);
   }
 }

@@ -3,6 +3,8 @@
  *
  * - It keeps one connection, to the server that answered last, and goes through the addresses when
  *   that one is lost; a server that does not lead says who does, and is believed.
+ * - While others answer, a server that has just timed out is dialed only if they name it: each
+ *   attempt to reach a lost machine takes a whole connect timeout.
  * - Servers say who they all are: it finds them also when none is left of those it was told of.
  * - A call that a server refused because it does not lead, or because it finds no majority, is sent
  *   on until its deadline where nothing was done. One whose connection broke is sent again only
@@ -68,6 +70,8 @@ interface Call {
 const RETRY_MS_MIN = 25;
 /** Servers that name each other as the leader are believed so many times in a row. */
 const REDIRECTS_MAX = 3;
+/** How long a server that timed out is avoided: longer than an election takes. */
+const AVOIDED_US = 2_000_000;
 
 /** Whether a server that answered so has done nothing, and another may, or the same one later. */
 function isSentOn({ code, details }: CachectlError): boolean {
@@ -98,6 +102,8 @@ export class RpcClient {
   #lastError: CachectlError | undefined;
   /** When a server last said that it does not lead. */
   readonly #heardAtUs = new Map<string, number>();
+  /** When a server last timed out. */
+  readonly #silentAtUs = new Map<string, number>();
   /** Why nobody leads, as a server has it, and the way out. */
   #problem: string | undefined;
   #isClosed = false;
@@ -106,7 +112,7 @@ export class RpcClient {
     this.#runtime = runtime;
     this.#options = options;
     this.#limits = { ...RPC_CLIENT_LIMITS, ...options.limits };
-    this.#book = new AddressBook(runtime.random, options.addresses);
+    this.#book = new AddressBook(runtime.random, options.addresses, (it) => this.#isAvoided(it));
     this.#dial(options.reached ?? this.#book.next());
   }
 
@@ -203,6 +209,7 @@ export class RpcClient {
     const settings = { token, messageBytesMax, ...waits };
     const link: ClientLink = new ClientLink(this.#runtime, address, settings, {
       onReady: () => {
+        this.#silentAtUs.delete(link.name);
         this.#options.onState?.({ kind: 'connected', address });
         for (const call of this.#calls.values()) {
           if (call.link === undefined) this.#send(call, link);
@@ -215,9 +222,18 @@ export class RpcClient {
         else this.#options.onPush?.(topic, body);
       },
       onTlsWrite: () => this.#options.onTlsWrite?.(),
-      onLost: (error) => this.#lost(link, error),
+      onLost: (error, isSilent) => {
+        if (isSilent) this.#silentAtUs.set(link.name, this.#runtime.clock.monotonicUs());
+        this.#lost(link, error);
+      },
     });
     this.#link = link;
+  }
+
+  #isAvoided(address: Address): boolean {
+    const silentAtUs = this.#silentAtUs.get(formatAddress(address)) ?? -Infinity;
+    if (this.#runtime.clock.monotonicUs() - silentAtUs >= AVOIDED_US) return false;
+    return [...this.#heardAtUs.values()].some((atUs) => atUs >= silentAtUs);
   }
 
   #introduced({ name }: ClientLink, body: unknown): void {

@@ -3,7 +3,7 @@
  * share. The real implementation is in `node/`; the simulator has its own.
  *
  * Reading order: `ports.ts`, `invariant.ts`, `bytes.ts`, `queue.ts`, `shared-output.ts`, `spare-bytes.ts`,
- * `continuous-clock.ts`, `boottime.ts`, `lag.ts`; then `node/` for how the real one does it.
+ * `continuous-clock.ts`, `boottime.ts`, `lag.ts`, `probe.ts`; then `node/` for how the real one does it.
  */
 export * from './ports.ts';
 export { boottimeUs } from './boottime.ts';
@@ -19,6 +19,7 @@ export {
   viewOf,
   withView,
 } from './bytes.ts';
+export { probeMachine } from './probe.ts';
 export { Queue } from './queue.ts';
 export { SharedOutput } from './shared-output.ts';
 export { giveBytes, POOLED_BYTES_MIN, takeAtLeast, takeBytes } from './spare-bytes.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { adaptiveTimeouts, Lag, LAG_WINDOW_MS } from './lag.ts';
+import { adaptiveTimeouts, Lag, LAG_WINDOW_MS, RECURRENCE_MS } from './lag.ts';
 
 /** Timers that are due one after another, each so many milliseconds late. */
 function after(delaysMs: readonly number[]) {
@@ -23,7 +23,7 @@ test('short delays are no lag, however many', () => {
 });
 
 test('the eight longest count', () => {
-  expect(after([200, ...Array.from({ length: 20 }, () => 60), 100]).lagMs).toBe(660);
+  expect(after([100, ...Array.from({ length: 20 }, () => 60), 200]).lagMs).toBe(660);
 });
 
 test('a stall counts once, however many timers it delays', () => {
@@ -32,11 +32,21 @@ test('a stall counts once, however many timers it delays', () => {
   expect(lag.us(1_000_000)).toBe(1_000_000);
 });
 
-test('a delay is forgotten after ten seconds', () => {
+test('a single stall is forgotten after a second, however long it was', () => {
+  fc.assert(
+    fc.property(fc.integer({ min: 51, max: 60_000 }), (stallMs) => {
+      const { lag, nowUs } = after([stallMs]);
+      expect(lag.us(nowUs + RECURRENCE_MS * 1000 - 1)).toBe(stallMs * 1000);
+      expect(lag.us(nowUs + RECURRENCE_MS * 1000)).toBe(0);
+    }),
+  );
+});
+
+test('repeated delays are forgotten after ten seconds', () => {
   fc.assert(
     fc.property(fc.array(fc.nat(1000), { maxLength: 100 }), (delaysMs) => {
-      const { lag, nowUs } = after([...delaysMs, 100]);
-      expect(lag.us(nowUs + LAG_WINDOW_MS * 1000 - 1)).toBe(100_000);
+      const { lag, nowUs } = after([...delaysMs, 100, 100]);
+      expect(lag.us(nowUs + LAG_WINDOW_MS * 1000 - 101_001)).toBe(200_000);
       expect(lag.us(nowUs + LAG_WINDOW_MS * 1000)).toBe(0);
     }),
   );

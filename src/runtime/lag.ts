@@ -10,6 +10,8 @@ import type { Timers } from './ports.ts';
 const DELAY_US_MIN = 50_000;
 const DELAYS_COUNTED = 8;
 export const LAG_WINDOW_MS = 10_000;
+/** A stall that does not recur within this time was a pause, not overload. */
+export const RECURRENCE_MS = 1000;
 
 export class Lag {
   /** Longest first. They do not overlap, so the window bounds their number. */
@@ -26,11 +28,21 @@ export class Lag {
     this.#delays.sort((one, other) => other.forUs - one.forUs);
   }
 
-  /** The sum of the longest delays in the window. */
+  get isEmpty(): boolean {
+    return this.#delays.length === 0;
+  }
+
+  /**
+   * The sum of the longest delays in the window. After `RECURRENCE_MS`, the longest one counts only as
+   * much as the second longest, so a single pause is soon forgotten.
+   */
   us(nowUs: number): number {
-    if (this.#delays.length === 0) return 0;
-    this.#forgetOld(nowUs);
-    return this.#delays.slice(0, DELAYS_COUNTED).reduce((sum, { forUs }) => sum + forUs, 0);
+    if (!this.isEmpty) this.#forgetOld(nowUs);
+    if (this.isEmpty) return 0;
+    const [longest, ...others] = this.#delays.slice(0, DELAYS_COUNTED);
+    const isRecent = nowUs - longest.endedAtUs < RECURRENCE_MS * 1000;
+    const firstUs = isRecent ? longest.forUs : (others.at(0)?.forUs ?? 0);
+    return others.reduce((sum, { forUs }) => sum + forUs, firstUs);
   }
 
   #forgetOld(nowUs: number): void {

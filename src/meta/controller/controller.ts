@@ -77,6 +77,7 @@ import {
   FunctionChanges,
   firstToHear,
   EncodedMaps,
+  MachineProbes,
   NodeFeed,
   recordOutcome,
   Registrations,
@@ -85,7 +86,7 @@ import {
 import { RestoreLoop } from './restore/index.ts';
 
 export interface ControllerHost {
-  readonly runtime: Pick<Runtime, 'clock' | 'log' | 'timers'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'log' | 'network' | 'timers'>;
   readonly store: MetadataStore;
   readonly state: ClusterState;
   /** Whether this peer still led, in the same term, after this call was made. */
@@ -99,6 +100,8 @@ export interface ControllerOptions extends LoopOptions {
   readonly times: LeaseTimes;
   /** Monotonic; when the peer learned that it leads. */
   readonly electedAtUs: number;
+  /** Monotonic; the latest time at which an earlier leader can have granted a lease, if known. */
+  readonly leaderlessSinceUs?: number | undefined;
   readonly alerts?: AlertSink | undefined;
 }
 
@@ -136,6 +139,7 @@ export class Controller {
   readonly #host: ControllerHost;
   readonly #options: ControllerOptions;
   readonly #leases: Leases;
+  readonly #probes: MachineProbes;
   readonly #fleet: FleetWatch;
   readonly #commits: Commits;
   readonly #confirmations: Confirmations;
@@ -171,8 +175,9 @@ export class Controller {
     this.#host = host;
     this.#options = options;
     const times = longestLease(host.state, options.times);
-    const leases = new Leases(times, options.rules, options.electedAtUs);
+    const leases = new Leases(times, options.rules, options.electedAtUs, options.leaderlessSinceUs);
     this.#leases = leases;
+    this.#probes = new MachineProbes(host, leases);
     this.#securePorts = new SecurePorts(options.electedAtUs);
     this.#fleet = new FleetWatch(host.state, leases, this.#answers, {
       rules: options.rules,
@@ -201,9 +206,9 @@ export class Controller {
       ...[this.#guardrails, new UsageLoop()],
     ];
     this.#slots = loops.map((loop) => ({ loop, isCommitting: false, wakeAtUs: Infinity }));
-    for (const { id, bootId, state } of host.state.nodes.values()) {
+    for (const { id, bootId, host: machine, state } of host.state.nodes.values()) {
       if (state === 'down') this.#down.add(id);
-      else leases.inherited(id, bootId);
+      else leases.inherited(id, bootId, machine);
     }
     this.#look();
   }
@@ -491,12 +496,12 @@ export class Controller {
     if (state.changes.nodes === this.#nodesSeen) return;
     this.#nodesSeen = state.changes.nodes;
     const nowUs = this.#nowUs();
-    for (const { id, bootId, state: nodeState } of state.nodes.values()) {
+    for (const { id, bootId, host, state: nodeState } of state.nodes.values()) {
       if (nodeState === 'down') {
         this.#down.add(id);
         this.#leases.expire(id);
       } else if (this.#down.delete(id) || !this.#leases.knows(id, bootId)) {
-        this.#leases.registered(id, bootId, nowUs);
+        this.#leases.registered(id, bootId, nowUs, host);
         this.#answers.forget(id);
       }
     }
@@ -519,6 +524,7 @@ export class Controller {
 
   #look(): void {
     this.#leases.look(this.#nowUs(), localLagUs(this.#host.runtime.timers));
+    this.#probes.tick(this.#nowUs());
     this.#feed();
     this.#securePorts.tell(this.#feeds.values(), this.#leases, this.#nowUs());
     this.#due();

@@ -12,6 +12,7 @@
  */
 import {
   RAFT_LIMITS,
+  LeaderProbe,
   type AdministrationOutcome,
   type Configuration,
   type ConfigurationChange,
@@ -68,6 +69,7 @@ export class ExternalPeer implements Host {
   readonly machine: SessionStateMachine;
   readonly troubles: Troubles;
   readonly #succession: Succession;
+  readonly #leaderProbe: LeaderProbe;
   readonly #proposals = new PendingProposals();
   readonly #proposer: Proposer;
   readonly #reading: Rounds<SystemError | undefined>;
@@ -94,6 +96,7 @@ export class ExternalPeer implements Host {
       onAnswer: (answer) => this.#proposals.answered(answer),
       onApplied: (isRestored) => this.#applied(isRestored),
     });
+    this.#leaderProbe = new LeaderProbe(runtime, this.limits);
     this.#succession = new Succession(this, (leadership) => this.#begin(leadership));
     this.#proposer = new Proposer(
       runtime,
@@ -220,6 +223,7 @@ export class ExternalPeer implements Host {
       role: this.role,
       term: this.term,
       leader: this.#succession.leader,
+      isLeaderSilent: this.#succession.isLeaderSilent,
       commitIndex: index,
       appliedIndex: index,
       lastIndex: index,
@@ -277,6 +281,7 @@ export class ExternalPeer implements Host {
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#timer?.cancel();
+    this.#leaderProbe.cancel();
     this.#lead?.stop();
     this.#lead = undefined;
     this.#proposals.abandon();
@@ -287,11 +292,21 @@ export class ExternalPeer implements Host {
     const { heartbeatIntervalMs } = this.limits;
     const nowUs = nowUsOf(this);
     this.#proposals.expire(nowUs);
+    this.#probeLeader();
     if (this.#lead === undefined) this.#succession.tick();
     else this.#lead.tick();
     const patienceMs = this.#lead === undefined ? this.#succession.patienceMs : undefined;
     const delayMs = Math.min(heartbeatIntervalMs, patienceMs ?? Infinity);
     this.#timer = this.options.runtime.timers.after(delayMs, () => this.#tick());
+  }
+
+  #probeLeader(): void {
+    const { leader, isLeaderSilent } = this.#succession;
+    const isWaitingLonger = this.electionTimeoutUs > this.limits.electionTimeoutMs * 1000;
+    if (leader === undefined || !isLeaderSilent || !isWaitingLonger) return;
+    this.#leaderProbe.start(this.log.configuration.addresses.get(leader), () => {
+      if (this.#succession.isLeaderSilent) this.#unreachableLeader = leader;
+    });
   }
 
   #take(message: Message): void {

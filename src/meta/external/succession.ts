@@ -9,7 +9,7 @@
  * else has led since it was written, so the process leads again under that record, without a write.
  */
 import { formatAddress } from '../../cluster/index.ts';
-import { asTerm, type PeerId, type Term } from '../../raft/index.ts';
+import { asTerm, isSilent, type PeerId, type Term } from '../../raft/index.ts';
 import { waitFor, type Steps } from '../../raft/steps.ts';
 import { Canvass, Signs } from './canvass.ts';
 import type { StoredValue, WriteOutcome } from './external-store.ts';
@@ -79,6 +79,13 @@ export class Succession {
   get hearsLeader(): boolean {
     const isRecent = nowUsOf(this.#host) - this.#leaderAtUs < this.#host.electionTimeoutUs;
     return this.#leader !== undefined && isRecent;
+  }
+
+  /** Whether the leader that this peer follows has missed heartbeats. */
+  get isLeaderSilent(): boolean {
+    const { options, limits } = this.#host;
+    if (this.#leader === undefined || this.#leader === options.peer) return false;
+    return isSilent(limits, nowUsOf(this.#host) - this.#leaderAtUs);
   }
 
   /** Waits for a word of the leader from now on, be there one or not. */

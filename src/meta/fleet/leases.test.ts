@@ -29,7 +29,7 @@ describe('a node', () => {
     fc.assert(
       fc.property(gaps, (gapsMs) => {
         const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
-        leases.registered(node, 'one', 0);
+        leases.registered(node, 'one', 0, 'a');
         let heardUs = 0;
         let isDead = false;
         let nowUs = 0;
@@ -52,7 +52,7 @@ describe('a node', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: LOOK_US }), (heardUs) => {
         const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
-        leases.registered(node, 'one', heardUs);
+        leases.registered(node, 'one', heardUs, 'a');
         let nowUs = LOOK_US;
         while (leases.isAlive(node)) {
           nowUs += leases.nextLookMs(nowUs) * 1000;
@@ -74,7 +74,7 @@ describe('a node', () => {
   test('is given more time while heartbeats come late, unless its connection has ended', () => {
     const late = (): Leases => {
       const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
-      leases.registered(node, 'one', 0);
+      leases.registered(node, 'one', 0, 'a');
       leases.heard(heartbeat('one'), 0);
       for (let us = 0; us < 600_000; us += LOOK_US) leases.look(us);
       leases.heard(heartbeat('one'), 600_000);
@@ -96,7 +96,7 @@ describe('a node', () => {
 
   test('is given more time if it was late before it announced a script', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
-    leases.registered(node, 'one', 0);
+    leases.registered(node, 'one', 0, 'a');
     leases.heard(heartbeat('one'), 0);
     for (let us = 0; us < 600_000; us += LOOK_US) leases.look(us);
     leases.busy({ id: node, forMs: 10_000 }, 600_000);
@@ -104,31 +104,78 @@ describe('a node', () => {
     expectDeathAt(leases, 600_000, 600_000 + HELD_US + 3 * 350_000);
   });
 
-  /** A new leader of two nodes, which has heard the other one at once. */
-  function elected(atUs: number, heldUpMs = 0): Leases {
-    const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, atUs);
-    const other = nodeIdOfName('b');
-    leases.inherited(node, 'one');
-    leases.inherited(other, 'one');
-    leases.heard({ ...heartbeat('one'), id: other, heldUpMs }, atUs);
+  /** A new leader, which has heard the nodes on the other machines at once. */
+  function elected(
+    atUs: number,
+    lagsMs: readonly number[] = [0],
+    leaderlessSinceUs = atUs,
+  ): Leases {
+    const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, atUs, leaderlessSinceUs);
+    leases.inherited(node, 'one', 'a');
+    for (const [index, heldUpMs] of lagsMs.entries()) {
+      const id = nodeIdOfName(`other${index}`);
+      leases.inherited(id, 'one', id);
+      leases.heard({ ...heartbeat('one'), id, heldUpMs }, atUs);
+    }
     return leases;
   }
 
-  test('is given three times the lag that a node reports to a new leader, within bounds', () => {
+  test('is given three times the lag that two machines report to a new leader, within bounds', () => {
+    const lagsMs = fc.array(
+      fc.integer({ min: 2, max: 200 }).map((steps) => steps * 50),
+      { minLength: 1, maxLength: 4 },
+    );
     fc.assert(
-      fc.property(fc.integer({ min: 11, max: 200 }), (steps) => {
-        const heldUpUs = steps * LOOK_US;
-        const moreUs = Math.min(3 * heldUpUs, PATIENCE_US_MAX);
-        expectDeathAt(elected(0, heldUpUs / 1000), 0, HELD_US + moreUs);
+      fc.property(lagsMs, (reportedMs) => {
+        const sharedMs = reportedMs.toSorted((one, other) => other - one).at(1) ?? 0;
+        const moreUs = Math.min(3000 * sharedMs, PATIENCE_US_MAX);
+        expectDeathAt(elected(0, reportedMs), 0, HELD_US + moreUs);
       }),
     );
+  });
+
+  test('is not given more because others took long to find a new leader', () => {
+    const leases = elected(0, []);
+    const others = ['b', 'c'].map(nodeIdOfName);
+    for (const id of others) leases.inherited(id, 'one', id);
+    for (let us = 0; us < 900_000; us += LOOK_US) leases.look(us);
+    for (const id of others) leases.heard({ ...heartbeat('one'), id }, 900_000);
+    expectDeathAt(leases, 900_000, HELD_US);
+  });
+
+  test.each([
+    { isUnreachable: true, untilUs: HELD_US },
+    { isUnreachable: false, untilUs: 400_000 + HELD_US + 3 * 500_000 },
+  ])(
+    'is timed from the silence of the old leader only if it is lost: %j',
+    ({ isUnreachable, untilUs }) => {
+      const leases = elected(400_000, [500, 500], 0);
+      leases.probed(node, isUnreachable, 400_000);
+      expectDeathAt(leases, 400_000, untilUs);
+    },
+  );
+
+  test('is not waited for inside a script once its machine is unreachable', () => {
+    const leases = elected(0);
+    leases.heard(heartbeat('one'), 0);
+    leases.busy({ id: node, forMs: 10_000 }, 0);
+    expect(leases.suspects(600_000)).toEqual([node]);
+    leases.probed(node, true, 0);
+    expectDeathAt(leases, 0, HELD_US);
+  });
+
+  test('that was heard during a probe is not taken for unreachable', () => {
+    const leases = elected(0);
+    leases.heard(heartbeat('one'), LOOK_US);
+    leases.probed(node, true, 0);
+    expectDeathAt(leases, LOOK_US, LOOK_US + HELD_US + 3 * 500_000, 500_000);
   });
 
   test('is not given more for what a node reports to a leader that has led for long', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
     const nowUs = LAG_WINDOW_MS * 1000;
     for (let us = 0; us <= nowUs; us += LOOK_US) leases.look(us);
-    leases.registered(node, 'one', nowUs);
+    leases.registered(node, 'one', nowUs, 'a');
     leases.heard({ ...heartbeat('one'), heldUpMs: 5000 }, nowUs);
     expectDeathAt(leases, nowUs, nowUs + HELD_US);
   });
@@ -136,7 +183,7 @@ describe('a node', () => {
   test('is waited for while most have not reached a new leader, unless its name is asked for', () => {
     const alone = (): Leases => {
       const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
-      leases.inherited(node, 'one');
+      leases.inherited(node, 'one', 'a');
       leases.applied(node, 'one');
       return leases;
     };
@@ -158,7 +205,7 @@ describe('a node', () => {
     { isConnected: false, moreUs: 0 },
   ])('is given more time by a leader that lags: %j', ({ isConnected, moreUs }) => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
-    leases.registered(node, 'one', 0);
+    leases.registered(node, 'one', 0, 'a');
     if (!isConnected) leases.disconnected(node, 0);
     expectDeathAt(leases, 0, HELD_US + moreUs, 1_600_000);
   });
@@ -175,7 +222,7 @@ describe('a node', () => {
     'that is %s and not heard yet is given more time, too, where the leader was held up',
     (how) => {
       const leases = elected(0);
-      leases[how](node, 'one', 0);
+      if (how === 'registered') leases.registered(node, 'one', 0, 'a');
       expectDeathAt(leases, 600_000, HELD_US + 3 * 550_000, 550_000);
     },
   );
@@ -183,7 +230,7 @@ describe('a node', () => {
   test('is heard as the boot that is registered, and as no other', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
     expect(leases.heard(heartbeat('one'), 0)).toBe(false);
-    leases.registered(node, 'one', 0);
+    leases.registered(node, 'one', 0, 'a');
     expect(leases.heard(heartbeat('two'), 0)).toBe(false);
     expect(leases.heard(heartbeat('one'), 0)).toBe(true);
     expect(leases.isAliveAs(node, 'two')).toBe(false);
@@ -191,7 +238,7 @@ describe('a node', () => {
 
   test('that the store says is dead is not heard, and lives until its lease is over', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
-    leases.registered(node, 'one', 0);
+    leases.registered(node, 'one', 0, 'a');
     leases.heard(heartbeat('one'), 100_000);
     leases.expire(node);
     expect(leases.heard(heartbeat('one'), 200_000)).toBe(false);
@@ -203,7 +250,7 @@ describe('a node', () => {
 
   test('that gives its lease up is dead at once', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
-    leases.registered(node, 'one', 0);
+    leases.registered(node, 'one', 0, 'a');
     leases.left(node, 'two');
     expect(leases.isAlive(node)).toBe(true);
     leases.left(node, 'one');
@@ -212,7 +259,7 @@ describe('a node', () => {
 
   test('is not judged by a leader that was stopped itself', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
-    leases.registered(node, 'one', 0);
+    leases.registered(node, 'one', 0, 'a');
     leases.look(LOOK_US);
     leases.look(10_000_000);
     expect(leases.isAlive(node)).toBe(true);

@@ -5,11 +5,13 @@
  * before for `graceMs` from the election. A node that is found dead stays so until it is registered anew: no
  * heartbeat of it is answered meanwhile, so that it holds no lease while its shards are given away.
  *
- * Under overload a silent node is waited for longer, unless its connection has closed as in a crash.
+ * Under overload a silent node is waited for longer, unless it is lost: its connection has closed as in
+ * a crash, or its machine is unreachable. For a lost node, `graceMs` counts from when the previous
+ * leader fell silent.
  * docs/one-primary.md lists these rules, each with the scenario that needs it.
  *
- * A node that has announced a long script or transaction is waited for until its time limit, unless its
- * connection closes. That grants no lease.
+ * A node that has announced a long script or transaction is waited for until its time limit, unless it
+ * is lost. That grants no lease.
  */
 import {
   type BusyCall,
@@ -17,16 +19,20 @@ import {
   type LeaseTimes,
   type NodeId,
 } from '../../cluster/index.ts';
-import { Lag, LAG_WINDOW_MS } from '../../runtime/index.ts';
 import type { ControllerRules } from '../rules.ts';
+import { MachineLags } from './machine-lags.ts';
 
 /** How often nodes are judged. */
 export const LOOK_MS = 50;
 /** A heartbeat is late this many intervals after the last one. */
 const LATE_HEARTBEATS = 2;
+/** Nodes that were waiting for the election have reached the new leader by then. */
+const ARRIVAL_US = 100_000;
 
 interface Life {
   readonly bootId: string;
+  /** Its host address. */
+  readonly machine: string;
   /** It was there before the election. */
   readonly isInherited: boolean;
   /** The election, or its registration after that. */
@@ -38,6 +44,10 @@ interface Life {
   heartbeat: HeartbeatCall | undefined;
   /** The connection that it was heard over has ended. One that was not heard yet may be on its way. */
   isDisconnected: boolean;
+  /** The last probe of its machine was not answered. */
+  isUnreachable: boolean;
+  /** The longest adaptive timeout since it was last heard. */
+  adaptiveUs: number;
   /** Its heartbeats are answered no more; what it holds runs out. */
   isExpiring: boolean;
   isDead: boolean;
@@ -48,26 +58,38 @@ const UNHEARD = Object.freeze({
   heardAtUs: undefined,
   heartbeat: undefined,
   isDisconnected: false,
+  isUnreachable: false,
+  adaptiveUs: 0,
   isExpiring: false,
   isDead: false,
   hasLeft: false,
 });
 
+const isLost = (life: Life): boolean => life.isDisconnected || life.isUnreachable;
+const isAwaited = (life: Life): boolean => life.isInherited && life.heardAtUs === undefined;
+
 export class Leases {
   readonly #times: LeaseTimes;
   readonly #rules: ControllerRules;
   readonly #electedAtUs: number;
+  /** How long before the election the last lease was granted, at least. */
+  readonly #leaderlessUs: number;
   readonly #lives = new Map<NodeId, Life>();
   #lookedAtUs: number;
   /** When this leader last went on after it had been held up. */
   #heldUpAtUs = -Infinity;
   /** Nodes that have announced a long script or transaction since their last heartbeat. */
   readonly #busyUntilUs = new Map<NodeId, number>();
-  readonly #nodesLag = new Lag();
-  /** The worst lag that nodes have reported on connecting. It stands in for the time before the election. */
-  #reportedLagUs = 0;
+  readonly #lags = new MachineLags();
 
-  constructor(times: LeaseTimes, rules: ControllerRules, electedAtUs: number) {
+  /** @param leaderlessSinceUs no earlier leader has answered a heartbeat that was sent after this */
+  constructor(
+    times: LeaseTimes,
+    rules: ControllerRules,
+    electedAtUs: number,
+    leaderlessSinceUs = electedAtUs,
+  ) {
+    this.#leaderlessUs = Math.max(0, electedAtUs - leaderlessSinceUs);
     this.#times = times;
     this.#rules = rules;
     this.#electedAtUs = electedAtUs;
@@ -75,16 +97,23 @@ export class Leases {
   }
 
   /** Was registered before the election: its lease may be of a predecessor's granting. */
-  inherited(node: NodeId, bootId: string): void {
+  inherited(node: NodeId, bootId: string, machine: string): void {
     const sinceUs = this.#electedAtUs;
     const untilUs = sinceUs + this.#rules.graceMs(this.#times) * 1000;
-    this.#lives.set(node, { bootId, isInherited: true, sinceUs, untilUs, ...UNHEARD });
+    this.#lives.set(node, { bootId, machine, isInherited: true, sinceUs, untilUs, ...UNHEARD });
   }
 
   /** Is registered by this leader, so that only this leader has granted leases to this boot. */
-  registered(node: NodeId, bootId: string, nowUs: number): void {
+  registered(node: NodeId, bootId: string, nowUs: number, machine: string): void {
     const untilUs = nowUs + this.#heldUs();
-    this.#lives.set(node, { bootId, isInherited: false, sinceUs: nowUs, untilUs, ...UNHEARD });
+    this.#lives.set(node, {
+      bootId,
+      machine,
+      isInherited: false,
+      sinceUs: nowUs,
+      untilUs,
+      ...UNHEARD,
+    });
   }
 
   /** Whether this boot of it has begun a life here, be that over or not. */
@@ -115,10 +144,14 @@ export class Leases {
     if (life === undefined || life.bootId !== heartbeat.bootId) return false;
     if (life.isDead || life.isExpiring) return false;
     this.#noteHoldUp(nowUs);
-    this.#reportedLagUs = Math.max(this.#reportedLagUs, (heartbeat.heldUpMs ?? 0) * 1000);
+    // The search for a new leader is no lag. The node's own report covers the time until now.
+    if (isAwaited(life))
+      this.#lags.note(life.machine, nowUs - (heartbeat.heldUpMs ?? 0) * 1000, nowUs);
     if (!this.#busyUntilUs.delete(heartbeat.id)) this.#noteSilence(life, nowUs);
     life.heardAtUs = nowUs;
     life.isDisconnected = false;
+    life.isUnreachable = false;
+    life.adaptiveUs = 0;
     life.untilUs = Math.max(life.untilUs, nowUs + this.#heldUs());
     life.heartbeat = heartbeat;
     return true;
@@ -152,6 +185,31 @@ export class Leases {
     if (life !== undefined && !this.#isCatchingUp(nowUs)) life.isDisconnected = true;
   }
 
+  /** Silent nodes that would be declared dead sooner if their machines were unreachable. */
+  suspects(nowUs: number): NodeId[] {
+    const suspects: NodeId[] = [];
+    for (const [node, life] of this.#lives) {
+      if (life.isDead || life.isDisconnected) continue;
+      const silentUs = nowUs - (life.heardAtUs ?? life.sinceUs);
+      const isSuspect = isAwaited(life)
+        ? silentUs >= ARRIVAL_US
+        : silentUs > this.#lateUs() && (life.adaptiveUs > 0 || this.#busyUntilUs.has(node));
+      if (isSuspect) suspects.push(node);
+    }
+    return suspects;
+  }
+
+  /** The result of a probe of the node's machine. It is outdated if the node was heard since its start. */
+  probed(node: NodeId, isUnreachable: boolean, startedAtUs: number): void {
+    const life = this.#lives.get(node);
+    if (life === undefined || (life.heardAtUs ?? life.sinceUs) > startedAtUs) return;
+    life.isUnreachable = isUnreachable;
+  }
+
+  isOnTime(node: NodeId, nowUs: number): boolean {
+    return nowUs - (this.#lives.get(node)?.heardAtUs ?? -Infinity) <= this.#lateUs();
+  }
+
   /** A process asks to be registered. If it is a new one of a known name, the old one has likely ended. */
   applied(node: NodeId, bootId: string): void {
     const life = this.#lives.get(node);
@@ -179,8 +237,10 @@ export class Leases {
    */
   nextLookMs(nowUs: number): number {
     let waitUs = 0;
-    for (const { isDead, untilUs } of this.#lives.values()) {
-      if (!isDead && untilUs <= nowUs + LOOK_MS * 1000) waitUs = Math.max(waitUs, untilUs - nowUs);
+    for (const life of this.#lives.values()) {
+      const untilUs = this.#untilUs(life);
+      if (!life.isDead && untilUs <= nowUs + LOOK_MS * 1000)
+        waitUs = Math.max(waitUs, untilUs - nowUs);
     }
     return waitUs > 0 ? Math.ceil(waitUs / 1000) : LOOK_MS;
   }
@@ -188,15 +248,21 @@ export class Leases {
   /** Finds those whose time is over. */
   look(nowUs: number, localLagUs = 0): void {
     this.#noteHoldUp(nowUs);
+    const lagUsOf = this.#lags.expected(nowUs);
+    for (const life of this.#lives.values()) {
+      const adaptiveUs = this.#rules.adaptiveUs(localLagUs, lagUsOf(life.machine));
+      life.adaptiveUs = Math.max(life.adaptiveUs, adaptiveUs);
+    }
     if (this.#isCatchingUp(nowUs)) return;
-    const adaptiveUs = this.#rules.adaptiveUs(localLagUs, this.#nodesLagUs(nowUs));
+    // So many nodes are more likely late than dead.
+    const leastUs = this.#areMostUnheard() ? this.#rules.adaptiveUs(localLagUs, Infinity) : 0;
     for (const [node, untilUs] of this.#busyUntilUs) {
       if (nowUs >= untilUs || !this.isAlive(node)) this.#busyUntilUs.delete(node);
     }
     for (const [node, life] of this.#lives) {
-      if (this.#busyUntilUs.has(node) && !life.isExpiring) continue;
-      const waitUs = life.isDisconnected ? 0 : adaptiveUs;
-      if (nowUs >= life.untilUs + waitUs) life.isDead = true;
+      if (this.#busyUntilUs.has(node) && !life.isExpiring && !life.isUnreachable) continue;
+      const waitUs = isLost(life) ? 0 : Math.max(leastUs, life.adaptiveUs);
+      if (nowUs >= this.#untilUs(life) + waitUs) life.isDead = true;
     }
   }
 
@@ -243,24 +309,23 @@ export class Leases {
     return nowUs < this.#heldUpAtUs + this.#lateUs();
   }
 
-  #noteSilence({ heardAtUs, sinceUs }: Life, nowUs: number): void {
-    const lastUs = heardAtUs ?? sinceUs;
-    const dueAtUs = lastUs + this.#times.heartbeatMs * 1000;
-    if (nowUs - lastUs > this.#lateUs()) this.#nodesLag.note(dueAtUs, nowUs);
+  /** A node that may still be looking for this leader gets the whole grace period to find it. */
+  #untilUs(life: Life): number {
+    return isAwaited(life) && isLost(life) ? life.untilUs - this.#leaderlessUs : life.untilUs;
   }
 
-  #nodesLagUs(nowUs: number): number {
-    // So many nodes are more likely late than dead.
-    if (this.#areMostUnheard()) return Infinity;
-    const isNew = nowUs < this.#electedAtUs + LAG_WINDOW_MS * 1000;
-    return Math.max(this.#nodesLag.us(nowUs), isNew ? this.#reportedLagUs : 0);
+  #noteSilence(life: Life, nowUs: number): void {
+    if (isAwaited(life)) return;
+    const lastUs = life.heardAtUs ?? life.sinceUs;
+    const dueAtUs = lastUs + this.#times.heartbeatMs * 1000;
+    if (nowUs - lastUs > this.#lateUs()) this.#lags.note(life.machine, dueAtUs, nowUs);
   }
 
   /** Of the nodes that were there at the election. */
   #areMostUnheard(): boolean {
     let lead = 0;
-    for (const { isInherited, heardAtUs, isDisconnected } of this.#lives.values()) {
-      if (isInherited && !isDisconnected) lead += heardAtUs === undefined ? 1 : -1;
+    for (const life of this.#lives.values()) {
+      if (life.isInherited && !isLost(life)) lead += isAwaited(life) ? 1 : -1;
     }
     return lead > 0;
   }

@@ -17,7 +17,7 @@ test('a new leader sends no list of TLS ports that lacks a node which is late', 
     leases.heard(heartbeatCallSchema.parse({ id: details.id, ...counts, ...rest }), nowUs);
     ports.take(details);
   };
-  for (const { id } of [early, late]) leases.inherited(id, 'one');
+  for (const { id } of [early, late]) leases.inherited(id, 'one', id);
   arrive(early, 0);
   for (let nowUs = 0; nowUs <= 8_000_000; nowUs += 50_000) {
     if (nowUs === 5_000_000) arrive(late, nowUs);

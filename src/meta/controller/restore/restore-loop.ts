@@ -69,7 +69,7 @@ export class RestoreLoop implements ControllerLoop {
     this.#calledAtUs.set(call.id, nowUs);
     const record = nodes.get(call.id);
     if (record !== undefined && record.state !== 'down' && isBootOf(record.bootId, call)) {
-      this.#leases.registered(call.id, record.bootId, nowUs);
+      this.#leases.registered(call.id, record.bootId, nowUs, record.host);
     }
     const isWanted = this.#isNewer(call, this.#newest);
     if (isWanted && call.map !== undefined) this.#newest = call;

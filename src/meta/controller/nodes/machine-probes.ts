@@ -1,0 +1,59 @@
+/**
+ * Probes the machines of silent nodes that the leader would wait for beyond their leases, and tells
+ * `Leases` which of them are unreachable.
+ *
+ * A firewall or the leader's own network can silence a probe too. So each round also probes a node
+ * that is on time, and counts only if at least one machine answers.
+ */
+import type { NodeId, NodeRecord } from '../../../cluster/index.ts';
+import { probeMachine, type Runtime } from '../../../runtime/index.ts';
+import type { ClusterState, Leases } from '../../fleet/index.ts';
+
+/** The time for an answer, and between the starts of two rounds. */
+const ROUND_MS = 250;
+
+interface ProbesHost {
+  readonly runtime: Pick<Runtime, 'network' | 'timers'>;
+  readonly state: Pick<ClusterState, 'nodes'>;
+}
+
+export class MachineProbes {
+  readonly #host: ProbesHost;
+  readonly #leases: Leases;
+  #nextRoundAtUs = -Infinity;
+
+  constructor(host: ProbesHost, leases: Leases) {
+    this.#host = host;
+    this.#leases = leases;
+  }
+
+  tick(nowUs: number): void {
+    if (nowUs < this.#nextRoundAtUs) return;
+    const suspects = this.#leases
+      .suspects(nowUs)
+      .flatMap((id) => this.#host.state.nodes.get(id) ?? []);
+    if (suspects.length === 0) return;
+    const control = this.#controlFor(suspects, nowUs);
+    if (control === undefined) return;
+    this.#nextRoundAtUs = nowUs + ROUND_MS * 1000;
+    const targets = [...suspects, control];
+    const results = new Map<NodeId, boolean>();
+    for (const { id, host, port, replicationPort } of targets) {
+      // The client port is open to meta peers, but clients can fill its backlog during a stall.
+      const addresses = [port, replicationPort].map((each) => ({ host, port: each }));
+      probeMachine(this.#host.runtime, addresses, ROUND_MS, (isUnreachable) => {
+        results.set(id, isUnreachable);
+        if (results.size < targets.length || ![...results.values()].includes(false)) return;
+        for (const node of suspects)
+          this.#leases.probed(node.id, results.get(node.id) === true, nowUs);
+      });
+    }
+  }
+
+  #controlFor(suspects: readonly NodeRecord[], nowUs: number): NodeRecord | undefined {
+    const hosts = new Set(suspects.map(({ host }) => host));
+    return [...this.#host.state.nodes.values()].find(
+      ({ id, host }) => !hosts.has(host) && this.#leases.isOnTime(id, nowUs),
+    );
+  }
+}
