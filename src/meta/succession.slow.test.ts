@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../test/support/effort.ts';
-import { RAFT_LIMITS, type RaftLimits } from '../raft/index.ts';
+import { TIMING } from '../cluster/index.ts';
+import type { RaftLimits } from '../raft/index.ts';
 import { idOf, KEEPERS, MetaWorld, StubNode, type Keeper } from './test-support.ts';
 
 const NAMES = ['a', 'b', 'c'];
@@ -42,9 +43,7 @@ test.each(KEEPERS)(
   },
 );
 
-test('and would often have none in time at the pace that Raft is given elsewhere', () => {
-  const { electionTimeoutMs, heartbeatIntervalMs } = RAFT_LIMITS;
-  expect(slowSeeds('peers', { electionTimeoutMs, heartbeatIntervalMs }).length).toBeGreaterThan(
-    SEEDS.length / 10,
-  );
+test('and would often have none in time with twice the election timeout', () => {
+  const electionTimeoutMs = 2 * TIMING.electionTimeoutMs;
+  expect(slowSeeds('peers', { electionTimeoutMs }).length).toBeGreaterThan(SEEDS.length / 10);
 });
