@@ -10,11 +10,9 @@ import { ClientLoad, nowUs, type LoadClient, type LossWindow } from './support/c
 import { ClusterProcesses, type Part } from './support/cluster-processes.ts';
 import { ioredisClient, nodeRedisClient } from './support/stock-clients.ts';
 
-/** More than one is the long course of `npm run bench -- faults`. */
-const ROUNDS = Number(process.env['CACHECTL_FAULT_ROUNDS'] ?? 1);
 const COMMAND_MS = 4000;
 /** Each operation costs clients, proxy and nodes processor time: a thousand a second find what there is. */
-const LOAD = { workers: 4, keysAWorker: 8, gapMs: ROUNDS > 1 ? 4 : 12 };
+const LOAD = { workers: 4, keysAWorker: 8, gapMs: 12 };
 /** A primary acknowledges nothing once its lease is over, which began before the fault. */
 const LEASE_US = 900_000;
 /** Nothing is acknowledged long before replicas have it, unless the machine is very busy. */
@@ -62,16 +60,11 @@ async function underLoad(during: () => Promise<LossWindow[]>): Promise<ClientLoa
     await sleep(500);
     await until(() => Promise.resolve(load.counts.writes > 100));
     await load.stop();
-    if (ROUNDS > 1) process.stdout.write(`${JSON.stringify([load.counts, load.errorWords])}\n`);
     expect(load.faults(windows)).toEqual([]);
   } finally {
     await load[Symbol.asyncDispose]();
   }
   return load;
-}
-
-function rounds(): number[] {
-  return Array.from({ length: ROUNDS }, (_, round) => round + 1);
 }
 
 /** Begins now. */
@@ -121,7 +114,7 @@ async function killLeader(): Promise<Part> {
   return leader;
 }
 
-describe.each(rounds())('round %i, under the load of stock clients: nothing is lost', () => {
+describe('under the load of stock clients: nothing is lost', () => {
   test('when a primary is killed', async () => {
     const [victim] = cluster.nodes;
     await underLoad(async () => {
@@ -183,7 +176,7 @@ describe.each(rounds())('round %i, under the load of stock clients: nothing is l
   });
 });
 
-describe.each(rounds())('round %i, under the load of stock clients: nothing is noticed', () => {
+describe('under the load of stock clients: nothing is noticed', () => {
   const emptied: Part[] = [];
 
   // A node that got no processor for as long as a lease lasts has none, and its clients hear of it.

@@ -5,11 +5,11 @@ import { LEASE_TIMES, nodeIdOfName, slotOfKey } from '../../src/cluster/index.ts
 import type { ClusterProcesses, Part } from '../../test/support/cluster-processes.ts';
 import { untilWritten } from './first-write.ts';
 
-export const KEYS_A_KILL = 8;
-export const LIMIT_MS = 60_000;
+const KEYS_A_KILL = 8;
+const LIMIT_MS = 60_000;
 
 /** A key for each slot. */
-export const keyOfSlot = keysBySlot();
+const keyOfSlot = keysBySlot();
 
 function keysBySlot(): string[] {
   const keys: string[] = [];
@@ -25,7 +25,7 @@ function keysBySlot(): string[] {
   return keys;
 }
 
-export function some<T>(items: readonly T[], count: number): T[] {
+function some<T>(items: readonly T[], count: number): T[] {
   const step = Math.max(1, Math.floor(items.length / count));
   return items.filter((_, index) => index % step === 0).slice(0, count);
 }

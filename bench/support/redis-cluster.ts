@@ -98,15 +98,6 @@ export class RedisCluster implements AsyncDisposable {
     throw new Error('the Redis Cluster does not become ok');
   }
 
-  /** The slots that a node serves as a master: the first of each range; empty for a replica. */
-  firstSlotsOf({ port }: RedisNode): number[] {
-    const own = this.cli('-p', `${port}`, 'cluster', 'nodes')
-      .split('\n')
-      .find((line) => line.includes('myself'));
-    const ranges = own?.includes('master') === true ? own.split(' ').slice(8) : [];
-    return ranges.filter((range) => /^\d/.test(range)).map((range) => Number.parseInt(range, 10));
-  }
-
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.nodes.map(async (node) => this.kill(node)));
     rmSync(this.#directory, { recursive: true, force: true });
