@@ -4,7 +4,14 @@ title: Three of four nodes serve in a partition, until one restarts and reaches 
 calm: true
 peers: 7 # three meta peers, four nodes
 timing: { faultsMs: 6000 }
-options: { replicas: 2, shards: 8, lateNodes: [], workloads: [] }
+options:
+  {
+    replicas: 2,
+    shards: 8,
+    lateNodes: [],
+    workloads: [],
+    tenants: [default, default, default, default],
+  }
 faults:
   - {
       kind: cut,

@@ -206,7 +206,10 @@ export class PromotionLoop implements ControllerLoop {
 
   /** Whether the node was not declared dead, has not answered, and still has time to. */
   #owesAnswer(fleet: Fleet, { positions }: Asked, node: NodeId, nowUs: number): boolean {
-    const sinceUs = this.#livingSinceUs.get(node) ?? nowUs;
+    const sinceUs = Math.max(
+      this.#livingSinceUs.get(node) ?? nowUs,
+      this.#seal?.askedAtUs ?? nowUs,
+    );
     return !fleet.isDown(node) && !positions.has(node) && nowUs < sinceUs + LOST_US;
   }
 

@@ -14,7 +14,6 @@ import {
   takesShards,
   type NodeId,
   type PlannedMove,
-  type Shard,
   type ShardId,
   type ShardMap,
 } from '../../../cluster/index.ts';
@@ -75,9 +74,8 @@ export class RepairLoop implements ControllerLoop {
       unreached,
       scope: 'repair',
     });
-    const wanted = replacing(moves, short, map, copies).filter(
-      (move) => !busy.has(move.shard) && !involves(move, map.shards[move.shard], awaited),
-    );
+    const planned = replacing(moves, short, map, copies).filter(({ shard }) => !busy.has(shard));
+    const wanted = withoutAwaited(planned, map, awaited);
     const begun = wanted
       .flatMap((move) => (memory.take(move) ? move : (memory.elsewhere(move) ?? [])))
       .slice(0, MOVES_MAX);
@@ -106,10 +104,21 @@ function awaitedNodes(fleet: Fleet): ReadonlySet<NodeId> {
   return new Set([...fleet.members.keys()].filter((id) => fleet.isDown(id) && !fleet.isGone(id)));
 }
 
-/** Whether the move needs one of the nodes, or drops a copy in the belief that theirs is there. */
-function involves({ from, to }: PlannedMove, shard: Shard, nodes: ReadonlySet<NodeId>): boolean {
-  const needed = to === null ? replicaSet(shard) : [shard.primary, from, to];
-  return needed.some((node) => node !== null && nodes.has(node));
+/**
+ * Leaves out the moves that need an awaited node, or that drop a copy in the belief that its copy is there.
+ * If such a move changes the primary, the shard's other moves wait too, because they depend on it.
+ */
+function withoutAwaited(
+  moves: readonly PlannedMove[],
+  { shards }: ShardMap,
+  awaited: ReadonlySet<NodeId>,
+): PlannedMove[] {
+  const mustWait = ({ shard: id, from, to }: PlannedMove): boolean => {
+    const needed = to === null ? replicaSet(shards[id]) : [shards[id].primary, from, to];
+    return needed.some((node) => node !== null && awaited.has(node));
+  };
+  const held = new Set(moves.filter((it) => it.toPrimary && mustWait(it)).map((it) => it.shard));
+  return moves.filter((move) => !held.has(move.shard) && !mustWait(move));
 }
 
 /** The map as it would be without copies for which there is no room. */
