@@ -1,9 +1,9 @@
 /**
- * Code that runs at the start of some of the interpreter's functions, and returns early in the common
- * cases. Its C library is built for size: it takes longer to allocate an object, or to read or write a
- * number, than a small script takes for all else.
+ * Prologues for some of the interpreter's functions, which return early in the common cases. Its C
+ * library is optimized for size: allocating an object, or parsing or formatting a number, takes
+ * longer than all the rest of a small script.
  *
- * The indexes and the address are those of the build that `binary.ts` accepts.
+ * The function indexes and the address are those of the build that `binary.ts` accepts.
  */
 import {
   add,
@@ -29,7 +29,7 @@ import {
 } from './instructions.ts';
 import type { Prologue } from './metered.ts';
 
-/** Imports of system calls that nothing makes here. They lead to our conversions instead. */
+/** Unused system call imports, reused to reach our number conversions. */
 export const READ_NUMBER_IMPORT = '__syscall_dup3';
 export const WRITE_NUMBER_IMPORT = '__syscall_unlinkat';
 const FUNCTION = Object.freeze({
@@ -42,15 +42,15 @@ const FUNCTION = Object.freeze({
 /** The address of the text `%.14g`. */
 const NUMBER_FORMAT = 3715;
 
-/** Small blocks are allocated in multiples of this size, and freed ones are kept in a list for each. */
+/** Small blocks are rounded up to multiples of this size, with one free list per size. */
 const SIZE_STEP = 16;
 const SMALL_BYTES_MAX = 192;
-/** Where the first block of the list of size `n` is noted, plus `n`. The program's data begins at 1024. */
+/** The head of the free list for size `n` is at `LISTS + n`. Static data starts at 1024. */
 const LISTS = 64;
-/** A free block holds the next one, and the bytes in the list from itself on. */
+/** A free block stores the next block, and the list's total bytes from itself on. */
 const FREE = Object.freeze({ next: 0, listBytes: 4 });
 const LIST_BYTES_MAX = 256 * 1024;
-/** Blocks above are never kept: they would split the space that large strings and tables need. */
+/** Blocks above this address are not cached: they would fragment the space for large objects. */
 const KEPT_ADDRESS_MAX = 8 * 1024 * 1024;
 
 const isSmall = (size: Code): Code => isBelow(subtract(size, int(1)), int(SMALL_BYTES_MAX));

@@ -29,7 +29,7 @@ export const typeName = (type: number): string => TYPE_NAMES[type] ?? 'thread';
 export const SLOT_BYTES = 16;
 /** An entry of a table's hash part: the slot of its value, the slot of its key, and a link. */
 const NODE_BYTES = 32;
-/** Stands for a missing value. Nothing is stored at this address, so it reads as nil. */
+/** The slot of a missing value. Nothing is stored at this address, so it reads as nil. */
 export const NO_SLOT = 0;
 
 /** Offsets of fields, in bytes. */
@@ -52,19 +52,19 @@ const CALL = Object.freeze({ function: 4, top: 8 });
 const SHARED = Object.freeze({ phase: 21, threshold: 64, liveBytes: 72, registry: 96 });
 /** The phase of the collector between two cycles. */
 const PAUSED = 0;
-/** The collector has visited the object, and must be told of what is added to it. */
+/** The collector has visited the object, so writes to it need a barrier. */
 const BLACK = 4;
 
 const double = new Float64Array(1);
 const halves = new Uint32Array(double.buffer);
 
 export class LuaHeap {
-  /** These are replaced when the memory grows, so read them again after the interpreter has allocated. */
+  /** Replaced when the memory grows, so read them again after the interpreter allocates. */
   bytes = withView(new Uint8Array(0));
   words = new Int32Array(0);
   doubles = new Float64Array(0);
 
-  /** To be called at first, and whenever the memory has grown. */
+  /** Call at startup, and whenever the memory has grown. */
   attach({ buffer }: WasmMemory): void {
     this.bytes = withView(new Uint8Array(buffer));
     this.words = new Int32Array(buffer);
@@ -79,7 +79,7 @@ export class LuaHeap {
     return this.doubles[slot >> 3];
   }
 
-  /** The address of an object; of a boolean, 0 or 1. */
+  /** An object's address, or 0 or 1 for a boolean. */
   objectAt(slot: number): number {
     return this.words[slot >> 2];
   }
@@ -106,7 +106,7 @@ export class LuaHeap {
     return this.words[(string + STRING.hash) >> 2];
   }
 
-  /** The slots of a table's array part, and of its hash part after them. `next` goes in this order. */
+  /** The number of slots in a table's array part plus its hash part, in the order of `next`. */
   positionsOf(table: number): number {
     return this.itemCountOf(table) + (1 << this.bytes[table + TABLE.nodesLog2]);
   }
@@ -129,7 +129,7 @@ export class LuaHeap {
     return value + NODE.key;
   }
 
-  /** The key at a position that is in use; 0 if it is no number. */
+  /** The key at a used position; 0 if it is not a number. */
   numberKeyAt(table: number, position: number): number {
     if (position < this.itemCountOf(table)) return position + 1;
     const key = this.keyOf(this.valueAt(table, position));
@@ -179,7 +179,7 @@ export class LuaHeap {
     this.bytes[table + TABLE.absentMetamethods] = 0;
   }
 
-  /** Whether the hash part has no entries. It may say no for one whose entries were removed. */
+  /** Whether the hash part is empty. May be false if its entries were all removed. */
   hasOnlyItems(table: number): boolean {
     const isSingle = this.bytes[table + TABLE.nodesLog2] === 0;
     return isSingle && this.typeAt(this.#nodeAt(table, 0)) === LUA_TYPE.nil;
@@ -189,12 +189,12 @@ export class LuaHeap {
     return this.words[(table + TABLE.metatable) >> 2] !== 0;
   }
 
-  /** Whether a slot of the table may be overwritten without telling the collector. */
+  /** Whether the table's slots may be overwritten without a write barrier. */
   isUnvisited(table: number): boolean {
     return (this.bytes[table + TABLE.marks] & BLACK) === 0;
   }
 
-  /** Between two cycles of the collector: the next one begins after at least so much was allocated. */
+  /** If the collector is paused, delays its next cycle until `bytes` more have been allocated. */
   delayCollection(state: number, bytes: number): void {
     const { words } = this;
     const shared = words[(state + STATE.shared) >> 2];
@@ -209,7 +209,7 @@ export class LuaHeap {
     return this.objectAt(this.words[(state + STATE.shared) >> 2] + SHARED.registry);
   }
 
-  /** Up to where the function that is running may use its stack. */
+  /** The stack limit of the running function. */
   stackEndOf(state: number): number {
     return this.words[(this.words[(state + STATE.call) >> 2] + CALL.top) >> 2];
   }
@@ -221,7 +221,7 @@ export class LuaHeap {
     return this.objectAt(words[(call + CALL.function) >> 2]) + CLOSURE.upvalues;
   }
 
-  /** The index, in the table of functions, of what a C function executes. */
+  /** A C function's index in the WebAssembly function table. */
   codeOf(closure: number): number {
     return this.words[(closure + CLOSURE.code) >> 2];
   }

@@ -1,19 +1,12 @@
 /**
  * Lua 5.1 for scripts that run inside a node: no clock, no files, bounded memory and time.
  *
- * Reading order:
- * - `binary.ts`, `web-assembly.ts` and `metered.ts`: the program, and how it is ended wherever it is.
- * - `instructions.ts`, `fast-paths.ts` and `shortcuts.ts`: WebAssembly of our own, which makes it faster.
- * - `interpreter.ts`: Lua itself.
- * - `machine.ts`: its stack, with `heap.ts` (how its values are stored) and `numbers.ts`.
- * - `sandbox.ts`: the world that a script sees.
- * - `libraries/`: what Redis adds to Lua, which is `libraries/json.ts` (`cjson`) with
- *   `libraries/json-reader.ts`, `libraries/table-builder.ts` and `libraries/json-writer.ts`,
- *   `libraries/message-pack.ts` (`cmsgpack`)
- *   with `libraries/message-pack-writer.ts`, `libraries/struct.ts` and `libraries/bit.ts`; and where Lua's own functions differ:
- *   `libraries/integers.ts`, `libraries/random.ts` and `libraries/chunks.ts`.
- *   `libraries/shared-tables.ts` keeps scripts apart, and `libraries/string-argument.ts` reads parts of
- *   long strings.
+ * The reference interpreter runs as WebAssembly. Its loops are instrumented at load time, so that a
+ * script can be aborted at any point. The host reads values directly from the interpreter's memory,
+ * and `libraries/` implements Redis' additions (`cjson`, `cmsgpack`, `struct`, `bit`) in
+ * TypeScript. Scripts see read-only globals, so they cannot affect each other.
+ *
+ * Start with `sandbox.ts`, then `machine.ts` and `metered.ts`.
  */
 export { LUA_TYPE, type LuaHeap } from './heap.ts';
 export * as wasm from './instructions.ts';

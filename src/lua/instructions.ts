@@ -1,6 +1,6 @@
 /**
- * WebAssembly instructions as nested expressions, for the few functions that are written here. Each
- * returns its encoding: https://www.w3.org/TR/wasm-core-2/, chapter 5. Values are 32-bit integers unless a
+ * A small assembler: WebAssembly instructions as nested expressions. Each function returns its
+ * encoding (https://www.w3.org/TR/wasm-core-2/, chapter 5). Values are 32-bit integers unless the
  * name says otherwise.
  */
 
@@ -10,7 +10,7 @@ export const I32 = 0x7f;
 export const END = 0x0b;
 const NO_RESULT = 0x40;
 
-/** In LEB128, as all numbers are. */
+/** Unsigned LEB128. */
 export function unsigned(value: number): Code {
   return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...unsigned(value >>> 7)];
 }
@@ -20,7 +20,7 @@ function signed(value: number): Code {
   return isLast ? [value & 0x7f] : [(value & 0x7f) | 0x80, ...signed(value >> 7)];
 }
 
-/** What a module begins with. */
+/** A module's magic number and version. */
 export const PREAMBLE: Code = [0, 97, 115, 109, 1, 0, 0, 0];
 export const sized = (code: Code): Code => unsigned(code.length).concat(code);
 export const list = (items: readonly Code[]): Code => unsigned(items.length).concat(...items);
@@ -63,7 +63,7 @@ const binary =
   (one: Code, other: Code): Code => [...one, ...other, operation];
 export const isEqual = binary(0x46);
 export const isUnequal = binary(0x47);
-/** Without a sign. */
+/** Unsigned comparison. */
 export const isBelow = binary(0x49);
 export const isDoubleBelow = binary(0x63);
 export const add = binary(0x6a);
@@ -78,7 +78,7 @@ const choose = (condition: Code, then: Code, otherwise: Code): Code => [
   ...[...condition, 0x04, I32],
   ...[...then, 0x05, ...otherwise, END],
 ];
-/** These stop at the first condition that decides. */
+/** `all` and `any` short-circuit. */
 export const all = (...conditions: Code[]): Code =>
   conditions.reduceRight((rest, first) => choose(first, rest, int(0)));
 export const any = (...conditions: Code[]): Code =>

@@ -1,17 +1,17 @@
 /**
- * The reference implementation of Lua 5.1, compiled to WebAssembly, and the little that it gets of a
- * world: memory up to a limit. It has no clock, file or process: what it asks of a system is refused.
+ * Instantiates the reference Lua 5.1 interpreter, compiled to WebAssembly. Its only resource is
+ * memory, up to a limit. It has no clock, files or process, and all system calls fail.
  *
- * Lua leaves a function at an error by a long jump, which is an exception here. Any other exception goes
- * through all of the interpreter, which is of no use after that.
+ * Lua raises errors with `longjmp`, which is implemented as an exception. Any other exception
+ * unwinds the whole interpreter and leaves it unusable.
  */
-import { luaModule, LOOK_IMPORT, MEMORY_IMPORT } from './binary.ts';
+import { luaModule, TICK_IMPORT, MEMORY_IMPORT } from './binary.ts';
 import { READ_NUMBER_IMPORT, WRITE_NUMBER_IMPORT } from './fast-paths.ts';
 import type { LuaHeap } from './heap.ts';
 import { DecimalReader, LUA_DIGITS, putNumber } from './numbers.ts';
 import { Instance, Memory, Module, type WasmMemory } from './web-assembly.ts';
 
-/** What is used of what the interpreter exports, by the names of Lua's C interface. */
+/** The exports in use, under their names in Lua's C API. */
 export interface LuaExports {
   readonly memory: WasmMemory;
   readonly __indirect_function_table: {
@@ -35,7 +35,7 @@ export interface LuaExports {
   lua_gettable(state: number, index: number): void;
   lua_checkstack(state: number, slots: number): number;
   lua_createtable(state: number, items: number, fields: number): void;
-  luaL_argerror(state: number, index: number, words: number): number;
+  luaL_argerror(state: number, index: number, message: number): number;
   luaL_checktype(state: number, index: number, type: number): void;
   luaL_checknumber(state: number, index: number): number;
   luaL_checklstring(state: number, index: number, length: number): number;
@@ -67,24 +67,24 @@ export interface LuaExports {
 
 const PAGE_BYTES = 64 * 1024;
 /**
- * At first 1 MB more than its stack and its own data take: the garbage collector counts all pages, and goes
- * to work for them. At most 2 GB.
+ * Starts with 1 MB beyond the stack and static data, because every page adds pressure on the
+ * garbage collector. Grows to at most 2 GB.
  */
 const MEMORY_PAGES = Object.freeze({ initial: 80, maximum: 32_768 });
 /** V8 counts the whole memory again whenever it grows, which soon triggers a garbage collection. */
 const GROWTH_FACTOR = 1.5;
-/** As the interpreter's C library has it: there is no such call. */
+/** `-ENOSYS` in the interpreter's C library. */
 const NO_SYSTEM = -52;
 
-/** What Lua throws from C to C: an error on its way to whoever catches it. */
+/** Implements `longjmp`: a Lua error on its way to its handler. */
 const LONG_JUMP = new Error('an error of Lua');
 
-/** In one module: what a number of one byte can tell apart. */
+/** Functions per module: as many as a one-byte signed LEB128 can number. */
 const CALLABLES = 64;
 const EACH = Array.from({ length: CALLABLES }, (_, number) => number);
 /**
- * A module that fills places of a table, from `e.g` on, with functions `f(i32) -> i32`. Each calls `e.f`
- * with its number and what it got.
+ * A module that fills table entries, from `e.g` on, with trampolines `f(i32) -> i32`. Each calls
+ * `e.f` with its own number and its argument.
  */
 const CALLABLE = new Module(
   Uint8Array.from([
@@ -99,20 +99,20 @@ const CALLABLE = new Module(
 
 export interface InterpreterHost {
   memoryBytesMax(): number;
-  /** Of an interpreter that is used no more. */
+  /** The memory of a discarded interpreter, for reuse. */
   readonly spareMemory?: WasmMemory | undefined;
-  /** Called again and again while it runs; what it throws ends it. */
+  /** Called periodically while Lua runs. Throwing aborts it. */
   onSteps(): void;
   /** This many bytes were copied in one step. */
   onCopy(bytes: number): void;
 }
 
-/** @param heap is attached to its memory, also after that has grown */
+/** @param heap is attached to the memory, and reattached whenever that grows */
 export function startInterpreter(host: InterpreterHost, heap: LuaHeap): LuaExports {
   const memory = host.spareMemory ?? new Memory(MEMORY_PAGES);
   heap.attach(memory);
   if (host.spareMemory !== undefined) heap.bytes.fill(0);
-  /** Entries of the table of functions, which is slow to read. */
+  /** Cache of the function table, which is slow to read. */
   const invoked: Array<(...args: number[]) => number> = [];
   /** Calls a function in which Lua may throw. */
   const invoke = (pointer: number, one: number, other: number): void => {
@@ -140,7 +140,7 @@ export function startInterpreter(host: InterpreterHost, heap: LuaHeap): LuaExpor
     _emscripten_throw_longjmp: () => {
       throw LONG_JUMP;
     },
-    // Where an error has no place to go.
+    // Called for an error outside any protected call.
     exit: () => {
       throw new RangeError('the machine has run out of memory');
     },
@@ -160,7 +160,7 @@ export function startInterpreter(host: InterpreterHost, heap: LuaHeap): LuaExpor
       heap.bytes[end] = 0;
       return end - text;
     },
-    [LOOK_IMPORT]: () => {
+    [TICK_IMPORT]: () => {
       host.onSteps();
       return 0;
     },
@@ -177,11 +177,11 @@ export function startInterpreter(host: InterpreterHost, heap: LuaHeap): LuaExpor
   return lua;
 }
 
-/** Functions of ours that the interpreter can call. */
+/** Registers host functions that the interpreter can call. */
 export class Callables<Callable> {
   readonly #lua: LuaExports;
   readonly #run: (callable: Callable, state: number) => number;
-  /** Of the module that was made last. */
+  /** The functions of the newest trampoline module. */
   #calls: Callable[] = [];
   #first = 0;
 
@@ -190,7 +190,7 @@ export class Callables<Callable> {
     this.#run = run;
   }
 
-  /** Where the interpreter finds the function from now on. */
+  /** Returns the function's index in the function table. */
   add(call: Callable): number {
     if (this.#first === 0 || this.#calls.length === CALLABLES) this.#extend();
     return this.#first + this.#calls.push(call) - 1;

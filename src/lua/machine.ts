@@ -1,8 +1,8 @@
 /**
- * A Lua machine: its memory, its stack, and functions of ours that its programs may call.
+ * A Lua VM: its memory, its stack, and the host functions that its programs may call.
  *
- * Strings are bytes on both sides. A program that takes too long is ended by an exception that no Lua
- * code can catch, wherever it is. The machine is of no use after that, nor after it ran out of memory:
+ * Strings are bytes on both sides. A program that runs too long is aborted by an exception that Lua
+ * code cannot catch. After that, or after running out of memory, the machine is unusable: see
  * `isSpent`.
  */
 import { copyBytes, invariant } from '../runtime/index.ts';
@@ -13,18 +13,18 @@ import { Callables, startInterpreter, type LuaExports } from './interpreter.ts';
 import { addShortcuts, ALWAYS, NEVER, type Condition } from './shortcuts.ts';
 import type { WasmMemory } from './web-assembly.ts';
 
-/** How many values a function of ours may have on its stack. */
+/** The stack limit of a host function. */
 export const STACK_SLOTS_MAX = 8000;
 
-/** Gives how many results it has pushed. */
+/** Returns the number of results that it pushed. */
 export type LuaFunction = (argumentCount: number) => number;
 
 export interface LuaLimits {
   /** Read whenever the memory is to grow. */
   readonly memoryBytesMax: number;
-  /** Of a machine that is used no more, in place of a new one. */
+  /** The memory of a discarded machine, for reuse. */
   readonly spareMemory?: WasmMemory | undefined;
-  /** Called about once in a millisecond while the machine works; what it throws ends the program. */
+  /** Called about once per millisecond while Lua runs. Throwing aborts the program. */
   readonly onSteps: () => void;
 }
 
@@ -38,9 +38,9 @@ interface Wrapped {
 const REGISTRY = -10_000;
 const GLOBALS = -10_002;
 const OUT_OF_MEMORY = 4;
-/** What compiled code begins with. */
+/** The first byte of Lua bytecode. */
 const COMPILED = 0x1b;
-/** It runs, and its pause and steps are those of a new machine, by the numbers of `lua_gc`. */
+/** `lua_gc` calls that restart the collector and restore its default pause and step. */
 const COLLECTOR = [
   [1, 0],
   [6, 200],
@@ -50,14 +50,14 @@ const GARBAGE_BYTES_MIN = 192 * 1024;
 const SCRATCH_BYTES = 16 * 1024;
 
 export class LuaMachine {
-  /** To be thrown away: it has run out of memory, or a program was ended. */
+  /** The machine must be discarded: it ran out of memory, or a program was aborted. */
   isSpent = false;
   readonly heap = new LuaHeap();
   readonly #lua: LuaExports;
-  /** The state of the program under way, or of a coroutine of it. */
+  /** The `lua_State` of the running program or coroutine. */
   #state = 0;
   readonly #limits: LuaLimits;
-  /** Memory of the machine through which strings go, and its size. */
+  /** A buffer in Lua's memory for passing strings, and its size. */
   #scratch = 0;
   #scratchBytes = 0;
   readonly #names = new Map<string, number>();
@@ -65,7 +65,7 @@ export class LuaMachine {
   readonly #callablePointers = new Map<LuaFunction, number>();
   /** By the address of the function. */
   readonly #wrapped = new Map<number, Wrapped>();
-  /** Steps of functions of ours, since `onSteps` was called. */
+  /** Steps of host functions since the last `onSteps`. */
   #ownSteps = 0;
 
   constructor(limits: LuaLimits) {
@@ -75,9 +75,9 @@ export class LuaMachine {
     const onCopy = (bytes: number): void => this.step(bytes);
     this.#lua = startInterpreter({ memoryBytesMax, spareMemory, onSteps, onCopy }, this.heap);
     this.#callables = new Callables(this.#lua, (call, state) => this.#run(call, state));
-    this.#room(SCRATCH_BYTES);
+    this.#scratchFor(SCRATCH_BYTES);
     this.#state = this.#lua.luaL_newstate();
-    invariant(this.#state !== 0, 'there is room for a machine');
+    invariant(this.#state !== 0, 'out of memory for a Lua state');
     const { luaopen_base, luaopen_debug, luaopen_math, luaopen_string, luaopen_table } = this.#lua;
     for (const open of [luaopen_base, luaopen_table, luaopen_string, luaopen_math, luaopen_debug]) {
       this.pushFunction(() => open(this.#state));
@@ -100,7 +100,7 @@ export class LuaMachine {
     return this.heap.bytes.length;
   }
 
-  /** Gives its memory up, for another machine. Nothing is to be asked of it after that. */
+  /** Hands the memory over for reuse. The machine must not be used afterwards. */
   release(): WasmMemory {
     this.isSpent = true;
     return this.#lua.memory;
@@ -117,7 +117,7 @@ export class LuaMachine {
     else this.heap.words[(this.#state + STATE.top) >> 2] -= removed * SLOT_BYTES;
   }
 
-  /** Where a value of the stack is, until the interpreter allocates. See `heap.ts`. */
+  /** A stack value's address, valid until the interpreter allocates. See `heap.ts`. */
   slotOf(index: number): number {
     const { words } = this.heap;
     const top = words[(this.#state + STATE.top) >> 2];
@@ -136,7 +136,7 @@ export class LuaMachine {
     return type === LUA_TYPE.boolean ? this.objectOf(index) !== 0 : type > LUA_TYPE.nil;
   }
 
-  /** Also of a string that is one. */
+  /** Also true for numeric strings. */
   isNumber(index: number): boolean {
     return this.#lua.lua_isnumber(this.#state, index) === 1;
   }
@@ -158,8 +158,8 @@ export class LuaMachine {
   }
 
   /**
-   * The bytes of a string or number. They are the machine's own: to be copied before anything else is
-   * asked of it.
+   * The bytes of a string or number. This is a view into Lua's memory, so copy it before any other
+   * call.
    */
   bytesAt(slot: number): Uint8Array {
     const { heap } = this;
@@ -178,19 +178,19 @@ export class LuaMachine {
     return this.textAt(this.slotOf(index));
   }
 
-  /** Each byte a character. */
+  /** Decodes as Latin-1. */
   textAt(slot: number): string {
     const { buffer, byteOffset, length } = this.bytesAt(slot);
     this.step(length);
     return Buffer.from(buffer, byteOffset, length).toString('latin1');
   }
 
-  /** What tells tables apart; 0 for other values. */
+  /** A table's address; 0 for other values. */
   identity(index: number): number {
     return this.typeOf(index) === LUA_TYPE.table ? this.objectOf(index) : 0;
   }
 
-  /** Adds a slot to the stack, whose value is still to be written. */
+  /** Pushes a slot of this type. The caller writes its value. */
   #push(type: number): number {
     const { words } = this.heap;
     const slot = words[(this.#state + STATE.top) >> 2];
@@ -211,7 +211,7 @@ export class LuaMachine {
     this.heap.doubles[this.#push(LUA_TYPE.number) >> 3] = value;
   }
 
-  /** A value that is equal to no other but itself. */
+  /** Pushes a light userdata. */
   pushToken(number: number): void {
     this.heap.words[this.#push(LUA_TYPE.lightUserdata) >> 2] = number;
   }
@@ -223,7 +223,7 @@ export class LuaMachine {
 
   pushBytes(bytes: Uint8Array, start = 0, end = bytes.length): void {
     const length = end - start;
-    const pointer = this.#room(length);
+    const pointer = this.#scratchFor(length);
     copyBytes(bytes, start, this.heap.bytes, pointer, length);
     this.pushPart(pointer, length);
   }
@@ -234,13 +234,13 @@ export class LuaMachine {
     this.#lua.lua_pushlstring(this.#state, address, length);
   }
 
-  /** @param text each character a byte */
+  /** @param text encoded as Latin-1 */
   pushText(text: string): void {
     this.pushBytes(Buffer.from(text, 'latin1'));
   }
 
-  /** Where so many bytes can be put for a moment. */
-  #room(bytes: number): number {
+  /** The address of a scratch buffer of at least this size. */
+  #scratchFor(bytes: number): number {
     if (bytes > this.#scratchBytes) {
       const wanted = Math.max(SCRATCH_BYTES, bytes);
       const larger = this.#lua.malloc(wanted);
@@ -263,16 +263,16 @@ export class LuaMachine {
     this.#lua.lua_pushcclosure(this.#state, pointer, upvalue === undefined ? 0 : 1);
   }
 
-  /** What the function under way was pushed with. */
+  /** The running host function's upvalue. */
   upvalue(): number {
     return this.heap.numberAt(this.heap.upvalueOf(this.#state));
   }
 
   /**
-   * Puts a function of ours around one of the interpreter's that is in the table on top. Errors name
-   * that as if there was nothing between.
+   * Wraps a built-in function of the table on top in a host function. Errors still name the
+   * original.
    *
-   * @param needless when the original alone does the same; see `finishWrapping`
+   * @param needless the condition under which the wrapper is skipped; see `finishWrapping`
    */
   wrap(name: string, around: (original: () => number) => number, needless = NEVER): void {
     const closure = this.#closureOf(name);
@@ -284,11 +284,11 @@ export class LuaMachine {
       for (const hook of hooks) hook(count);
       return around(callOriginal);
     });
-    invariant(!this.#wrapped.has(closure), 'a function is wrapped once');
+    invariant(!this.#wrapped.has(closure), 'the function is already wrapped');
     this.#wrapped.set(closure, { original, wrapper, hooks, conditions: [needless] });
   }
 
-  /** Has `before` called first, which may change the arguments. See `wrap`. */
+  /** Adds a hook that runs before the function, and may change its arguments. See `wrap`. */
   prepend(name: string, before: (argumentCount: number) => void, needless = NEVER): void {
     const closure = this.#closureOf(name);
     if (!this.#wrapped.has(closure)) this.wrap(name, (original) => original(), ALWAYS);
@@ -310,12 +310,12 @@ export class LuaMachine {
     return closure;
   }
 
-  /** Pushes a copy of what is there. */
+  /** Pushes a copy of the value at `index`. */
   pushCopy(index: number): void {
     this.heap.copy(this.slotOf(index), this.#push(LUA_TYPE.nil));
   }
 
-  /** Moves what is on top to a place below. */
+  /** Moves the top value to `index`. */
   insert(index: number): void {
     this.#lua.lua_insert(this.#state, index);
   }
@@ -328,7 +328,7 @@ export class LuaMachine {
     this.#lua.lua_createtable(this.#state, items, fields);
   }
 
-  /** The address of a string that is never collected, for the few names that are used again and again. */
+  /** Interns a frequently used string permanently, and returns its address. */
   nameOf(text: string): number {
     let name = this.#names.get(text);
     if (name === undefined) {
@@ -356,8 +356,8 @@ export class LuaMachine {
   }
 
   /**
-   * A long table is work like a long program, and so is a long string. The copies that are made here
-   * are counted here; functions of ours that go through the machine's own bytes say so.
+   * Charges host work to the script's time limit. This class charges for its own copies. Host
+   * functions that scan Lua's memory must call it themselves.
    */
   step(bytes = 0): void {
     this.#ownSteps += 1 + (bytes >> 10);
@@ -366,12 +366,12 @@ export class LuaMachine {
     this.#limits.onSteps();
   }
 
-  /** Counts a walk through so many positions of a table, used or not. */
+  /** Charges for scanning this many table positions, used or not. */
   stepOver(positions: number): void {
     this.step(Math.min(positions, STEPS_BETWEEN * 8) << 7);
   }
 
-  /** Refuses a string that is too long for the machine before it is put together. */
+  /** Raises an error if a string of this size could never fit, before it is built. */
   checkRoom(bytes: number): void {
     if (bytes > this.#limits.memoryBytesMax) this.fail('not enough memory');
   }
@@ -399,14 +399,14 @@ export class LuaMachine {
     return this.#lua.lua_objlen(this.#state, index);
   }
 
-  /** Whether there is room for so many more values on the stack. */
+  /** Ensures stack space for `slots` more values; false if the stack would overflow. */
   hasRoom(slots: number): boolean {
     const isThere = this.slotOf(-1) + slots * SLOT_BYTES < this.heap.stackEndOf(this.#state);
     if (isThere && this.top + slots <= STACK_SLOTS_MAX) return true;
     return this.#lua.lua_checkstack(this.#state, slots) === 1;
   }
 
-  /** Pops a table, which is the metatable of the value there from now on. */
+  /** Pops a table and makes it the metatable of the value at `index`. */
   setMetatable(index: number): void {
     this.#lua.lua_setmetatable(this.#state, index);
   }
@@ -416,12 +416,12 @@ export class LuaMachine {
     return this.#lua.lua_getmetatable(this.#state, index) === 1;
   }
 
-  /** Pops a value, and puts it in the place of another. */
+  /** Pops a value and stores it at `index`. */
   replace(index: number): void {
     this.#lua.lua_replace(this.#state, index);
   }
 
-  /** Pops a table, whose fields are the globals of all programs from now on. */
+  /** Pops a table and makes it the globals table. */
   replaceGlobals(): void {
     this.#lua.lua_replace(this.#state, GLOBALS);
   }
@@ -435,18 +435,18 @@ export class LuaMachine {
   }
 
   /**
-   * Pushes the program as a function, or what is wrong with it. Lua would take compiled code for one,
-   * too, and not verify it: after a space it is text.
+   * Compiles source code, and pushes the function or the error. Lua would load bytecode without
+   * verifying it, so a leading space is added to make it parse as text.
    *
-   * @param name what errors call it, after an `@`; each character a byte
+   * @param name the chunk name in errors, after an `@`; encoded as Latin-1
    */
   load(program: Uint8Array, name: string): boolean {
     const space = program[0] === COMPILED ? ' ' : '';
     const [label] = name.split('\0', 1);
-    // The interpreter uses the name all the while, and may let go of what nobody holds.
+    // Anchor the name on the stack: the parser uses it, and the collector could free it.
     this.pushText(label);
     const length = space.length + program.length;
-    const pointer = this.#room(length + label.length + 1);
+    const pointer = this.#scratchFor(length + label.length + 1);
     const memory = this.heap.bytes;
     memory.set(Buffer.from(space), pointer);
     memory.set(program, pointer + space.length);
@@ -457,9 +457,9 @@ export class LuaMachine {
   }
 
   /**
-   * Calls the function below its arguments; leaves its results, or one error.
+   * Calls the function below its arguments in protected mode. Leaves its results, or one error.
    *
-   * @param handler where a function is that gets the error first; 0: there is none
+   * @param handler the stack index of an error handler; 0 for none
    */
   call(args: number, results: number, handler = 0): boolean {
     try {
@@ -475,7 +475,7 @@ export class LuaMachine {
     return status === 0;
   }
 
-  /** Keeps what is on top, and pops it; gives the number by which `pushKept` finds it. */
+  /** Pops a value into the registry, and returns its reference for `pushKept`. */
   keep(): number {
     return this.#lua.luaL_ref(this.#state, REGISTRY);
   }
@@ -485,7 +485,7 @@ export class LuaMachine {
     heap.copy(heap.itemOf(heap.registryOf(this.#state), number), this.#push(LUA_TYPE.nil));
   }
 
-  /** The address of a table that is kept. */
+  /** The address of a table in the registry. */
   keptObject(number: number): number {
     const { heap } = this;
     return heap.objectAt(heap.itemOf(heap.registryOf(this.#state), number));
@@ -495,12 +495,12 @@ export class LuaMachine {
     this.#lua.luaL_unref(this.#state, REGISTRY, number);
   }
 
-  /** Collects garbage as in the beginning, whatever a program has changed about it. */
+  /** Restores the collector's default settings, which a program may have changed. */
   restoreCollector(): void {
     for (const [what, value] of COLLECTOR) this.#lua.lua_gc(this.#state, what, value);
   }
 
-  /** Each cycle visits all libraries and scripts, which is too much for the little garbage of one call. */
+  /** Each cycle visits all libraries and scripts, which is too costly for one call's garbage. */
   delayCollection(): void {
     this.heap.delayCollection(this.#state, GARBAGE_BYTES_MIN);
   }
@@ -522,7 +522,7 @@ export class LuaMachine {
     return isMissing ? otherwise : Number(toLong(this.checkNumber(index)));
   }
 
-  /** Sees to it that an argument is of a type. */
+  /** Raises an error unless the argument has this type. */
   checkType(index: number, type: number): void {
     this.#lua.luaL_checktype(this.#state, index, type);
   }
@@ -534,7 +534,7 @@ export class LuaMachine {
     return bytes.slice();
   }
 
-  /** As `checkBytes`, but the machine's own bytes: see `bytes`. */
+  /** Like `checkBytes`, without the copy; see `bytesAt`. */
   stringBytes(index: number): Uint8Array {
     this.checkString(index);
     return this.bytes(index);
@@ -546,25 +546,25 @@ export class LuaMachine {
     return this.objectOf(index);
   }
 
-  /** Pops a key, and pushes what a table has there, as a program would get it. */
+  /** Pops a key and pushes `table[key]`, honoring metamethods. */
   lookUp(index: number): void {
     this.#lua.lua_gettable(this.#state, index);
   }
 
-  /** As `call`, from a function of ours: what goes wrong is its own error. */
+  /** Like `call` but unprotected, for host functions: errors propagate. */
   callHere(args: number, results: number): void {
     this.#lua.lua_call(this.#state, args, results);
   }
 
   badArgument(index: number, message: string): never {
     const label = Buffer.from(`${message}\0`, 'latin1');
-    const pointer = this.#room(label.length);
+    const pointer = this.#scratchFor(label.length);
     this.heap.bytes.set(label, pointer);
     this.#lua.luaL_argerror(this.#state, index, pointer);
     return unreachable();
   }
 
-  /** An error with the place in the program, as Lua's own functions give it. */
+  /** Raises an error prefixed with the source position, like Lua's built-in functions. */
   failHere(text: string): never {
     this.#lua.luaL_where(this.#state, 1);
     this.pushText(text);
@@ -572,13 +572,13 @@ export class LuaMachine {
     return this.raise();
   }
 
-  /** An error of Lua, to be called by functions of ours only. */
+  /** Raises a Lua error. Only host functions may call this. */
   fail(text: string): never {
     this.pushText(text);
     return this.raise();
   }
 
-  /** Raises what is on top. */
+  /** Raises the top value as an error. */
   raise(): never {
     this.#lua.lua_error(this.#state);
     return unreachable();

@@ -27,5 +27,7 @@ test.each([1, 63, 64, 10_000])('a loop is ended after a number of rounds: %i', (
 });
 
 test('a module that cannot be asked to look is refused', () => {
-  expect(() => metered(Uint8Array.from(ENDLESS), 10, 'peek')).toThrow('the module imports peek');
+  expect(() => metered(Uint8Array.from(ENDLESS), 10, 'peek')).toThrow(
+    'the module does not import peek',
+  );
 });

@@ -1,7 +1,7 @@
 /**
- * WebAssembly that can be ended wherever it is: at each round of each loop it counts one step, and after
- * so many steps it calls one of its imports, which may throw. Code without loops ends soon by itself, so
- * nothing runs on unseen: no search, no sort, no compilation.
+ * Instruments WebAssembly so that it can be aborted at any point. Every loop iteration counts one
+ * step, and after a number of steps the code calls an import, which may throw. Code without loops
+ * ends soon anyway, so even searching, sorting and compiling are interruptible.
  *
  * Works on the binary format of WebAssembly 2.0, chapter 5: https://www.w3.org/TR/wasm-core-2/.
  */
@@ -21,7 +21,7 @@ import {
   type Code,
 } from './instructions.ts';
 
-/** Code to put at the start of a function, with so many more local variables after the function's own. */
+/** Code to prepend to a function, with `locals` extra variables after the function's own. */
 export interface Prologue {
   readonly locals: number;
   readonly code: Code;
@@ -34,7 +34,7 @@ const HAS_MAXIMUM = 1;
 const MUTABLE = 1;
 const OP = Object.freeze({ loop: 0x03, call: 0x10 });
 
-/** How many numbers follow an instruction, by its code; none follow most. */
+/** The number of LEB128 operands by opcode. Most have none. */
 const OPERANDS = new Uint8Array(256);
 OPERANDS.fill(1, 0x02, 0x05);
 OPERANDS.fill(1, 0x0c, 0x0e);
@@ -52,21 +52,21 @@ const [BRANCH_TABLE, SELECT_TYPED, CONSTANT_F32, CONSTANT_F64, PREFIX] = [
 const PREFIXED_OPERANDS = [0, 0, 0, 0, 0, 0, 0, 0, 2, 1, 2, 1, 2, 1, 2, 1, 1, 1];
 
 /**
- * @param stepsBetween two calls of the import
- * @param lookImport name of the import, which takes nothing and returns one value
- * @param memoryImport name by which it is given its memory, in place of one of its own
- * @param prologues by the index of the function; their loops are not counted, so they must be short
+ * @param stepsBetween steps between two calls of the import
+ * @param tickImport name of the import, which takes nothing and returns one value
+ * @param memoryImport if given, the module imports its memory under this name
+ * @param prologues by function index; their loops are not counted, so they must be short
  */
 export function metered(
   binary: Uint8Array,
   stepsBetween: number,
-  lookImport: string,
+  tickImport: string,
   memoryImport?: string,
   prologues: ReadonlyMap<number, Prologue> = new Map(),
 ): Uint8Array {
   const reader = new Reader(binary, HEADER_BYTES);
   const parts: Uint8Array[] = [binary.subarray(0, HEADER_BYTES)];
-  let look = -1;
+  let tick = -1;
   let counter = 0;
   let imported = 0;
   let isCounted = false;
@@ -78,7 +78,7 @@ export function metered(
     let changed = content;
     if (id === SECTION.memory && memoryImport !== undefined) continue;
     if (id === SECTION.import) {
-      ({ look, functions: imported, globals: counter } = readImports(content, lookImport));
+      ({ tick, functions: imported, globals: counter } = readImports(content, tickImport));
       if (memoryImport !== undefined) changed = withMemory(content, memoryImport);
     } else if (id === SECTION.global) {
       const section = new Reader(content);
@@ -89,9 +89,9 @@ export function metered(
       const added = [I32, MUTABLE, ...int(stepsBetween), END];
       changed = Buffer.concat([unsigned(own + 1), rest, Uint8Array.from(added)]);
     } else if (id === SECTION.code) {
-      invariant(look >= 0, `the module imports ${lookImport}`);
-      invariant(isCounted, 'the module has globals');
-      const step = countStep(look, counter, stepsBetween);
+      invariant(tick >= 0, `the module does not import ${tickImport}`);
+      invariant(isCounted, 'the module has no globals');
+      const step = countStep(tick, counter, stepsBetween);
       changed = meteredCode(content, step, (own) => prologues.get(imported + own));
     }
     parts.push(Uint8Array.of(id), unsigned(changed.length), changed);
@@ -99,7 +99,7 @@ export function metered(
   return Buffer.concat(parts);
 }
 
-/** The imports, and a memory of any size after them. */
+/** Appends a memory import without size limits to an import section. */
 function withMemory(content: Uint8Array, name: string): Uint8Array {
   const reader = new Reader(content);
   const count = unsigned(reader.number() + 1);
@@ -111,17 +111,17 @@ function withMemory(content: Uint8Array, name: string): Uint8Array {
 function readImports(
   content: Uint8Array,
   wanted: string,
-): { look: number; functions: number; globals: number } {
+): { tick: number; functions: number; globals: number } {
   const reader = new Reader(content);
   let functions = 0;
   let globals = 0;
-  let look = -1;
+  let tick = -1;
   for (let left = reader.number(); left > 0; left--) {
     reader.name();
     const name = reader.name();
     const kind = reader.byte();
     if (kind === IMPORT_KIND.function) {
-      if (name === wanted) look = functions;
+      if (name === wanted) tick = functions;
       functions++;
       reader.number();
     } else if (kind === IMPORT_KIND.global) {
@@ -134,13 +134,13 @@ function readImports(
       if (hasMaximum) reader.number();
     }
   }
-  return { look, functions, globals };
+  return { tick, functions, globals };
 }
 
-/** Instructions that leave the stack as it is. */
-function countStep(look: number, counter: number, stepsBetween: number): Uint8Array {
+/** The instructions that count one step. They leave the stack unchanged. */
+function countStep(tick: number, counter: number, stepsBetween: number): Uint8Array {
   return Uint8Array.from([
-    ...when(not(global(counter)), setGlobal(counter, int(stepsBetween)), drop(call(look))),
+    ...when(not(global(counter)), setGlobal(counter, int(stepsBetween)), drop(call(tick))),
     ...setGlobal(counter, subtract(global(counter), int(1))),
   ]);
 }
@@ -197,7 +197,7 @@ class Reader {
     return this.#bytes[this.at++];
   }
 
-  /** In LEB128, as all numbers are; a negative one only to be passed over. */
+  /** Reads an unsigned LEB128. A signed one is consumed correctly, but its value is wrong. */
   number(): number {
     let value = 0;
     for (let factor = 1; ; factor *= 128) {

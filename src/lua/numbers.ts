@@ -1,15 +1,15 @@
-/** Numbers as C has them on the machines that Redis runs on, where a `long` has 64 bits. */
+/** Number conversions and formatting as in C on Redis' platforms, where a `long` has 64 bits. */
 
 const INT_END = 2 ** 31;
 const LONG_END = 2 ** 63;
 
-/** Cut off. What a `long` does not hold is the least that it does, as processors have it. */
+/** Truncates. Out-of-range values become `LONG_MIN`, as on x86-64. */
 export function toLong(value: number): bigint {
   const isHeld = value >= -LONG_END && value < LONG_END;
   return isHeld ? BigInt(Math.trunc(value)) : -(2n ** 63n);
 }
 
-/** Up to 2^64; what is negative is counted from there. */
+/** Converts to `unsigned long`. Negative values wrap. */
 export function toUnsignedLong(value: number): bigint {
   if (!(value >= LONG_END)) return BigInt.asUintN(64, toLong(value));
   return value < LONG_END * 2 ? BigInt(value) : 0n;
@@ -21,7 +21,7 @@ export function toInt(value: number): number {
   return Number(BigInt.asIntN(32, toLong(value)));
 }
 
-/** Its sign is seen only in text. */
+/** Its sign shows only when it is formatted. */
 export const NEGATIVE_NAN = new Float64Array(Uint32Array.of(0, 0xfff8_0000).buffer)[0];
 
 const double = new Float64Array(1);
@@ -37,11 +37,11 @@ const TO_LOWER = 0x20;
 const BILLION = 1e9;
 /** Enough to tell an exact half from a number near it. */
 const FRACTION_DIGITS_MAX = 100;
-/** All that a double holds exactly. */
+/** The powers of ten that a double holds exactly. */
 const POWERS = Float64Array.from({ length: 23 }, (_, power) => Number(`1e${power}`));
-/** What `putNumber` and `putInteger` write at most. */
+/** The maximum output of `putNumber` and `putInteger`. */
 export const NUMBER_BYTES_MAX = 24;
-/** The format in which Lua writes numbers. */
+/** The precision with which Lua formats numbers. */
 export const LUA_DIGITS = 14;
 
 /** Writes a safe integer, and returns where it ends. 0 has no sign. */
@@ -87,7 +87,7 @@ export function putNumber(bytes: Uint8Array, start: number, value: number, digit
   const exponent = Math.floor(Math.log10(size));
   const shift = digits - 1 - exponent;
   if (Math.abs(shift) < POWERS.length) {
-    // Off by less than 0.01, so it rounds as the exact value does unless it is close to a half.
+    // The error is below 0.01, so it rounds like the exact value unless it is close to a half.
     const scaled = shift < 0 ? size / POWERS[-shift] : size * POWERS[shift];
     const whole = Math.round(scaled);
     const isInRange = scaled >= POWERS[digits - 1] && whole < POWERS[digits];
@@ -108,7 +108,7 @@ function putExactly(bytes: Uint8Array, at: number, size: number, digits: number)
 
 const significant = new Uint8Array(NUMBER_BYTES_MAX);
 
-/** @param whole the significant digits, the first of which is worth ten to the power of `exponent` */
+/** @param whole the significant digits; the first has the weight 10^`exponent` */
 function layOut(
   bytes: Uint8Array,
   start: number,
@@ -133,13 +133,13 @@ function layOut(
   return putDigits(bytes, at, power, power < 100 ? 2 : 3);
 }
 
-/** Reads decimal numbers of up to 22 characters without an exponent, which are most. */
+/** Fast path for parsing decimal numbers of up to 22 characters without an exponent. */
 export class DecimalReader {
   value = 0;
 
   /**
-   * Returns where the number ends; -1 if it is no such number, or may go on in another notation. The
-   * text must end with a byte that is no digit.
+   * Returns the end offset; -1 if the text is not such a number, or may continue in another
+   * notation. The text must end with a non-digit.
    */
   read(bytes: Uint8Array, start: number): number {
     const isNegative = bytes[start] === MINUS;

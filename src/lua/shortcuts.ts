@@ -1,7 +1,7 @@
 /**
- * Many of Lua's own functions are wrapped, for rare arguments such as a 64-bit integer or a shared table.
- * A shortcut tests for those in WebAssembly, and otherwise calls the original at once: the way through
- * JavaScript costs more than most of these functions do.
+ * Many built-in functions are wrapped to handle rare arguments, such as a 64-bit integer or a
+ * shared table. A shortcut tests for those in WebAssembly, and otherwise calls the original
+ * directly, because a call through JavaScript costs more than most of these functions.
  */
 import { LUA_TYPE, SLOT, SLOT_BYTES, STATE, STRING, TABLE } from './heap.ts';
 import {
@@ -56,7 +56,7 @@ export const hasAtMost = (count: number): Condition =>
 export const isNot = (index: number, type: number): Condition =>
   any(hasAtMost(index - 1), isUnequal(typeOf(index), int(type)));
 
-/** A number above `lowest` that 32 bits hold. */
+/** A number above `lowest` and below 2^31. */
 export const isInt = (index: number, lowest = -(2 ** 31)): Condition =>
   any(
     hasAtMost(index - 1),
@@ -78,14 +78,14 @@ export function endsWithDigit(index: number): Condition {
   return any(isNot(index, LUA_TYPE.string), isBelow(subtract(last, int(0x30)), int(10)));
 }
 
-/** Entries of the table of functions, and when the original is enough. */
+/** Two function table indexes, and the conditions under which the original suffices. */
 export interface Shortcut {
   readonly original: number;
   readonly wrapper: number;
   readonly conditions: readonly Condition[];
 }
 
-/** All sandboxes have the same, so it is compiled once. */
+/** The shortcut module is the same for all sandboxes, so it is compiled once. */
 let last: { readonly binary: Buffer; readonly module: WasmModule } | undefined;
 
 /** Adds them to the table of functions, in order, and returns the entry of the first. */

@@ -1,4 +1,4 @@
-/** The part of the platform's `WebAssembly` that is used here, whose types come with browsers' only. */
+/** The parts of the `WebAssembly` API in use. TypeScript has its types only in the DOM library. */
 
 /** Compiled code. */
 export interface WasmModule {

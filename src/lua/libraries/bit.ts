@@ -1,9 +1,9 @@
-/** `bit`: operations on 32 bits, as BitOp has them for Lua 5.1. */
+/** `bit`: 32-bit operations, compatible with Lua BitOp. */
 import type { LuaFunction, LuaMachine } from '../machine.ts';
 
 const HEX_DIGITS = 8;
 
-/** Added to a number, it has the lowest 32 bits of the whole part in the lower half of the double. */
+/** Adding this to a number leaves its low 32 integer bits in the low half of the double. */
 const SHIFT = 2 ** 52 + 2 ** 51;
 const double = new Float64Array(1);
 const halves = new Int32Array(double.buffer);

@@ -1,10 +1,10 @@
-/** `load` and `loadstring`: programs that a script puts together. */
+/** `load` and `loadstring`, which compile code at run time. */
 import { OutputBuffer } from '../../runtime/index.ts';
 import { LUA_TYPE } from '../heap.ts';
 import type { LuaFunction, LuaMachine } from '../machine.ts';
 
 const PIECES_BYTES = 1024;
-/** Errors show 80 bytes of a name at most. A program without one is its own, however long it is. */
+/** Errors show at most 80 bytes of a chunk name. The default name is the whole source. */
 const NAME_BYTES_MAX = 4096;
 
 const nameOf = (bytes: Uint8Array): string =>
@@ -13,7 +13,7 @@ const nameOf = (bytes: Uint8Array): string =>
 export function chunkFunctions(lua: LuaMachine): Readonly<Record<string, LuaFunction>> {
   const compile = (program: Uint8Array, name: string): number =>
     lua.load(program, name) ? 1 : problem();
-  /** Gives what is on top as the reason. */
+  /** Returns nil and the error on top of the stack. */
   const problem = (): number => {
     lua.pushNil();
     lua.insert(-2);

@@ -1,6 +1,6 @@
 /**
- * Lua's own functions with whole numbers as Redis' machines have them, of 64 bits, where the interpreter
- * has 32: a time in milliseconds is one that scripts format.
+ * Makes Lua's standard functions treat integers as 64-bit Redis does. The interpreter's `long` has
+ * only 32 bits, which is too few for a timestamp in milliseconds.
  */
 import { LUA_TYPE } from '../heap.ts';
 import { all, any } from '../instructions.ts';
@@ -9,8 +9,8 @@ import { toInt, toLong, toUnsignedLong } from '../numbers.ts';
 import { endsWithDigit, hasAtMost, isInt } from '../shortcuts.ts';
 
 /**
- * What an argument becomes in C. `long`: 64 bits, of which those beyond 32 make no difference for a place
- * in a string. `int`: the lower half of them.
+ * An argument's C type. A `long` is a string position, and is clamped to 32 bits. An `int` keeps
+ * the low 32 bits.
  */
 type Width = 'int' | 'long';
 
@@ -36,7 +36,7 @@ const INT_END = 2 ** 31;
 
 const areInts = (places: readonly number[], lowest?: number) =>
   all(...places.map((at) => isInt(at, lowest)));
-/** When the interpreter's own function is right. */
+/** Conditions under which the original function needs no wrapper. */
 const IS_RIGHT = Object.freeze({
   byArguments: ARGUMENTS.map(([, , , ...places]) => areInts(places)),
   unpack: isInt(2, 1 - Number.EPSILON / 2),
@@ -51,7 +51,7 @@ function narrowed(value: number, width: Width): number {
   return toLong(value) < 0n ? -INT_END : INT_END - 1;
 }
 
-/** Prepares the functions of the interpreter's libraries, before scripts see them. */
+/** Wraps the standard library functions. Call before any script runs. */
 export function widenIntegers(lua: LuaMachine): void {
   const narrow = (index: number, width: Width): void => {
     const value = lua.number(index);
@@ -59,7 +59,7 @@ export function widenIntegers(lua: LuaMachine): void {
     lua.pushNumber(narrowed(value, width));
     lua.replace(index);
   };
-  // Sees the numbers after they were narrowed.
+  // This hook runs after the arguments have been narrowed.
   lua.getGlobal('_G');
   lua.prepend(
     'unpack',
@@ -99,7 +99,7 @@ export function widenIntegers(lua: LuaMachine): void {
     const isFinite = Number.isFinite(lua.number(1));
     const results = original();
     if (isFinite) return results;
-    // The interpreter leaves the exponent open there: what comes is from other memory.
+    // For these values the interpreter leaves the exponent uninitialized.
     lua.top = -2;
     lua.pushNumber(0);
     return results;
@@ -120,12 +120,12 @@ export function widenIntegers(lua: LuaMachine): void {
   lua.top = -2;
 }
 
-/** `%5.3d` and its kin; all others are passed over. */
+/** Matches every conversion, and captures only integer ones such as `%5.3d`. */
 const CONVERSION = /%(?:([-+ #0]*)(\d{0,2})(?:\.(\d{0,2}))?([diouxX])|[-+ #0\d.]*[^diouxX])/g;
 const FLAGS_MAX = 5;
 const BASES: Readonly<Record<string, number>> = { o: 8, x: 16, X: 16 };
 
-/** Puts strings in the place of those integers that 32 bits do not hold. */
+/** Preformats integer arguments outside 0 to 2^31, and changes their conversions to `%s`. */
 function formatIntegers(lua: LuaMachine, count: number): void {
   const isHeld = (at: number): boolean => {
     const value = lua.number(at);
@@ -151,7 +151,7 @@ function formatIntegers(lua: LuaMachine, count: number): void {
   lua.replace(1);
 }
 
-/** As C's `printf` writes it as a `long`. */
+/** Formats a value as C's `printf` does a `long`. */
 function formatted(
   value: number,
   letter: string,
@@ -184,7 +184,7 @@ const DIGITS = '0123456789abcdefghijklmnopqrstuvwxyz';
 const INTEGER = /^[ \t\n\v\f\r]*([-+]?)(0x(?=[\da-f]))?([\da-z]+)[ \t\n\v\f\r]*$/i;
 const UNSIGNED_MAX = 2n ** 64n - 1n;
 
-/** Whether it is a `0x` without digits, which the interpreter takes for 0. */
+/** Whether the argument is `0x` without digits, which the interpreter would parse as 0. */
 function isPrefixOnly(lua: LuaMachine): boolean {
   const text = lua.bytes(1);
   lua.step(text.length);
@@ -192,7 +192,7 @@ function isPrefixOnly(lua: LuaMachine): boolean {
   return hasPrefix && /^\s*[-+]?0x\s*$/i.test(Buffer.from(text).toString('latin1'));
 }
 
-/** `tonumber(text, base)`: where 32 bits may not hold it, the number takes the place of the arguments. */
+/** `tonumber(text, base)`: replaces the arguments with the result if it may exceed 32 bits. */
 function readInteger(lua: LuaMachine, count: number): void {
   const base = count < 2 || lua.typeOf(2) === LUA_TYPE.nil ? 10 : lua.number(2);
   if (base === 10 && lua.typeOf(1) === LUA_TYPE.string && isPrefixOnly(lua)) {
@@ -215,7 +215,7 @@ function readInteger(lua: LuaMachine, count: number): void {
   if (value !== undefined) lua.top = 1;
 }
 
-/** As C's `strtoul` reads it; undefined: something else. */
+/** Parses like C's `strtoul`; undefined if the text is invalid. */
 function unsignedIn(lua: LuaMachine, text: string, base: number): number | undefined {
   const [, sign, prefix = '', body] = INTEGER.exec(text) ?? [];
   if (body === undefined) return undefined;

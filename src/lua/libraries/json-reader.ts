@@ -1,8 +1,8 @@
 /**
- * Reads JSON onto the stack of a Lua machine, from a string in that machine's memory.
+ * Parses JSON from a string in a Lua machine's memory onto its stack.
  *
- * The text ends at its first NUL, as strings of C do. Lua puts one after each string, so no loop here
- * needs another bound.
+ * The text ends at its first NUL, like a C string. Lua terminates every string with one, so the
+ * loops need no other bounds check.
  */
 import { OutputBuffer } from '../../runtime/index.ts';
 import type { LuaHeap } from '../heap.ts';
@@ -11,7 +11,7 @@ import { DecimalReader, NEGATIVE_NAN } from '../numbers.ts';
 import type { JsonSettings } from './json.ts';
 import { BATCH_MAX, collectFields, collectItems } from './table-builder.ts';
 
-/** As errors name it. */
+/** Token names, as shown in errors. */
 type Token =
   | 'T_OBJ_BEGIN'
   | 'T_OBJ_END'
@@ -33,21 +33,21 @@ type Token =
 const [SPACE, QUOTE, MINUS, ZERO, NINE] = [0x20, 0x22, 0x2d, 0x30, 0x39];
 const [BACKSLASH, ARRAY_END, LOWER_U, OBJECT_END] = [0x5c, 0x5d, 0x75, 0x7d];
 
-/** A table by byte, from a function of characters. */
+/** Builds a lookup table by byte from a function of characters. */
 const byByte = (value: (character: string) => number): Uint8Array =>
   Uint8Array.from({ length: 256 }, (_, byte) => value(String.fromCharCode(byte)));
-/** What a byte after a backslash stands for; 0: nothing. */
+/** The byte that each escape letter stands for; 0 if invalid. */
 const ESCAPED = byByte((letter) => '"\\/\b\f\n\r\t'.charCodeAt('"\\/bfnrt'.indexOf(letter)));
 const ENDS_PLAIN_TEXT = byByte((character) => Number('"\\\0'.includes(character)));
 const IS_SPACE = byByte((character) => Number(' \t\r\n'.includes(character)));
 const MAY_BE_IN_NUMBER = byByte((character) => Number(/[-+.()\w]/.test(character)));
 
-/** What C's `strtod` takes for a number. */
+/** The syntax of C's `strtod`. */
 const NUMBER =
   /^[-+]?(?:0x([\da-f]*)\.?([\da-f]*)(?<=[\da-f]\.?)(?:p([-+]?\d+))?|(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?|inf(?:inity)?|nan(?:\(\w*\))?)/i;
-/** Those of them that JSON does not have. */
+/** The part of that syntax that JSON does not allow. */
 const INVALID_NUMBER = /^(?:\+|-?(?:0[x\d]|inf|nan))/i;
-/** A byte that is searched takes as long as so many that are copied. */
+/** Scanning a byte costs as much as copying this many. */
 const SEARCH_PRICE = 16;
 /** The script's time limit is checked after this much of a long string. */
 const SEARCHED_AT_ONCE = 64 * 1024;
@@ -55,7 +55,7 @@ const UNESCAPED_BYTES = 256;
 const UNESCAPED_BYTES_KEPT = 256 * 1024;
 /** For a table, a key and a value. */
 const SLOTS_A_TABLE = 3;
-/** Up to here, values that wait on the stack for their table cannot make it overflow. */
+/** Within these limits, values batched on the stack cannot overflow it. */
 const BATCHING = Object.freeze({ slotsMax: 1000, depthMax: 1000 });
 const UTF_16 = 'JSON parser does not support UTF-16 or UTF-32';
 
@@ -66,7 +66,7 @@ export class JsonReader {
   readonly #unescaped = new OutputBuffer(UNESCAPED_BYTES, UNESCAPED_BYTES_KEPT);
   #depthMax = 0;
   #areInvalidNumbersRead = false;
-  /** Addresses: of the text, of the last token or of what is wrong in it, and of the next byte. */
+  /** Addresses of the text, of the last token or the error in it, and of the next byte. */
   #start = 0;
   #tokenAt = 0;
   #at = 0;
@@ -76,7 +76,7 @@ export class JsonReader {
     this.#heap = lua.heap;
   }
 
-  /** Pushes the value that all of the first argument is. */
+  /** Decodes the first argument and pushes the value. */
   decode(settings: JsonSettings): void {
     const lua = this.#lua;
     const heap = this.#heap;
@@ -99,7 +99,7 @@ export class JsonReader {
     return this.#lua.failHere(`Expected ${expected} but found ${token} at character ${place}`);
   }
 
-  /** Afterwards the value that begins with this token is on the stack. */
+  /** Parses the rest of the value that starts with this token, and leaves it on the stack. */
   #finishValue(token: Token, depth: number): void {
     if (token === 'T_STRING' || token === 'T_NUMBER') return;
     if (token === 'T_OBJ_BEGIN') this.#pushObject(this.#deeper(depth));
@@ -114,7 +114,7 @@ export class JsonReader {
     return this.#lua.failHere(message);
   }
 
-  /** How many entries of a table are read before it is built. The others are added one by one. */
+  /** Entries to read before building a table. Further ones are added one by one. */
   #batchSize(): number {
     const lua = this.#lua;
     const isSafe = this.#depthMax <= BATCHING.depthMax && lua.top < BATCHING.slotsMax;
@@ -155,7 +155,7 @@ export class JsonReader {
     }
   }
 
-  /** Goes past the end of an empty table, if that is next. */
+  /** Consumes the closing bracket of an empty table, if it is next. */
   #takesEnd(end: number): boolean {
     const at = this.#afterSpace();
     const isEnd = this.#heap.bytes[at] === end;
@@ -212,7 +212,7 @@ export class JsonReader {
     return isNumber ? this.#anyNumber(at) : 'invalid token';
   }
 
-  /** Goes past the word if it is there. */
+  /** Consumes the word if it is next. */
   #takes(word: string, at: number): boolean {
     const { bytes } = this.#heap;
     for (let index = 0; index < word.length; index++) {
@@ -240,7 +240,7 @@ export class JsonReader {
     return 'T_NUMBER';
   }
 
-  /** As much as may be a number. */
+  /** The longest run of characters that could be part of a number. */
   #numberText(start: number): string {
     const { bytes } = this.#heap;
     let end = start;
@@ -292,7 +292,7 @@ export class JsonReader {
     }
   }
 
-  /** Adds what the escape at this address stands for, or says what is wrong with it. */
+  /** Appends the value of the escape at this address, or returns the error. */
   #unescape(at: number): Token | undefined {
     const out = this.#unescaped;
     const letter = this.#heap.bytes[at + 1];
@@ -309,7 +309,7 @@ export class JsonReader {
     return undefined;
   }
 
-  /** After `\u`: two of them where the first is half of a pair. -1: it is invalid. */
+  /** Reads a `\u` escape, or two for a surrogate pair. Returns -1 if invalid. */
   #codePoint(): number {
     const { bytes } = this.#heap;
     const first = this.#unit();
@@ -350,7 +350,7 @@ function putUtf8(bytes: Uint8Array, start: number, point: number): number {
   return start + more + 1;
 }
 
-/** The value of what `NUMBER` found. */
+/** The value of a match of `NUMBER`. */
 function numberOf([digits, whole, fraction = '', power = '0']: readonly string[]): number {
   const sign = digits.startsWith('-') ? -1 : 1;
   const size = digits.replace(/^[-+]/, '').toLowerCase();

@@ -1,4 +1,4 @@
-/** Writes a value of a Lua machine as JSON. It reads tables in place, and allocates nothing there meanwhile. */
+/** Encodes a Lua value as JSON. It reads tables in place, so Lua must not allocate meanwhile. */
 import { OutputBuffer } from '../../runtime/index.ts';
 import { LUA_TYPE, typeName, type LuaHeap } from '../heap.ts';
 import { STACK_SLOTS_MAX, type LuaMachine } from '../machine.ts';
@@ -8,18 +8,18 @@ import type { SharedTables } from './shared-tables.ts';
 
 const TEXT_BYTES = 1024;
 const TEXT_BYTES_KEPT = 256 * 1024;
-/** How much of a string is written between two counts of steps. */
+/** Bytes of a string written between two calls of `step`. */
 const PIECE_BYTES = 4096;
-/** A byte that is escaped takes as long as so many that are copied. */
+/** Escaping a byte costs as much as copying this many. */
 const ESCAPE_PRICE = 64;
 const ESCAPE_LENGTH_MAX = 6;
 const INT_MAX = 2 ** 31 - 1;
-/** Redis needs so many free slots of Lua's stack for each table. */
+/** Free Lua stack slots that Redis requires for each table. */
 const SLOTS_A_TABLE = 3;
 const [QUOTE, COMMA, COLON] = [0x22, 0x2c, 0x3a];
 const [ARRAY_BEGIN, ARRAY_END, OBJECT_BEGIN, OBJECT_END] = [0x5b, 0x5d, 0x7b, 0x7d];
 
-/** By byte: what stands for it. Empty where it stands for itself. */
+/** The escape sequence for each byte; empty if it needs none. */
 const ESCAPES: readonly string[] = Array.from({ length: 256 }, (_, byte) => {
   const short = '"\\/\b\f\n\r\t'.indexOf(String.fromCharCode(byte));
   if (short >= 0) return `\\${'"\\/bfnrt'[short]}`;
@@ -50,7 +50,7 @@ export class JsonWriter {
     }
   }
 
-  /** @param slots how much of Lua's stack Redis would use at this place */
+  /** @param slots the Lua stack slots that Redis would be using at this point */
   #write(settings: JsonSettings, slot: number, depth: number, slots: number): void {
     const heap = this.#heap;
     const type = heap.typeAt(slot);
@@ -68,7 +68,7 @@ export class JsonWriter {
     return this.#lua.failHere(`Cannot serialise ${typeName(type)}: ${why}`);
   }
 
-  /** Returns the array in which there is room for so many more bytes. */
+  /** Reserves `count` more bytes, and returns the output array. */
   #reserve(count: number): Uint8Array {
     const out = this.#out;
     if (out.length + count > out.bytes.length) {
@@ -167,7 +167,7 @@ export class JsonWriter {
     this.#writeByte(OBJECT_END);
   }
 
-  /** The length of a table whose keys are all whole numbers from 1 on; else 0 or less. */
+  /** The length of a table whose keys are all positive integers; otherwise 0 or less. */
   #arrayLength(settings: JsonSettings, table: number): number {
     const heap = this.#heap;
     const positions = heap.positionsOf(table);
@@ -178,7 +178,7 @@ export class JsonWriter {
       if (heap.typeAt(heap.valueAt(table, position)) === LUA_TYPE.nil) continue;
       const key = heap.numberKeyAt(table, position);
       if (key < 1 || Math.floor(key) !== key) return 0;
-      // What an int does not hold is the least that it does.
+      // As in C, a key that overflows an int becomes INT_MIN.
       if (key > largest) largest = key > INT_MAX ? -INT_MAX - 1 : key;
       items++;
     }

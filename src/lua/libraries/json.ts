@@ -1,23 +1,23 @@
-/** `cjson`: tables to JSON and back, with the settings, limits and words of lua-cjson 2.1. */
+/** `cjson`, with the settings, limits and error messages of lua-cjson 2.1. */
 import { LUA_TYPE } from '../heap.ts';
 import type { LuaFunction, LuaMachine } from '../machine.ts';
 import { JsonReader } from './json-reader.ts';
 import { JsonWriter } from './json-writer.ts';
 import type { SharedTables } from './shared-tables.ts';
 
-/** What the functions of one library have been told. */
+/** The settings of one library instance. */
 export interface JsonSettings {
-  /** Arrays with more gaps than are allowed become objects. */
+  /** Whether excessively sparse arrays are encoded as objects. */
   isSparseConverted: boolean;
-  /** How many times as long as its items an array may be; 0: any length. */
+  /** The maximum ratio of an array's length to its items; 0 for no limit. */
   sparseRatio: number;
-  /** Up to here it may have any gaps. */
+  /** Arrays up to this length may be arbitrarily sparse. */
   sparseSafe: number;
   writtenDepthMax: number;
   readDepthMax: number;
   precision: number;
   isBufferKept: boolean;
-  /** What becomes of numbers that JSON does not have. */
+  /** How to encode NaN and infinity. */
   invalidNumbersWritten: 'off' | 'on' | 'null';
   areInvalidNumbersRead: boolean;
 }
@@ -44,21 +44,18 @@ type Settable<Value> = {
 export interface JsonLibrary {
   /** Pushes the table that all scripts share. */
   push(): void;
-  /** Undoes what a script has set. */
+  /** Resets the settings that a script has changed. */
   forget(): void;
 }
 
 export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary {
-  /**
-   * Settings of the library that all scripts share, then of those that this script has made with
-   * `new`.
-   */
+  /** Settings of the shared instance, then of those that this script created with `new`. */
   const all: JsonSettings[] = [{ ...DEFAULTS }];
   let isChanged = false;
   const reader = new JsonReader(lua);
   const writer = new JsonWriter(lua, shared);
 
-  /** A function with the settings of its own library. */
+  /** Passes a function the settings of its library instance. */
   const withSettings =
     (run: (settings: JsonSettings, count: number) => number): LuaFunction =>
     (count) =>
@@ -68,7 +65,7 @@ export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary 
   };
   const isGiven = (index: number): boolean => lua.typeOf(index) > LUA_TYPE.nil;
 
-  /** Reads an option where it is given; pushes what is in force. */
+  /** Reads an option if it is given, and pushes the effective value. */
   const option = <Name extends string>(
     index: number,
     names: readonly Name[],
@@ -103,7 +100,7 @@ export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary 
     }
     lua.pushNumber(settings[name]);
   };
-  /** A function that takes up to so many settings, and returns as many. */
+  /** A function that takes up to `arguments_` settings, and returns their values. */
   const setter = (arguments_: number, set: (settings: JsonSettings) => void): LuaFunction =>
     withSettings((settings, count) => {
       if (count > arguments_) lua.badArgument(arguments_ + 1, 'found too many arguments');
@@ -146,7 +143,7 @@ export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary 
       return 1;
     },
   };
-  /** @param settings their number */
+  /** @param settings an index into `all` */
   const push = (settings: number): void => {
     lua.newTable();
     for (const [name, call] of Object.entries(functions)) {

@@ -1,10 +1,10 @@
-/** Writes values of a Lua machine as MessagePack. It reads tables in place, and allocates nothing there meanwhile. */
+/** Encodes Lua values as MessagePack. Reads tables in place, so Lua must not allocate meanwhile. */
 import { OutputBuffer, viewOf } from '../../runtime/index.ts';
 import { LUA_TYPE, type LuaHeap } from '../heap.ts';
 import type { LuaMachine } from '../machine.ts';
 import type { SharedTables } from './shared-tables.ts';
 
-/** What is nested more deeply is written as nil. */
+/** Deeper tables are encoded as nil. */
 const DEPTH_MAX = 16;
 const PACKED_BYTES = 256;
 const PACKED_BYTES_KEPT = 256 * 1024;
@@ -48,7 +48,7 @@ export class PackWriter {
     else this.#code(0xc0);
   }
 
-  /** Writes a code, and returns where the so many bytes go that follow it. */
+  /** Writes a type code, and returns the offset reserved for the `bytes` after it. */
   #code(code: number, bytes = 0): number {
     const out = this.#out;
     if (out.length + SCALAR_BYTES_MAX > out.bytes.length) {

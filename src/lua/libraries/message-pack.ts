@@ -1,4 +1,4 @@
-/** `cmsgpack`: values to MessagePack and back, as lua-cmsgpack 0.4 does it. */
+/** `cmsgpack`: MessagePack encoding and decoding, compatible with lua-cmsgpack 0.4. */
 import { viewOf } from '../../runtime/index.ts';
 import type { LuaFunction, LuaMachine } from '../machine.ts';
 import { toInt } from '../numbers.ts';
@@ -14,7 +14,7 @@ const TOO_MANY =
 
 /** Reads a string in the machine's memory, which must stay on the stack meanwhile. */
 class PackReader {
-  /** Addresses: of the next byte, and after the last. */
+  /** Addresses of the next byte and of the end. */
   at = 0;
   end = 0;
   readonly #lua: LuaMachine;
@@ -27,7 +27,7 @@ class PackReader {
     return viewOf(this.#lua.heap.bytes);
   }
 
-  /** Where so many bytes are, which are then behind it. */
+  /** Consumes `bytes` bytes and returns their address. */
   #take(bytes: number): number {
     const from = this.at;
     if (from + bytes > this.end) this.#lua.failHere('Missing bytes in input.');
@@ -85,7 +85,7 @@ class PackReader {
       case 0xd2:
         lua.pushNumber(view.getInt32(this.#take(4)));
         return;
-      // Redis has no larger numbers than signed ones.
+      // Redis reads uint64 as signed.
       case 0xcf:
       case 0xd3:
         lua.pushNumber(view.getInt32(this.#take(4)) * TWO_TO_32 + view.getUint32(this.#take(4)));
@@ -136,8 +136,8 @@ export function messagePackLibrary(
   const reader = new PackReader(lua);
   const writer = new PackWriter(lua, shared);
   /**
-   * Pushes up to so many values of the string that is the only argument left, and returns the offset of
-   * the next one, or -1.
+   * Pushes up to `limit` values from the string in the first argument, and drops the other
+   * arguments. Returns the offset of the next value, or -1.
    */
   const unpack = (string: number, offset: number, limit: number): number => {
     const start = lua.heap.startOf(string);
@@ -165,7 +165,7 @@ export function messagePackLibrary(
     if (offset > length) {
       lua.failHere(`Start offset ${toInt(offset)} greater than input length ${length}.`);
     }
-    // The offset comes before the values, in the place of the string.
+    // The offset is the first result, and replaces the string.
     lua.pushNumber(unpack(string, offset, limit));
     lua.replace(1);
     return lua.top;

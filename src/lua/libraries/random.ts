@@ -1,21 +1,21 @@
-/** `math.random` with the numbers that Redis gives after the same `math.randomseed`: POSIX' `lrand48`. */
+/** `math.random` as POSIX `lrand48`, so that a seed gives the same sequence as in Redis. */
 import type { LuaFunction, LuaMachine } from '../machine.ts';
 
 const FACTOR = 0x5_deec_e66dn;
 const SUMMAND = 11n;
-/** What the seed stands before. */
+/** The low 16 bits of a freshly seeded state. */
 const SEED_TAIL = 0x330en;
 const RANGE = 0x7fff_ffff;
 
 export interface RandomLibrary {
   readonly functions: Readonly<Record<string, LuaFunction>>;
-  /** Undoes what a script has chosen. */
+  /** Undoes a script's `randomseed`. */
   forget(): void;
 }
 
 export function randomLibrary(lua: LuaMachine): RandomLibrary {
   let state = SEED_TAIL;
-  /** Where the numbers stood before the script chose its own. */
+  /** The state before the script's first `randomseed`. */
   let stateBefore: bigint | undefined;
   const draw = (): number => {
     state = BigInt.asUintN(48, state * FACTOR + SUMMAND);

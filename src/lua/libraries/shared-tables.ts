@@ -1,7 +1,7 @@
 /**
- * What all scripts share: globals, libraries, and the metatable of strings. Each sees a stand-in, which
- * is empty, looks things up in the table that it stands for, and cannot be changed. Functions that go
- * past metatables are told of stand-ins, so that a script does not notice them.
+ * Protects the tables that all scripts share: globals, libraries and the string metatable. Scripts
+ * see a stand-in, an empty read-only proxy that forwards lookups to the real table. Functions that
+ * bypass metatables are wrapped, so that scripts cannot notice the proxy.
  */
 import { LUA_TYPE } from '../heap.ts';
 import { all } from '../instructions.ts';
@@ -15,7 +15,7 @@ const BOTH_ARE_PLAIN = all(isPlain(1), isPlain(2));
 
 export class SharedTables {
   readonly #lua: LuaMachine;
-  /** Kept tables by the identity of what stands for them, and the other way round. */
+  /** Registry references: the real table by stand-in address, and the reverse. */
   readonly #contents = new Map<number, number>();
   readonly #standIns = new Map<number, number>();
   readonly #refuse = (): number => this.#lua.failHere(READ_ONLY);
@@ -41,7 +41,7 @@ export class SharedTables {
     this.#standIns.set(identity, lua.keep());
   }
 
-  /** Changes the functions that go past metatables, of the table of globals on top and its libraries. */
+  /** Wraps the functions that bypass metatables. The globals table must be on top. */
   guardFunctions(): void {
     const lua = this.#lua;
     for (const name of ['next', 'rawget'])
@@ -88,7 +88,7 @@ export class SharedTables {
     lua.top = -2;
   }
 
-  /** Puts what it stands for in the place of a stand-in, for a function that only reads it. */
+  /** Replaces a stand-in on the stack with its real table, for a read-only function. */
   lookThrough(index: number): void {
     const contents = this.#contents.get(this.#lua.identity(index));
     if (contents === undefined) return;
@@ -96,7 +96,7 @@ export class SharedTables {
     this.#lua.replace(index < 0 ? index - 1 : index);
   }
 
-  /** The address of the table that this one stands for, or its own. */
+  /** The address of the real table behind a stand-in; any other table's own address. */
   contentsOf(table: number): number {
     const lua = this.#lua;
     const contents = lua.heap.hasMetatable(table) ? this.#contents.get(table) : undefined;

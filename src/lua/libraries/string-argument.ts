@@ -1,6 +1,6 @@
 /**
- * A string that a function reads where it is, in the machine's memory: to read a part of it costs no more
- * than that part. It must stay in its place on the stack meanwhile.
+ * A zero-copy view of a string argument, so that reading a part of it costs only that part. The
+ * string must stay at its stack index.
  */
 import type { LuaMachine } from '../machine.ts';
 
@@ -15,9 +15,9 @@ export class StringArgument {
     this.#bytes = lua.stringBytes(index);
   }
 
-  /** To be asked for anew after anything was pushed. */
+  /** Read this again after pushing anything. */
   get bytes(): Uint8Array {
-    // What was seen before the memory grew has no length any more.
+    // Growing the memory detaches old views, whose length becomes 0.
     if (this.#bytes.length === 0) this.#bytes = this.#lua.stringBytes(this.#index);
     return this.#bytes;
   }

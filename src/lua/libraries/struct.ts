@@ -1,4 +1,4 @@
-/** `struct`: values in bytes by a format, as Roberto Ierusalimschy's library 0.2 has it. */
+/** `struct`: binary packing, compatible with Roberto Ierusalimschy's library 0.2. */
 import { OutputBuffer } from '../../runtime/index.ts';
 import type { LuaFunction, LuaMachine } from '../machine.ts';
 import { toLong, toUnsignedLong } from '../numbers.ts';
@@ -8,7 +8,7 @@ interface Item {
   readonly option: string;
   readonly size: number;
   readonly isLittle: boolean;
-  /** Bytes before it, so that it lies where it should. */
+  /** Alignment bytes before the item. */
   readonly padding: number;
 }
 
@@ -30,7 +30,7 @@ const ALIGN_MAX = 8;
 const PACKED_BYTES = 256;
 const INT_MAX = 2 ** 31 - 1;
 
-/** Goes through a format, with what it says of order and alignment. */
+/** Iterates over a format string, tracking byte order and alignment. */
 class Format {
   readonly #lua: LuaMachine;
   readonly #text: string;
@@ -89,7 +89,7 @@ class Format {
     if (option === 'c') return this.#number(1);
     if (option === 's') return 0;
     if (Object.hasOwn(SIZES, option)) return SIZES[option];
-    // Redis, too, counts unknown letters as nothing where it is only asked for the size.
+    // As in Redis, `size` counts unknown letters as 0 bytes.
     if (this.#isSizeOnly && /[A-Za-z\d]/.test(option)) return 0;
     return this.#lua.badArgument(1, `invalid format option '${option}'`);
   }
@@ -123,7 +123,7 @@ function readInteger(bytes: Uint8Array, at: number, { option, size, isLittle }: 
   }
   value = BigInt.asUintN(64, value);
   if (option !== option.toLowerCase()) return Number(value);
-  // The bits from the sign on, by a shift that processors take modulo 64.
+  // The sign extension mask. CPUs take the shift count modulo 64.
   const signs = BigInt.asUintN(64, -1n << BigInt((size * 8 + 63) % 64));
   return Number(BigInt.asIntN(64, (value & signs) === 0n ? value : value | signs));
 }
@@ -173,7 +173,7 @@ class Structs {
     const lua = this.#lua;
     const format = new Format(lua);
     const data = new StringArgument(lua, 2);
-    // Before the beginning is far behind the end, where places have no sign.
+    // Offsets are unsigned in C, so a negative one is reported as past the end.
     const from = lua.checkLong(3, 1);
     if (from === 0) lua.badArgument(3, 'offset must be 1 or greater');
     let at = from - 1;
@@ -193,7 +193,7 @@ class Structs {
     if (at < 0 || at + size > bytes.length) this.#lua.badArgument(2, 'data string too short');
   }
 
-  /** Pushes what the item is; gives how many bytes it has. */
+  /** Pushes the item's value and returns its size. */
   #read(bytes: Uint8Array, at: number, item: Item): number {
     const lua = this.#lua;
     const { option, size, isLittle } = item;
@@ -222,7 +222,7 @@ class Structs {
     return length;
   }
 
-  /** For `c0`: the number that was read last, which is none of the results then. */
+  /** For `c0`: pops the previous result, which is the length. */
   #lengthBefore(): number {
     const lua = this.#lua;
     if (lua.top <= 3 || !lua.isNumber(-1)) lua.failHere("format 'c0' needs a previous size");

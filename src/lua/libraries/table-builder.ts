@@ -1,6 +1,7 @@
 /**
- * Builds a table at its final size from values on the stack, and exactly as if it had grown key by key.
- * Scripts see the difference, in the order of `pairs`; and growing takes longer than all else in `decode`.
+ * Builds a table at its final size from values on the stack, with exactly the layout that inserting
+ * key by key would give. The layout determines the order of `pairs`, and growing a table takes
+ * longer than all the rest of `decode`.
  */
 import { SLOT_BYTES } from '../heap.ts';
 import type { LuaMachine } from '../machine.ts';
@@ -12,7 +13,7 @@ const NONE = -1;
 const powerOfTwoFor = (count: number): number =>
   count < 2 ? count : 1 << (32 - Math.clz32(count - 1));
 
-/** Replaces so many values, none of them nil, with an array of them. */
+/** Replaces the top `count` values, none of them nil, with an array of them. */
 export function collectItems(lua: LuaMachine, count: number): void {
   const { heap } = lua;
   lua.newTable(powerOfTwoFor(count));
@@ -23,7 +24,7 @@ export function collectItems(lua: LuaMachine, count: number): void {
   lua.top = -1 - count;
 }
 
-/** Replaces so many pairs of a string and a value other than nil with a table of them. */
+/** Replaces the top `count` pairs of a string key and a non-nil value with a table of them. */
 export function collectFields(lua: LuaMachine, count: number): void {
   const { heap } = lua;
   layout.clear(0);
@@ -48,7 +49,7 @@ export function collectFields(lua: LuaMachine, count: number): void {
   lua.top = -1 - 2 * count;
 }
 
-/** Where Lua's hash table puts keys: chains that begin at a key's main position, and use free ones. */
+/** Simulates Lua's hash table: chains start at a key's main position and use free nodes. */
 class Layout {
   size = 0;
   /** Free positions are searched downwards from here. */
@@ -104,7 +105,7 @@ class Layout {
       links[main] = free;
       return;
     }
-    // The key that is there belongs to another chain, and makes way.
+    // The occupying key belongs to another chain, so move it to the free position.
     while (links[other] !== main) other = links[other];
     links[other] = free;
     pairs[free] = pairs[main];
