@@ -2,11 +2,11 @@
 import { invariant } from '../runtime/invariant.ts';
 
 const HIGH = 2 ** 32;
-// One for all: to make one takes longer than most of what they are used for.
+// Shared, because creating one costs more than most uses.
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** Without a `DataView`: it would move each short array off the heap, which costs more than the rest. */
+/** Avoids `DataView`, which would move each short array off the heap at a high cost. */
 export class ByteWriter {
   #bytes = new Uint8Array(64);
   #length = 0;
@@ -48,7 +48,7 @@ export class ByteWriter {
     this.bytes(encoder.encode(value));
   }
 
-  /** What was written; the writer is then of no more use. */
+  /** Returns the written bytes. The writer must not be used afterwards. */
   finish(): Uint8Array {
     return this.#bytes.slice(0, this.#length);
   }
@@ -65,7 +65,7 @@ export class ByteWriter {
   }
 }
 
-/** Every read throws `InvariantError` where the bytes end too early. */
+/** Every read throws `InvariantError` if the input is truncated. */
 export class ByteReader {
   readonly #bytes: Uint8Array;
   #at = 0;

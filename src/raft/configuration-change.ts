@@ -1,22 +1,22 @@
 /**
- * From one configuration to another, through joint consensus (Raft §6, and only that way).
+ * Configuration changes, always through joint consensus (Raft §6).
  *
  *     change wanted ──► learners added ──► joint ──► final
  *                       (quorums as they    (both      (votersOutgoing gone,
  *                        were; skipped if    quorums)   learnersNext are learners)
  *                        none are new)
  *
- * New voters start as learners, so that a majority never depends on a peer with an empty log. Every
- * step to the right is one log entry, and is taken only when the one before it is committed. The
- * first step changes no quorum; in the joint configuration each decision needs both majorities, so
- * that the old voters alone and the new voters alone can never decide apart from each other.
+ * New voters start as learners, so that a majority never depends on a peer with an empty log. Each
+ * step is one log entry, appended only after the previous one is committed. The first step changes
+ * no quorum. In the joint configuration every decision needs both majorities, so the old and the
+ * new voters can never decide independently.
  */
 import type { Address } from '../runtime/ports.ts';
 import { isJoint, makeConfiguration } from './configuration.ts';
 import type { ConfigurationChange } from './effects.ts';
 import type { Configuration, PeerId } from './types.ts';
 
-/** Why `change` cannot be carried out from `current`; `undefined` where it can. */
+/** Why `change` cannot be applied to `current`; `undefined` if it can. */
 export function changeProblem(
   current: Configuration,
   change: ConfigurationChange,
@@ -43,8 +43,8 @@ export function keepsVoters(current: Configuration, change: ConfigurationChange)
 }
 
 /**
- * The voters of `current`, with the learners and the future voters of `change` as learners, and all
- * addresses up to date. Voters who leave stay until the joint step.
+ * Keeps the current voters, adds the new learners and future voters as learners, and updates all
+ * addresses. Departing voters stay until the joint step.
  */
 export function addLearners(current: Configuration, change: ConfigurationChange): Configuration {
   const learners = [...change.learners.keys(), ...newVoters(current, change)].filter(
@@ -53,7 +53,7 @@ export function addLearners(current: Configuration, change: ConfigurationChange)
   return makeConfiguration({ voters: current.voters, learners }, addressesOf(current, change));
 }
 
-/** Both sets of voters at once. A voter that becomes a learner does so when it stops voting. */
+/** The joint configuration. A demoted voter becomes a learner only when it is left. */
 export function enterJoint(current: Configuration, change: ConfigurationChange): Configuration {
   const outgoing = new Set(current.voters);
   const learners = [...change.learners.keys()];

@@ -1,8 +1,8 @@
 /**
- * Who takes part: questions to a configuration, and its bytes.
+ * Cluster configurations: queries and encoding.
  *
- * A configuration is in force at a peer from the moment its entry is in that peer's log, committed
- * or not (Raft §6), and no longer once the entry is cut away.
+ * A peer uses a configuration as soon as its entry is in the peer's log, committed or not (Raft
+ * §6), and reverts if the entry is truncated.
  */
 import { invariant } from '../runtime/invariant.ts';
 import type { Address } from '../runtime/ports.ts';
@@ -10,7 +10,7 @@ import { ByteReader, ByteWriter } from './bytes.ts';
 import { asPeerId } from './types.ts';
 import type { Configuration, PeerId } from './types.ts';
 
-/** What a peer has that has not yet heard of any cluster. */
+/** The configuration of a peer that has not joined a cluster. */
 export const EMPTY_CONFIGURATION: Configuration = Object.freeze({
   voters: [],
   votersOutgoing: [],
@@ -59,7 +59,7 @@ export function isVoter(configuration: Configuration, peer: PeerId): boolean {
   return configuration.voters.includes(peer) || configuration.votersOutgoing.includes(peer);
 }
 
-/** Everyone who receives the log, sorted. */
+/** All peers that receive the log, sorted. */
 export function membersOf(configuration: Omit<Configuration, 'addresses'>): readonly PeerId[] {
   return sorted([
     ...configuration.voters,
@@ -69,7 +69,7 @@ export function membersOf(configuration: Omit<Configuration, 'addresses'>): read
   ]);
 }
 
-/** By code unit, without repetition: the same on every machine. */
+/** Deduplicates and sorts by code unit, independently of the locale. */
 function sorted(peers: Iterable<PeerId>): PeerId[] {
   return [...new Set(peers)].sort((a, b) => (a < b ? -1 : 1));
 }
@@ -100,7 +100,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return writer.finish();
 }
 
-/** @throws {InvariantError} on bytes that `encodeConfiguration` does not make. */
+/** @throws {InvariantError} on malformed input. */
 export function decodeConfiguration(bytes: Uint8Array): Configuration {
   const reader = new ByteReader(bytes);
   invariant(reader.uint8() === VERSION, 'a configuration is of a version known here');

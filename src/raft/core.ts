@@ -1,10 +1,9 @@
 /**
- * The consensus core: one input in, its effects out.
+ * The Raft core: each step takes one input and returns its effects.
  *
- * Synchronous and pure: no clock, no disk, no network, no randomness but what is passed in. The same
- * inputs at the same times give the same effects. Here are the rules that hold in every role: which
- * messages are looked at, what a later or an earlier term means, when roles change. What a role does
- * is in `election.ts`, `follower.ts` and `leader.ts`.
+ * It is synchronous and deterministic: no clock, disk or network, and only the randomness that is
+ * passed in. This file has the rules common to all roles: message filtering, term handling and role
+ * changes. The roles are in `election.ts`, `follower.ts` and `leader.ts`.
  */
 import { invariant } from '../runtime/invariant.ts';
 import type { Random } from '../runtime/ports.ts';
@@ -31,7 +30,7 @@ export interface RaftCoreOptions {
   readonly rules: Rules;
   /** For election timeouts and for the first context of forwarded reads. */
   readonly random: Pick<Random, 'uint32'>;
-  /** As `reconcile` gives it. The state machine has been restored from its snapshot, if any. */
+  /** From `reconcile`. The state machine has been restored from its snapshot, if any. */
   readonly contents: LogContents;
   /** Monotonic, as in every step. */
   readonly nowUs: number;
@@ -80,7 +79,7 @@ export class RaftCore {
     return this.#state.vote;
   }
 
-  /** Whom this peer follows, itself where it leads. */
+  /** The known leader, which may be this peer. */
   get leader(): PeerId | undefined {
     return this.#state.leader;
   }
@@ -101,7 +100,7 @@ export class RaftCore {
     return this.#state.log;
   }
 
-  /** What this peer knows of its followers; nothing unless it leads. */
+  /** The followers' progress; undefined unless this peer is the leader. */
   get replication(): Leader['replication'] | undefined {
     return this.#leader?.replication;
   }
@@ -201,9 +200,9 @@ export class RaftCore {
   }
 
   /**
-   * A message of an earlier term is void, but its sender is told of the later one, so that it does
-   * not go on leading or standing for nothing.
-   * @returns whether the message is to be handled all the same.
+   * Rejects a message of an earlier term with a reply in the current one, so that a stale leader or
+   * candidate steps down.
+   * @returns whether the message must still be dispatched.
    */
   #answerEarlierTerm(message: Message): boolean {
     const state = this.#state;
@@ -214,7 +213,7 @@ export class RaftCore {
     } else if (kind === 'vote') {
       state.send(from, { kind: 'voteResponse', granted: false });
     }
-    // A pre-vote is answered by its own term, and answers to one may come from an earlier term.
+    // A pre-vote is decided by its `nextTerm`, and its responses may have an earlier term.
     return kind === 'preVote' || kind === 'preVoteResponse';
   }
 
@@ -312,7 +311,7 @@ export class RaftCore {
     }
   }
 
-  /** Forwarding goes one step: who does not lead refuses what was forwarded to it. */
+  /** Proposals are forwarded only once: a non-leader refuses a forwarded one. */
   #proposeFor(peer: PeerId, proposal: number, commands: readonly Uint8Array[]): void {
     const result = this.#leader?.propose(commands) ?? 'notLeader';
     const refused = typeof result === 'string' ? result : undefined;
@@ -399,7 +398,7 @@ export class RaftCore {
     this.#resetElectionTimer();
   }
 
-  /** Becomes a follower, of nobody yet: in a later term, or in the same one. */
+  /** Becomes a follower without a known leader, in the same or a later term. */
   #follow(term = this.#state.term): void {
     const wasFollower = this.role === 'follower';
     const ending = this.#leader;

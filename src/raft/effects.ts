@@ -1,15 +1,14 @@
 /**
- * What goes into a step of the core, and what comes out.
+ * The inputs and effects of a step of the core.
  *
- * **Durable before visible.** A step never asks for a sync and a message that depends on it at the
- * same time. It hands out a `Persist` with a sequence number, keeps back whatever depends on it
- * (votes, acknowledgements, its own share in a commit), and hands that out only after the input
- * `persisted` has named the sequence number. The performer of effects therefore cannot send too
- * early: it has nothing to send. What it may do is to begin any number of `Persist`s at once, and
- * to answer them all by the highest number (group commit).
+ * **Durable before visible.** A step never returns a write together with a message that depends on
+ * it. It returns a `Persist` with a sequence number, and holds back whatever depends on it (votes,
+ * acknowledgements, its own share in a commit) until the input `persisted` reports that number. The
+ * caller therefore cannot send too early. It may start any number of `Persist`s at once, and report
+ * only the highest number (group commit).
  *
- * **Time** is monotonic microseconds, passed in with every step. `wakeAtUs` says when the next step
- * is due though nothing else happens; a late one is harmless.
+ * **Time** is monotonic microseconds, passed in with every step. `wakeAtUs` is when the next step
+ * is due if nothing else happens. A late one is harmless.
  */
 import type {
   Configuration,
@@ -25,29 +24,29 @@ import type {
 import type { Address } from '../runtime/ports.ts';
 
 /**
- * What must become durable, in the order of `sequence` (1, 2, 3, …).
+ * Data to make durable, in the order of `sequence` (1, 2, 3, …).
  *
- * Carry out: `chunk`, then `snapshot`, then `entries` and `hardState` in one atomic log batch, then
- * `compact`. If any of it fails, the peer must stop: the failure is never retried.
+ * Write `chunk`, then `snapshot`, then `entries` and `hardState` in one atomic log batch, then
+ * `compact`. If any of it fails, the peer must stop rather than retry.
  */
 export interface Persist {
   readonly sequence: number;
   readonly hardState: HardState | undefined;
   /**
-   * Consecutive. The first may lie within the log: then the log is first cut, so that it ends
-   * before it. Otherwise it comes right after the log's last entry.
+   * Consecutive. If the first index is already in the log, the log is truncated before it.
+   * Otherwise it directly follows the log's last entry.
    */
   readonly entries: readonly Entry[];
   /**
-   * A snapshot whose chunks are all there: make it the current one, and let the log begin anew,
-   * empty, right after it.
+   * A fully received snapshot. Make it the current one, and reset the log to an empty one that
+   * starts after it.
    */
   readonly snapshot: SnapshotMetadata | undefined;
-  /** A piece of a snapshot being received. At offset 0 an unfinished one is thrown away. */
+  /** A chunk of an incoming snapshot. Offset 0 discards any unfinished one. */
   readonly chunk: ReceivedChunk | undefined;
-  /** Entries through `dropTo` are covered by this durable snapshot of our own: they may go. */
+  /** This durable local snapshot covers the entries through `dropTo`, which may be deleted. */
   readonly compact: { readonly snapshot: SnapshotMetadata; readonly dropTo: Index } | undefined;
-  /** False where the answer `persisted` need not wait for a sync (a chunk, a compaction). */
+  /** False if `persisted` need not wait for a sync (a chunk, a compaction). */
   readonly mustSync: boolean;
 }
 
@@ -57,7 +56,7 @@ export interface ReceivedChunk {
   readonly bytes: Uint8Array;
 }
 
-/** A piece of the snapshot to read for a follower; answered by the input `snapshotRead`. */
+/** A snapshot chunk to read for a follower; answered by the input `snapshotRead`. */
 export interface SnapshotReadRequest {
   readonly to: PeerId;
   readonly snapshot: SnapshotMetadata;
@@ -70,7 +69,7 @@ export type ReadOutcome =
   | { readonly read: number; readonly index: Index }
   | { readonly read: number; readonly refused: RefusalReason };
 
-/** What became of proposals; `proposal` is the number given with the input `propose`. */
+/** The outcome of a batch; `proposal` is the number given with the input `propose`. */
 export type ProposalOutcome =
   /** They are the log entries from `index` on, unless another leader overwrites them. */
   | { readonly proposal: number; readonly index: Index; readonly term: Term }
@@ -85,7 +84,7 @@ export type AdministrationOutcome =
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
-/** What an operator or an oracle wants to know of; no behaviour depends on it. */
+/** Events for operators, test oracles and the peer. The core does not depend on them. */
 export type RaftEvent =
   | { readonly kind: 'role'; readonly role: Role; readonly term: Term }
   | { readonly kind: 'leader'; readonly leader: PeerId | undefined; readonly term: Term }
@@ -100,13 +99,13 @@ export type RaftEvent =
   | { readonly kind: 'lostData'; readonly peer: PeerId };
 
 export interface Effects {
-  /** Begin to make this durable; tell by `persisted`. */
+  /** Start writing this, and report completion with `persisted`. */
   readonly persist: Persist | undefined;
   /** May be sent now. */
   readonly messages: readonly Message[];
   /** Replace the state machine's state by this durable snapshot, before `apply`. */
   readonly restore: SnapshotMetadata | undefined;
-  /** Committed and durable here; apply in order, then tell by `applied`. */
+  /** Committed and locally durable. Apply in order, then report with `applied`. */
   readonly apply: readonly Entry[];
   readonly reads: readonly ReadOutcome[];
   readonly proposals: readonly ProposalOutcome[];
@@ -117,7 +116,7 @@ export interface Effects {
   readonly wakeAtUs: number;
 }
 
-/** The members wanted. Peers in neither list are removed. */
+/** The desired members. Peers in neither list are removed. */
 export interface ConfigurationChange {
   readonly voters: ReadonlyMap<PeerId, Address>;
   readonly learners: ReadonlyMap<PeerId, Address>;
@@ -141,17 +140,17 @@ export type Input =
     }
   /** Ask for a linearizable read. `read` is the caller's number; it comes back, and goes no further. */
   | { readonly kind: 'read'; readonly read: number }
-  /** Begins a group of these voters, at a peer that has no part in any. */
+  /** Bootstraps a group of these voters, on a peer that belongs to none. */
   | { readonly kind: 'found'; readonly voters: ReadonlyMap<PeerId, Address> }
   /** Leader only. New voters are learners first, and are promoted when they have caught up. */
   | { readonly kind: 'change'; readonly change: ConfigurationChange }
-  /** Leader only. `undefined`: to the voter that is furthest. */
+  /** Leader only. `undefined` picks the most up-to-date voter. */
   | { readonly kind: 'transfer'; readonly to: PeerId | undefined }
-  /** Hold an election now, whatever the timeout says. */
+  /** Start an election now, without waiting for the timeout. */
   | { readonly kind: 'campaign' }
-  /** A durable snapshot of this peer's own applied state is there. */
+  /** A snapshot of this peer's applied state is durable. */
   | { readonly kind: 'snapshotSaved'; readonly snapshot: SnapshotMetadata }
-  /** Answers a `SnapshotReadRequest`; `bytes` undefined where the snapshot is no longer there. */
+  /** Answers a `SnapshotReadRequest`; `bytes` is undefined if the snapshot was deleted. */
   | {
       readonly kind: 'snapshotRead';
       readonly to: PeerId;
@@ -159,5 +158,5 @@ export type Input =
       readonly offset: number;
       readonly bytes: Uint8Array | undefined;
     }
-  /** The transport found the peer out of reach: probe instead of streaming. */
+  /** The transport cannot reach the peer: probe instead of streaming. */
   | { readonly kind: 'unreachable'; readonly peer: PeerId };

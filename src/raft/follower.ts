@@ -1,9 +1,8 @@
 /**
- * Following a leader: its appends, heartbeats and snapshots (Raft §5.3, §7).
+ * The follower role: handles appends, heartbeats and snapshots (Raft §5.3, §7).
  *
- * All that arrives here is of the current term, from its leader. What a follower vouches for is
- * what one message has compared and brought, nothing more; what it answers waits in the outbox
- * until it is durable.
+ * Every message here is from the leader of the current term. A follower acknowledges only the
+ * prefix that the message has verified, and its responses wait in the outbox until that is durable.
  */
 import { invariant } from '../runtime/invariant.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
@@ -22,7 +21,7 @@ import type {
 export class Follower {
   readonly #state: RaftState;
   readonly #receiver = new SnapshotReceiver();
-  /** How far a leader's messages have compared the log since this peer started. */
+  /** The highest index verified against a leader's log since this peer started. */
   #comparedThrough: Index = asIndex(0);
   #installing: { readonly sequence: number; readonly snapshot: SnapshotMetadata } | undefined;
 
@@ -56,7 +55,7 @@ export class Follower {
   heartbeat(message: Heartbeat): void {
     const { log, rules } = this.#state;
     const commit = rules.commitAfterHeartbeat(message, log);
-    // Where a disk has lost entries, those that they had replaced may be there again.
+    // After a disk has lost entries, older ones that they had replaced may have reappeared.
     const known = this.#state.isWhole ? log.lastIndex : Math.max(log.commit, this.#comparedThrough);
     if (commit > known) {
       invariant(
@@ -109,7 +108,7 @@ export class Follower {
     return snapshot;
   }
 
-  /** What is committed here is never given up, whatever a leader says: it may be another group's. */
+  /** Committed entries are never overwritten, even by a leader: it may be another group's. */
   #checkHistory({ index, term }: Position): void {
     const { log } = this.#state;
     const own = index <= log.commit ? log.termAt(index) : undefined;
@@ -156,7 +155,7 @@ export class Follower {
     if (log.commitThrough(index)) outbox.event({ kind: 'committed', index: log.commit });
   }
 
-  /** Tells the leader that the log lacks `previous`, and where to look instead. */
+  /** Tells the leader that the log lacks `previous`, with a hint for where to retry. */
   #reject(leader: PeerId, previous: Position): void {
     const hint = this.#state.log.lastPossibleMatch(previous);
     this.#state.send(leader, {
@@ -179,8 +178,8 @@ function positionBefore({ previousIndex, previousTerm }: Append): Position {
 }
 
 /**
- * What is new in a message that begins before the commit index, up to which logs agree anyway.
- * @returns `undefined` where nothing is.
+ * Drops the part of a message up to the commit index, where the logs are known to match.
+ * @returns `undefined` if nothing remains.
  */
 function afterCommit(message: Append, commit: Index): Append | undefined {
   const overlap = commit - message.previousIndex;

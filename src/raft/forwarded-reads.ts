@@ -1,15 +1,15 @@
 /**
- * Linearizable reads at a follower: it asks the leader for the index to wait for.
+ * Linearizable reads on a follower, which asks the leader for the index to wait for.
  *
- * The number under which it asks begins at a random place in each life of the process: an answer
- * from the time before a restart must not be taken for the answer to a new question. Questions are
- * given up after an election timeout, or when the leader is lost; the caller may then ask again.
+ * Request contexts start at a random value in each process, so that a response from before a
+ * restart cannot match a new request. Requests fail after an election timeout or when the leader is
+ * lost, and the caller may retry.
  */
 import type { Random } from '../runtime/ports.ts';
 import type { RaftState } from './state.ts';
 import type { Index } from './types.ts';
 
-/** Contexts of one life: more than a peer can ask for, few enough to stay a safe integer. */
+/** Contexts per process lifetime: ample, yet small enough to keep them safe integers. */
 const CONTEXTS_PER_LIFE = 2 ** 21;
 
 interface Asked {
@@ -44,7 +44,7 @@ export class ForwardedReads {
     this.#state.send(leader, { kind: 'readIndex', readContext: this.#context });
   }
 
-  /** @param index `undefined` where the leader refused. */
+  /** @param index `undefined` if the leader refused. */
   answered(readContext: number, index: Index | undefined): void {
     const asked = this.#asked.get(readContext);
     if (asked === undefined) return;

@@ -1,8 +1,8 @@
 /**
- * How a group begins: one peer writes down who its members are, and stands for election.
+ * Bootstraps a group: one peer appends the initial configuration and starts an election.
  *
- * Whoever asks for it has made sure that none of them has a part in another group, and asks it of
- * one peer alone. The others wait: the founder finds them, as a leader finds whoever it has added.
+ * The caller must ensure that no member belongs to another group, and must ask only one peer. The
+ * others wait until the founder contacts them, like any newly added member.
  */
 import { encodeConfiguration, initialConfiguration } from './configuration.ts';
 import type { AdministrationOutcome } from './effects.ts';
@@ -10,9 +10,9 @@ import type { RaftState } from './state.ts';
 import { asIndex, asTerm, type PeerId } from './types.ts';
 import type { Address } from '../runtime/ports.ts';
 
-/** Where the snapshot stands that `seedPeer` begins a peer's data with. */
+/** The index of the snapshot that `seedPeer` writes. */
 export const SEED_INDEX = 1;
-/** Where the snapshots of `handover.ts` stand. No group is founded on them. */
+/** The indexes of the snapshots that `handover.ts` writes. No group is founded on them. */
 export const PREPARED_INDEX = 2;
 export const HANDED_OVER_INDEX = 3;
 

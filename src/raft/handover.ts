@@ -1,12 +1,12 @@
 /**
- * A group that takes over a state from elsewhere, and is whole from then on. It begins in two steps:
+ * Starts a group that takes over its state from another store, in two steps:
  *
- * 1. Each member prepares a directory: from then on the disk has an id, and a first state, which says where
- *    the real one is.
- * 2. Once it is decided who the members are and what the state is, each member writes both down, by itself.
- *    That is as if a leader of term 1 had committed them and sent a snapshot to everybody.
+ * 1. Each member prepares a directory. This gives the disk an id, and a placeholder state that says
+ *    where the real one is.
+ * 2. Once the members and the state are decided, each member writes both locally, as if a leader of
+ *    term 1 had committed them and sent a snapshot.
  *
- * A disk that was not prepared never takes the id of one that was: it may have voted, and forgotten it.
+ * An unprepared disk never takes the id of a prepared one, whose votes it would not remember.
  */
 import type { Address } from '../runtime/index.ts';
 import { EMPTY_CONFIGURATION, initialConfiguration } from './configuration.ts';
@@ -25,7 +25,7 @@ export function preparePeer(options: SeedOptions, peer: PeerId, done: Settled): 
   runSeeding(prepareSteps(options, peer), options.directory, done);
 }
 
-/** The second step; done again, it changes nothing. Refused where the directory is no member's. */
+/** The second step, which is idempotent. Fails if the directory is not a member's. */
 export function handOverTo(
   options: SeedOptions,
   members: ReadonlyMap<PeerId, Address>,

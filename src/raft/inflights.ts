@@ -1,8 +1,8 @@
 /**
- * The append messages under way to one follower: a window bounded by count and by bytes.
+ * The append messages in flight to one follower: a window limited by count and by bytes.
  *
- * Each message is known by the last index that it carries. An acknowledgement of an index frees
- * that message and all before it.
+ * Each message is identified by its last index. Acknowledging an index frees that message and all
+ * earlier ones.
  */
 import { invariant } from '../runtime/invariant.ts';
 import type { Index } from './types.ts';
@@ -26,7 +26,7 @@ export class Inflights {
     return this.#bytes;
   }
 
-  /** The bound on bytes is soft: the message that crosses it is still sent, the next one is not. */
+  /** The byte limit is soft: the message that crosses it is still sent. */
   get isFull(): boolean {
     return this.#window.length >= this.#messagesMax || this.#bytes >= this.#bytesMax;
   }
@@ -50,7 +50,7 @@ export class Inflights {
     this.#window.splice(0, freed);
   }
 
-  /** Makes room for one more, where an answer may have been lost. */
+  /** Frees one slot, in case a response was lost. */
   freeFirst(): void {
     if (this.#window.length > 0) this.freeThrough(this.#window[0].last);
   }

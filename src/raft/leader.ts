@@ -1,8 +1,8 @@
 /**
- * Leading (Raft §5.3, §5.4.2; thesis 3.10, 6.2): takes proposals into the log, decides what is
- * committed, keeps a majority's ear, hands leadership over.
+ * The leader role (Raft §5.3, §5.4.2; thesis 3.10, 6.2): appends proposals, advances the commit
+ * index, checks its quorum, and transfers leadership.
  *
- * Lives for one term. A leader whose time is over says so by `isOver`, and the core lets it go.
+ * An instance lives for one term. It sets `isOver` when it must step down.
  */
 import { invariant } from '../runtime/invariant.ts';
 import { encodeConfiguration, isVoter } from './configuration.ts';
@@ -42,7 +42,7 @@ export class Leader {
   #uncommittedBytes: number;
   #isOver = false;
 
-  /** Begins the term with an entry of its own, without which nothing older could be committed. */
+  /** Appends a no-op, since older entries can be committed only through one of this term. */
   constructor(state: RaftState) {
     const { log, nowUs } = state;
     this.#state = state;
@@ -90,13 +90,13 @@ export class Leader {
     this.replication.heartbeat(this.reads.context);
   }
 
-  /** @returns where the first of the commands was appended, or why none was. */
+  /** @returns the index of the first command, or why the commands were refused. */
   propose(commands: readonly Uint8Array[]): Index | RefusalReason {
     const { limits, log } = this.#state;
     if (commands.some((command) => command.length > limits.commandBytesMax)) return 'tooLarge';
     if (this.#transfer !== undefined) return 'transferring';
     const bytes = commands.reduce((sum, { length }) => sum + length + ENTRY_OVERHEAD_BYTES, 0);
-    // One proposal is always taken, so that a limit smaller than it cannot block for ever.
+    // Always accept one proposal, so that a smaller limit cannot block forever.
     const isFull = this.#uncommittedBytes + bytes > limits.uncommittedBytesMax;
     if (isFull && this.#uncommittedBytes > 0) return 'overloaded';
     const index = asIndex(log.lastIndex + 1);
@@ -164,7 +164,7 @@ export class Leader {
     if (progress !== undefined) this.replication.snapshotWanted(message, progress);
   }
 
-  /** Leadership has ended, for whatever reason. */
+  /** Call when leadership ends, for any reason. */
   end(): void {
     this.reads.abandon();
   }
@@ -180,7 +180,7 @@ export class Leader {
     return this.#heardSince(nowUs - electionTimeoutUs);
   }
 
-  /** Whether a quorum was heard after this moment. */
+  /** Whether a quorum has responded after this time. */
   #heardSince(sinceUs: number): boolean {
     const { configuration, id, rules } = this.#state;
     const result = quorumVote(rules.decidingConfiguration(configuration), (peer) => {
@@ -226,7 +226,7 @@ export class Leader {
     this.#isOver = true;
   }
 
-  /** Tells the successor to stand for election, once it has the whole log. */
+  /** Tells the successor to start an election, once it has the whole log. */
   #completeTransfer(): void {
     const to = this.#transfer?.to;
     if (to === undefined || this.replication.matchOf(to) < this.#state.log.lastIndex) return;

@@ -1,17 +1,16 @@
 /**
- * The log in memory, with the marks that move along it:
+ * The in-memory log and its indexes:
  *
  *     base ≤ applied ≤ applying ≤ min(commit, stable)      commit, stable ≤ lastIndex
  *
- * - `base`: the position before the first entry held; what lies before is in a snapshot.
- * - `applying` was handed out to the state machine, `applied` has been confirmed by it.
- * - `commit` only ever rises.
- * - `stable`: entries through here are durable on this peer's disk. Falls when entries are cut away.
+ * - `base`: the position before the first entry held. Earlier entries are in a snapshot.
+ * - `applying` was handed to the state machine, and `applied` was confirmed by it.
+ * - `commit` never decreases.
+ * - `stable`: entries through here are durable on this peer's disk. Truncation lowers it.
  *
- * The log also keeps the configurations that its entries brought, since the last one in the log is
- * in force, committed or not; and it knows which entries were handed out to be written, and in
- * which write, so that a late answer to a write never vouches for entries that have replaced those
- * written.
+ * The log also tracks its configuration entries, since the last one is in force, committed or not.
+ * And it tracks which write covers which entries, so that a late completion never marks entries as
+ * durable that have since replaced those written.
  */
 import { invariant } from '../runtime/invariant.ts';
 import { decodeConfiguration, EMPTY_CONFIGURATION } from './configuration.ts';
@@ -19,7 +18,7 @@ import type { StoredThrough } from './rules.ts';
 import { asIndex, asTerm } from './types.ts';
 import type { Configuration, Entry, Index, Position, SnapshotMetadata, Term } from './types.ts';
 
-/** What an entry costs in messages and limits beside its bytes. */
+/** Per-entry overhead, counted in message sizes and limits. */
 export const ENTRY_OVERHEAD_BYTES = 24;
 
 const ZERO_POSITION: Position = { index: asIndex(0), term: asTerm(0) };
@@ -40,7 +39,7 @@ export class RaftLog {
   #snapshot: SnapshotMetadata | undefined;
   /** Ascending; the first is at or before the snapshot. */
   #configurations: ConfigurationAt[];
-  /** Writes under way: the last index that each still vouches for. */
+  /** Writes in flight, each with the last index that it still covers. */
   readonly #writes: Array<{ readonly sequence: number; through: Index }> = [];
   readonly #storedThrough: StoredThrough;
 
@@ -64,7 +63,7 @@ export class RaftLog {
     this.#configurations = [
       { index: covered, configuration: snapshot?.configuration ?? EMPTY_CONFIGURATION },
     ];
-    // The first of the entries that trail behind a snapshot serves as the position before the rest.
+    // If entries overlap the snapshot, the first of them becomes the base.
     const trails = first !== undefined && first.index <= covered;
     this.#base = trails ? positionOf(first) : (snapshot ?? ZERO_POSITION);
     this.#entries = entries.slice(trails ? 1 : 0);
@@ -106,35 +105,35 @@ export class RaftLog {
     return this.#stable;
   }
 
-  /** The one in force. */
+  /** The configuration in force. */
   get configuration(): Configuration {
     return this.#configurations[this.#configurations.length - 1].configuration;
   }
 
-  /** The one that it takes the place of; itself where nothing is known of an earlier one. */
+  /** The previous configuration; the current one if no earlier one is known. */
   get configurationBefore(): Configuration {
     const at = Math.max(0, this.#configurations.length - 2);
     return this.#configurations[at].configuration;
   }
 
-  /** The entry that brought the one in force. */
+  /** The index of the entry that set the current configuration. */
   get configurationIndex(): Index {
     return this.#configurations[this.#configurations.length - 1].index;
   }
 
-  /** The one in force when the log ended at `index`, which must not lie before the snapshot. */
+  /** The configuration in force at `index`, which must not precede the snapshot. */
   configurationAt(index: Index): Configuration {
     const at = this.#configurations.findLast((change) => change.index <= index);
     invariant(at !== undefined, 'configurations before the snapshot are forgotten');
     return at.configuration;
   }
 
-  /** `undefined` where the entry is not held (any more). */
+  /** `undefined` if the entry is not in memory. */
   entryAt(index: number): Entry | undefined {
     return index > this.#base.index ? this.#entries[index - this.#base.index - 1] : undefined;
   }
 
-  /** `undefined` before the base and behind the end. */
+  /** `undefined` before the base and after the last entry. */
   termAt(index: number): Term | undefined {
     return index === this.#base.index ? this.#base.term : this.entryAt(index)?.term;
   }
@@ -144,8 +143,8 @@ export class RaftLog {
   }
 
   /**
-   * The last place at or before `position` where a log that holds `position` may agree with this
-   * one: going back, the first entry whose term is not later. Term 0 where that is not known.
+   * The last position at or before `position` where a log that contains `position` could match this
+   * one: the last entry whose term is not later. The term is 0 if unknown.
    */
   lastPossibleMatch(position: Position): Position {
     let index = Math.min(position.index, this.lastIndex);
@@ -154,7 +153,7 @@ export class RaftLog {
     return { index: asIndex(index), term: term ?? asTerm(0) };
   }
 
-  /** Entries from `from` on: at least one where there is one, else as many as `bytesMax` allows. */
+  /** Entries from `from` through `through`, up to `bytesMax`, but at least one if any exists. */
   slice(from: Index, through: Index, bytesMax: number): readonly Entry[] {
     invariant(from > this.#base.index, 'entries before the base are not held');
     const start = from - this.#base.index - 1;
@@ -177,7 +176,7 @@ export class RaftLog {
     }
   }
 
-  /** Cuts the entry at `from` and all after it away. */
+  /** Removes the entry at `from` and all later ones. */
   truncateFrom(from: Index): void {
     invariant(from > this.#commit, 'a committed entry is never cut away');
     const keptThrough = asIndex(from - 1);
@@ -215,7 +214,7 @@ export class RaftLog {
     }
   }
 
-  /** Committed, durable here and not handed out yet; counts as handed out from now on. */
+  /** Takes the next entries to apply: committed, locally durable, and not yet handed out. */
   takeCommitted(bytesMax: number): readonly Entry[] {
     const through = lesser(this.#commit, this.#stable);
     if (through <= this.#applying) return [];
@@ -229,7 +228,7 @@ export class RaftLog {
     if (index > this.#applied) this.#applied = index;
   }
 
-  /** Begins anew after a snapshot, whose becoming durable is write `sequence`. */
+  /** Resets the log to a snapshot, which write `sequence` will make durable. */
   restore(snapshot: SnapshotMetadata, sequence: number): void {
     invariant(snapshot.index > this.#commit, 'a snapshot never takes back what is committed');
     this.#base = { index: snapshot.index, term: snapshot.term };
@@ -249,7 +248,7 @@ export class RaftLog {
     this.#applying = snapshot.index;
   }
 
-  /** How far the log may be dropped behind `snapshot`, with no more than so much of it kept. */
+  /** The index through which to compact, keeping at most this much of the log before `snapshot`. */
   dropBehind(snapshot: Index, entriesMax: number, bytesMax: number): Index {
     let index: number = snapshot;
     let bytes = 0;
@@ -262,8 +261,8 @@ export class RaftLog {
   }
 
   /**
-   * A snapshot of this peer's own state is durable: forgets entries through `dropTo`.
-   * @returns false where a newer snapshot is there already.
+   * Drops the entries through `dropTo`, once a local snapshot is durable.
+   * @returns false if the log already has a snapshot at least as new.
    */
   compact(snapshot: SnapshotMetadata, dropTo: Index): boolean {
     if (snapshot.index <= (this.#snapshot?.index ?? 0)) return false;

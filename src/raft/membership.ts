@@ -1,11 +1,11 @@
 /**
- * A leader's part in changing who takes part: it takes the steps of `configuration-change.ts`, each
- * when the one before it is committed.
+ * The leader's side of a membership change: appends each step of `configuration-change.ts` once the
+ * previous one is committed.
  *
- * What is wanted is kept in this leader's memory until the joint step. A leader that is lost before
- * leaves learners behind and no harm; whoever wanted the change asks again, which is why a change
- * names the members wanted and not the difference. Once the joint configuration is in a log, every
- * later leader leaves it.
+ * Until the joint step, the desired configuration exists only in this leader's memory. If the
+ * leader fails before then, only learners are left behind, and the caller retries. That is why a
+ * change lists the desired members rather than a difference. Once the joint configuration is in the
+ * log, any later leader completes the change.
  */
 import {
   addLearners,
@@ -58,9 +58,9 @@ export class Membership {
   }
 
   /**
-   * Takes the step that is due, if any: to be called when the commit index has risen, a follower
-   * has moved forward, or a configuration was appended.
-   * @returns false where this peer was removed, so that it must not lead any longer.
+   * Takes the next step, if one is due. Call when the commit index or a follower has advanced, or a
+   * configuration was appended.
+   * @returns false if this peer was removed and must step down.
    */
   advance(): boolean {
     const { configuration, id, log, rules } = this.#state;
@@ -90,7 +90,7 @@ export class Membership {
     this.#appendUnlessSame(isDirect ? leaveJoint(joint) : joint);
   }
 
-  /** New voters that are still too far behind to be counted on. */
+  /** New voters that have not caught up yet. */
   #laggards(change: ConfigurationChange): readonly PeerId[] {
     const { configuration, id, log, limits } = this.#state;
     return newVoters(configuration, change).filter((peer) => {

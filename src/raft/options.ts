@@ -1,4 +1,4 @@
-/** The core's settings: who this peer is, how patient it is, and a bound on everything. */
+/** The core's settings: identity, timeouts and limits. */
 import { invariant } from '../runtime/invariant.ts';
 import type { ClusterId, PeerId } from './types.ts';
 
@@ -10,28 +10,31 @@ export interface RaftLimits {
    * Several heartbeat intervals. It is longer while the peer's machine is busy (`runtime/lag.ts`).
    */
   readonly electionTimeoutMs: number;
-  /** How often a leader tells each peer that it is there. */
   readonly heartbeatIntervalMs: number;
   /** Bytes of entries in one append message. One entry always fits. */
   readonly messageBytesMax: number;
-  /** Append messages under way to one follower, and their bytes. Their product with the number of
-   * followers bounds the leader's send buffers. */
+  /**
+   * Limits on the append messages in flight to one follower. Multiplied by the number of followers,
+   * they bound the leader's send buffers.
+   */
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
-  /** One command. A longer one is refused as `tooLarge`. */
+  /** A longer command is refused as `tooLarge`. */
   readonly commandBytesMax: number;
-  /** Entries that a leader has appended and not committed; beyond, it refuses as `overloaded`. */
+  /** Limit on a leader's uncommitted entries. Further proposals are refused as `overloaded`. */
   readonly uncommittedBytesMax: number;
   /** Entries handed to the state machine in one step. */
   readonly applyBytesMax: number;
   readonly snapshotChunkBytes: number;
-  /** Entries kept behind a snapshot, so that a follower that is a little behind needs no snapshot:
-   * as many as both limits allow. */
+  /**
+   * Entries kept before a snapshot, within both limits, so that a slightly lagging follower needs
+   * no snapshot.
+   */
   readonly trailingEntries: number;
   readonly trailingBytes: number;
   /** A learner this close to the commit index is promoted. */
   readonly promotionLagEntriesMax: number;
-  /** Reads that wait for the leader's answer or for a majority; beyond, they are refused. */
+  /** Limit on reads that wait for the leader or for a majority. Further ones are refused. */
   readonly pendingReadsMax: number;
 }
 

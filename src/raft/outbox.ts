@@ -1,10 +1,10 @@
 /**
- * Durable before visible, by construction.
+ * Enforces "durable before visible" by construction.
  *
- * Everything that a step wants done passes through here. At the end of the step what must be
- * durable becomes one `Persist` with the next sequence number, and each message is looked up in the
- * rules: it leaves at once where the disk has what it shows, and else waits here until the write
- * that it depends on is answered. A message of a term that has passed meanwhile is dropped.
+ * All effects of a step pass through here. At the end of the step, its writes become one `Persist`
+ * with the next sequence number. The rules say what each message depends on: it is released at once
+ * if that is durable, and otherwise held until the write completes. A held message is dropped if
+ * the term changes.
  */
 import { invariant } from '../runtime/invariant.ts';
 import type {

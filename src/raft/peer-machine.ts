@@ -1,10 +1,9 @@
 /**
- * The state machine's side of a peer: applies entries and snapshots in the order in which they were
- * committed, and takes snapshots of what has been applied.
+ * Drives the state machine: applies entries and snapshots in commit order, and takes snapshots.
  *
- * Restoring reads the snapshot from the disk, which takes a while; what is committed meanwhile
- * waits here. A snapshot is of the moment at which it was begun; it is written piece by piece while
- * entries are applied.
+ * Restoring reads the snapshot from disk, and entries committed meanwhile are queued. A snapshot
+ * captures the state at the moment it starts, and is written in pieces while further entries are
+ * applied.
  */
 import { crc32 } from 'node:zlib';
 import { invariant, SystemError } from '../runtime/index.ts';
@@ -18,7 +17,7 @@ const READ_BYTES = 1024 * 1024;
 
 export interface PeerMachineHandler {
   onAnswer(answer: SessionAnswer): void;
-  /** All through `index` is applied; `isRestored` where a snapshot has taken the state's place. */
+  /** Everything through `index` is applied; `isRestored` if that was done by a snapshot. */
   onApplied(index: Index, isRestored: boolean): void;
   onSnapshot(snapshot: SnapshotMetadata): void;
   onFailure(error: SystemError): void;
@@ -38,7 +37,7 @@ export class PeerMachine {
   #bytesSinceSnapshot = 0;
   #applied: Index;
 
-  /** @param applied the entry that the machine's state stands at. */
+  /** @param applied the index of the state machine's current state. */
   constructor(
     machine: SessionStateMachine,
     snapshots: SnapshotStore,
@@ -51,7 +50,7 @@ export class PeerMachine {
     this.#handler = handler;
   }
 
-  /** The state is that of this entry; the core hears of it a little later. */
+  /** The state machine's actual index. The core learns of it slightly later. */
   get applied(): Index {
     return this.#applied;
   }
@@ -60,7 +59,6 @@ export class PeerMachine {
     return this.#isSaving;
   }
 
-  /** Bytes of the commands that were applied since. */
   get bytesSinceSnapshot(): number {
     return this.#bytesSinceSnapshot;
   }
@@ -75,12 +73,12 @@ export class PeerMachine {
     this.#proceed();
   }
 
-  /** @param about what the state is now: its last entry, and the configuration there. */
+  /** @param about the last applied entry, and the configuration at that index. */
   save(about: Pick<SnapshotMetadata, 'index' | 'term' | 'configuration'>): void {
     invariant(!this.#isSaving, 'one snapshot at a time');
     this.#isSaving = true;
     this.#bytesSinceSnapshot = 0;
-    // Begun now, before anything else is applied.
+    // Capture the state now, before anything else is applied.
     const pieces = this.#machine.snapshot();
     runSteps(this.#saveSteps(pieces, about), (outcome) => {
       this.#isSaving = false;
@@ -91,7 +89,7 @@ export class PeerMachine {
 
   #proceed(): void {
     while (!this.#isRestoring) {
-      // A snapshot replaces all that would have been done before it.
+      // A restore supersedes all earlier queued work.
       const from = this.#work.findLastIndex(({ kind }) => kind === 'restore');
       if (from > 0) this.#work.splice(0, from);
       const work = this.#work.shift();
@@ -155,8 +153,8 @@ export class PeerMachine {
 }
 
 /**
- * Reads the snapshot and puts it into the state machine's place.
- * @returns false where it is no longer held, since there are newer ones.
+ * Reads a snapshot and restores the state machine from it.
+ * @returns false if the snapshot has been replaced by newer ones.
  */
 export function* restoreSteps(
   machine: SessionStateMachine,

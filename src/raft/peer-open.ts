@@ -1,6 +1,5 @@
 /**
- * Puts a peer together: opens its snapshots and its log, makes them agree, restores the state
- * machine, and begins.
+ * Starts a peer: opens its snapshots and its log, reconciles them, and restores the state machine.
  */
 import { SystemError } from '../runtime/index.ts';
 import type { Address, Runtime } from '../runtime/index.ts';
@@ -32,31 +31,31 @@ export interface PeerOptions {
   readonly runtime: Runtime;
   readonly cluster: ClusterId;
   readonly peer: PeerId;
-  /** This peer's own, below the disk's root: `DIRECTORY/log`, `DIRECTORY/snapshots`. */
+  /** Relative to the disk's root. Holds `log` and `snapshots` for this peer only. */
   readonly directory: string;
   readonly stateMachine: StateMachine;
-  /** @param store names this peer's disk. */
+  /** @param store the id of this peer's disk. */
   readonly transport: (store: Uint8Array) => Transport;
   /**
-   * The voters of a new cluster, the same at each of them. Written down when the directory is
-   * empty, and of no meaning later. A peer that is to join a cluster has none: it waits to be added.
+   * The voters of a new cluster, identical on each of them. Used only if the directory is empty. A
+   * peer that will join an existing cluster omits this, and waits to be added.
    */
   readonly bootstrap?: ReadonlyMap<PeerId, Address>;
   readonly limits?: Partial<RaftLimits>;
   readonly sessionLimits?: Partial<SessionLimits>;
-  /** A snapshot is taken after so many entries since the last. Default: 10,000. */
+  /** Entries between snapshots. Default: 10,000. */
   readonly snapshotEntries?: number;
-  /** Or after so many bytes of commands. Default: 64 MiB. */
+  /** Bytes of commands that also trigger a snapshot. Default: 64 MiB. */
   readonly snapshotBytes?: number;
   readonly segmentBytesMax?: number;
   /**
-   * What to do with a disk that has lost what it had confirmed. Default: `refuse`. With `repair`
-   * the peer starts with what is left, and is sent the rest by the others.
+   * What to do if the disk has lost acknowledged data. Default: `refuse`. With `repair` the peer
+   * starts with what remains, and gets the rest from the leader.
    */
   readonly onDamage?: 'refuse' | 'repair';
-  /** Told of each sync of the log. */
+  /** Called after each sync of the log. */
   readonly onSync?: (report: SyncReport) => void;
-  /** Told what the disk held. */
+  /** Called with the recovered log. */
   readonly onRecovered?: (contents: LogContents) => void;
   readonly observer?: PeerObserver;
   /** Whether all peers can decode a vote with `leaderSilentMs`. Default: no. */
@@ -68,7 +67,7 @@ export interface PeerOptions {
 
 export type PeerOpening =
   | { readonly error: undefined; readonly peer: RaftPeer }
-  /** The message names the file and the way out. */
+  /** The message names the file and the remedy. */
   | { readonly error: StorageError };
 
 const SNAPSHOT_DEFAULTS = Object.freeze({
@@ -111,7 +110,7 @@ function* openSteps(options: PeerOptions): Steps<RaftPeer> {
   }
 }
 
-/** What is needed to open the data alone. */
+/** The options needed to open only the storage. */
 type DataOptions = Pick<
   PeerOptions,
   'runtime' | 'cluster' | 'peer' | 'directory' | 'onDamage' | 'segmentBytesMax' | 'onSync'
@@ -199,7 +198,7 @@ function* begin(
   });
 }
 
-/** What a new cluster begins with: its first configuration, as if elected in term 1. */
+/** A new cluster's first write: its initial configuration, as an entry of term 1. */
 function firstBatch(
   { hardState, snapshot, entries, lostThrough }: LogContents,
   bootstrap: ReadonlyMap<PeerId, Address> | undefined,

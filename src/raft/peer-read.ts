@@ -1,9 +1,8 @@
 /**
- * The state of a peer that does not run, as far as its own disk has it: for a group that has lost
- * its majority, so that nobody can be asked any more.
+ * Reads the state of a stopped peer from its disk, to recover a group that has lost its majority.
  *
- * All entries of its log are applied. Which of them were committed only the group could tell, but
- * whatever was acknowledged with this peer's help is among them.
+ * All entries of its log are applied. Only the group could tell which were committed, but they
+ * include every write that was committed with this peer's acknowledgement.
  */
 import { SystemError } from '../runtime/index.ts';
 import type { Runtime } from '../runtime/index.ts';
@@ -18,13 +17,13 @@ import { ownerSteps } from './wal-owner.ts';
 
 export interface StoppedPeer {
   readonly runtime: Runtime;
-  /** As of `PeerOptions`. */
+  /** As in `PeerOptions`. */
   readonly directory: string;
-  /** Is given the state. */
+  /** Receives the state. */
   readonly stateMachine: StateMachine;
 }
 
-/** @param done the error's message names the directory and what is in the way */
+/** @param done an error's message names the directory and the cause */
 export function readStoppedPeer(
   peer: StoppedPeer,
   done: (error: StorageError | undefined) => void,

@@ -1,10 +1,10 @@
 /**
- * Who waits for what at one peer: proposals until their entry is applied here, reads until the
- * state machine is far enough.
+ * A peer's pending requests. Proposals wait until their entry is applied locally, and reads until
+ * the state machine reaches their index.
  *
- * A proposal is known by its session and serial (or its nonce), so that an answer is found whoever
- * proposed the entry that brought it, here or at the leader. Every wait ends: with the answer, with
- * a refusal, or, when time is up or the leader was lost, with `unknown`.
+ * A proposal is identified by its session and serial (or its nonce), so its result is found no
+ * matter which peer proposed the entry. Every wait ends: with the result, with a refusal, or with
+ * `unknown` after a timeout or a leader change.
  */
 import type { ProposalOutcome } from './effects.ts';
 import type { SessionAnswer, SessionCommand } from './sessions.ts';
@@ -13,9 +13,9 @@ import type { Index, PeerId, RefusalReason } from './types.ts';
 
 export type SubmitOutcome =
   | { readonly kind: 'answered'; readonly answer: SessionAnswer }
-  /** This attempt left no trace. */
+  /** This attempt was not applied and never will be. */
   | { readonly kind: 'refused'; readonly reason: RefusalReason }
-  /** It may be applied, now or later, or never. Asking again with the same serial is safe. */
+  /** It may or may not be applied. Retrying with the same serial is safe. */
   | { readonly kind: 'unknown' };
 
 interface Waiter {
@@ -56,7 +56,7 @@ export class PendingProposals {
     addTo(this.#byProposal, proposal, waiter);
   }
 
-  /** What the core says has become of a batch, all of which still waits. */
+  /** Handles the core's outcome for a batch, all of which is still pending. */
   proposed(outcome: ProposalOutcome): void {
     const batch = this.#byProposal.get(outcome.proposal);
     if (batch === undefined) return;
@@ -74,9 +74,9 @@ export class PendingProposals {
   }
 
   /**
-   * All through `index` is applied here. What this peer appended before that and is still waited
-   * for was overwritten by another leader: it left no trace. Of what a restored snapshot holds
-   * nothing can be told.
+   * Everything through `index` is applied. A batch that this peer appended up to there and that is
+   * still pending was overwritten by another leader, so it is refused. After a restore, all
+   * outcomes are unknown.
    */
   applied(index: Index, isRestored: boolean): void {
     if (isRestored) {
@@ -92,7 +92,7 @@ export class PendingProposals {
     }
   }
 
-  /** Another leader is known: what was sent to an earlier one may be lost. */
+  /** Proposals sent to an earlier leader may have been lost. */
   leaderChanged(leader: PeerId): void {
     for (const waiter of [...this.#waiters]) {
       if (waiter.leader !== leader) this.#end(waiter, { kind: 'unknown' });
@@ -106,7 +106,7 @@ export class PendingProposals {
     }
   }
 
-  /** Whoever is told may propose anew at once: that one is not meant. */
+  /** Iterates over a copy, because a callback may propose again at once. */
   abandon(): void {
     this.#appended.clear();
     for (const waiter of [...this.#waiters]) this.#end(waiter, { kind: 'unknown' });
@@ -124,7 +124,7 @@ export type ReadOutcome =
   /** Read the state machine now, within the call. */
   { readonly kind: 'ready' } | { readonly kind: 'refused'; readonly reason: RefusalReason };
 
-/** Reads that the core has let go, until what they must see is applied. */
+/** Holds reads until the core confirms them and their index is applied. */
 export class PendingReads {
   readonly #asked = new Map<number, (outcome: ReadOutcome) => void>();
   #ready: Array<{ readonly index: Index; readonly done: (outcome: ReadOutcome) => void }> = [];

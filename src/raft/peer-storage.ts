@@ -1,9 +1,9 @@
 /**
- * Carries out what the core wants durable, over log store and snapshot store.
+ * Executes the core's `Persist` effects on the log store and the snapshot store.
  *
- * Everything is begun as early as order allows, so that the log store can make one sync of many
- * batches; only a log batch never overtakes a snapshot that is to take the log's place. Answers go
- * back in order, by the highest number through which all is done. The first error ends it all.
+ * Writes start as early as their order allows, so that the log store can sync many batches at once.
+ * A log batch waits only for a snapshot that is being installed. Completions are reported in order,
+ * by the highest finished sequence number. The first error is final.
  */
 import { invariant } from '../runtime/index.ts';
 import type { SystemError } from '../runtime/index.ts';
@@ -12,7 +12,7 @@ import type { LogStore, SnapshotSink, SnapshotStore } from './stores.ts';
 
 interface Job {
   readonly persist: Persist;
-  /** Calls under way for it; it is done at 0. */
+  /** Store calls still in flight. */
   open: number;
 }
 
@@ -21,9 +21,9 @@ export class PeerStorage {
   readonly #snapshots: SnapshotStore;
   readonly #onDurable: (sequence: number) => void;
   readonly #onFailure: (error: SystemError) => void;
-  /** Begun and not answered yet, in order. */
+  /** Started and not yet reported, in order. */
   #begun: Job[] = [];
-  /** Not begun yet, behind a snapshot that is being installed. */
+  /** Queued behind a snapshot that is being installed. */
   #waiting: Persist[] = [];
   #isInstalling = false;
   #receiving: SnapshotSink | undefined;

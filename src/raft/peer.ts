@@ -1,16 +1,12 @@
 /**
- * A peer: the core, its log, its snapshots and its transport, over one `Runtime`.
+ * A Raft peer: the core, its log, its snapshots and its transport, over one `Runtime`.
  *
- * The shell is thin on purpose. It gives the core its inputs one at a time, and performs the
- * effects: what may be sent is sent, what must be durable goes to the storage, what is committed to
- * the state machine. It decides nothing about consensus, and it is the same in the simulator and in
- * a real process.
+ * This is a thin shell. It feeds the core one input at a time and performs the effects: it sends
+ * messages, starts writes, and applies committed entries. It makes no consensus decisions, and it
+ * is the same in the simulator and in a real process.
  *
- * A peer that cannot trust its disk, or itself, stops: it answers nobody any more, and the others
- * elect another leader. Starting it again is up to whoever runs it.
- *
- * Reading order: this, `peer-open.ts` (how one is made), `peer-storage.ts`, `peer-machine.ts`,
- * `peer-requests.ts`, `proposer.ts`.
+ * After a disk error or a failed invariant the peer stops responding, and the others elect another
+ * leader. Restarting it is up to its owner.
  */
 import { adaptiveTimeouts, InvariantError, localLagUs, markFatal } from '../runtime/index.ts';
 import type { Address, Runtime, Timer } from '../runtime/index.ts';
@@ -37,11 +33,11 @@ import type { SessionCommand, SessionStateMachine } from './sessions.ts';
 import type { LogStore, SnapshotStore, Transport } from './stores.ts';
 import type { Configuration, Index, PeerId, RefusalReason, Term } from './types.ts';
 
-/** Sees everything, changes nothing: for oracles, metrics and logs. */
+/** Read-only hooks for test oracles, metrics and logs. */
 export interface PeerObserver {
   /** After each step, before its effects are performed. */
   onStep?(core: RaftCore, input: Input, effects: Effects): void;
-  /** The peer has stopped by itself, for good. */
+  /** The peer has stopped permanently after a fatal error. */
   onFailure?(error: Error): void;
 }
 
@@ -59,7 +55,7 @@ export interface PeerStatus {
   readonly lastIndex: Index;
   readonly snapshotIndex: Index | undefined;
   readonly configuration: Configuration;
-  /** Known by the leader alone. */
+  /** Empty unless this peer is the leader. */
   readonly followers: ReadonlyArray<{
     readonly peer: PeerId;
     readonly matchIndex: Index;
@@ -86,15 +82,15 @@ export interface PeerParts {
 }
 
 interface Batch {
-  /** Under which the core is told of it. */
+  /** The proposal number given to the core. */
   readonly number: number;
   readonly commands: Uint8Array[];
   bytes: number;
 }
 
-/** Numbers of one life: more than a peer can use, few enough to stay a safe integer. */
+/** Numbers per process lifetime: ample, yet small enough to keep them safe integers. */
 const NUMBERS_PER_LIFE = 2 ** 21;
-/** Proposals that wait for their outcome. */
+/** Limit on pending proposals. */
 const PROPOSALS_MAX = 16_384;
 /** A peer sleeps for so many heartbeat intervals at most, so that it soon notices a busy machine. */
 const SLEEP_HEARTBEATS_MAX = 2;
@@ -114,10 +110,10 @@ export class RaftPeer {
   /** What the core was told last. */
   #patienceUs = 0;
   #wake: { readonly atUs: number; readonly timer: Timer } | undefined;
-  /** Commands of this turn of the event loop: few inputs, and few messages, for all of them. */
+  /** This event loop turn's commands, batched to save steps and messages. */
   #batches: Batch[] = [];
   #administrations: Array<(outcome: AdministrationOutcome) => void> = [];
-  /** Unlike those of an earlier life, whose answers may still be under way. */
+  /** Starts at random, because responses from before a restart may still be in flight. */
   #lastNumber: number;
 
   /** Use `openPeer`. */
@@ -156,20 +152,20 @@ export class RaftPeer {
     this.#step({ kind: 'tick' });
   }
 
-  /** Has `command` applied once, proposing it again as long as that is needed and allowed. */
+  /** Proposes `command`, retrying until the timeout. It is applied at most once. */
   propose(command: Uint8Array, timeoutMs: number, done: (outcome: ProposeOutcome) => void): void {
     this.#proposer.propose(command, timeoutMs, done);
   }
 
   /**
-   * One attempt for a client that has a session of its own, and that asks again, here or elsewhere,
-   * when it gets no answer.
+   * A single attempt, for a client that has its own session and retries, on any peer, if it gets no
+   * answer.
    */
   submit(command: SessionCommand, timeoutMs: number, done: (outcome: SubmitOutcome) => void): void {
     this.#submit(command, this.#parts.runtime.clock.monotonicUs() + timeoutMs * 1000, done);
   }
 
-  /** A linearizable read: `done` is called when the state machine may be read, and must be. */
+  /** A linearizable read. The state machine must be read synchronously within `done`. */
   read(done: (outcome: ReadOutcome) => void): void {
     if (this.#isStopped) {
       this.#later(() => done({ kind: 'refused', reason: 'stopped' }));
@@ -181,8 +177,8 @@ export class RaftPeer {
   }
 
   /**
-   * Begins a group of these voters, this peer among them, which has no part in any. To be asked of
-   * one of them alone, once none of the others can have a part in another group.
+   * Bootstraps a group of these voters, which must include this peer. Call it on only one of them,
+   * and only when none can belong to another group.
    */
   found(
     voters: ReadonlyMap<PeerId, Address>,
@@ -191,17 +187,17 @@ export class RaftPeer {
     this.#administer({ kind: 'found', voters }, done);
   }
 
-  /** Stands for election now, where it hears of no leader. */
+  /** Starts an election now, unless this peer is the leader. */
   stand(): void {
     this.#later(() => this.#step({ kind: 'campaign' }));
   }
 
-  /** `done` says whether the change was begun; `status().configuration` shows how far it is. */
+  /** `done` reports whether the change started; `status().configuration` shows its progress. */
   change(change: ConfigurationChange, done: (outcome: AdministrationOutcome) => void): void {
     this.#administer({ kind: 'change', change }, done);
   }
 
-  /** @param to `undefined`: the voter that is furthest. */
+  /** @param to `undefined` picks the most up-to-date voter. */
   transferLeadership(to: PeerId | undefined, done: (outcome: AdministrationOutcome) => void): void {
     this.#administer({ kind: 'transfer', to }, done);
   }
@@ -210,7 +206,7 @@ export class RaftPeer {
   takeSnapshot(): void {
     const { core, snapshots } = this.#parts;
     const { log } = core;
-    // Not what the core knows to be applied: while it takes a step, the state may be further.
+    // Not the core's applied index, which can lag behind the state during a step.
     const index = this.#machine.applied;
     const term = log.termAt(index);
     const held = Math.max(log.snapshot?.index ?? 0, snapshots.latest?.index ?? 0);
@@ -245,7 +241,7 @@ export class RaftPeer {
     };
   }
 
-  /** Stops in order: nothing is lost that was acknowledged. Hand over leadership before, if any. */
+  /** Stops gracefully, losing nothing acknowledged. Transfer any leadership first. */
   stop(done: () => void): void {
     const { transport, close } = this.#parts;
     this.#silence();
@@ -299,7 +295,7 @@ export class RaftPeer {
     });
   }
 
-  /** Inputs are taken one after another, also those that arise while effects are performed. */
+  /** Inputs are queued, so those that arise while effects are performed do not reenter. */
   #step(input: Input): void {
     this.#inputs.push(input);
     if (this.#isStepping) return;
@@ -309,7 +305,7 @@ export class RaftPeer {
         if (!this.#isStopped) this.#stepOnce(next);
       }
     } catch (error) {
-      // The caller may be an RPC connection, whose guard would leave this peer half-way through a step.
+      // The caller may be an RPC connection, whose guard would leave this peer in mid-step.
       markFatal(error);
       throw error;
     }
@@ -355,7 +351,7 @@ export class RaftPeer {
     if (event.kind === 'leader' && event.leader !== undefined) {
       this.#proposals.leaderChanged(event.leader);
     } else if (event.kind === 'configuration') {
-      // Who is leaving must still hear of it.
+      // Departing members must still receive the change.
       const { configuration, configurationBefore } = log;
       const peers = new Map([...configurationBefore.addresses, ...configuration.addresses]);
       this.#parts.transport.setPeers(peers);
@@ -379,7 +375,7 @@ export class RaftPeer {
     if (isDue) this.takeSnapshot();
   }
 
-  /** A timer that goes off too early is harmless, so it is set anew only to go off earlier. */
+  /** An early timer is harmless, so it is rearmed only to fire earlier. */
   #armTimer(): void {
     if (this.#isStopped) return;
     const { core, limits, runtime } = this.#parts;

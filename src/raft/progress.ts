@@ -127,7 +127,7 @@ export class Progress {
     this.probe(next);
   }
 
-  /** Sends `snapshot`: the chunk at `offset` is being read, or (`length` > 0) is under way. */
+  /** Sends `snapshot`: the chunk at `offset` is being read, or (`length` > 0) is in flight. */
   sendSnapshot(snapshot: SnapshotMetadata, chunk: ChunkUnderWay): void {
     invariant(snapshot.index > this.#match, 'a snapshot brings a follower forward');
     this.#sending = { mode: 'snapshot', snapshot, chunk };

@@ -1,10 +1,10 @@
 /**
- * A session of this peer's own: proposes a command again until its outcome is known, and has it
- * applied once.
+ * The peer's own client session. It retries a command until the outcome is known, and the session
+ * ensures that it is applied only once.
  *
- * The session is opened with the first command. Should it be lost (closed for want of use), what
- * was surely not applied goes on in a new one, and the rest ends as `unknown`: only the caller can
- * tell then whether to do it again.
+ * The session opens with the first command. If it is evicted, commands that were certainly not
+ * applied continue in a new one. The rest end as `unknown`, because only the caller can decide
+ * whether to repeat them.
  */
 import type { Runtime } from '../runtime/index.ts';
 import type { SubmitOutcome } from './peer-requests.ts';
@@ -16,15 +16,15 @@ export type ProposeOutcome =
   | { readonly kind: 'applied'; readonly answer: Uint8Array }
   /** Not applied, and never will be. */
   | { readonly kind: 'refused'; readonly reason: RefusalReason }
-  /** Time is up: it may be applied, now or later, or never. */
+  /** Timed out: it may or may not be applied. */
   | { readonly kind: 'unknown' };
 
 export interface ProposerSettings {
-  /** Commands under way at a time; less than the answers that a session keeps. */
+  /** Limit on commands in flight; must be below the answers that a session keeps. */
   readonly pendingMax: number;
-  /** Before a command is proposed again that was refused for the moment. */
+  /** Delay before retrying after a temporary refusal. */
   readonly pauseMs: number;
-  /** Before a command is proposed again of which nothing was heard. */
+  /** Timeout of one attempt. */
   readonly attemptMs: number;
 }
 
@@ -38,9 +38,9 @@ interface Pending {
   readonly bytes: Uint8Array;
   readonly untilUs: number;
   readonly done: (outcome: ProposeOutcome) => void;
-  /** In the present session; 0 before it is open. */
+  /** Its serial in the current session; 0 before that is open. */
   serial: number;
-  /** An attempt of which nothing is known yet. */
+  /** Whether an attempt is in flight. */
   isOpen: boolean;
   /** Whether an earlier attempt may have reached a log. */
   mayBeApplied: boolean;
@@ -151,24 +151,24 @@ export class Proposer {
     }
   }
 
-  /** The session is gone: what may have been applied in it can no longer be asked about. */
+  /** The session is gone, so the outcome of earlier attempts can no longer be learned. */
   #reopen(): void {
     this.#session = undefined;
     for (const pending of [...this.#pending]) {
       if (pending.mayBeApplied || pending.isOpen) this.#end(pending, 'noLeader');
     }
-    // A table that is too small for its users throws each out at once: they take turns, then.
+    // Wait first, so that clients of an overfull session table do not just evict each other.
     this.#later(() => this.#open());
   }
 
-  /** The outcome is a refusal only where no attempt can have left a trace. */
+  /** Reports a refusal only if no attempt can have been applied. */
   #end(pending: Pending, reason: RefusalReason): void {
     this.#pending.delete(pending);
     const mayBeApplied = pending.mayBeApplied || pending.isOpen;
     pending.done(mayBeApplied ? { kind: 'unknown' } : { kind: 'refused', reason });
   }
 
-  /** Refusals that asking again does not change, or must not, so that nothing queues up. */
+  /** Refusals that are not retried: retrying cannot help, or would build up a queue. */
   #isFinal(reason: RefusalReason): boolean {
     return reason === 'tooLarge' || reason === 'overloaded' || reason === 'stopped';
   }

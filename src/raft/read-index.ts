@@ -1,18 +1,18 @@
 /**
- * Linearizable reads without a log entry (Raft §8, thesis 6.4): the leader's side.
+ * The leader's side of ReadIndex: linearizable reads without a log entry (Raft §8, thesis 6.4).
  *
- * A leader notes its commit index, has a majority confirm that it still leads, and lets the read go
- * once that index is applied. Confirmations travel with heartbeats. Each round has a context that
- * is used once: an answer to an older round says nothing about a read that came after it, and the
- * caller's own number never goes on the wire. Reads that arrive while a round is under way share
- * the next one; an answer to a later round confirms the earlier ones too.
+ * The leader records its commit index and confirms its leadership with a majority, through
+ * heartbeats. The read is served once that index is applied. Each round has a unique context,
+ * because a response to an older round proves nothing about a later read; the caller's own number
+ * is never sent. Reads that arrive during a round share the next one, and a response to a later
+ * round also confirms earlier ones.
  */
 import { quorumReached, UNBOUNDED } from './quorum.ts';
 import type { Replication } from './replication.ts';
 import type { RaftState } from './state.ts';
 import type { Index, PeerId } from './types.ts';
 
-/** Who waits for a read: this peer's caller, or a follower. */
+/** The origin of a read: a local caller, or a follower. */
 export type Reader =
   | { readonly kind: 'local'; readonly read: number }
   | { readonly kind: 'remote'; readonly peer: PeerId; readonly readContext: number };
@@ -35,7 +35,7 @@ export class ReadRounds {
     this.#replication = replication;
   }
 
-  /** What heartbeats carry: the round under way, or 0. */
+  /** The context for heartbeats: that of the round in progress, or 0. */
   get context(): number {
     return this.#round?.context ?? 0;
   }
@@ -50,7 +50,7 @@ export class ReadRounds {
     this.advance();
   }
 
-  /** Ends the round under way if it is confirmed, and begins the next if one is due. */
+  /** Completes the current round if it is confirmed, and starts the next if reads wait. */
   advance(): void {
     const { configuration, log, rules, term } = this.#state;
     for (;;) {
@@ -71,7 +71,7 @@ export class ReadRounds {
     }
   }
 
-  /** Leadership has ended: nobody's read can be confirmed any more. */
+  /** Refuses all pending reads when leadership ends. */
   abandon(): void {
     for (const reader of [...(this.#round?.readers ?? []), ...this.#waiting]) {
       refuseRead(this.#state, reader, 'notLeader');

@@ -1,13 +1,13 @@
 /**
- * Making snapshot store and log agree when a peer starts.
+ * Reconciles the snapshot store with the log at startup.
  *
- * A snapshot becomes durable before the log notes it. A crash in between leaves a snapshot that is
- * newer than the log knows; and a damaged disk may have kept the snapshot and lost the log's end.
+ * A snapshot becomes durable before the log records it, so a crash can leave a snapshot that is
+ * newer than the log knows. A damaged disk may also keep the snapshot and lose the log's tail.
  *
- * - The log holds the snapshot's last entry: the log goes on after it. The snapshot was this peer's
- *   own, or brought nothing that the log lacks; the log only has to note it.
- * - It does not: the snapshot came from a leader, and was about to take the log's place, or the
- *   entry was lost. The log's entries are void, be they before, at or after it.
+ * - If the log contains the snapshot's last entry, the log stays valid and only has to record the
+ *   snapshot.
+ * - Otherwise the snapshot came from a leader and was about to replace the log, or the entry was
+ *   lost. All of the log's entries are discarded.
  */
 import { asTerm } from './types.ts';
 import type { LogContents } from './stores.ts';
@@ -16,7 +16,7 @@ import type { SnapshotMetadata } from './types.ts';
 export interface Recovered {
   /** What the core starts from, once `repair` is durable. `snapshot` is the store's newest. */
   readonly contents: LogContents;
-  /** `note`: tell the log of the snapshot. `reset`: let the log begin anew after it. */
+  /** `note`: record the snapshot in the log. `reset`: restart the log after the snapshot. */
   readonly repair: 'none' | 'note' | 'reset';
 }
 
@@ -36,7 +36,7 @@ export function reconcile(
     (isNoted && (first === undefined || first.index > snapshot.index));
   if (isNoted && continues) return { contents, repair: 'none' };
   if (continues) return { contents: { ...contents, snapshot }, repair: 'note' };
-  // The term in which it was received may not have become durable; then no vote was given in it.
+  // The snapshot's term may not have become durable. In that case no vote was cast in it.
   const { hardState } = contents;
   const isBehind = hardState.term < snapshot.term;
   return {

@@ -1,8 +1,9 @@
 /**
- * A leader's sending: who gets which entries, heartbeats or snapshot pieces, and when.
+ * The leader's sending side: decides when each follower gets entries, heartbeats or snapshot
+ * chunks.
  *
- * One `Progress` a member. Everything here is about getting logs to agree quickly within bounds;
- * nothing here decides what is committed.
+ * It keeps one `Progress` per member, and only makes the logs converge within the flow control
+ * limits. It does not decide what is committed.
  */
 import { invariant } from '../runtime/invariant.ts';
 import { isVoter, membersOf } from './configuration.ts';
@@ -34,7 +35,7 @@ export class Replication {
     return this.#progress;
   }
 
-  /** Begins with members that are new. */
+  /** Starts tracking new members. */
   followConfiguration(): void {
     const { configuration, id, log, limits, nowUs } = this.#state;
     for (const peer of membersOf(configuration)) {
@@ -44,7 +45,7 @@ export class Replication {
     }
   }
 
-  /** Lets go of peers that are members no more. */
+  /** Stops tracking removed members. */
   dropFormerMembers(): void {
     const members = membersOf(this.#state.configuration);
     for (const peer of this.#progress.keys()) {
@@ -58,7 +59,7 @@ export class Replication {
     return this.#progress.get(peer)?.match ?? 0;
   }
 
-  /** Sends what each follower may be sent; with `evenEmpty`, also news of the commit index alone. */
+  /** Sends each follower its next entries; with `evenEmpty`, at least the commit index. */
   broadcast(evenEmpty: boolean): void {
     for (const [peer, progress] of this.#progress) this.#sendEntries(peer, progress, evenEmpty);
   }
@@ -107,7 +108,7 @@ export class Replication {
     this.#sendEntries(message.from, progress, true);
   }
 
-  /** The follower is there: repeat what may have been lost on the way to it. */
+  /** The follower answered a heartbeat: resend anything that may have been lost. */
   answered(peer: PeerId, progress: Progress): void {
     const { log, nowUs, electionTimeoutUs } = this.#state;
     progress.probeAgain();
@@ -122,17 +123,17 @@ export class Replication {
     }
   }
 
-  /** The next piece of a snapshot is wanted. */
+  /** The follower requests the next snapshot chunk. */
   snapshotWanted(message: SnapshotResponse, progress: Progress): void {
     const { sending } = progress;
     if (sending.mode !== 'snapshot' || sending.snapshot.index !== message.index) return;
     const { snapshot, chunk } = sending;
-    // An answer that asks for what is under way already is an old one, come late or twice.
+    // A request for the chunk already in flight is late or a duplicate.
     if (message.nextOffset === chunk.offset) return;
     this.#readChunk(message.from, progress, snapshot, message.nextOffset);
   }
 
-  /** The piece has been read: send it. `bytes` is undefined where the snapshot is gone. */
+  /** Sends a chunk that was read from disk. `bytes` is undefined if the snapshot is gone. */
   snapshotRead(peer: PeerId, index: Index, offset: number, bytes: Uint8Array | undefined): void {
     const progress = this.#progress.get(peer);
     if (progress === undefined || progress.sending.mode !== 'snapshot') return;
@@ -152,7 +153,7 @@ export class Replication {
     if (progress?.sending.mode === 'replicate') progress.probe(asIndex(progress.match + 1));
   }
 
-  /** The voter whose log reaches furthest, to hand leadership to. */
+  /** The voter with the highest match index, as the target of a leadership transfer. */
   furthestVoter(): PeerId | undefined {
     let furthest: PeerId | undefined;
     for (const [peer, { match }] of this.#progress) {

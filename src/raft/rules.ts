@@ -1,10 +1,9 @@
 /**
- * The rules that make Raft safe, one function each: read this page with the paper beside you.
+ * Raft's safety rules, one function each. Section numbers refer to the Raft paper.
  *
- * Each is small, and each was got wrong by somebody: the history of Raft implementations is a
- * history of these decisions. They are kept together, and given to the core as one object, so that
- * a test can put a historical mistake in the place of one rule and see whether the oracles notice.
- * Production knows `RAFT_RULES` alone.
+ * Each of them has been a bug in some Raft implementation. They are passed to the core as one
+ * object, so that a test can replace a rule with a mutant and check that the oracles catch it.
+ * Production uses only `RAFT_RULES`.
  */
 import type { Tally } from './election.ts';
 import { isJoint, isVoter } from './configuration.ts';
@@ -25,38 +24,37 @@ import type {
 } from './types.ts';
 
 /**
- * What has to be durable before a message may leave:
- * - `term`: the term (and vote) that this peer is in,
- * - `everything`: all that was handed out to be written up to the moment the message was made.
+ * What must be durable before a message is sent:
+ * - `term`: this peer's current term and vote,
+ * - `everything`: all writes issued up to the creation of the message.
  */
 export type Durability = 'nothing' | 'term' | 'everything';
 
-/** @returns what a write that was to store entries through `through` still vouches for. */
+/** @returns the last index that a write through `through` still covers after a truncation. */
 export type StoredThrough = (through: Index, keptThrough: Index) => Index;
 
 export interface Rules {
-  /** §5.1, figure 2: term and vote, and entries, are durable before the answer that shows them. */
+  /** §5.1, figure 2: term, vote and entries are durable before a message reveals them. */
   durabilityOf(message: Message, log: RaftLog): Durability;
-  /** A leader is one of the majority only with what is durable on its own disk. */
+  /** A leader counts itself towards a majority only for entries on its own disk. */
   ownMatch(log: RaftLog): Index;
-  /** An answer to a write does not vouch for entries that have replaced those written. */
+  /** A completed write does not cover entries that have since replaced those written. */
   storedThrough: StoredThrough;
-  /** §5.1: a vote belongs to its term. It is forgotten with the term, and not before. */
+  /** §5.1: a vote is cleared when the term changes, and not before. */
   voteInTerm(hardState: HardState, term: Term): PeerId | undefined;
-  /** §5.1: which messages make a peer that is behind move to their (later) term. */
+  /** §5.1: which messages make the receiver adopt their later term. */
   adoptsTermOf(message: Message): boolean;
-  /** Thesis 9.6: who asks in an earlier term is told of the later one, or it would ask for ever. */
+  /** Thesis 9.6: a sender in an earlier term gets a reply, or it would retry forever. */
   answersEarlierTerm(message: Message): boolean;
   /** §5.2: one vote a term. */
   mayVoteFor(vote: PeerId | undefined, candidate: PeerId): boolean;
   /** §5.4.1: only for a candidate whose log is at least as up to date as one's own. */
   isUpToDate(candidate: Position, own: Position): boolean;
-  /** What a disk has lost still counts as one's own, until it is there again. */
+  /** Entries lost from the disk still count when voting, until they are replicated again. */
   votesAs(log: RaftLog, lostThrough: Position | undefined): Position;
   /**
-   * Who may stand for election: voters, and until their removal is committed also those removed.
-   * Only they may have the entry that removes them, and then nobody else could be elected (thesis
-   * 4.2.2).
+   * Voters may campaign, and so may removed voters until their removal is committed. They may be
+   * the only ones that have that entry, in which case no other peer could win (thesis 4.2.2).
    */
   mayStand(log: RaftLog, peer: PeerId): boolean;
   /** §5.2: each voter's answer counts once, and only voters' answers count. */
@@ -72,26 +70,26 @@ export interface Rules {
   sortNumbers: SortNumbers;
   /** §5.4.2, figure 8: a leader counts replicas only for entries of its own term. */
   mayCommit(entryTerm: Term, currentTerm: Term): boolean;
-  /** Answers overtake each other: what is known to match never shrinks by an older one. */
+  /** Responses can be reordered, so an older one never lowers the match index. */
   matchAfter(known: Index, acknowledged: Index): Index;
-  /** §5.3: a follower vouches for what the message brought it up to, not for all that it has. */
+  /** §5.3: a follower acknowledges up to the message's last entry, not its own last entry. */
   acknowledges(append: Append, log: RaftLog): Index;
-  /** §5.3: a follower commits no further than the message has compared its log. */
+  /** §5.3: a follower commits only as far as the message has verified its log. */
   commitAfterAppend(append: Append, log: RaftLog): Index;
-  /** A heartbeat compares nothing, so it commits only what the follower is known to have. */
+  /** A heartbeat verifies nothing, so its commit index is capped at the follower's match. */
   heartbeatCommit(match: Index, commit: Index): Index;
   /** What a follower commits on a heartbeat. */
   commitAfterHeartbeat(heartbeat: Heartbeat, log: RaftLog): Index;
   /**
-   * §5.3: entries are cut away only from the first that conflicts; a repeated or overtaken message
-   * cuts nothing. @returns how many of the entries are there already.
+   * §5.3: the log is truncated only at the first conflict, so a duplicate or reordered message
+   * removes nothing. @returns how many of the entries the log already has.
    */
   entriesHeld(append: Append, log: RaftLog): number;
   /** §8: no reads before an entry of the leader's own term is committed. */
   mayRead(committedTerm: Term | undefined, currentTerm: Term): boolean;
-  /** §8: a read waits until a majority has confirmed the leader, asked after the read came in. */
+  /** §8: a read waits for a majority to confirm the leader in a round begun after it arrived. */
   confirmsRead(confirmed: number, context: number): boolean;
-  /** A context that was used before could be answered by an answer that is older than the read. */
+  /** A reused context could be confirmed by a response that is older than the read. */
   nextReadContext(previous: number): number;
   /** §6: in a joint configuration both majorities decide. */
   decidingConfiguration(configuration: Configuration): Configuration;
@@ -101,7 +99,7 @@ export interface Rules {
   needsJoint(keepsVoters: boolean): boolean;
   /** §6: a joint configuration is left only when it is committed. */
   mayLeaveJoint(log: RaftLog): boolean;
-  /** §7: a log may go on after a snapshot only where it holds the snapshot's last entry. */
+  /** §7: the log is kept after a snapshot only if it contains the snapshot's last entry. */
   keepsLogAfter(snapshot: SnapshotMetadata, log: RaftLog): boolean;
   /** §7: a snapshot that brings nothing new is not installed. */
   isStaleSnapshot(snapshot: SnapshotMetadata, log: RaftLog): boolean;

@@ -1,9 +1,8 @@
 /**
- * Begins the data of a peer with a state in place of an empty one: its first snapshot.
+ * Initializes a peer's data with an existing state, as its first snapshot.
  *
- * Done at several peers of a new cluster with the same state, they agree on all that is in it, as if
- * it had been applied in term 1. The directory must be empty: a state is never
- * put over another.
+ * Peers of a new cluster that are seeded with the same state agree on it, as if it had been applied
+ * in term 1. The directory must be empty: existing data is never overwritten.
  */
 import { crc32 } from 'node:zlib';
 import type { Runtime } from '../runtime/index.ts';
@@ -24,13 +23,13 @@ import { StorageError } from './wal-error.ts';
 export interface SeedOptions {
   readonly runtime: Runtime;
   readonly cluster: ClusterId;
-  /** As of `PeerOptions`. */
+  /** As in `PeerOptions`. */
   readonly directory: string;
   /** Holds the state. */
   readonly stateMachine: StateMachine;
 }
 
-/** @param done the error's message names the directory and what is in the way */
+/** @param done an error's message names the directory and the cause */
 export function seedPeer(
   options: SeedOptions,
   done: (error: StorageError | undefined) => void,
@@ -61,7 +60,7 @@ function* seedSteps(options: SeedOptions): Steps<void> {
     openSnapshotStore(runtime, { directory, cluster }, (opened) => done(undefined, opened)),
   );
   if (opening.error !== undefined) throw opening.error;
-  // Who the members are is written down when the group is founded.
+  // The members are recorded when the group is founded.
   yield* writeState(opening.store, options.stateMachine, SEED_INDEX, EMPTY_CONFIGURATION);
   yield* waitFor((done) => opening.store.close(done));
 }
@@ -78,7 +77,7 @@ export function* refuseUsed({ runtime, directory }: SeedOptions): Steps<void> {
   throw new StorageError('unusable', directory, message);
 }
 
-/** As a snapshot of term 1 that stands at `index`. */
+/** Writes the state as a snapshot at `index` in term 1. */
 export function* writeState(
   store: FileSnapshotStore,
   stateMachine: StateMachine,

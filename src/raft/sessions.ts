@@ -1,14 +1,13 @@
 /**
- * Exactly once: client sessions around a state machine (thesis 6.3).
+ * Client sessions, which make commands apply exactly once (thesis 6.3).
  *
- * A proposer that has got no answer proposes again, and both proposals may end up in the log. So
- * each command carries its session and a serial number, and the replicated state holds, for each
- * session, the answers of the serials that the client may still ask about. A serial seen before is
- * answered from there and not applied again. All of this is part of the state: it is decided by the
- * log alone, and it goes into snapshots.
+ * A proposer without an answer retries, so a command can be in the log twice. Each command
+ * therefore carries a session and a serial number, and each session caches the answers that its
+ * client may still ask for. A repeated serial is answered from that cache, not applied again. The
+ * sessions are part of the replicated state: they depend only on the log, and are in snapshots.
  *
- * A session is opened by an entry, and its id is that entry's index, so no two are ever the same. A
- * command of a session that is not there (any more) is never applied: `sessionUnknown`.
+ * A session's id is the index of the entry that opened it, so it is unique. A command of an unknown
+ * or evicted session is never applied: `sessionUnknown`.
  */
 import { invariant } from '../runtime/invariant.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
@@ -16,9 +15,9 @@ import type { StateMachine } from './stores.ts';
 import type { Index } from './types.ts';
 
 export interface SessionLimits {
-  /** Open sessions; beyond, the one unused for the most entries is closed. */
+  /** Limit on open sessions. Beyond it, the least recently used one is closed. */
   readonly sessionsMax: number;
-  /** Answers kept for one session; beyond, the oldest can no longer be asked for. */
+  /** Limit on cached answers per session. Beyond it, the oldest are dropped. */
   readonly answersMax: number;
 }
 
@@ -48,12 +47,12 @@ export type SessionAnswer =
       readonly serial: number;
       readonly bytes: Uint8Array;
     }
-  /** The session was never there, or was closed for want of use: not applied by this entry. */
+  /** The session never existed or was evicted, so this entry was not applied. */
   | { readonly kind: 'sessionUnknown'; readonly session: number; readonly serial: number }
   /** The serial was applied before, and its answer is no longer kept. */
   | { readonly kind: 'answerGone'; readonly session: number; readonly serial: number };
 
-/** The two decisions that make it once; replaced by tests only. */
+/** The two rules behind exactly-once. Only tests replace them. */
 export interface SessionRules {
   /** Whether a serial that the session has seen is left unapplied. */
   skipsRepeated(): boolean;
@@ -90,7 +89,7 @@ export function encodeCommand(command: SessionCommand): Uint8Array {
   return writer.finish();
 }
 
-/** @throws {InvariantError} on bytes that `encodeCommand` does not make. */
+/** @throws {InvariantError} on malformed input. */
 export function decodeCommand(bytes: Uint8Array): SessionCommand {
   const reader = new ByteReader(bytes);
   const kind = reader.uint8();
@@ -105,12 +104,12 @@ export function decodeCommand(bytes: Uint8Array): SessionCommand {
   };
 }
 
-/** A state machine for which a command proposed twice is a command applied once. */
+/** Wraps a state machine so that a command proposed twice is applied once. */
 export class SessionStateMachine {
   readonly #inner: StateMachine;
   readonly #limits: SessionLimits;
   readonly #rules: SessionRules;
-  /** The one unused for longest comes first. */
+  /** In LRU order, oldest first. */
   readonly #sessions = new Map<number, Session>();
 
   constructor(inner: StateMachine, limits: SessionLimits, rules: SessionRules) {
@@ -213,7 +212,7 @@ function* chain(head: Iterable<Uint8Array>, tail: Iterable<Uint8Array>): Generat
   yield* tail;
 }
 
-/** Takes lengths out of bytes that come in pieces cut anywhere. */
+/** Reads exact lengths from bytes that arrive in arbitrary pieces. */
 export class PieceReader {
   readonly #pieces: Iterator<Uint8Array>;
   #left = new Uint8Array(0);

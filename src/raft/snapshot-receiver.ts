@@ -1,11 +1,9 @@
 /**
- * Taking in a snapshot, piece by piece.
+ * Receives a snapshot chunk by chunk.
  *
- * Pieces are taken strictly in order; every answer names the offset that is wanted next, so that
- * the sender takes up where the last one ended, after a loss and after a change of leader alike
- * (two leaders' snapshots of one index with one length and one checksum are the same bytes). The
- * checksum runs along, and the snapshot counts only if it comes out right: otherwise everything is
- * asked for anew.
+ * Chunks are accepted strictly in order. Every response names the next offset, so the sender can
+ * resume after a lost message or a leader change (snapshots with the same index, length and
+ * checksum are identical). If the final checksum is wrong, the transfer restarts.
  */
 import { crc32 } from 'node:zlib';
 import type { ReceivedChunk } from './effects.ts';
@@ -16,7 +14,7 @@ export type ChunkResult =
   | { readonly kind: 'partial'; readonly chunk: ReceivedChunk; readonly nextOffset: number }
   /** Write `chunk`, then install the snapshot. */
   | { readonly kind: 'complete'; readonly chunk: ReceivedChunk }
-  /** Not the piece that is wanted: ask for `nextOffset`. */
+  /** Not the expected chunk: ask for `nextOffset`. */
   | { readonly kind: 'refused'; readonly nextOffset: number };
 
 export class SnapshotReceiver {
@@ -27,7 +25,7 @@ export class SnapshotReceiver {
   take(message: SnapshotChunk): ChunkResult {
     const { snapshot, offset, bytes } = message;
     if (this.#snapshot === undefined || !isSame(this.#snapshot, snapshot)) {
-      // Only a first piece begins anew: a late one of another snapshot must not undo this one.
+      // Only a first chunk restarts, so a late chunk of another snapshot cannot abort this one.
       if (offset !== 0) return { kind: 'refused', nextOffset: 0 };
       this.#begin(snapshot);
     }
@@ -48,7 +46,7 @@ export class SnapshotReceiver {
       : { kind: 'refused', nextOffset: 0 };
   }
 
-  /** What was received so far is of no more use. */
+  /** Discards the partial snapshot. */
   forget(): void {
     this.#snapshot = undefined;
     this.#nextOffset = 0;

@@ -1,11 +1,11 @@
 /**
- * Snapshots as files of one directory: the newest, and the one before it.
+ * Stores the two newest snapshots as files in one directory.
  *
- * - A snapshot is written under a temporary name. It gets its own once all of it is durable, so a
- *   file with a snapshot's name is complete; the directory is synced before it counts.
- * - Its description stands behind its bytes: what a snapshot is, is known only when it is complete.
- * - Opening reads every byte. One that has decayed is refused, or left aside for the one before it.
- * - An error of the disk is passed on, and ends the attempt. Nothing is tried again.
+ * - A snapshot is written under a temporary name and renamed once it is durable, so a file with a
+ *   snapshot's name is complete. It counts only after the directory is synced.
+ * - Its metadata is a trailer, because size and checksum are known only at the end.
+ * - Opening verifies every byte. A corrupt snapshot is refused, or set aside for the previous one.
+ * - A disk error ends the attempt and is reported. Nothing is retried.
  */
 import { crc32 } from 'node:zlib';
 
@@ -21,10 +21,10 @@ import { remedyFor, StorageError } from './wal-error.ts';
 import { decodeSnapshotMetadata, encodeSnapshotMetadata } from './wal-format.ts';
 
 export interface SnapshotStoreOptions {
-  /** For the snapshots alone, below the disk's root. Made where it is missing. */
+  /** Relative to the disk's root, and used only for snapshots. Created if missing. */
   readonly directory: string;
   readonly cluster: ClusterId;
-  /** What to do about a snapshot that has decayed. Default: `refuse`. */
+  /** What to do about a corrupt snapshot. Default: `refuse`. */
   readonly onDamage?: 'refuse' | 'repair';
 }
 
@@ -33,9 +33,8 @@ export type SnapshotStoreOpening =
   | { readonly error: StorageError };
 
 /**
- * Opens the store for one process; others are refused. With `repair`, a snapshot that has decayed
- * is set aside and the one before it is the current one; then open the log with
- * `snapshotHeld`, since it may have been compacted too far for that.
+ * Opens and locks the store. With `repair`, a corrupt snapshot is set aside and the previous one
+ * becomes current. The log may have been compacted beyond that one, so open it with `snapshotHeld`.
  */
 export function openSnapshotStore(
   runtime: LogRuntime,
@@ -82,7 +81,7 @@ export class FileSnapshotStore implements SnapshotStore {
   /** Oldest first. */
   #held: readonly SnapshotMetadata[];
   #sinkCount = 0;
-  /** Those that neither finished nor were cancelled. */
+  /** Sinks that are neither finished nor cancelled. */
   readonly #sinks = new Set<FileSink>();
   #isClosed = false;
 
@@ -136,8 +135,8 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 
   /**
-   * Lets another process have the directory. What sinks were called for is done before that; those
-   * that have not ended then are cancelled, and what is asked of them later fails with `EBADF`.
+   * Releases the directory's lock after pending sink calls have completed. Sinks that are still
+   * open are cancelled, and later calls on them fail with `EBADF`.
    */
   close(done: Finish): void {
     this.#isClosed = true;
@@ -158,13 +157,13 @@ export class FileSnapshotStore implements SnapshotStore {
     }
   }
 
-  /** What was written at `path` is durable, and is to be the snapshot. */
+  /** Makes the durable file at `path` the current snapshot. */
   *#take(path: string, snapshot: SnapshotMetadata): Steps<void> {
     const { disk } = this.#runtime;
     const { directory } = this.#options;
     const { latest } = this;
     if (latest !== undefined && nameOf(latest) > nameOf(snapshot)) {
-      // A leader's has overtaken one that this peer was making.
+      // A newer snapshot from the leader arrived while this one was being written.
       yield* waitFor((done) => disk.remove(path, done));
       return;
     }
@@ -181,7 +180,7 @@ export class FileSnapshotStore implements SnapshotStore {
 }
 
 interface SinkHandler {
-  /** Makes what is durable the snapshot. */
+  /** Makes the durable file the current snapshot. */
   readonly take: (snapshot: SnapshotMetadata) => Steps<void>;
   readonly onEnd: () => void;
 }
@@ -191,7 +190,7 @@ class FileSink implements SnapshotSink {
   readonly #path: string;
   readonly #cluster: ClusterId;
   readonly #handler: SinkHandler;
-  /** Calls, one after another; the first is under way. */
+  /** Queued calls. The first is in progress. */
   readonly #calls: Array<{ readonly steps: () => Steps<void>; readonly done: Finish }> = [];
   #file: AppendFile | undefined;
   #failure: SystemError | undefined;
@@ -281,7 +280,7 @@ class FileSink implements SnapshotSink {
   }
 }
 
-/** What stands behind a snapshot's bytes: a description, its length, the checksum of both, magic. */
+/** A snapshot file's trailer: metadata, its length, the checksum of both, and magic. */
 function encodeEnding(cluster: ClusterId, snapshot: SnapshotMetadata): Uint8Array {
   const writer = new ByteWriter();
   writer.uint32(VERSION);
@@ -332,18 +331,18 @@ class Opening {
         const message = `${path} is not a snapshot, so ${this.#directory} is not this peer's: give it a data directory of its own.`;
         throw new StorageError('foreign', path, message);
       }
-      // It was left by a process that ended before the snapshot was complete.
+      // Left by a process that ended before the snapshot was complete.
       if (name.endsWith('.new')) yield* waitFor((done) => disk.remove(path, done));
       if (!name.endsWith('.snapshot')) continue;
       const damage = yield* this.#read(path, name, held);
       if (damage !== undefined) yield* this.#setAside(path, damage);
     }
-    // The process that gave the newest its name may have ended before that was durable.
+    // The previous process may have ended before its last rename was durable.
     yield* waitFor((done) => disk.syncDirectory(this.#directory, done));
     return held;
   }
 
-  /** Adds it to `held`, or says what is wrong with it. */
+  /** Verifies a snapshot and adds it to `held`, or returns a description of the damage. */
   *#read(path: string, name: string, held: SnapshotMetadata[]): Steps<string | undefined> {
     const { disk } = this.#runtime;
     const size = yield* waitFor<number>((done) => disk.size(path, done));

@@ -1,8 +1,8 @@
 /**
- * What a peer is whatever its role: identity, term and vote, log, outbox, whom it follows.
+ * The state that all roles share: identity, term and vote, log, outbox, and the known leader.
  *
- * The roles (`election.ts`, `follower.ts`, `leader.ts`) work on this one object; `core.ts` decides
- * which of them is asked.
+ * The roles (`election.ts`, `follower.ts`, `leader.ts`) operate on this object, and `core.ts`
+ * dispatches to them.
  */
 import { invariant } from '../runtime/invariant.ts';
 import type { RaftIdentity, RaftLimits } from './options.ts';
@@ -23,7 +23,7 @@ import type {
 
 type Without<T, Keys extends PropertyKey> = T extends unknown ? Omit<T, Keys> : never;
 
-/** A message but for its envelope. */
+/** A message without its envelope. */
 export type MessageBody = Without<Message, 'cluster' | 'from' | 'to' | 'term'>;
 
 /**
@@ -99,7 +99,7 @@ export class RaftState {
     return this.limits.heartbeatIntervalMs * 1000;
   }
 
-  /** The end of the log as this peer votes by it. */
+  /** The log position used for voting, which includes entries lost from the disk. */
   get votingPosition(): Position {
     return this.rules.votesAs(this.log, this.lostThrough);
   }
@@ -112,7 +112,7 @@ export class RaftState {
     );
   }
 
-  /** Goes on to a later term. */
+  /** Advances to a later term. */
   enterTerm(term: Term): void {
     invariant(term > this.term, 'terms only rise');
     this.#setHardState({ term, vote: this.rules.voteInTerm(this.#hardState, term) });

@@ -1,10 +1,10 @@
 /**
- * Straight-line code over callbacks: a generator that yields each wait, so that it reads like
- * synchronous code, without a promise, whose turns no simulator could put in order.
+ * Sequential code over callbacks, as generators that yield at each wait. Promises are avoided
+ * because the simulator cannot control their scheduling.
  */
 import type { Done, SystemError, Timers } from '../runtime/index.ts';
 
-/** Something that is waited for: it calls `resume` once, later. */
+/** An asynchronous operation, which calls `resume` once, later. */
 type Wait = (resume: () => void) => void;
 
 export type Steps<T> = Generator<Wait, T, void>;
@@ -23,7 +23,7 @@ export function* waitFor<T = void>(call: (done: Done<T>) => void): Steps<T> {
   return answers[0];
 }
 
-/** Long work that yields after each portion: whoever has sent something is served in between. */
+/** Runs long work in portions, yielding to the event loop after each. */
 export function* inPortions<T>(
   timers: Pick<Timers, 'defer'>,
   work: Generator<void, T, void>,
@@ -35,7 +35,7 @@ export function* inPortions<T>(
   }
 }
 
-/** @param done is told what the steps returned or threw; an error that it throws itself is not. */
+/** @param done receives the result or the exception. Its own exceptions are not caught. */
 export function runSteps<T>(
   steps: Steps<T>,
   done: (outcome: { readonly value: T } | { readonly thrown: unknown }) => void,

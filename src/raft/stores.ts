@@ -1,10 +1,9 @@
 /**
- * The faces towards storage, network and user: log store, snapshot store, transport, state machine.
+ * The interfaces of the log store, snapshot store, transport and state machine.
  *
- * The vocabulary is hashicorp/raft's, so that a Raft package could stand in this one's place. All
- * calls are asynchronous by callback and never call back before they have returned. Any error of a
- * store is final: the peer steps down and stops, since after a failed sync nothing is known about
- * what the disk holds.
+ * The vocabulary is that of hashicorp/raft, so that another Raft package could replace this one.
+ * Callbacks are never called synchronously. Any store error is fatal: the peer steps down and
+ * stops, because the disk's contents are unknown after a failed sync.
  */
 import type { Address, SystemError } from '../runtime/ports.ts';
 import type {
@@ -17,27 +16,26 @@ import type {
   SnapshotMetadata,
 } from './types.ts';
 
-/** An atomic step of the log: all of it is durable, or none. */
+/** An atomic log write. */
 export interface LogBatch {
   readonly hardState: HardState | undefined;
-  /** Consecutive; the first may lie within the log, which is then cut to end before it. */
+  /** Consecutive. If the first index is already in the log, the log is truncated before it. */
   readonly entries: readonly Entry[];
-  /** Where set, all entries are dropped first, and the log begins right after this snapshot. */
+  /** If set, all entries are dropped first, and the log starts right after this snapshot. */
   readonly snapshot: SnapshotMetadata | undefined;
 }
 
 /** What a log store holds when it is opened. */
 export interface LogContents {
   readonly hardState: HardState;
-  /** The last snapshot that the log was told of. */
+  /** The last snapshot recorded in the log. */
   readonly snapshot: SnapshotMetadata | undefined;
-  /** Consecutive; the first follows, or lies before, `snapshot.index + 1`. */
+  /** Consecutive. The first is at or before `snapshot.index + 1`. */
   readonly entries: readonly Entry[];
   /**
-   * Set where the disk has lost entries in the middle that were once durable: the last of them, or
-   * of those after them. `entries` then ends before the damage. Until its log has reached this
-   * position anew, the peer votes as if it still had it, and does not stand for election: so what
-   * it once acknowledged still counts.
+   * Set if the disk has lost entries that were durable: the position that the log had reached.
+   * `entries` then ends before the damage. Until its log reaches this position again, the peer
+   * votes as if it still had it and does not campaign, so its earlier acknowledgements stay valid.
    */
   readonly lostThrough: Position | undefined;
 }
@@ -45,13 +43,13 @@ export interface LogContents {
 /** Log storage and stable storage in one: term and vote are records of the same log. */
 export interface LogStore {
   /**
-   * Batches become durable in the order of the calls; one sync may serve many. `done` comes when
-   * the batch, and so all before it, is durable.
+   * Batches become durable in call order, and one sync may cover many. `done` is called when this
+   * batch, and so all earlier ones, is durable.
    */
   append(batch: LogBatch, done: (error: SystemError | undefined) => void): void;
   /**
-   * The snapshot is durable in the snapshot store: notes it in the log, then may drop entries
-   * through `dropTo` (at most `snapshot.index`).
+   * Records a durable snapshot in the log, and may then drop the entries through `dropTo` (at most
+   * `snapshot.index`).
    */
   compact(
     snapshot: SnapshotMetadata,
@@ -64,7 +62,7 @@ export interface LogStore {
 /** Takes the bytes of one snapshot in order. */
 export interface SnapshotSink {
   write(bytes: Uint8Array, done: (error: SystemError | undefined) => void): void;
-  /** Makes it the current snapshot, durably and in one step; older ones may then go. */
+  /** Atomically and durably makes it the current snapshot. Older ones may then be deleted. */
   finish(snapshot: SnapshotMetadata, done: (error: SystemError | undefined) => void): void;
   /** Throws away what was written. */
   cancel(done: (error: SystemError | undefined) => void): void;
@@ -75,7 +73,7 @@ export interface SnapshotStore {
   readonly latest: SnapshotMetadata | undefined;
   /** Any number of sinks may be open at a time. */
   create(): SnapshotSink;
-  /** `undefined` where `snapshot` is no longer held. Fewer bytes than asked for at its end. */
+  /** `undefined` if `snapshot` has been deleted. Returns fewer bytes at its end. */
   read(
     snapshot: SnapshotMetadata,
     offset: number,
@@ -93,22 +91,22 @@ export interface TransportHandler {
 /** Carries messages; may lose, delay, reorder and repeat them, never alters them. */
 export interface Transport {
   start(handler: TransportHandler): void;
-  /** Best effort, never blocks. With an output queue that is full, the message is dropped. */
+  /** Best effort and non-blocking. The message is dropped if the output queue is full. */
   send(message: Message): void;
-  /** Whom to keep connections to, and where. Called with every new configuration. */
+  /** Sets the peers to stay connected to. Called with every new configuration. */
   setPeers(peers: ReadonlyMap<PeerId, Address>): void;
   stop(done: () => void): void;
 }
 
 /**
- * The replicated state. Deterministic: what `apply` does may depend on nothing but the state and
- * its arguments, so not on time, randomness or the peer it runs on.
+ * The replicated state. `apply` must be deterministic: it may depend only on the state and its
+ * arguments, not on time, randomness or the peer.
  */
 export interface StateMachine {
   /** @returns the answer for the proposer. */
   apply(command: Uint8Array, index: Index): Uint8Array;
   /** The state as of this call, in pieces; later `apply`s must not show in pieces taken later. */
   snapshot(): Iterable<Uint8Array>;
-  /** Replaces the whole state by that of a snapshot, given in pieces cut anywhere. */
+  /** Replaces the whole state with a snapshot, given in arbitrary pieces. */
   restore(pieces: Iterable<Uint8Array>): void;
 }

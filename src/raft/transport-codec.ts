@@ -1,11 +1,11 @@
 /**
- * Messages as bytes. Cluster, sender and receiver are not among them: the connection has them, so
- * a message cannot claim to come from anybody else.
+ * The wire encoding of messages. Cluster, sender and receiver belong to the connection and are not
+ * encoded, so a message cannot claim another sender.
  *
  *     message   kind u8, term, then the fields of the kind in the order of its type
  *     number    u53 (8 bytes); flag u8; bytes and text with their length before them
  *
- * What is decoded owns its bytes together: one copy of the message holds all entries of it.
+ * The entries of a decoded message are views of one shared buffer.
  */
 import { InvariantError } from '../runtime/index.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
@@ -30,7 +30,7 @@ export interface Route {
   readonly to: PeerId;
 }
 
-/** A kind's number is its place here. New kinds go to the end. */
+/** A kind's number is its index here. Append new kinds at the end. */
 const KINDS = [
   'preVote',
   'preVoteResponse',
@@ -140,8 +140,8 @@ export function encodeMessage(message: Message): Uint8Array {
 }
 
 /**
- * @param bytes are kept: the message's own byte arrays are views of them.
- * @returns undefined for bytes that `encodeMessage` does not make.
+ * @param bytes retained: the message's byte arrays are views of it.
+ * @returns undefined for malformed input.
  */
 export function decodeMessage(bytes: Uint8Array, route: Route): Message | undefined {
   try {
@@ -257,7 +257,7 @@ function readEntry(reader: ByteReader): Entry {
   return { kind, index: readIndex(reader), term: readTerm(reader), bytes: reader.bytes() };
 }
 
-/** However many are declared, this takes no more memory than what is there. */
+/** Memory use is bounded by the input, whatever count is declared. */
 function readMany<T>(reader: ByteReader, read: (reader: ByteReader) => T): T[] {
   const many: T[] = [];
   for (let count = reader.uint32(); count > 0; count--) many.push(read(reader));

@@ -1,15 +1,15 @@
 /**
- * What peers say to each other, as RESP requests and replies. Each peer sends on connections that
- * it has made itself; what comes back on one is the answer to the greeting, and to pings.
+ * The peer protocol, framed as RESP. A peer sends messages only on connections that it opened, and
+ * receives on those only the replies to its handshake and its pings.
  *
  *     RAFT.HELLO version-min version-max cluster from to store host port [proof]
- *         -REFUSED words                   it says what is wrong, and the connection ends
- *         [version, nonce, store]          from now on messages may come
+ *         -REFUSED reason                  the connection is then closed
+ *         [version, nonce, store]          messages may follow
  *     RAFT.MSG checksum+message            no reply
- *     RAFT.PING                            +PONG: what was sent so far has arrived
+ *     RAFT.PING                            +PONG: everything sent so far has arrived
  *
- * The checksum is seeded by the greeting, by the receiver's nonce and by the message's number on the
- * connection. So bytes that were altered, left out, or recorded on an earlier connection are noticed.
+ * The checksum is seeded with the handshake, the receiver's nonce and the message's sequence
+ * number. This detects corrupted, dropped and replayed messages.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { crc32 } from 'node:zlib';
@@ -43,7 +43,7 @@ const IDENTIFIER = /^[A-Za-z0-9._:-]{1,128}$/;
 export interface Hello extends Route {
   readonly versionMin: number;
   readonly versionMax: number;
-  /** In hexadecimal: which disk the sender keeps its log on. */
+  /** The id of the sender's disk, in hexadecimal. */
   readonly store: string;
   /** Where the sender can be reached. */
   readonly address: Address;
@@ -73,9 +73,9 @@ export function isProven(secret: string, hello: Hello): boolean {
   return given.length === right.length && timingSafeEqual(given, right);
 }
 
-/** @returns undefined where this is no greeting that any version makes. */
+/** @returns undefined if this is not a valid handshake of any version. */
 export function parseHello(args: readonly string[]): Hello | undefined {
-  // A later version may say more.
+  // A later version may add arguments.
   if (args.length < HELLO_ARGUMENTS || args[0] !== HELLO) return undefined;
   const [, versionMin, versionMax, cluster, from, to, store, host, port] = args;
   const numbers = [versionMin, versionMax, port].map(Number);
@@ -109,7 +109,7 @@ export function parseWelcome(reply: Reply): Welcome | undefined {
   return { version, nonce };
 }
 
-/** The message's number is how many went before it on the connection. */
+/** `number` is the message's sequence number on the connection, from 0. */
 export function writeMessage(
   out: OutputBuffer,
   nonce: number,
@@ -123,7 +123,7 @@ export function writeMessage(
   encodeRequest(out, [MESSAGE, framed]);
 }
 
-/** The message in a frame, as a view of it; undefined where it is not what was sent. */
+/** A view of the message in a frame; undefined if its checksum is wrong. */
 export function unframed(
   framed: Uint8Array,
   nonce: number,
@@ -135,8 +135,8 @@ export function unframed(
 }
 
 /**
- * What the checksums of a connection are seeded by. The greeting is part of it, since nothing else
- * would show that a name in it was altered on its way.
+ * The checksum seed of a connection. It includes the handshake, because nothing else would detect a
+ * name that was corrupted in transit.
  */
 export function connectionSeed({ cluster, from, to, store }: Hello, nonce: number): number {
   return crc32(`${cluster} ${from} ${to} ${store}`, nonce >>> 0);

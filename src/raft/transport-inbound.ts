@@ -1,8 +1,8 @@
 /**
- * A connection that another peer has made: greeted or refused, then a source of its messages.
+ * A connection opened by another peer: validates its handshake, then delivers its messages.
  *
- * Whatever does not check ends the connection, with an error that says why: it is made again, and
- * consensus sends again what was lost.
+ * Any invalid input closes the connection with an error that gives the reason. The sender
+ * reconnects, and Raft resends what was lost.
  */
 import { OutputBuffer } from '../runtime/index.ts';
 import type { Connection, Runtime, Timer } from '../runtime/index.ts';
@@ -33,15 +33,15 @@ import type { Message } from './types.ts';
 export interface InboundLimits {
   /** A longer message is a protocol error. */
   readonly messageBytesMax: number;
-  /** To say who it is. */
+  /** Time limit for the handshake. */
   readonly greetingTimeoutMs: number;
-  /** A connection on which nothing arrives for so long is given up. */
+  /** A connection that is idle for this long is closed. */
   readonly idleMaxMs: number;
 }
 
 /** What the transport decides about a connection. */
 export interface InboundHandler {
-  /** Words of refusal, or undefined. */
+  /** The reason to refuse the handshake, or undefined to accept it. */
   judge(hello: Hello): string | undefined;
   onMessage(message: Message): void;
   onClose(): void;
@@ -53,7 +53,7 @@ const ARGUMENTS_MAX = 16;
 const HELLO_LINE_BYTES_MAX = 4096;
 
 export class Inbound {
-  /** Set once it was welcomed. */
+  /** Set once the handshake is accepted. */
   hello: Hello | undefined;
   readonly #runtime: Pick<Runtime, 'log' | 'random' | 'timers'>;
   readonly #limits: InboundLimits;
@@ -162,7 +162,7 @@ export class Inbound {
   }
 
   #takeMessage(request: RequestParser, hello: Hello): void {
-    // Copied: the bytes are the connection's, and the message keeps what it is made of.
+    // Copy, because the connection reuses its buffer and the message keeps views.
     const framed = request.argumentBytes.slice(request.starts[1], request.ends[1]);
     const bytes = unframed(framed, this.#seed, this.#takenCount);
     this.#takenCount += 1;
@@ -176,7 +176,7 @@ export class Inbound {
     else this.#handler.onMessage(message);
   }
 
-  /** Ends a connection whose peer has gone without a word. */
+  /** Closes the connection if its peer has silently disappeared. */
   #watch(): void {
     this.#timer.cancel();
     this.#hasArrived = false;

@@ -1,11 +1,11 @@
 /**
- * The connection on which one peer's messages go out: made, greeted, watched, and made again.
+ * The outgoing connection to one peer: connect, handshake, ping, and reconnect.
  *
- * - What waits to go out is bounded. What is over the bound is dropped, and said to be: consensus
- *   sends again what matters, and an old message is worth less than memory.
- * - Messages of one turn of the event loop leave together.
- * - A connection that answers no ping is given up, however well the kernel thinks of it: after a
- *   partition TCP may wait minutes before it tries again, and a peer cannot.
+ * - The send queue is limited. Excess messages are dropped and reported, since Raft resends what
+ *   matters.
+ * - Messages of one event loop turn are sent together.
+ * - A connection that answers no ping is closed, even if the kernel considers it healthy: after a
+ *   partition, TCP may wait minutes before it retransmits.
  */
 import { OutputBuffer } from '../runtime/index.ts';
 import type {
@@ -37,14 +37,14 @@ import {
 } from './transport-frames.ts';
 
 export interface OutboundLimits {
-  /** Bytes that wait for one peer; one message always fits. */
+  /** Limit on the bytes queued for one peer. One message always fits. */
   readonly queueBytesMax: number;
-  /** To be connected and greeted. */
+  /** Time limit for connecting and the handshake. */
   readonly connectTimeoutMs: number;
   readonly pingIntervalMs: number;
-  /** A ping that is not answered for so long ends the connection. */
+  /** The connection is closed if a ping is unanswered for this long. */
   readonly silenceMaxMs: number;
-  /** Before a second attempt; doubles up to the maximum, and half of it is drawn by lot. */
+  /** Reconnect delay. It doubles up to the maximum, and half of it is random jitter. */
   readonly retryMinMs: number;
   readonly retryMaxMs: number;
 }
@@ -58,7 +58,6 @@ const REPLY_LIMITS = Object.freeze({
 
 type OutboundRuntime = Pick<Runtime, 'clock' | 'log' | 'network' | 'random' | 'timers'>;
 
-/** What is there of the way to the peer. */
 type State =
   | { readonly kind: 'waiting' }
   | { readonly kind: 'connecting'; readonly attempt: ConnectAttempt }
@@ -75,7 +74,7 @@ export class Outbound {
 
   #state: State = { kind: 'waiting' };
   readonly #output = new OutputBuffer(4096);
-  /** Messages for a connection that is being made. */
+  /** Messages queued until the handshake completes. */
   #early: Uint8Array[] = [];
   #earlyBytes = 0;
   #sentCount = 0;
@@ -85,7 +84,7 @@ export class Outbound {
   #timer: Timer | undefined;
   #lastWords = '';
 
-  /** @param onLost is told, later, that messages were dropped; once for any number of them. */
+  /** @param onLost called asynchronously after messages were dropped; calls are coalesced. */
   constructor(
     runtime: OutboundRuntime,
     limits: OutboundLimits,
@@ -119,7 +118,7 @@ export class Outbound {
     }
   }
 
-  /** No more messages, and nobody is told of anything. */
+  /** Closes the connection for good, without reporting a loss. */
   end(): void {
     const state = this.#state;
     this.#state = { kind: 'ended' };
@@ -231,7 +230,7 @@ export class Outbound {
     this.#watch(connection);
   }
 
-  /** Pings now and then, and gives up a connection that does not answer. */
+  /** Pings periodically, and closes a connection that does not answer. */
   #watch(connection: Connection): void {
     const { pingIntervalMs, silenceMaxMs } = this.#limits;
     this.#after(pingIntervalMs, () => {
@@ -264,7 +263,7 @@ export class Outbound {
     this.#after(Math.ceil(boundMs / 2) + drawn, () => this.#connect());
   }
 
-  /** Each reason once, until a connection is made. */
+  /** Logs a failure, unless it repeats the previous one since the last successful connection. */
   #report(words: string): void {
     if (words === this.#lastWords) return;
     this.#lastWords = words;
@@ -287,7 +286,7 @@ export class Outbound {
   }
 }
 
-/** A function that has `call` called once, later, however often it is called before that. */
+/** Returns a function that schedules one deferred `call`, however often it is called first. */
 function coalesced({ timers }: OutboundRuntime, call: () => void): () => void {
   let isPlanned = false;
   return () => {

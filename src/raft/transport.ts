@@ -1,12 +1,11 @@
 /**
- * Messages between peers, over the seam's network.
+ * The transport between peers, over the `Runtime`'s network.
  *
- * Each peer makes one connection to each other one and sends on that; it takes messages from those
- * that others have made. A message arrives once or not at all, and unaltered; messages on one
- * connection arrive in order. What cannot go out is dropped and said to be.
+ * Each peer opens one connection to every other peer for sending, and receives on the connections
+ * that others opened. A message arrives unaltered and at most once, and in order within one
+ * connection. Messages that cannot be sent are dropped and reported.
  *
- * Reading order: `transport-codec.ts` (a message's bytes), `transport-frames.ts` (what is said on a
- * connection), `transport-outbound.ts`, `transport-inbound.ts`, and this (who talks to whom).
+ * `transport-frames.ts` has the protocol, and `transport-codec.ts` the message encoding.
  */
 import { invariant } from '../runtime/index.ts';
 import type { Address, Connection, Done, Listener, Runtime } from '../runtime/index.ts';
@@ -18,7 +17,7 @@ import { Outbound, type OutboundLimits } from './transport-outbound.ts';
 import type { ClusterId, Message, PeerId } from './types.ts';
 
 export interface TransportLimits extends InboundLimits, OutboundLimits {
-  /** Connections that others have made, greeted or not. */
+  /** Limit on inbound connections, including those before their handshake. */
   readonly inboundMax: number;
 }
 
@@ -38,11 +37,11 @@ export const TRANSPORT_LIMITS: TransportLimits = Object.freeze({
 export interface TransportOptions {
   readonly cluster: ClusterId;
   readonly peer: PeerId;
-  /** Names this peer's disk; see `OpenedLog.store`. */
+  /** The id of this peer's disk; see `OpenedLog.store`. */
   readonly store: Uint8Array;
   /** Where other peers reach this one. */
   readonly address: Address;
-  /** Shared by the peers. This one proves in each greeting that it has it. */
+  /** Shared by the peers. Each handshake proves possession of it. */
   readonly secret?: string | undefined;
   /** Whether others must prove it too. Peers of earlier releases cannot. */
   readonly requiresProof?: () => boolean;
@@ -59,7 +58,7 @@ export class PeerTransport implements Transport {
   readonly #outbound = new Map<PeerId, Outbound>();
   readonly #inbound = new Set<Inbound>();
   #peers: ReadonlyMap<PeerId, Address> = new Map();
-  /** Where peers were found that are not where the configuration has them. */
+  /** Discovered addresses that override those of the configuration. */
   readonly #found = new Map<PeerId, Address>();
   #handler: TransportHandler | undefined;
   #listener: Listener | undefined;
@@ -76,7 +75,7 @@ export class PeerTransport implements Transport {
     this.#handler = handler;
   }
 
-  /** Takes connections there. Where peers share a port with others, use `adopt` instead. */
+  /** Listens on a dedicated port. For a shared port, use `adopt` instead. */
   listen(address: Address, done: Done<Address>): void {
     let isListening = false;
     this.#runtime.network.listen(address, {
@@ -95,9 +94,9 @@ export class PeerTransport implements Transport {
   }
 
   /**
-   * Takes over a connection on which a peer has begun to speak.
+   * Takes over a connection from a peer.
    *
-   * @param received what it has said so far.
+   * @param received the bytes already read from it.
    */
   adopt(connection: Connection, received = new Uint8Array(0)): void {
     if (this.#isStopped || this.#inbound.size >= this.#limits.inboundMax) {
@@ -147,13 +146,13 @@ export class PeerTransport implements Transport {
     for (const peer of peers.keys()) this.#outboundTo(peer);
   }
 
-  /** The peer was found there: it is sent messages there until the configuration names another place. */
+  /** Overrides a peer's address until the configuration gives it a different one. */
   foundAt(peer: PeerId, address: Address): void {
     this.#found.set(peer, address);
     this.setPeers(this.#peers);
   }
 
-  /** Where a peer that is connected says that it is. */
+  /** The address that a connected peer announced in its handshake. */
   announcedBy(peer: PeerId): Address | undefined {
     return this.#inboundFrom(peer).at(-1)?.hello?.address;
   }
@@ -192,8 +191,8 @@ export class PeerTransport implements Transport {
   }
 
   /**
-   * Where the peer is. If this one's configuration does not name it, its own word counts: a peer
-   * that joins has heard of nobody, and must answer the leader all the same.
+   * Falls back to the announced address of a peer that is not in the configuration: a joining peer
+   * knows no members yet, but must still answer the leader.
    */
   #addressOf(peer: PeerId): Address | undefined {
     return this.#found.get(peer) ?? this.#peers.get(peer) ?? this.announcedBy(peer);

@@ -1,14 +1,13 @@
 /**
- * The nouns of consensus: identities, log positions, entries, configurations, snapshots, messages.
+ * Raft's data types: ids, log positions, entries, configurations, snapshots and messages.
  *
- * - `Term` and `Index` are safe integers, asserted where they are made. Index 0 stands before the
- *   first entry, term 0 before the first election.
- * - A message's `term` is always its sender's current term, also in a pre-vote, whose hypothetical
- *   term has a field of its own. So one rule about terms holds for every kind of message.
- * - All byte arrays here are immutable once handed over: neither side writes into them again.
+ * - `Term` and `Index` are safe integers, asserted on creation. Index 0 precedes the first entry,
+ *   and term 0 the first election.
+ * - A message's `term` is always its sender's current term. A pre-vote has a separate field for its
+ *   hypothetical term, so one rule about terms holds for every kind of message.
+ * - Byte arrays are immutable once they have been passed on.
  *
- * Read on in `effects.ts` (what goes into and comes out of a step) and `stores.ts` (the faces of
- * log store, snapshot store, transport and state machine).
+ * See `effects.ts` for a step's inputs and effects, and `stores.ts` for the I/O interfaces.
  */
 import { invariant } from '../runtime/invariant.ts';
 import type { Address } from '../runtime/ports.ts';
@@ -17,9 +16,9 @@ declare const brand: unique symbol;
 
 export type Term = number & { readonly [brand]: 'Term' };
 export type Index = number & { readonly [brand]: 'Index' };
-/** Names a group for ever; a message of another cluster is never looked at. */
+/** A group's permanent id. Messages from another cluster are ignored. */
 export type ClusterId = string & { readonly [brand]: 'ClusterId' };
-/** Names a peer *and its disk*: a peer that lost its disk comes back under a new id. */
+/** Identifies a peer *and its disk*: a peer that lost its disk rejoins under a new id. */
 export type PeerId = string & { readonly [brand]: 'PeerId' };
 
 function assertTerm(value: number): asserts value is Term {
@@ -84,7 +83,7 @@ export interface Position {
   readonly term: Term;
 }
 
-/** What a peer may never forget, beside its log. */
+/** The state that a peer must persist in addition to its log. */
 export interface HardState {
   readonly term: Term;
   /** Whom this peer voted for in `term`. */
@@ -92,8 +91,8 @@ export interface HardState {
 }
 
 /**
- * Who takes part. Each list is sorted and without repetition; no peer is in two of them, save that
- * a peer may be both in `votersOutgoing` and in `voters` or `learnersNext`.
+ * The members of a group. Each list is sorted and has no duplicates. The lists are disjoint, except
+ * that a peer in `votersOutgoing` may also be in `voters` or `learnersNext`.
  *
  * The configuration is *joint* while `votersOutgoing` is not empty: then every decision needs a
  * majority of `voters` and a majority of `votersOutgoing`.
@@ -102,7 +101,7 @@ export interface Configuration {
   readonly voters: readonly PeerId[];
   /** The voters of the configuration that is being left. */
   readonly votersOutgoing: readonly PeerId[];
-  /** Receive the log, and do not count. */
+  /** They receive the log, but do not vote. */
   readonly learners: readonly PeerId[];
   /** Voters going out that become learners when the joint configuration is left. */
   readonly learnersNext: readonly PeerId[];
@@ -110,7 +109,7 @@ export interface Configuration {
   readonly addresses: ReadonlyMap<PeerId, Address>;
 }
 
-/** Describes a snapshot: all that was applied through `index`, as `sizeBytes` of bytes. */
+/** Describes a snapshot of the state after applying `index`. */
 export interface SnapshotMetadata {
   readonly index: Index;
   readonly term: Term;
@@ -165,7 +164,7 @@ export interface Append extends Envelope {
   readonly previousIndex: Index;
   readonly previousTerm: Term;
   readonly entries: readonly Entry[];
-  /** The leader's commit index. The receiver commits no further than this message vouches for. */
+  /** The leader's commit index. The receiver commits only as far as this message verifies. */
   readonly commit: Index;
 }
 
@@ -199,7 +198,7 @@ export interface HeartbeatResponse extends Envelope {
   readonly readContext: number;
 }
 
-/** One piece of a snapshot: `bytes` are those from `offset` on. */
+/** One chunk of a snapshot, starting at `offset`. */
 export interface SnapshotChunk extends Envelope {
   readonly kind: 'snapshotChunk';
   readonly snapshot: SnapshotMetadata;
@@ -211,11 +210,11 @@ export interface SnapshotResponse extends Envelope {
   readonly kind: 'snapshotResponse';
   /** The index of the snapshot that this answers. */
   readonly index: Index;
-  /** The offset that is wanted next: where to go on, also after a loss or a restart. */
+  /** The offset at which to continue, also after a lost message or a restart. */
   readonly nextOffset: number;
 }
 
-/** From a leader that steps aside: hold an election now. */
+/** Sent by a leader that transfers leadership: start an election now. */
 export interface TimeoutNow extends Envelope {
   readonly kind: 'timeoutNow';
 }
@@ -237,7 +236,7 @@ export interface ProposeResponse extends Envelope {
 /** Asks the leader for an index that a linearizable read must wait for. */
 export interface ReadIndex extends Envelope {
   readonly kind: 'readIndex';
-  /** Made by the follower's core; never used twice, not even by two lives of one peer. */
+  /** Chosen by the follower, and never reused, even across restarts. */
   readonly readContext: number;
 }
 
@@ -267,16 +266,16 @@ export type Message =
   | ReadIndexResponse;
 
 /**
- * Why a request was not taken on. Nothing of it was or will be done.
+ * Why a request was refused. It had no effect and never will.
  *
  * - `noLeader`: no leader is known; try again after an election timeout.
  * - `notLeader`: only the leader does this.
  * - `overloaded`: too many bytes are waiting to be committed.
  * - `tooLarge`: the command could never be sent in one message.
- * - `transferring`: leadership is being handed over.
- * - `changePending`: one configuration change at a time.
- * - `invalidChange`: the change asked for makes no sense; the words say why.
- * - `notMember`: the peer named is no voter.
+ * - `transferring`: leadership is being transferred.
+ * - `changePending`: another configuration change is in progress.
+ * - `invalidChange`: the change is invalid; `words` says why.
+ * - `notMember`: the given peer is not a voter.
  * - `stopped`: this peer has stopped.
  */
 export type RefusalReason =

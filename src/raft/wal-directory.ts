@@ -1,4 +1,4 @@
-/** A directory of which one process at a time makes use. */
+/** Locks a directory for one process. */
 import { SystemError } from '../runtime/index.ts';
 import type { Disk, FileLock } from '../runtime/index.ts';
 import { type Steps, waitFor } from './steps.ts';
@@ -6,12 +6,12 @@ import { StorageError } from './wal-error.ts';
 
 const LOCK_NAME = 'LOCK';
 
-/** Whether it is no data: the lock, or what a file system puts into the root of a volume. */
+/** Whether a name is not data: the lock file, or `lost+found` at the root of a volume. */
 export function isDirectoryFixture(name: string): boolean {
   return name === LOCK_NAME || name === 'lost+found';
 }
 
-/** @throws {StorageError} `locked` where a running process has it. */
+/** @throws {StorageError} `locked` if a running process holds the lock. */
 export function* lockDirectory(disk: Disk, directory: string): Steps<FileLock> {
   const path = `${directory}/${LOCK_NAME}`;
   try {

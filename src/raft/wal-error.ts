@@ -1,21 +1,21 @@
-/** Why a log or a snapshot directory cannot be used, in words that name the file and the way out. */
+/** Errors of the log and snapshot directories. Messages name the file and the remedy. */
 
 /**
  * - `locked`: a running process uses the directory.
- * - `foreign`: it holds something else, or the data of another cluster or peer.
- * - `newerVersion`: a later release has written it.
- * - `damaged`: the disk has not kept what it had confirmed.
- * - `unusable`: the disk refuses a call: full, read-only, broken.
+ * - `foreign`: it holds other files, or the data of another cluster or peer.
+ * - `newerVersion`: a later release wrote it.
+ * - `damaged`: the disk has lost or corrupted acknowledged data.
+ * - `unusable`: a disk operation failed: full, read-only or broken.
  */
 export type StorageErrorCode = 'locked' | 'foreign' | 'newerVersion' | 'damaged' | 'unusable';
 
 export class StorageError extends Error {
   override readonly name = 'StorageError';
   readonly code: StorageErrorCode;
-  /** Below the disk's root. */
+  /** Relative to the disk's root. */
   readonly path: string;
 
-  /** @param cause what the disk said */
+  /** @param cause the underlying disk error */
   constructor(code: StorageErrorCode, path: string, message: string, cause?: Error) {
     super(message, cause === undefined ? {} : { cause });
     this.code = code;
@@ -23,7 +23,7 @@ export class StorageError extends Error {
   }
 }
 
-/** What to do about a disk that refuses, by its POSIX code. */
+/** The remedy for a disk error, by its POSIX code. */
 export function remedyFor(code: string): string {
   switch (code) {
     case 'ENOSPC':

@@ -1,17 +1,17 @@
 /**
- * The log's bytes: segments of groups of records. All numbers are big-endian.
+ * The log's file format: segments of groups of records. All numbers are big-endian.
  *
  *     segment   header, then groups; each begins at a multiple of 8
  *     header    magic, version, flags, number, first group, checksum before it, store, cluster, peer
  *     group     header, records, a mark to the next multiple of 8: one append, one sync
  *     record    hard state | snapshot | lost | entry
  *
- * Checksums are CRC-32 (IEEE), which Node computes natively. They chain: each group's header holds
- * the checksum of the header before it, and each is seeded by the store's id. So what was left by
- * an earlier use of the same disk blocks, or comes from another store, never counts.
+ * Checksums are CRC-32 (IEEE), which Node computes natively. Each group's header holds the checksum
+ * of the previous header, and checksums are seeded with the store's id. So stale disk blocks and
+ * data from another store are never accepted.
  *
- * A group is appended only once the one before it is durable. So a good group proves that all
- * before it once were good; only the last can be torn.
+ * A group is appended only after the previous one is durable. So a valid group proves that all
+ * earlier ones were once valid, and only the last can be torn.
  */
 import { crc32 } from 'node:zlib';
 
@@ -36,22 +36,22 @@ const SEGMENT_MAGIC = 'cctl-log';
 const GROUP_MAGIC = 0x63_47_72_70;
 export const STORE_ID_BYTES = 16;
 export const ALIGNMENT = 8;
-/** Fills a group up, with at least one: its end is never of zeros, which mean "not written". */
+/** Pads a group with at least one byte, so it never ends in zeros, which mean "not written". */
 const END_MARK = 0xed;
 export const GROUP_HEADER_BYTES = 56;
-/** Magic and version stand at the same place in every version. */
+/** Magic and version are at the same offsets in every version. */
 const VERSION_OFFSET = 8;
 export const SEGMENT_HEADER_BYTES_MAX = 1024;
 
 export interface SegmentHeader {
   readonly number: number;
-  /** What came before this segment does not count: it was copied here, or is lost. */
+  /** Earlier segments are obsolete: their contents were copied here, or are lost. */
   readonly beginsAnew: boolean;
-  /** Groups of this sequence number or a higher one in earlier segments do not count. */
+  /** Groups in earlier segments with this sequence number or a higher one are ignored. */
   readonly firstSequence: number;
-  /** The checksum in the header of the group before the first; 0 where there is none. */
+  /** The header checksum of the preceding group; 0 if there is none. */
   readonly previousChecksum: number;
-  /** Drawn when the directory was first used: names the disk. */
+  /** The disk's id, chosen at random when the directory was first used. */
   readonly store: Uint8Array;
   readonly cluster: string;
   readonly peer: string;
@@ -88,7 +88,7 @@ export function readSegmentHeader(bytes: Uint8Array): SegmentHeaderRead {
   if (start.length < VERSION_OFFSET + 4) return { kind: 'damaged' };
   const magic = new TextDecoder('latin1').decode(start.subarray(0, VERSION_OFFSET));
   const version = viewOf(start).getUint32(VERSION_OFFSET);
-  // With what the two should be in their place, a header that was damaged only there is whole.
+  // If the header is valid with the expected magic and version, only those were damaged.
   start.set(new TextEncoder().encode(SEGMENT_MAGIC));
   viewOf(start).setUint32(VERSION_OFFSET, VERSION);
   if (parseSegmentHeader(start) !== undefined) return { kind: 'damaged' };
@@ -125,18 +125,18 @@ function parseSegmentHeader(bytes: Uint8Array): SegmentHeaderRead | undefined {
 
 export type WalRecord =
   | { readonly kind: 'hardState'; readonly hardState: HardState }
-  /** `beginsAnew`: the entries before it are dropped, and the log goes on after the snapshot. */
+  /** With `beginsAnew`, earlier entries are dropped and the log restarts after the snapshot. */
   | {
       readonly kind: 'snapshot';
       readonly snapshot: SnapshotMetadata;
       readonly beginsAnew: boolean;
     }
-  /** The log had reached this position, and lost what led to it. */
+  /** The log had reached this position before it lost entries. */
   | { readonly kind: 'lost'; readonly position: Position }
-  /** Drops what there is from its index on. */
+  /** Replaces any entries from its index on. */
   | { readonly kind: 'entry'; readonly entry: Entry };
 
-/** What a group's header says beside its place in the chain. */
+/** The log's state, as stored in a group's header. */
 export interface GroupState {
   /** Where the log ends after this group. */
   readonly last: Position;
@@ -161,7 +161,7 @@ const SNAPSHOT = 2;
 const LOST = 3;
 const ENTRY = 4;
 const ENTRY_HEADER_BYTES = 1 + 1 + 8 + 8 + 4;
-/** A kind's number, here and on the wire, is its place. New kinds go to the end. */
+/** A kind's number, on disk and on the wire, is its index. Append new kinds at the end. */
 export const ENTRY_KINDS: readonly EntryKind[] = ['noop', 'data', 'configuration'];
 const HIGH = 2 ** 32;
 
@@ -197,12 +197,12 @@ export function encodeGroup(
   return { bytes, checksum };
 }
 
-/** What seeds the checksums of a store's groups. */
+/** The checksum seed of a store's groups. */
 export function seedOf(store: Uint8Array): number {
   return crc32(store);
 }
 
-/** The header at `offset`, if there is a good one. Its group may still end after the segment. */
+/** The header at `offset`, if it is valid. Its group may still be truncated. */
 export function readGroupHeader(
   bytes: Uint8Array,
   offset: number,
@@ -228,7 +228,7 @@ export function readGroupHeader(
   };
 }
 
-/** The group's records; undefined where its bytes are not what was written. */
+/** The group's records; undefined if it is truncated or its checksum is wrong. */
 export function readGroupBody(
   bytes: Uint8Array,
   header: GroupHeader,
@@ -324,7 +324,7 @@ export function encodeSnapshotMetadata(snapshot: SnapshotMetadata): Uint8Array {
   return writer.finish();
 }
 
-/** @throws {InvariantError} on bytes that `encodeSnapshotMetadata` does not make. */
+/** @throws {InvariantError} on malformed input. */
 export function decodeSnapshotMetadata(bytes: Uint8Array): SnapshotMetadata {
   const reader = new ByteReader(bytes);
   const snapshot = {

@@ -1,10 +1,9 @@
 /**
- * Opens a log: locks its directory, sees whose it is, and makes of it what can be made.
+ * Opens a log: locks its directory, checks its owner, and recovers its contents.
  *
- * What is not this peer's is refused, and left as it is. So is a log with damage that has cost
- * entries, unless `onDamage` says otherwise: then what was before the damage is written anew, the
- * damaged segments are set aside under another name, and the peer has to be sent again what it
- * lost (`LogContents.lostThrough`).
+ * Another peer's data is refused and left untouched. So is a log that has lost entries, unless
+ * `onDamage` is `repair`. Then the entries before the damage are rewritten, the damaged segments
+ * are renamed, and the lost entries must be replicated again (`LogContents.lostThrough`).
  */
 import { SystemError } from '../runtime/index.ts';
 import type { FileLock } from '../runtime/index.ts';
@@ -18,13 +17,13 @@ import { readSegmentHeader, STORE_ID_BYTES } from './wal-format.ts';
 import { LOG_START, recoverLog, type Recovery, type Segment } from './wal-recovery.ts';
 
 export interface LogOptions extends Partial<Omit<LogSettings, 'directory'>> {
-  /** For this log alone, below the disk's root. Made where it is missing. */
+  /** Relative to the disk's root, and used only for this log. Created if missing. */
   readonly directory: string;
   readonly cluster: ClusterId;
   readonly peer: PeerId;
   /**
-   * The newest snapshot that is really there. Where it is older than the one that the log goes on
-   * from, what lies between is lost. Without this, the log's own word is taken for it.
+   * The newest snapshot that actually exists. If it is older than the one that the log continues
+   * from, the entries in between are lost. By default the log's record is trusted.
    */
   readonly snapshotHeld?: { readonly latest: SnapshotMetadata | undefined };
   /** What to do with a log that has lost entries. Default: `refuse`. */
@@ -40,7 +39,7 @@ const LOG_DEFAULTS = Object.freeze({
 export interface OpenedLog {
   readonly log: WriteAheadLog;
   readonly contents: LogContents;
-  /** Names this disk: another one under the same peer id is another peer. */
+  /** The disk's id. A different disk under the same peer id is a different peer. */
   readonly store: Uint8Array;
 }
 
@@ -105,7 +104,7 @@ class Opening {
         throw new StorageError('foreign', path, words);
       }
       const [, number, ending] = parts;
-      // It was left by a process that ended before the segment was durable.
+      // Left by a process that ended before the segment was durable.
       if (ending === '.new') yield* waitFor((done) => disk.remove(path, done));
       if (ending === undefined) segments.push(yield* this.#readSegment(path, Number(number)));
     }
@@ -181,7 +180,7 @@ class Opening {
       );
     }
     this.#logFindings(recovery);
-    // Those whose groups are all repeated in the new segment count no more.
+    // A segment whose groups are all repeated in the new segment is obsolete.
     const highestIndexes = new Map(recovery.highestIndexes);
     for (const { number, header } of segments) {
       if (header !== undefined && header.firstSequence >= recovery.next.sequence) {
@@ -227,7 +226,7 @@ class Opening {
     return { log, contents, store };
   }
 
-  /** Removes a segment that counts no more; one of a damaged log is kept for whoever looks into it. */
+  /** Removes an obsolete segment, or renames it for inspection if the log was damaged. */
   *#leave({ path, number }: Segment, isEvidence: boolean): Steps<void> {
     const { disk } = this.#runtime;
     const aside = `${this.#directory}/${segmentName(number)}.damaged`;

@@ -1,4 +1,4 @@
-/** Whose log a directory holds, for those who have to know it before they open the log. */
+/** Reads which peer owns a log directory, without opening the log. */
 import { SystemError } from '../runtime/index.ts';
 import type { Disk } from '../runtime/index.ts';
 import { runSteps, type Steps, waitFor } from './steps.ts';
@@ -11,11 +11,11 @@ interface Owner {
 }
 
 type LogOwner =
-  /** `peer` undefined: there is no log, or none that says whose it is. */
+  /** `peer` is undefined if there is no log, or no valid segment header. */
   | { readonly error: undefined; readonly peer: PeerId | undefined }
   | { readonly error: SystemError };
 
-/** @param directory as of `PeerOptions` */
+/** @param directory as in `PeerOptions` */
 export function readLogOwner(disk: Disk, directory: string, done: (owner: LogOwner) => void): void {
   runSteps(ownerSteps(disk, directory), (outcome) => {
     if ('value' in outcome) done({ error: undefined, peer: outcome.value?.peer });
@@ -24,7 +24,7 @@ export function readLogOwner(disk: Disk, directory: string, done: (owner: LogOwn
   });
 }
 
-/** @param parent as of `PeerOptions.directory` */
+/** @param parent as `PeerOptions.directory` */
 export function* ownerSteps(disk: Disk, parent: string): Steps<Owner | undefined> {
   const directory = `${parent}/log`;
   const names = yield* waitFor<readonly string[]>((done) =>

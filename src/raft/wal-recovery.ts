@@ -1,17 +1,16 @@
 /**
- * What a directory of segments holds after whatever has happened to it. Pure: bytes in, verdict out, in
- * portions, since a peer that was away for long has a log which takes longer to read than a lease lasts.
+ * Recovers a log from its segments. It is a pure function of their bytes, and yields periodically,
+ * because a long log takes longer to read than a lease lasts.
  *
- * The end of the last segment may be *torn*: cut short, or with zeros in the place of a sector
- * that was never written. That was never acknowledged, and is left out in silence. Anything else
- * that does not check is *damage*: the disk has not kept what it had confirmed. Damage is never
- * left out in silence:
+ * The end of the last segment may be *torn*: truncated, or with zeros for a sector that was never
+ * written. That data was never acknowledged, and is dropped. Any other invalid data is *damage*:
+ * the disk has lost acknowledged data. Damage is always reported:
  *
- * - It is of no consequence where the log is whole without it (what is damaged was compacted
- *   away, or replaced by a snapshot).
- * - Else entries are lost. The log then ends before the damage; and since the groups' headers say
- *   how far it went, a peer can go on as one that has to be sent again what it once had.
- * - Where not even that is known, nothing can be made of it.
+ * - It is harmless if the log is complete without it, because the damaged part was compacted or
+ *   replaced by a snapshot.
+ * - Otherwise entries are lost, and the log ends before the damage. The group headers show how far
+ *   it went, so the peer can continue and have the lost entries replicated again.
+ * - If even that is unknown, the log is unrecoverable.
  *
  * References: Alagappan et al., "Protocol-aware recovery for consensus-based storage" (FAST 2018).
  */
@@ -31,13 +30,13 @@ import {
 } from './wal-format.ts';
 
 const SECTOR_BYTES = 512;
-/** Read in some milliseconds. A group of records is read at once, and may be longer. */
+/** Takes a few milliseconds to read. A group is always read whole, and may be longer. */
 const PORTION_BYTES = 256 * 1024;
 
 /** Where an empty log ends. */
 export const LOG_START: Position = { index: asIndex(0), term: asTerm(0) };
 
-/** Positive where `a` is further: of a higher term, or of the same and a higher index. */
+/** Positive if `a` is later: a higher term, or the same term and a higher index. */
 export function comparePositions(a: Position, b: Position): number {
   return a.term === b.term ? a.index - b.index : a.term - b.term;
 }
@@ -46,12 +45,12 @@ export interface Segment {
   readonly path: string;
   readonly bytes: Uint8Array;
   readonly number: number;
-  /** Undefined where it is damaged. */
+  /** Undefined if it is damaged. */
   readonly header: SegmentHeader | undefined;
   readonly headerLength: number;
 }
 
-/** Bytes that are not what was once durable there. */
+/** Durable bytes that have been corrupted or lost. */
 interface Damage {
   readonly path: string;
   readonly offset: number;
@@ -60,23 +59,23 @@ interface Damage {
 
 export interface Recovery {
   readonly contents: LogContents;
-  /** These matter only where `next.beginsAnew`. */
+  /** Harmless unless `next.beginsAnew` is set. */
   readonly damages: readonly Damage[];
-  /** What was never acknowledged, at the end of the last segment. */
+  /** Unacknowledged bytes at the end of the last segment. */
   readonly tornBytes: number;
-  /** How the log has to go on, in a new segment. */
+  /** How to continue the log in a new segment. */
   readonly next: {
     readonly sequence: number;
     readonly previousChecksum: number;
-    /** Entries are lost: what is left is written anew, and all older segments are void. */
+    /** Entries are lost: the rest is rewritten, and all older segments are obsolete. */
     readonly beginsAnew: boolean;
     /**
-     * What to say first: all that is left, or else what the last good group said, since nobody
-     * knows whether that one is durable.
+     * The first records to write: all remaining entries after a loss, otherwise the last valid
+     * group's, which may not be durable yet.
      */
     readonly records: readonly WalRecord[];
   };
-  /** The segments that still count, with the highest index of an entry in each; oldest first. */
+  /** The segments still in use, oldest first, with the highest entry index in each. */
   readonly highestIndexes: ReadonlyMap<number, number>;
 }
 
@@ -90,9 +89,9 @@ interface SnapshotsHeld {
 }
 
 /**
- * Yields after each portion: others may be served before it goes on.
+ * Yields after each portion, so that the caller can serve other work.
  *
- * @param segments in the order of their numbers, at least one of them with a good header.
+ * @param segments sorted by number; at least one must have a valid header.
  */
 export function recoverLog(
   segments: readonly Segment[],
@@ -107,7 +106,7 @@ interface Group {
   readonly records: readonly WalRecord[];
 }
 
-/** Groups in an unbroken chain, and what comes of them when they are carried out in order. */
+/** An unbroken chain of groups, and the state that results from replaying them. */
 class Run {
   readonly entries: Entry[] = [];
   hardState: HardState | undefined;
@@ -143,7 +142,7 @@ class Run {
     this.highestIndexes.set(segmentNumber, highest);
   }
 
-  /** Whether nothing but this snapshot and this run is needed to know all. */
+  /** Whether this snapshot and this run together give the complete log. */
   isWholeAfter(snapshot: SnapshotMetadata | undefined): boolean {
     const header = this.lastGroup?.header;
     const end = this.entries.at(-1) ?? snapshot ?? LOG_START;
@@ -174,14 +173,14 @@ class Reader {
   readonly #held: SnapshotsHeld | undefined;
   readonly #runs: Run[] = [];
   readonly #damages: Damage[] = [];
-  /** What follows does not continue the last run. */
+  /** The next group does not continue the last run. */
   #isBroken = true;
-  /** The next group of the chain, where that is known. */
+  /** The expected next group of the chain, if known. */
   #expected: { readonly sequence: number; readonly previousChecksum: number } | undefined;
   #tornBytes = 0;
-  /** Since the last portion ended. */
+  /** Bytes read since the last yield. */
   #portionBytes = 0;
-  /** The last group of all is damaged: what its header says, if that can be read. */
+  /** Set if the very last group is damaged, with its header if that is readable. */
   #lostEnd: { readonly header: GroupHeader | undefined } | undefined;
 
   constructor(segments: readonly Segment[], store: Uint8Array, held: SnapshotsHeld | undefined) {
@@ -223,7 +222,7 @@ class Reader {
       const group = expected ?? this.#findGroup(bytes, offset, floor, limit);
       if (group === undefined) {
         if (next === undefined) this.#endAt(segment, offset, hasGroup);
-        // At a segment's end it is the next one, of unknown beginning, that is to blame.
+        // At a segment's end, the gap is due to the next segment's damaged header.
         else if (next.header !== undefined || offset < bytes.length)
           this.#breakOnce(segment, offset);
         return;
@@ -258,7 +257,7 @@ class Reader {
     return records === undefined ? undefined : { header, records };
   }
 
-  /** A good group further on: the proof that what is missing before it was once durable. */
+  /** Searches for a later valid group, which proves that the missing data was once durable. */
   #findGroup(bytes: Uint8Array, from: number, floor: number, limit: number): Group | undefined {
     for (let offset = from; offset < bytes.length; offset += ALIGNMENT) {
       const header = readGroupHeader(bytes, offset, this.#seed);
@@ -283,15 +282,15 @@ class Reader {
     this.#expected = undefined;
   }
 
-  /** Unless that is what the break before it was about. */
+  /** Records a break, unless the chain is already broken. */
   #breakOnce(segment: Segment, offset: number): void {
     if (this.#expected === undefined) return;
     this.#break(segment, offset, 'groups of records are damaged or missing');
   }
 
   /**
-   * There is no good group from here on: it is the end, or a group is torn or damaged. A segment's
-   * first group is never torn, since it was durable before the segment had its name.
+   * No valid group follows: this is the log's end, a torn write or damage. A segment's first group
+   * is never torn, because it was durable before the segment was renamed.
    */
   #endAt({ bytes, path }: Segment, offset: number, hasGroup: boolean): void {
     const header = readGroupHeader(bytes, offset, this.#seed);
@@ -319,7 +318,7 @@ class Reader {
     return this.#withLoss(end);
   }
 
-  /** The snapshot, or an older one if that is all there is. */
+  /** The recorded snapshot, or an older one if only that exists. */
   #usable(snapshot: SnapshotMetadata | undefined): SnapshotMetadata | undefined {
     if (this.#held === undefined || snapshot === undefined) return snapshot;
     const { latest } = this.#held;
@@ -350,7 +349,7 @@ class Reader {
     const [first] = this.#runs;
     const noted = this.#runs.findLast((run) => run.snapshot !== undefined)?.snapshot;
     const snapshot = this.#usable(noted);
-    // What came before the damage, unless a later snapshot covers it.
+    // Keep the entries before the damage, unless a later snapshot covers them.
     const isOfUse =
       first !== undefined &&
       first.followsSnapshot(snapshot) &&
@@ -374,8 +373,8 @@ class Reader {
   }
 
   /**
-   * A vote that may have been lost is lost for good: the peer moves on to the next term, in which
-   * it cannot have voted.
+   * If a vote may have been lost, the peer advances to the next term, in which it cannot have
+   * voted.
    */
   #hardStateAt(end: GroupHeader): HardState {
     const run = this.#runs.findLast(({ hardState }) => hardState !== undefined);
@@ -386,7 +385,7 @@ class Reader {
   }
 }
 
-/** What was lost counts as that until the log has come as far again. */
+/** The loss is reported until the log has reached that position again. */
 function contentsOf(
   hardState: HardState,
   snapshot: SnapshotMetadata | undefined,
@@ -399,9 +398,9 @@ function contentsOf(
 }
 
 /**
- * Whether a power failure explains what is there: the file ends too early, or a sector's part of
- * the group was never written and so is zeros. (A group that holds 512 zeros in a row of its own
- * can be taken for torn though it decayed; no other can.)
+ * Whether a power failure explains the data: the file is too short, or the group's part of a sector
+ * is all zeros. Only a damaged group that itself contains 512 consecutive zeros can be mistaken for
+ * a torn one.
  */
 function isTorn(bytes: Uint8Array, offset: number, header: GroupHeader | undefined): boolean {
   const end = header?.end ?? Math.max(bytes.length, offset + GROUP_HEADER_BYTES);

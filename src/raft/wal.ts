@@ -1,17 +1,16 @@
 /**
- * The write-ahead log: a peer's entries, term and vote, in segments of one directory.
+ * The write-ahead log: a peer's entries, term and vote, in segment files of one directory.
  *
- * - One group of records at a time is appended and synced. What comes meanwhile makes the next
- *   group: one sync for many batches, and none of them waits for a timer.
- * - An error of the disk is final. Nothing is tried again, since after a failed sync the kernel
- *   holds the data for written; all later calls fail.
- * - Opening begins a new segment, which repeats the last group of the one before it. So nothing
- *   counts but what was synced by the process that vouches for it, an end that was torn is left
- *   behind as it is, and no file is ever cut.
- * - A segment gets its name once it is durable, and its directory is synced before it is used.
+ * - One group of records is appended and synced at a time. Batches that arrive meanwhile form the
+ *   next group (group commit), so none waits for a timer.
+ * - A disk error is fatal, and all later calls fail. Nothing is retried, because after a failed
+ *   sync the kernel marks the data as written.
+ * - Opening starts a new segment that repeats the last group of the previous one. So the process
+ *   relies only on data that it synced itself, a torn tail is left in place, and no file is ever
+ *   truncated.
+ * - A segment is renamed into place once it is durable, and the directory is synced before use.
  *
- * Reading order: `wal-format.ts` (the bytes), `wal-recovery.ts` (what to make of a directory),
- * `wal-open.ts` (who may use it), and this (how it grows).
+ * See `wal-format.ts` for the format, and `wal-open.ts` and `wal-recovery.ts` for startup.
  */
 import { invariant, SystemError } from '../runtime/index.ts';
 import type { AppendFile, FileLock, Runtime } from '../runtime/index.ts';
@@ -30,7 +29,6 @@ import { comparePositions } from './wal-recovery.ts';
 
 type Finish = (error: SystemError | undefined) => void;
 
-/** What the log uses of the world. */
 export type LogRuntime = Pick<Runtime, 'clock' | 'disk' | 'log' | 'random' | 'timers'>;
 
 /** One append and its sync. */
@@ -42,9 +40,9 @@ export interface SyncReport {
 
 export interface LogSettings {
   readonly directory: string;
-  /** A segment that is larger gets no further group. */
+  /** A new segment is started once the current one reaches this size. */
   readonly segmentBytesMax: number;
-  /** No further batch joins a group that is larger. */
+  /** A group takes no more batches once it reaches this size. */
   readonly groupBytesMax: number;
   readonly onSync: (report: SyncReport) => void;
 }
@@ -55,7 +53,7 @@ export interface LogIdentity {
   readonly peer: string;
 }
 
-/** What a segment begins with, so that none before it is needed to know it. */
+/** The state that starts each segment, so that earlier segments can be deleted. */
 interface LogState {
   readonly last: Position;
   readonly hardState: HardState;
@@ -89,13 +87,13 @@ export class WriteAheadLog implements LogStore {
   readonly #lock: FileLock;
   readonly #seed: number;
 
-  /** After the last batch that was taken on. */
+  /** The state after the last accepted batch. */
   #state: LogState;
   #lost: Position | undefined;
   #sequence: number;
   #previousChecksum: number;
   #segment: OpenSegment | undefined;
-  /** The highest index in each segment, oldest first; the last is the one that grows. */
+  /** The highest index in each segment, oldest first. The last segment is the active one. */
   readonly #highestIndexes: Map<number, number>;
   /** Segments before this one are not needed any more. */
   #firstNeeded = 0;
@@ -108,7 +106,7 @@ export class WriteAheadLog implements LogStore {
   #failure: SystemError | undefined;
   #closing: Finish | undefined;
 
-  /** For `openLog`, which alone knows where a log stands. Then call `beginSegment`. */
+  /** Only for `openLog`, which recovers the starting state. Call `beginSegment` next. */
   constructor(
     runtime: LogRuntime,
     settings: LogSettings,
@@ -168,7 +166,7 @@ export class WriteAheadLog implements LogStore {
     this.#enqueue({ last, hardState, snapshot, records, bytes, dropTo, done });
   }
 
-  /** What was taken on is written first. */
+  /** Writes all accepted batches first. */
   close(done: Finish): void {
     if (this.#closing !== undefined) {
       this.#refuse(done);
@@ -179,8 +177,8 @@ export class WriteAheadLog implements LogStore {
   }
 
   /**
-   * Goes on in a new segment, whose first group says how the log stands, and then `records`. The
-   * segment has its name once all of it is durable.
+   * Starts a new segment, whose first group holds the log's state and then `records`. The segment
+   * is renamed into place once it is durable.
    *
    * @returns the bytes written.
    */
@@ -229,7 +227,7 @@ export class WriteAheadLog implements LogStore {
     this.#runtime.timers.defer(() => done(error));
   }
 
-  /** Writes what waits as one group, and goes on until nothing waits. */
+  /** Writes the queued batches in groups until the queue is empty. */
   #write(): void {
     if (this.#isWriting || this.#queue.length === 0) return;
     this.#isWriting = true;
@@ -243,7 +241,7 @@ export class WriteAheadLog implements LogStore {
       this.#report(outcome.value, group.length, startedAtUs);
       this.#noteDurable(group);
       this.#isWriting = false;
-      // The disk goes on before the callers do.
+      // Start the next write before running the callbacks.
       this.#write();
       this.#removeOld();
       for (const { done } of group) done(undefined);
@@ -271,7 +269,7 @@ export class WriteAheadLog implements LogStore {
       return yield* this.beginSegment(segment.number + 1, false, state, records);
     }
     const bytes = this.#encode(state, records);
-    // Both calls at once: the disk carries them out in order.
+    // Issue both calls at once: the disk executes them in order.
     let appendError: SystemError | undefined;
     segment.file.append(bytes, (error) => {
       appendError = error;
@@ -312,7 +310,7 @@ export class WriteAheadLog implements LogStore {
     }
   }
 
-  /** Oldest first, and each durably, so that what a crash leaves has no gap. */
+  /** Removes segments oldest first, each durably, so that a crash leaves no gap. */
   #removeOld(): void {
     if (this.#isRemoving) return;
     this.#isRemoving = true;
@@ -321,7 +319,7 @@ export class WriteAheadLog implements LogStore {
       if ('thrown' in outcome) {
         const { thrown } = outcome;
         if (!(thrown instanceof SystemError)) throw thrown;
-        // It only takes space, and the next compaction tries again.
+        // The segment only wastes space, and the next compaction retries.
         this.#runtime.log.write('warn', 'cannot remove an old log segment', {
           reason: thrown.message,
         });
@@ -375,7 +373,7 @@ export class WriteAheadLog implements LogStore {
     if (finish === undefined || !isIdle || file === undefined) return;
     this.#segment = undefined;
     file.close((closeError) => {
-      // A log that has failed has said so already.
+      // A failed log has already reported its error.
       const error = this.#failure === undefined ? closeError : undefined;
       this.#lock.release((releaseError) => finish(error ?? releaseError));
     });

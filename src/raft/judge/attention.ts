@@ -1,27 +1,27 @@
-/** Whether leaders are heard: who has not heard a majority for long must not lead on. */
+/** Checks that a leader steps down when it has not heard from a majority for too long. */
 import type { RaftCore } from '../core.ts';
 import type { Input } from '../effects.ts';
 import type { PeerId } from '../types.ts';
 import { decides } from './promises.ts';
 
-/** One that leads. */
+/** One leader's term. */
 interface Reign {
   readonly term: number;
   readonly heardAtUs: Map<PeerId, number>;
   tickedAtUs: number;
-  /** When it went on after it had been held up: meanwhile it could neither ask nor listen. */
+  /** When it resumed after a stall, during which it could neither send nor receive. */
   awakeAtUs: number;
 }
 
-/** A leader looks whether it is heard at each heartbeat, so it may take a little longer. */
+/** A leader checks its quorum only at heartbeats, so it may take longer than one timeout. */
 const TIMEOUTS_MAX = 2;
-/** Heartbeats are closer together than this part of a timeout, unless the leader is held up. */
+/** A gap between ticks longer than this share of a timeout counts as a stall. */
 const HELD_UP_SHARE = 1 / 3;
 
 export class Attention {
   readonly #electionTimeoutUs: number;
   readonly #reigns = new Map<PeerId, Reign>();
-  /** So much longer a peer may wait, since its machine is busy. */
+  /** Each peer's timeout extension for a busy machine. */
   readonly #patienceUs = new Map<PeerId, number>();
 
   constructor(electionTimeoutMs: number) {
@@ -29,9 +29,9 @@ export class Attention {
   }
 
   /**
-   * A peer has taken a step.
+   * Call after each step of a peer.
    *
-   * @returns for how long it has heard from no quorum, in µs, where it should not lead any more
+   * @returns the longest silence in µs if it should have stepped down; otherwise undefined
    */
   stepped(id: PeerId, core: RaftCore, input: Input, nowUs: number): number | undefined {
     if (input.kind === 'patience') this.#patienceUs.set(id, input.patienceUs);
@@ -52,9 +52,9 @@ export class Attention {
     if (input.kind === 'message' && input.message.term === core.term) {
       heardAtUs.set(input.message.from, nowUs);
     }
-    // What else it does, it may do before it comes to look.
+    // It may handle other inputs before its next quorum check.
     if (input.kind !== 'tick') return undefined;
-    // It asks at ticks alone, whatever other steps it has taken between them.
+    // It sends heartbeats only at ticks, so other steps do not end a stall.
     if (nowUs - reign.tickedAtUs > this.#electionTimeoutUs * HELD_UP_SHARE) reign.awakeAtUs = nowUs;
     reign.tickedAtUs = nowUs;
     const { awakeAtUs } = reign;

@@ -1,4 +1,4 @@
-/** Who has voted for whom, as others can see it or will, and who leads by these votes. */
+/** Checks votes, both sent and persisted, and the leaders that they elect. */
 import type { RaftCore } from '../core.ts';
 import { isAtOrAfter } from '../rules.ts';
 import type { Configuration, HardState, PeerId, Vote } from '../types.ts';
@@ -17,9 +17,9 @@ export class Ballots {
     this.#diskOf = diskOf;
   }
 
-  /** A peer has been asked for its vote, and has just given it. */
+  /** Call when a peer has just granted a vote. */
   given(id: PeerId, { term, log }: RaftCore, { from, lastIndex, lastTerm }: Vote): void {
-    // What its disk has lost, it has acknowledged all the same.
+    // Entries that its disk has lost were still acknowledged, so they count.
     const { lostThrough = log.last } = this.#diskOf(id);
     const last = isAtOrAfter(log.last, lostThrough) ? log.last : lostThrough;
     if (isAtOrAfter({ index: lastIndex, term: lastTerm }, last)) return;
@@ -28,14 +28,14 @@ export class Ballots {
     this.#fail('election-restriction', `${id} votes for ${from} in ${term}, ${has}, ${own}`);
   }
 
-  /** A peer begins to write its vote. */
+  /** Call when a peer starts to persist its vote. */
   written(id: PeerId, next: HardState): void {
     const { term, vote } = this.#diskOf(id).hardState;
     if (next.term !== term || vote === undefined || next.vote === vote) return;
     this.#fail('one-vote-a-term', `${id} retracts its vote for ${vote} in term ${term}`);
   }
 
-  /** A message says so. */
+  /** Call when a message reveals a vote. */
   shown(id: PeerId, term: number, candidate: PeerId): void {
     const { hardState } = this.#diskOf(id);
     if (hardState.term === term && hardState.vote !== candidate) {
@@ -50,7 +50,7 @@ export class Ballots {
     this.#shown.set(key, candidate);
   }
 
-  /** A peer leads from now on. */
+  /** Call when a peer becomes leader. */
   elected(id: PeerId, term: number, configuration: Configuration): void {
     const other = this.#leaders.get(term);
     if (other !== undefined && other !== id) {

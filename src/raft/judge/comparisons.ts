@@ -1,9 +1,9 @@
 /**
- * How far each follower has compared its log with that of its leader, term by term: what it vouches
- * for, and what it commits, goes no further.
+ * Tracks, per term, how far each follower has verified its log against the leader's. It must not
+ * acknowledge or commit beyond that.
  *
- * This is worked out from the messages that a peer took and the log that it has afterwards, not
- * from what it says about them.
+ * This is derived from the messages that a peer received and its resulting log, not from its
+ * responses.
  */
 import type { RaftCore } from '../core.ts';
 import type { RaftLog } from '../log.ts';
@@ -13,7 +13,7 @@ export class Comparisons {
   /** By peer and term. */
   readonly #through = new Map<string, number>();
 
-  /** A peer has taken a message, and this is what it is now. */
+  /** Call after a peer has handled a message. */
   took(id: PeerId, { term, log }: RaftCore, message: Message): void {
     if (message.term !== term) return;
     if (message.kind === 'append') {
@@ -28,7 +28,7 @@ export class Comparisons {
     }
   }
 
-  /** The last entry that `id` has compared with the leader of `term`; 0 where it has none. */
+  /** The last index that `id` has verified against the leader of `term`; 0 if none. */
   through(id: PeerId, term: number): number {
     return this.#through.get(`${id} ${term}`) ?? 0;
   }
@@ -38,7 +38,7 @@ export class Comparisons {
   }
 }
 
-/** Up to the commit index, and to where it begins, a log agrees with every leader's. */
+/** A compacted prefix is committed, so it matches every leader's log. */
 function agrees(log: RaftLog, index: number, term: number): boolean {
   const has = log.termAt(index);
   return has === undefined ? index <= log.base.index : has === term;

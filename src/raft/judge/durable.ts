@@ -1,4 +1,4 @@
-/** What the disk of one peer has acknowledged, across the lives of its process. */
+/** What one peer's disk has acknowledged, across restarts. */
 import type { LogBatch, LogContents } from '../stores.ts';
 import type { HardState, Position } from '../types.ts';
 
@@ -31,7 +31,7 @@ export class Durable {
     }
   }
 
-  /** What was found on the disk is durable, be it acknowledged or not. */
+  /** Everything recovered from the disk is durable, even if it was never acknowledged. */
   recovered({ hardState, snapshot, entries, lostThrough }: LogContents): void {
     this.hardState = hardState;
     this.base = snapshot?.index ?? 0;
@@ -41,9 +41,9 @@ export class Durable {
   }
 
   /**
-   * What is missing in `contents`, in words; undefined where all is there. What was written and
-   * not acknowledged may be there as well, and may have taken the place of entries. So may a snapshot
-   * with another history, after which no entry of the old one counts.
+   * Describes the acknowledged data that `contents` lacks; undefined if none. Unacknowledged writes
+   * may also be present, and may have replaced entries. So may a snapshot with a different history,
+   * which invalidates all the old entries.
    */
   missingIn({ hardState, snapshot, entries, lostThrough }: LogContents): string | undefined {
     const { term, vote } = this.hardState;
@@ -66,8 +66,8 @@ export class Durable {
   }
 
   /**
-   * Whether the entry is there, or covered by something that stands for it. Without a term, any
-   * entry at that index will do: whoever asks has compacted its log beyond it.
+   * Whether the entry is on disk, covered by a snapshot, or recorded as lost. Without a term, any
+   * entry at that index matches: the caller has compacted its log beyond it.
    */
   holds(index: number, term: number | undefined): boolean {
     if (index <= this.base || index <= (this.lostThrough?.index ?? 0)) return true;

@@ -1,13 +1,13 @@
 /**
- * Judges whether peers keep what Raft promises: told of all that they do, it says which promise is
- * broken. The simulator and the quick worlds of the core tell it the same.
+ * Checks Raft's safety properties against every step of every peer. Both the simulator and the
+ * core's own test worlds use it.
  *
- * It knows more than any peer: which entry was committed at which index by anyone, who led
- * each term, whom each peer has visibly voted for, what each disk has acknowledged. It looks at a
- * peer's log where it has changed since it last looked, so that a check costs what the step did.
+ * It has a global view: every committed entry, each term's leader, each visible vote, and what each
+ * disk has acknowledged. It examines only the changed part of a log, so a check costs about as much
+ * as the step.
  *
- * What is judged here is the log. `ballots.ts` has votes and leaders, `memberships.ts` changes of the
- * group, `states.ts` state machines. A new promise is a row in `promises.ts` and a check in one of them.
+ * This file checks the log. `ballots.ts` checks votes and leaders, `memberships.ts` configuration
+ * changes, and `states.ts` state machines. A new property needs a row in `promises.ts` and a check.
  */
 import { crc32 } from 'node:zlib';
 import { invariant } from '../../runtime/index.ts';
@@ -48,14 +48,14 @@ interface Seen {
   configuration: Configuration | undefined;
 }
 
-/** Terms are few: this keeps index and term apart in one number. */
+/** Packs term and index into one number, which works because terms stay small. */
 const INDEXES_MAX = 2 ** 32;
 
 export class RaftJudge {
   readonly #fail: Broken;
   readonly #committed = new Map<number, Committed>();
   readonly #durable = new Map<PeerId, Durable>();
-  /** What each peer has begun to write, and has no answer to. */
+  /** Each peer's unacknowledged writes. */
   readonly #writes = new Map<PeerId, Persist[]>();
   readonly #seen = new Map<PeerId, Seen>();
   readonly #entries = new Map<number, Known>();
@@ -84,7 +84,7 @@ export class RaftJudge {
     this.#attention.ended(id);
   }
 
-  /** A peer has opened its log: what the disk had acknowledged must be there. */
+  /** Call when a peer opens its log, which must contain all that its disk acknowledged. */
   opened(id: PeerId, contents: LogContents): void {
     const durable = this.#durableOf(id);
     const missing = durable.missingIn(contents);
@@ -153,10 +153,10 @@ export class RaftJudge {
   }
 
   /**
-   * A peer has applied a command.
+   * Call when a peer has applied a command.
    *
-   * @param digest of all that its state machine has applied through `index`
-   * @param tag of the operation that the command is of
+   * @param digest covers everything that its state machine has applied through `index`
+   * @param tag identifies the client operation
    */
   applied(id: PeerId, index: number, digest: number, tag: number | string): void {
     if (!this.#committed.has(index)) {
@@ -173,12 +173,12 @@ export class RaftJudge {
     this.#states.saved(id, index, digest);
   }
 
-  /** A peer is left alone, and has the state of `digest`. */
+  /** Call when a peer is quiescent, with the digest of its state. */
   rests(id: PeerId, applied: number, digest: number): void {
     this.#states.rests(id, applied, digest);
   }
 
-  /** All writes through `sequence` are said to be durable. */
+  /** Records that all writes through `sequence` were reported durable. */
   #acknowledge(id: PeerId, sequence: number, log: RaftLog): void {
     const writes = this.#writes.get(id) ?? [];
     while (writes.length > 0 && writes[0].sequence <= sequence) {
@@ -208,7 +208,7 @@ export class RaftJudge {
     return durable;
   }
 
-  /** Finds what has changed in the log, from its end back to what is as it was. */
+  /** Checks the changed suffix of the log, found by comparing terms backwards. */
   #checkLog(
     id: PeerId,
     seen: Seen,
@@ -241,7 +241,7 @@ export class RaftJudge {
     }
   }
 
-  /** A log that was compacted or restored begins elsewhere. */
+  /** Moves the tracked base after a compaction or a restore. */
   #forget(seen: Seen, log: RaftLog): void {
     const base = log.base.index;
     if (base === seen.base) return;
@@ -271,7 +271,7 @@ export class RaftJudge {
     this.#ballots.elected(id, term, before ?? log.configuration);
     for (let index = this.#commit; index > log.base.index; index -= 1) {
       const committed = this.#committed.get(index);
-      // A leader may learn of its election when a later one has long been at work.
+      // A leader may learn of its election long after a later leader has taken over.
       if (committed === undefined || committed.inTerm >= term) continue;
       if (log.termAt(index) === committed.term) continue;
       const has = log.termAt(index);
@@ -365,7 +365,7 @@ export class RaftJudge {
     this.#fail('compared-first', `${id} acknowledges entry ${match} to ${to} without comparing it`);
   }
 
-  /** What a follower acknowledges to a leader agrees with that one's log. */
+  /** An acknowledged prefix must match the leader's log. */
   #checkAgreement(id: PeerId, durable: Durable, { to, term, match }: AppendAccepted): void {
     const leader = this.#seen.get(to);
     if (leader === undefined || !leader.isLeader || leader.term !== term) return;

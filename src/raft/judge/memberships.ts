@@ -1,4 +1,4 @@
-/** How the members of a group change: one step at a time, and every peer knows them. */
+/** Checks that configurations change one step at a time, and that snapshots carry them. */
 import { crc32 } from 'node:zlib';
 import { encodeConfiguration } from '../configuration.ts';
 import type { RaftCore } from '../core.ts';
@@ -9,7 +9,7 @@ import { quorumsIntersect, type Broken } from './promises.ts';
 
 export class Memberships {
   readonly #fail: Broken;
-  /** What the committed configurations were, by index. */
+  /** Checksums of the committed configurations, by index. */
   readonly #committed = new Map<number, number>();
 
   constructor(broken: Broken) {

@@ -1,7 +1,6 @@
 /**
- * What Raft promises, each under one name. `judge.ts` checks them all, in the simulator and in the
- * worlds of the core alone; but for `stable-leadership`, for which a world has to keep the peace, and
- * to look at the leader before and after.
+ * Raft's safety properties, by name. `judge.ts` checks all of them except `stable-leadership`, for
+ * which the test world must stop injecting faults and compare the leader before and after.
  */
 import type { Configuration, PeerId } from '../types.ts';
 
@@ -76,7 +75,7 @@ export const RAFT_PROMISES = [
 
 export type RaftPromise = (typeof RAFT_PROMISES)[number]['name'];
 
-/** Told which promise is broken, and how; throws. */
+/** Reports a violated property. Must throw. */
 export type Broken = (promise: RaftPromise, message: string) => never;
 
 /** Whether `has` holds for a majority of each set of voters. */
@@ -86,10 +85,10 @@ export function decides(configuration: Configuration, has: (peer: PeerId) => boo
   );
 }
 
-/** Whether every set that decides in `a` has a peer in common with every one that does in `b`. */
+/** Whether every quorum of `a` intersects every quorum of `b`. */
 export function quorumsIntersect(a: Configuration, b: Configuration): boolean {
   const peers = [...new Set([...votersOf(a), ...votersOf(b)])];
-  // Two sets without a common peer: the most that the second can be is all that the first is not.
+  // To find disjoint quorums, it suffices to test each subset against its complement.
   for (let set = 0; set < 2 ** peers.length; set += 1) {
     const isIn = (peer: PeerId): boolean => (set & (1 << peers.indexOf(peer))) !== 0;
     if (decides(a, isIn) && decides(b, (peer) => !isIn(peer))) return false;

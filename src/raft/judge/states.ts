@@ -1,15 +1,15 @@
 /**
- * The states of peers, by digests: at each entry they are alike, and so are those in snapshots. No
- * operation is in them twice.
+ * Checks by digest that all peers and snapshots have the same state at each index, and that no
+ * operation is applied twice.
  */
 import type { PeerId } from '../types.ts';
 import type { Broken } from './promises.ts';
 
 export class States {
   readonly #fail: Broken;
-  /** After which entry the state was which. */
+  /** The state's digest, by index. */
   readonly #applied = new Map<number, number>();
-  /** Digests of peers at rest, by what they had applied. */
+  /** Digests of quiescent peers, by applied index. */
   readonly #atRest = new Map<number, number>();
   /** Where each operation was applied. */
   readonly #tags = new Map<number | string, number>();
