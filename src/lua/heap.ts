@@ -1,10 +1,10 @@
 /**
- * The interpreter's values, read where they are in its memory. A call into WebAssembly for each value
+ * Reads the interpreter's values directly from its memory. A call into WebAssembly for each value
  * would cost several times as much.
  *
- * A *slot* is the address of a value with its type: on a stack, or in a table. Strings, tables and
- * functions are *objects*, whose address is in the slot. Objects never move. A stack may move whenever the
- * interpreter allocates, and the slots of a table whenever a key is added to it.
+ * A *slot* is the address of a tagged value, on a stack or in a table. Strings, tables and
+ * functions are *objects*, whose address is in the slot. Objects never move. A stack may move
+ * whenever the interpreter allocates, and a table's slots whenever a key is added to it.
  *
  * The offsets are those of Lua 5.1.5 with 32-bit pointers; `binary.ts` refuses any other build.
  */

@@ -33,7 +33,10 @@ export class ByteWriter {
 
   /** A safe integer ≥ 0. */
   uint53(value: number): void {
-    invariant(Number.isSafeInteger(value) && value >= 0, 'a safe integer that is not negative');
+    invariant(
+      Number.isSafeInteger(value) && value >= 0,
+      'the value is not a safe non-negative integer',
+    );
     this.uint32(Math.floor(value / HIGH));
     this.uint32(value % HIGH);
   }
@@ -93,7 +96,7 @@ export class ByteReader {
 
   uint53(): number {
     const value = this.uint32() * HIGH + this.uint32();
-    invariant(Number.isSafeInteger(value), 'a number fits into 53 bits');
+    invariant(Number.isSafeInteger(value), 'the number exceeds 53 bits');
     return value;
   }
 
@@ -110,7 +113,7 @@ export class ByteReader {
 
   #take(count: number): number {
     const start = this.#at;
-    invariant(count <= this.#bytes.length - start, 'a record is not cut short');
+    invariant(count <= this.#bytes.length - start, 'the record is cut short');
     this.#at = start + count;
     return start;
   }

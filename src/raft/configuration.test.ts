@@ -62,7 +62,7 @@ describe('the bytes of a configuration', () => {
     for (let length = 0; length < bytes.length; length++) {
       expect(() => decodeConfiguration(bytes.subarray(0, length))).toThrow('cut short');
     }
-    expect(() => decodeConfiguration(new Uint8Array([...bytes, 0]))).toThrow('nothing follows');
+    expect(() => decodeConfiguration(new Uint8Array([...bytes, 0]))).toThrow('trailing bytes');
     expect(() => decodeConfiguration(new Uint8Array([9, ...bytes.slice(1)]))).toThrow('version');
   });
 });
@@ -74,7 +74,7 @@ test('a configuration is sorted, and knows the addresses of its members and of n
   );
   expect(describeConfiguration(made)).toBe('a c |  | b | ');
   expect([...made.addresses.keys()]).toEqual(membersOf(made));
-  expect(() => initialConfiguration(new Map())).toThrow('at least one voter');
+  expect(() => initialConfiguration(new Map())).toThrow('no voters');
 });
 
 describe('a change', () => {

@@ -21,7 +21,7 @@ export const EMPTY_CONFIGURATION: Configuration = Object.freeze({
 
 /** The configuration to begin a cluster with. */
 export function initialConfiguration(voters: ReadonlyMap<PeerId, Address>): Configuration {
-  invariant(voters.size > 0, 'a cluster begins with at least one voter');
+  invariant(voters.size > 0, 'the initial configuration has no voters');
   return makeConfiguration({ voters: voters.keys() }, voters);
 }
 
@@ -44,7 +44,7 @@ export function makeConfiguration(
   const kept = new Map<PeerId, Address>();
   for (const peer of membersOf(lists)) {
     const address = addresses.get(peer);
-    invariant(address !== undefined, 'each member of a configuration has an address');
+    invariant(address !== undefined, 'a configuration member has no address');
     kept.set(peer, address);
   }
   return { ...lists, addresses: kept };
@@ -91,7 +91,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   writer.uint16(members.length);
   for (const peer of members) {
     const address = configuration.addresses.get(peer);
-    invariant(address !== undefined, 'each member of a configuration has an address');
+    invariant(address !== undefined, 'a configuration member has no address');
     writer.uint8(rolesOf(configuration, peer));
     writer.text(peer);
     writer.text(address.host);
@@ -103,7 +103,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
 /** @throws {InvariantError} on malformed input. */
 export function decodeConfiguration(bytes: Uint8Array): Configuration {
   const reader = new ByteReader(bytes);
-  invariant(reader.uint8() === VERSION, 'a configuration is of a version known here');
+  invariant(reader.uint8() === VERSION, 'the configuration has an unknown version');
   const addresses = new Map<PeerId, Address>();
   const members: Array<{ readonly peer: PeerId; readonly roles: number }> = [];
   for (let count = reader.uint16(); count > 0; count--) {
@@ -112,7 +112,7 @@ export function decodeConfiguration(bytes: Uint8Array): Configuration {
     addresses.set(peer, { host: reader.text(), port: reader.uint16() });
     members.push({ peer, roles });
   }
-  invariant(reader.isAtEnd, 'nothing follows a configuration');
+  invariant(reader.isAtEnd, 'the configuration has trailing bytes');
   const inRole = (role: number): PeerId[] =>
     members.filter(({ roles }) => (roles & role) !== 0).map(({ peer }) => peer);
   return makeConfiguration(

@@ -120,7 +120,7 @@ export class RaftCore {
   /** @param nowUs monotonic; never less than at the last step. */
   step(input: Input, nowUs: number): Effects {
     const state = this.#state;
-    invariant(nowUs >= state.nowUs, 'monotonic time never goes back');
+    invariant(nowUs >= state.nowUs, 'monotonic time went backwards');
     state.nowUs = nowUs;
     this.#take(input);
     if (this.#leader?.isOver === true) this.#follow();
@@ -185,7 +185,7 @@ export class RaftCore {
       this.#leader.tick();
     } else if (this.#state.nowUs >= this.#electionDueUs) {
       if (mayStand(this.#state)) this.#preVote();
-      else this.#loseSightOfLeader();
+      else this.#forgetLeader();
     }
   }
 
@@ -392,7 +392,7 @@ export class RaftCore {
   }
 
   #followLeader(leader: PeerId): void {
-    invariant(this.#leader === undefined, 'election safety: at most one leader in a term');
+    invariant(this.#leader === undefined, 'election safety violated: two leaders in one term');
     if (this.#candidacy !== undefined) this.#follow();
     this.#state.heardFromLeader(leader);
     this.#resetElectionTimer();
@@ -412,7 +412,7 @@ export class RaftCore {
     if (!wasFollower) this.#roleChanged();
   }
 
-  #loseSightOfLeader(): void {
+  #forgetLeader(): void {
     this.#state.setLeader(undefined);
     this.#forwardedReads.abandon();
     this.#resetElectionTimer();

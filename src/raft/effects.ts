@@ -125,7 +125,7 @@ export interface ConfigurationChange {
 export type Input =
   /** Time has passed. */
   | { readonly kind: 'tick' }
-  /** From now on the election timeout is so much longer: the peer's machine is busy. 0: it is not. */
+  /** Extends the election timeout by this much while the machine is busy; 0 otherwise. */
   | { readonly kind: 'patience'; readonly patienceUs: number }
   | { readonly kind: 'message'; readonly message: Message }
   /** All `Persist`s through `sequence` are durable. */
@@ -138,7 +138,7 @@ export type Input =
       readonly proposal: number;
       readonly commands: readonly Uint8Array[];
     }
-  /** Ask for a linearizable read. `read` is the caller's number; it comes back, and goes no further. */
+  /** Requests a linearizable read. `read` is the caller's number, and is never sent. */
   | { readonly kind: 'read'; readonly read: number }
   /** Bootstraps a group of these voters, on a peer that belongs to none. */
   | { readonly kind: 'found'; readonly voters: ReadonlyMap<PeerId, Address> }

@@ -39,7 +39,10 @@ export class Follower {
     }
     const previous = { index: message.previousIndex, term: message.previousTerm };
     if (!log.has(previous)) {
-      invariant(previous.index > log.commit, 'leader completeness: a leader has what is committed');
+      invariant(
+        previous.index > log.commit,
+        'leader completeness violated: the leader lacks a committed entry',
+      );
       this.#reject(message.from, previous);
       return;
     }

@@ -32,10 +32,10 @@ export class Inflights {
   }
 
   add(last: Index, bytes: number): void {
-    invariant(!this.isFull, 'no message is sent beyond a full window');
+    invariant(!this.isFull, 'a message was added to a full window');
     invariant(
       this.#window.length === 0 || this.#window[this.#window.length - 1].last <= last,
-      'messages are sent in the order of their indices',
+      'a message was sent out of index order',
     );
     this.#window.push({ last, bytes });
     this.#bytes += bytes;

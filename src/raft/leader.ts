@@ -208,7 +208,7 @@ export class Leader {
     const index = asIndex(Math.min(reached, log.lastIndex));
     if (index <= log.commit) return;
     const entryTerm = log.termAt(index);
-    invariant(entryTerm !== undefined, 'what is not committed yet is in the log');
+    invariant(entryTerm !== undefined, 'an uncommitted entry is missing from the log');
     if (!rules.mayCommit(entryTerm, term)) return;
     const committed = log.slice(asIndex(log.commit + 1), index, Infinity);
     for (const entry of committed) this.#uncommittedBytes -= entryBytes(entry);

@@ -127,16 +127,16 @@ describe('a log', () => {
     log.commitThrough(asIndex(2));
     expect(log.commitThrough(asIndex(1))).toBe(false);
     expect(log.commit).toBe(2);
-    expect(() => log.truncateFrom(asIndex(2))).toThrow('never cut');
-    expect(() => log.restore(snapshotAt(2, 1), 1)).toThrow('never takes back');
-    expect(() => log.commitThrough(asIndex(4))).toThrow('that are there');
+    expect(() => log.truncateFrom(asIndex(2))).toThrow('would be truncated');
+    expect(() => log.restore(snapshotAt(2, 1), 1)).toThrow('not ahead of the commit index');
+    expect(() => log.commitThrough(asIndex(4))).toThrow('beyond the log');
   });
 
   test('takes entries only without a gap, and with terms that do not fall', () => {
     const log = logOf([1, 2]);
-    expect(() => log.append(entriesOf([2], 4))).toThrow('right after');
-    expect(() => log.append(entriesOf([1], 3))).toThrow('never fall');
-    expect(() => logOf([1, 1]).append(entriesOf([1], 2))).toThrow('right after');
+    expect(() => log.append(entriesOf([2], 4))).toThrow('does not follow');
+    expect(() => log.append(entriesOf([1], 3))).toThrow('lower term');
+    expect(() => logOf([1, 1]).append(entriesOf([1], 2))).toThrow('does not follow');
   });
 
   test('has the configuration of its last configuration entry in force, cut or not', () => {
@@ -186,7 +186,7 @@ describe('a log', () => {
     expect([log.base.index, log.lastIndex, log.commit, log.applied]).toEqual([2, 5, 3, 3]);
     expect(log.configuration.voters.length).toBe(3);
     expect(() => new RaftLog(snapshotAt(3, 1), entriesOf([2], 5), (through) => through)).toThrow(
-      'no entry is missing',
+      'entries are missing',
     );
   });
 });

@@ -53,7 +53,7 @@ export class RaftLog {
     const first = entries.at(0);
     invariant(
       first === undefined || first.index <= covered + 1,
-      'no entry is missing between snapshot and log',
+      'entries are missing between snapshot and log',
     );
     this.#storedThrough = storedThrough;
     this.#snapshot = snapshot;
@@ -68,10 +68,10 @@ export class RaftLog {
     this.#base = trails ? positionOf(first) : (snapshot ?? ZERO_POSITION);
     this.#entries = entries.slice(trails ? 1 : 0);
     this.#entries.forEach((entry, at) => {
-      invariant(entry.index === this.#base.index + 1 + at, 'the entries of a log are consecutive');
+      invariant(entry.index === this.#base.index + 1 + at, 'the log has a gap');
       if (entry.index > covered) this.#noteConfiguration(entry);
     });
-    invariant(this.lastIndex >= covered, 'a log that trails behind a snapshot reaches its end');
+    invariant(this.lastIndex >= covered, 'the log ends before its snapshot');
     this.#stable = this.lastIndex;
     this.#unwrittenFrom = asIndex(this.lastIndex + 1);
   }
@@ -124,7 +124,7 @@ export class RaftLog {
   /** The configuration in force at `index`, which must not precede the snapshot. */
   configurationAt(index: Index): Configuration {
     const at = this.#configurations.findLast((change) => change.index <= index);
-    invariant(at !== undefined, 'configurations before the snapshot are forgotten');
+    invariant(at !== undefined, 'the index precedes the snapshot');
     return at.configuration;
   }
 
@@ -155,7 +155,7 @@ export class RaftLog {
 
   /** Entries from `from` through `through`, up to `bytesMax`, but at least one if any exists. */
   slice(from: Index, through: Index, bytesMax: number): readonly Entry[] {
-    invariant(from > this.#base.index, 'entries before the base are not held');
+    invariant(from > this.#base.index, 'the slice starts in the compacted prefix');
     const start = from - this.#base.index - 1;
     let end = start;
     let bytes = 0;
@@ -169,8 +169,8 @@ export class RaftLog {
 
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      invariant(entry.index === this.lastIndex + 1, 'an entry comes right after the last one');
-      invariant(entry.term >= this.last.term, 'terms never fall along a log');
+      invariant(entry.index === this.lastIndex + 1, 'the entry does not follow the last one');
+      invariant(entry.term >= this.last.term, 'the entry has a lower term than the last one');
       this.#entries.push(entry);
       this.#noteConfiguration(entry);
     }
@@ -178,7 +178,7 @@ export class RaftLog {
 
   /** Removes the entry at `from` and all later ones. */
   truncateFrom(from: Index): void {
-    invariant(from > this.#commit, 'a committed entry is never cut away');
+    invariant(from > this.#commit, 'a committed entry would be truncated');
     const keptThrough = asIndex(from - 1);
     this.#entries.length = keptThrough - this.#base.index;
     this.#stable = lesser(this.#stable, keptThrough);
@@ -192,7 +192,7 @@ export class RaftLog {
   /** Raises the commit index to `index`; never lowers it. */
   commitThrough(index: Index): boolean {
     if (index <= this.#commit) return false;
-    invariant(index <= this.lastIndex, 'only entries that are there can be committed');
+    invariant(index <= this.lastIndex, 'the commit index is beyond the log');
     this.#commit = index;
     return true;
   }
@@ -224,13 +224,13 @@ export class RaftLog {
   }
 
   appliedThrough(index: Index): void {
-    invariant(index <= this.#applying, 'nothing is applied that was not handed out');
+    invariant(index <= this.#applying, 'an entry was applied before it was handed out');
     if (index > this.#applied) this.#applied = index;
   }
 
   /** Resets the log to a snapshot, which write `sequence` will make durable. */
   restore(snapshot: SnapshotMetadata, sequence: number): void {
-    invariant(snapshot.index > this.#commit, 'a snapshot never takes back what is committed');
+    invariant(snapshot.index > this.#commit, 'the snapshot is not ahead of the commit index');
     this.#base = { index: snapshot.index, term: snapshot.term };
     this.#snapshot = snapshot;
     this.#entries = [];
@@ -244,7 +244,7 @@ export class RaftLog {
 
   /** The snapshot installed by `restore` is durable and was handed out to the state machine. */
   restoring(snapshot: SnapshotMetadata): void {
-    invariant(snapshot.index > this.#applying, 'a state machine is never set back');
+    invariant(snapshot.index > this.#applying, 'the snapshot is not ahead of the state machine');
     this.#applying = snapshot.index;
   }
 
@@ -266,8 +266,8 @@ export class RaftLog {
    */
   compact(snapshot: SnapshotMetadata, dropTo: Index): boolean {
     if (snapshot.index <= (this.#snapshot?.index ?? 0)) return false;
-    invariant(snapshot.index <= this.#applied, 'a snapshot holds what has been applied');
-    invariant(dropTo <= snapshot.index, 'only entries that a snapshot covers may go');
+    invariant(snapshot.index <= this.#applied, 'the snapshot is ahead of the applied index');
+    invariant(dropTo <= snapshot.index, 'compaction goes beyond the snapshot');
     this.#snapshot = snapshot;
     const inForce = this.#configurations.findLastIndex(({ index }) => index <= snapshot.index);
     this.#configurations.splice(0, inForce);
@@ -280,7 +280,7 @@ export class RaftLog {
 
   #termHeld(index: number): Term {
     const term = this.termAt(index);
-    invariant(term !== undefined, 'the terms of entries held are known');
+    invariant(term !== undefined, 'the entry is not in the log');
     return term;
   }
 

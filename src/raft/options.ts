@@ -62,16 +62,16 @@ export interface RaftIdentity {
 /** @throws {InvariantError} on limits that cannot work together. */
 export function checkLimits(limits: RaftLimits): void {
   for (const value of Object.values(limits)) {
-    invariant(Number.isSafeInteger(value) && value >= 0, 'a limit is a whole number, not negative');
+    invariant(Number.isSafeInteger(value) && value >= 0, 'a limit is negative or not an integer');
   }
-  invariant(limits.heartbeatIntervalMs > 0, 'heartbeats are some time apart');
+  invariant(limits.heartbeatIntervalMs > 0, 'heartbeatIntervalMs is 0');
   invariant(
     limits.electionTimeoutMs >= 2 * limits.heartbeatIntervalMs,
-    'an election timeout leaves room for two heartbeats',
+    'the election timeout is shorter than two heartbeats',
   );
   invariant(
     limits.inflightMessagesMax > 0 && limits.inflightBytesMax > 0,
-    'at least one message may be under way',
+    'an in-flight limit is 0',
   );
-  invariant(limits.snapshotChunkBytes > 0, 'a snapshot moves forward with each chunk');
+  invariant(limits.snapshotChunkBytes > 0, 'snapshotChunkBytes is 0');
 }

@@ -94,7 +94,7 @@ export class Outbox {
 
   /** All writes through `sequence` are durable: releases what waited for them. */
   written(sequence: number): void {
-    invariant(sequence <= this.#sequence, 'no write is answered before it was asked for');
+    invariant(sequence <= this.#sequence, 'a write completed before it was issued');
     if (sequence > this.#sequenceDurable) this.#sequenceDurable = sequence;
   }
 

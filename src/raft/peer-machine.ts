@@ -75,7 +75,7 @@ export class PeerMachine {
 
   /** @param about the last applied entry, and the configuration at that index. */
   save(about: Pick<SnapshotMetadata, 'index' | 'term' | 'configuration'>): void {
-    invariant(!this.#isSaving, 'one snapshot at a time');
+    invariant(!this.#isSaving, 'a snapshot is already being saved');
     this.#isSaving = true;
     this.#bytesSinceSnapshot = 0;
     // Capture the state now, before anything else is applied.
@@ -120,7 +120,7 @@ export class PeerMachine {
       }
       this.#isRestoring = false;
       const isOvertaken = this.#work.some(({ kind }) => kind === 'restore');
-      invariant(outcome.value || isOvertaken, 'the snapshot to restore is held');
+      invariant(outcome.value || isOvertaken, 'the snapshot to restore is missing');
       if (outcome.value) {
         this.#applied = snapshot.index;
         this.#handler.onApplied(snapshot.index, true);
@@ -168,7 +168,7 @@ export function* restoreSteps(
       snapshots.read(snapshot, from, READ_BYTES, done),
     );
     if (piece === undefined) return false;
-    invariant(piece.length > 0, 'a snapshot is as long as it says');
+    invariant(piece.length > 0, 'the snapshot is shorter than its metadata says');
     pieces.push(piece);
     offset += piece.length;
   }

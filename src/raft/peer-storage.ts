@@ -61,7 +61,7 @@ export class PeerStorage {
     if (chunk !== undefined) this.#writeChunk(chunk, this.#part(job));
     if (snapshot !== undefined) {
       const sink = this.#receiving;
-      invariant(sink !== undefined, 'a snapshot is installed after its last chunk');
+      invariant(sink !== undefined, 'no chunks were received for the snapshot');
       this.#receiving = undefined;
       this.#isInstalling = true;
       const done = this.#part(job);
@@ -89,7 +89,7 @@ export class PeerStorage {
       });
       this.#receiving = this.#snapshots.create();
     }
-    invariant(this.#receiving !== undefined, 'the first chunk of a snapshot begins at 0');
+    invariant(this.#receiving !== undefined, 'the first snapshot chunk is not at offset 0');
     this.#receiving.write(bytes, done);
   }
 

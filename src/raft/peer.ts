@@ -92,7 +92,7 @@ interface Batch {
 const NUMBERS_PER_LIFE = 2 ** 21;
 /** Limit on pending proposals. */
 const PROPOSALS_MAX = 16_384;
-/** A peer sleeps for so many heartbeat intervals at most, so that it soon notices a busy machine. */
+/** The longest sleep, in heartbeat intervals, so that a peer soon notices a busy machine. */
 const SLEEP_HEARTBEATS_MAX = 2;
 
 export class RaftPeer {
@@ -107,7 +107,7 @@ export class RaftPeer {
   #inputs: Input[] = [];
   #isStepping = false;
   #isStopped = false;
-  /** What the core was told last. */
+  /** The value last passed to the core. */
   #patienceUs = 0;
   #wake: { readonly atUs: number; readonly timer: Timer } | undefined;
   /** This event loop turn's commands, batched to save steps and messages. */

@@ -18,7 +18,7 @@ import type { Inflights } from './inflights.ts';
 import { asIndex } from './types.ts';
 import type { Index, SnapshotMetadata } from './types.ts';
 
-interface ChunkUnderWay {
+interface ChunkInFlight {
   readonly offset: number;
   /** 0 while it is still being read from the disk. */
   readonly length: number;
@@ -31,7 +31,7 @@ export type Sending =
   | {
       readonly mode: 'snapshot';
       readonly snapshot: SnapshotMetadata;
-      readonly chunk: ChunkUnderWay;
+      readonly chunk: ChunkInFlight;
     };
 
 export class Progress {
@@ -90,7 +90,7 @@ export class Progress {
    * @returns whether this says more than was known.
    */
   accepted(match: Index, firstHeld: Index): boolean {
-    invariant(match >= this.#match, 'what is known to match does not shrink by an answer');
+    invariant(match >= this.#match, 'a response lowered the match index');
     const isNews = match > this.#match;
     this.#match = match;
     if (this.#next <= match) this.#next = asIndex(match + 1);
@@ -128,8 +128,8 @@ export class Progress {
   }
 
   /** Sends `snapshot`: the chunk at `offset` is being read, or (`length` > 0) is in flight. */
-  sendSnapshot(snapshot: SnapshotMetadata, chunk: ChunkUnderWay): void {
-    invariant(snapshot.index > this.#match, 'a snapshot brings a follower forward');
+  sendSnapshot(snapshot: SnapshotMetadata, chunk: ChunkInFlight): void {
+    invariant(snapshot.index > this.#match, 'the snapshot is not ahead of the follower');
     this.#sending = { mode: 'snapshot', snapshot, chunk };
     this.#next = asIndex(snapshot.index + 1);
     this.inflights.clear();

@@ -75,7 +75,7 @@ export class Replication {
   /** @returns whether more is known to match than before. */
   accepted(message: AppendAccepted, progress: Progress): boolean {
     const { log, rules } = this.#state;
-    invariant(message.match <= log.lastIndex, 'a follower acknowledges what was sent to it');
+    invariant(message.match <= log.lastIndex, 'a follower acknowledged an entry beyond the log');
     const match = rules.matchAfter(progress.match, message.match);
     const isNews = progress.accepted(match, asIndex(log.base.index + 1));
     this.#sendEntries(message.from, progress, false);

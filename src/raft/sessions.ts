@@ -94,7 +94,7 @@ export function decodeCommand(bytes: Uint8Array): SessionCommand {
   const reader = new ByteReader(bytes);
   const kind = reader.uint8();
   if (kind === OPEN) return { kind: 'open', nonce: reader.uint53() };
-  invariant(kind === COMMAND, 'a data entry opens a session or belongs to one');
+  invariant(kind === COMMAND, 'the data entry has an unknown kind');
   return {
     kind: 'command',
     session: reader.uint53(),
@@ -227,7 +227,7 @@ export class PieceReader {
     while (filled < length) {
       if (this.#left.length === 0) {
         const next = this.#pieces.next();
-        invariant(next.done !== true, 'a snapshot is whole');
+        invariant(next.done !== true, 'the snapshot is truncated');
         this.#left = new Uint8Array(next.value);
       }
       const part = this.#left.subarray(0, length - filled);

@@ -255,8 +255,8 @@ class FileSink implements SnapshotSink {
 
   *#finish(snapshot: SnapshotMetadata): Steps<void> {
     const file = yield* this.#open();
-    invariant(this.#sizeBytes === snapshot.sizeBytes, 'a snapshot is as long as it says');
-    invariant(this.#checksum === snapshot.checksum, 'a snapshot has the checksum that it says');
+    invariant(this.#sizeBytes === snapshot.sizeBytes, 'the snapshot has the wrong size');
+    invariant(this.#checksum === snapshot.checksum, 'the snapshot has the wrong checksum');
     yield* waitFor((done) => file.append(encodeEnding(this.#cluster, snapshot), done));
     yield* waitFor((done) => file.sync(done));
     yield* waitFor((done) => file.close(done));

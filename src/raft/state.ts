@@ -42,7 +42,7 @@ export class RaftState {
   readonly lostThrough: Position | undefined;
   #hardState: HardState;
   #leader: PeerId | undefined;
-  /** The time of the step under way. */
+  /** The time of the current step. */
   nowUs: number;
   /** When the leader was last heard from, or this peer has come back from where it could not listen. */
   leaderHeardAtUs = 0;
@@ -71,7 +71,7 @@ export class RaftState {
     this.log = new RaftLog(contents.snapshot, contents.entries, rules.storedThrough);
     this.lostThrough = contents.lostThrough;
     this.#hardState = contents.hardState;
-    invariant(this.log.last.term <= this.term, 'no entry is of a term that was not entered');
+    invariant(this.log.last.term <= this.term, 'the log has an entry of a future term');
   }
 
   get term(): Term {
@@ -114,7 +114,7 @@ export class RaftState {
 
   /** Advances to a later term. */
   enterTerm(term: Term): void {
-    invariant(term > this.term, 'terms only rise');
+    invariant(term > this.term, 'the term did not increase');
     this.#setHardState({ term, vote: this.rules.voteInTerm(this.#hardState, term) });
     this.setLeader(undefined);
   }
@@ -144,7 +144,7 @@ export class RaftState {
   heardFromLeader(leader: PeerId): void {
     invariant(
       this.#leader === undefined || this.#leader === leader,
-      'election safety: at most one leader in a term',
+      'election safety violated: two leaders in one term',
     );
     this.setLeader(leader);
     this.leaderHeardAtUs = this.nowUs;

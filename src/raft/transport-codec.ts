@@ -253,7 +253,7 @@ function writeEntry(writer: ByteWriter, entry: Entry): void {
 
 function readEntry(reader: ByteReader): Entry {
   const kind: EntryKind | undefined = ENTRY_KINDS[reader.uint8()];
-  if (kind === undefined) throw new InvariantError('an entry is of a kind known here');
+  if (kind === undefined) throw new InvariantError('the entry has an unknown kind');
   return { kind, index: readIndex(reader), term: readTerm(reader), bytes: reader.bytes() };
 }
 
@@ -270,7 +270,7 @@ function writeFlag(writer: ByteWriter, flag: boolean): void {
 
 function readFlag(reader: ByteReader): boolean {
   const flag = reader.uint8();
-  if (flag > 1) throw new InvariantError('a flag is 0 or 1');
+  if (flag > 1) throw new InvariantError('the flag is neither 0 nor 1');
   return flag === 1;
 }
 

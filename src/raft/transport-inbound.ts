@@ -42,7 +42,7 @@ export interface InboundLimits {
 /** What the transport decides about a connection. */
 export interface InboundHandler {
   /** The reason to refuse the handshake, or undefined to accept it. */
-  judge(hello: Hello): string | undefined;
+  checkHello(hello: Hello): string | undefined;
   onMessage(message: Message): void;
   onClose(): void;
 }
@@ -145,11 +145,11 @@ export class Inbound {
       return;
     }
     const isVersionShared = hello.versionMin <= VERSION_MAX && hello.versionMax >= VERSION_MIN;
-    const words = isVersionShared
-      ? this.#handler.judge(hello)
+    const reason = isVersionShared
+      ? this.#handler.checkHello(hello)
       : `this peer speaks versions ${VERSION_MIN} to ${VERSION_MAX} of the protocol, and the other ${hello.versionMin} to ${hello.versionMax}: update the older one`;
-    if (words !== undefined) {
-      this.#refuse(words);
+    if (reason !== undefined) {
+      this.#refuse(reason);
       return;
     }
     this.hello = hello;
@@ -186,11 +186,11 @@ export class Inbound {
     });
   }
 
-  #refuse(words: string): void {
+  #refuse(reason: string): void {
     const { host, port } = this.#connection.remote;
     const peer = this.hello?.from;
-    this.#runtime.log.write('warn', 'connection rejected', { host, port, peer, reason: words });
-    writeError(this.#output, `REFUSED ${words}`);
+    this.#runtime.log.write('warn', 'connection rejected', { host, port, peer, reason });
+    writeError(this.#output, `REFUSED ${reason}`);
     this.#connection.send(this.#output);
     this.#isEnded = true;
     this.#timer.cancel();

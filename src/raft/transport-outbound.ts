@@ -82,7 +82,7 @@ export class Outbound {
   #failureCount = 0;
   #pingedAtUs: number | undefined;
   #timer: Timer | undefined;
-  #lastWords = '';
+  #lastReason = '';
 
   /** @param onLost called asynchronously after messages were dropped; calls are coalesced. */
   constructor(
@@ -219,7 +219,7 @@ export class Outbound {
     this.#state = { kind: 'open', connection, seed };
     this.#sentCount = 0;
     this.#failureCount = 0;
-    this.#lastWords = '';
+    this.#lastReason = '';
     this.#pingedAtUs = undefined;
     for (const message of this.#early) {
       writeMessage(this.#output, seed, this.#sentCount, message);
@@ -247,14 +247,14 @@ export class Outbound {
     });
   }
 
-  #fail(words: string): void {
+  #fail(reason: string): void {
     const state = this.#state;
     this.#state = { kind: 'waiting' };
     if (state.kind === 'connecting') state.attempt.cancel();
     if (state.kind === 'greeting' || state.kind === 'open') state.connection.destroy();
     this.#output.clear();
     this.#forgetEarly();
-    this.#report(words);
+    this.#report(reason);
     this.#onLost();
     const { retryMinMs, retryMaxMs } = this.#limits;
     const boundMs = Math.min(retryMaxMs, retryMinMs * 2 ** Math.min(this.#failureCount, 20));
@@ -264,14 +264,14 @@ export class Outbound {
   }
 
   /** Logs a failure, unless it repeats the previous one since the last successful connection. */
-  #report(words: string): void {
-    if (words === this.#lastWords) return;
-    this.#lastWords = words;
+  #report(reason: string): void {
+    if (reason === this.#lastReason) return;
+    this.#lastReason = reason;
     this.#runtime.log.write('warn', 'messages to a peer are being lost', {
       peer: this.#hello.to,
       host: this.address.host,
       port: this.address.port,
-      reason: words,
+      reason,
     });
   }
 

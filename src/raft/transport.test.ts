@@ -493,11 +493,11 @@ describe('whom a peer talks to', () => {
 
   test('speaks for itself only', () => {
     const { a } = makePair();
-    expect(() => a.transport.send(message('b', 'a', 1))).toThrow('speaks for itself');
+    expect(() => a.transport.send(message('b', 'a', 1))).toThrow('another sender');
     expect(() => a.transport.send({ ...message('a', 'b', 1), cluster: asClusterId('x') })).toThrow(
-      'itself',
+      'another sender',
     );
-    expect(() => a.transport.send(message('a', 'a', 1))).toThrow('itself no messages');
+    expect(() => a.transport.send(message('a', 'a', 1))).toThrow('addressed to its sender');
   });
 
   test('nobody any more, once it is stopped', () => {

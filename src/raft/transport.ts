@@ -108,7 +108,7 @@ export class PeerTransport implements Transport {
       this.#limits,
       this.#store,
       {
-        judge: (hello) => this.#judge(hello),
+        checkHello: (hello) => this.#checkHello(hello),
         onMessage: (message) => this.#handler?.onMessage(message),
         onClose: () => this.#onInboundClosed(inbound),
       },
@@ -120,8 +120,11 @@ export class PeerTransport implements Transport {
 
   send(message: Message): void {
     const { cluster, peer } = this.#options;
-    invariant(message.cluster === cluster && message.from === peer, 'a peer speaks for itself');
-    invariant(message.to !== peer, 'a peer sends itself no messages');
+    invariant(
+      message.cluster === cluster && message.from === peer,
+      'the message has another sender',
+    );
+    invariant(message.to !== peer, 'the message is addressed to its sender');
     if (this.#isStopped) return;
     const outbound = this.#outboundTo(message.to);
     if (outbound !== undefined) outbound.send(encodeMessage(message));
@@ -202,7 +205,7 @@ export class PeerTransport implements Transport {
     return [...this.#inbound].filter(({ hello }) => hello?.from === peer);
   }
 
-  #judge(greeting: Hello): string | undefined {
+  #checkHello(greeting: Hello): string | undefined {
     const { cluster, from, to, store } = greeting;
     const own = this.#options;
     if (cluster !== own.cluster) {

@@ -22,21 +22,21 @@ export type ClusterId = string & { readonly [brand]: 'ClusterId' };
 export type PeerId = string & { readonly [brand]: 'PeerId' };
 
 function assertTerm(value: number): asserts value is Term {
-  invariant(Number.isSafeInteger(value) && value >= 0, 'a term is a whole number, 0 to 2^53 - 1');
+  invariant(Number.isSafeInteger(value) && value >= 0, 'the term is not an integer in [0, 2^53)');
 }
 
 function assertIndex(value: number): asserts value is Index {
-  invariant(Number.isSafeInteger(value) && value >= 0, 'an index is a whole number, 0 to 2^53 - 1');
+  invariant(Number.isSafeInteger(value) && value >= 0, 'the index is not an integer in [0, 2^53)');
 }
 
 const IDENTIFIER = /^[A-Za-z0-9._:-]{1,128}$/;
 
 function assertClusterId(value: string): asserts value is ClusterId {
-  invariant(IDENTIFIER.test(value), 'a cluster id is 1 to 128 letters, digits or . _ : -');
+  invariant(IDENTIFIER.test(value), 'the cluster id is not 1 to 128 letters, digits or . _ : -');
 }
 
 function assertPeerId(value: string): asserts value is PeerId {
-  invariant(IDENTIFIER.test(value), 'a peer id is 1 to 128 letters, digits or . _ : -');
+  invariant(IDENTIFIER.test(value), 'the peer id is not 1 to 128 letters, digits or . _ : -');
 }
 
 /** @throws {InvariantError} unless `value` is a safe integer ≥ 0. */

@@ -2,7 +2,7 @@
  * The log's file format: segments of groups of records. All numbers are big-endian.
  *
  *     segment   header, then groups; each begins at a multiple of 8
- *     header    magic, version, flags, number, first group, checksum before it, store, cluster, peer
+ *     header    magic, version, flags, number, first group, previous checksum, store, cluster, peer
  *     group     header, records, a mark to the next multiple of 8: one append, one sync
  *     record    hard state | snapshot | lost | entry
  *
@@ -46,7 +46,7 @@ export const SEGMENT_HEADER_BYTES_MAX = 1024;
 export interface SegmentHeader {
   readonly number: number;
   /** Earlier segments are obsolete: their contents were copied here, or are lost. */
-  readonly beginsAnew: boolean;
+  readonly resetsLog: boolean;
   /** Groups in earlier segments with this sequence number or a higher one are ignored. */
   readonly firstSequence: number;
   /** The header checksum of the preceding group; 0 if there is none. */
@@ -61,7 +61,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
   const writer = new ByteWriter();
   for (const letter of new TextEncoder().encode(SEGMENT_MAGIC)) writer.uint8(letter);
   writer.uint32(VERSION);
-  writer.uint32(header.beginsAnew ? 1 : 0);
+  writer.uint32(header.resetsLog ? 1 : 0);
   writer.uint53(header.number);
   writer.uint53(header.firstSequence);
   writer.uint32(header.previousChecksum);
@@ -104,7 +104,7 @@ function parseSegmentHeader(bytes: Uint8Array): SegmentHeaderRead | undefined {
     if (reader.uint32() !== VERSION) return undefined;
     const flags = reader.uint32();
     const header = {
-      beginsAnew: flags === 1,
+      resetsLog: flags === 1,
       number: reader.uint53(),
       firstSequence: reader.uint53(),
       previousChecksum: reader.uint32(),
@@ -125,11 +125,11 @@ function parseSegmentHeader(bytes: Uint8Array): SegmentHeaderRead | undefined {
 
 export type WalRecord =
   | { readonly kind: 'hardState'; readonly hardState: HardState }
-  /** With `beginsAnew`, earlier entries are dropped and the log restarts after the snapshot. */
+  /** With `resetsLog`, earlier entries are dropped and the log restarts after the snapshot. */
   | {
       readonly kind: 'snapshot';
       readonly snapshot: SnapshotMetadata;
-      readonly beginsAnew: boolean;
+      readonly resetsLog: boolean;
     }
   /** The log had reached this position before it lost entries. */
   | { readonly kind: 'lost'; readonly position: Position }
@@ -241,7 +241,7 @@ export function readGroupBody(
   const reader = new ByteReader(padded.subarray(0, header.bodyLength));
   const records: WalRecord[] = [];
   while (records.length < header.recordCount) records.push(readRecord(reader));
-  invariant(reader.isAtEnd, 'a group has the records that it says, and nothing after them');
+  invariant(reader.isAtEnd, 'the group has trailing bytes');
   return records;
 }
 
@@ -271,7 +271,7 @@ function encodeSmallRecord(record: Exclude<WalRecord, { kind: 'entry' }>): Uint8
       break;
     case 'snapshot':
       writer.uint8(SNAPSHOT);
-      writer.uint8(record.beginsAnew ? 1 : 0);
+      writer.uint8(record.resetsLog ? 1 : 0);
       writer.bytes(encodeSnapshotMetadata(record.snapshot));
       break;
     case 'lost':
@@ -296,8 +296,8 @@ function readRecord(reader: ByteReader): WalRecord {
       };
     }
     case SNAPSHOT: {
-      const beginsAnew = reader.uint8() === 1;
-      return { kind: 'snapshot', beginsAnew, snapshot: decodeSnapshotMetadata(reader.bytes()) };
+      const resetsLog = reader.uint8() === 1;
+      return { kind: 'snapshot', resetsLog, snapshot: decodeSnapshotMetadata(reader.bytes()) };
     }
     case LOST: {
       const index = asIndex(reader.uint53());
@@ -310,7 +310,7 @@ function readRecord(reader: ByteReader): WalRecord {
       return { kind: 'entry', entry: { index, term, kind, bytes: reader.bytes().slice() } };
     }
     default:
-      throw new InvariantError(`a log has no records of type ${type}`);
+      throw new InvariantError(`the log has an unknown record type ${type}`);
   }
 }
 
@@ -334,7 +334,7 @@ export function decodeSnapshotMetadata(bytes: Uint8Array): SnapshotMetadata {
     checksum: reader.uint32(),
     configuration: decodeConfiguration(reader.bytes()),
   };
-  invariant(reader.isAtEnd, 'nothing follows the description of a snapshot');
+  invariant(reader.isAtEnd, 'the snapshot metadata has trailing bytes');
   return snapshot;
 }
 

@@ -100,8 +100,8 @@ class Opening {
       const path = `${this.#directory}/${name}`;
       const parts = NAME.exec(name);
       if (parts === null) {
-        const words = `${path} is not a log file, so ${this.#directory} is not this peer's: give it a data directory of its own.`;
-        throw new StorageError('foreign', path, words);
+        const message = `${path} is not a log file, so ${this.#directory} is not this peer's: give it a data directory of its own.`;
+        throw new StorageError('foreign', path, message);
       }
       const [, number, ending] = parts;
       // Left by a process that ended before the segment was durable.
@@ -120,19 +120,19 @@ class Opening {
       case 'damaged':
         return { path, bytes, number, header: undefined, headerLength: 0 };
       case 'foreign': {
-        const words = `${path} is not a cachectl log: move it away, or give this peer a data directory of its own.`;
-        throw new StorageError('foreign', path, words);
+        const message = `${path} is not a cachectl log: move it away, or give this peer a data directory of its own.`;
+        throw new StorageError('foreign', path, message);
       }
       case 'newerVersion': {
-        const words = `${path} was written in format ${read.version} by a later release of cachectl: start this peer with that release.`;
-        throw new StorageError('newerVersion', path, words);
+        const message = `${path} was written in format ${read.version} by a later release of cachectl: start this peer with that release.`;
+        throw new StorageError('newerVersion', path, message);
       }
       case 'good':
         this.#checkOwner(path, 'cluster', read.header.cluster, this.#options.cluster);
         this.#checkOwner(path, 'peer', read.header.peer, this.#options.peer);
         if (read.header.number !== number) {
-          const words = `${path} is segment ${read.header.number} of a log: rename it to ${segmentName(read.header.number)}.`;
-          throw new StorageError('foreign', path, words);
+          const message = `${path} is segment ${read.header.number} of a log: rename it to ${segmentName(read.header.number)}.`;
+          throw new StorageError('foreign', path, message);
         }
         return { path, bytes, number, header: read.header, headerLength: read.length };
     }
@@ -140,8 +140,8 @@ class Opening {
 
   #checkOwner(path: string, what: 'cluster' | 'peer', found: string, own: string): void {
     if (found === own) return;
-    const words = `${path} belongs to ${what} ${found}, and not to ${own}: correct the name of the ${what}, or give this peer a data directory of its own.`;
-    throw new StorageError('foreign', path, words);
+    const message = `${path} belongs to ${what} ${found}, and not to ${own}: correct the name of the ${what}, or give this peer a data directory of its own.`;
+    throw new StorageError('foreign', path, message);
   }
 
   *#create(lock: FileLock): Steps<OpenedLog> {
@@ -153,7 +153,7 @@ class Opening {
       lostThrough: undefined,
     };
     return yield* this.#begin(lock, store, contents, {
-      next: { sequence: 1, previousChecksum: 0, beginsAnew: true, records: [] },
+      next: { sequence: 1, previousChecksum: 0, resetsLog: true, records: [] },
       highestIndexes: new Map(),
       number: 1,
     });
@@ -164,19 +164,19 @@ class Opening {
     const reading = recoverLog(segments, store, this.#options.snapshotHeld);
     const recovery = yield* inPortions(this.#runtime.timers, reading);
     if ('fatal' in recovery) {
-      const { path, offset, words } = recovery.fatal;
+      const { path, offset, reason } = recovery.fatal;
       throw new StorageError(
         'damaged',
         path,
-        `${path} is damaged at byte ${offset} (${words}), so this peer's votes and acknowledgments are unknown. Remove this peer from the cluster, start it with an empty data directory, and add it again.`,
+        `${path} is damaged at byte ${offset} (${reason}), so this peer's votes and acknowledgments are unknown. Remove this peer from the cluster, start it with an empty data directory, and add it again.`,
       );
     }
-    if (recovery.next.beginsAnew && this.#options.onDamage !== 'repair') {
-      const [{ path, offset, words }] = recovery.damages;
+    if (recovery.next.resetsLog && this.#options.onDamage !== 'repair') {
+      const [{ path, offset, reason }] = recovery.damages;
       throw new StorageError(
         'damaged',
         path,
-        `${path} is damaged at byte ${offset} (${words}): acknowledged entries or votes are lost. Restore the file, or remove this peer from the cluster, start it with an empty data directory, and add it again.`,
+        `${path} is damaged at byte ${offset} (${reason}): acknowledged entries or votes are lost. Restore the file, or remove this peer from the cluster, start it with an empty data directory, and add it again.`,
       );
     }
     this.#logFindings(recovery);
@@ -191,7 +191,7 @@ class Opening {
     const { contents, next } = recovery;
     const opened = yield* this.#begin(lock, store, contents, { next, highestIndexes, number });
     for (const segment of segments) {
-      if (!highestIndexes.has(segment.number)) yield* this.#leave(segment, next.beginsAnew);
+      if (!highestIndexes.has(segment.number)) yield* this.#leave(segment, next.resetsLog);
     }
     return opened;
   }
@@ -222,7 +222,7 @@ class Opening {
         highestIndexes: how.highestIndexes,
       },
     );
-    yield* log.beginSegment(number, next.beginsAnew, { last, hardState, snapshot }, next.records);
+    yield* log.beginSegment(number, next.resetsLog, { last, hardState, snapshot }, next.records);
     return { log, contents, store };
   }
 
@@ -249,8 +249,8 @@ class Opening {
     const other = headers.find(({ store }) => hex(store) !== hex(first.store));
     if (other !== undefined) {
       const path = `${this.#directory}/${segmentName(other.number)}`;
-      const words = `${path} belongs to a different log than ${segmentName(first.number)}: move the files back to their own directories.`;
-      throw new StorageError('foreign', path, words);
+      const message = `${path} belongs to a different log than ${segmentName(first.number)}: move the files back to their own directories.`;
+      throw new StorageError('foreign', path, message);
     }
     return first.store;
   }
@@ -261,16 +261,16 @@ class Opening {
     if (tornBytes > 0) {
       log.write('info', 'the log ends in an incomplete write', { directory, tornBytes });
     }
-    for (const { path, offset, words } of damages) {
-      const what = next.beginsAnew ? 'entries are lost' : 'no acknowledged data is lost';
-      log.write('warn', `the log is damaged: ${what}`, { path, offset, reason: words });
+    for (const { path, offset, reason } of damages) {
+      const what = next.resetsLog ? 'entries are lost' : 'no acknowledged data is lost';
+      log.write('warn', `the log is damaged: ${what}`, { path, offset, reason });
     }
   }
 }
 
 function unusable(directory: string, error: SystemError): StorageError {
-  const words = `the log in ${directory} cannot be opened: ${error.message}. ${remedyFor(error.code)}`;
-  return new StorageError('unusable', directory, words, error);
+  const message = `the log in ${directory} cannot be opened: ${error.message}. ${remedyFor(error.code)}`;
+  return new StorageError('unusable', directory, message, error);
 }
 
 function hex(bytes: Uint8Array): string {

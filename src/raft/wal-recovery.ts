@@ -54,12 +54,12 @@ export interface Segment {
 interface Damage {
   readonly path: string;
   readonly offset: number;
-  readonly words: string;
+  readonly reason: string;
 }
 
 export interface Recovery {
   readonly contents: LogContents;
-  /** Harmless unless `next.beginsAnew` is set. */
+  /** Harmless unless `next.resetsLog` is set. */
   readonly damages: readonly Damage[];
   /** Unacknowledged bytes at the end of the last segment. */
   readonly tornBytes: number;
@@ -68,7 +68,7 @@ export interface Recovery {
     readonly sequence: number;
     readonly previousChecksum: number;
     /** Entries are lost: the rest is rewritten, and all older segments are obsolete. */
-    readonly beginsAnew: boolean;
+    readonly resetsLog: boolean;
     /**
      * The first records to write: all remaining entries after a loss, otherwise the last valid
      * group's, which may not be durable yet.
@@ -125,7 +125,7 @@ class Run {
           break;
         case 'snapshot':
           this.snapshot = record.snapshot;
-          if (!record.beginsAnew) break;
+          if (!record.resetsLog) break;
           this.entries.length = 0;
           this.highestIndexes.clear();
           highest = 0;
@@ -190,8 +190,8 @@ class Reader {
   }
 
   *read(): Generator<void, Recovery | Unrecoverable, void> {
-    const anew = this.#segments.findLastIndex(({ header }) => header?.beginsAnew === true);
-    const counting = this.#segments.slice(Math.max(0, anew));
+    const lastReset = this.#segments.findLastIndex(({ header }) => header?.resetsLog === true);
+    const counting = this.#segments.slice(Math.max(0, lastReset));
     for (const [index, segment] of counting.entries()) {
       const later = counting.slice(index + 1);
       const next = later.find(({ header }) => header !== undefined);
@@ -276,8 +276,8 @@ class Reader {
     this.#expected = { sequence: sequence + 1, previousChecksum: checksum };
   }
 
-  #break(segment: Segment, offset: number, words: string): void {
-    this.#damages.push({ path: segment.path, offset, words });
+  #break(segment: Segment, offset: number, reason: string): void {
+    this.#damages.push({ path: segment.path, offset, reason });
     this.#isBroken = true;
     this.#expected = undefined;
   }
@@ -298,7 +298,7 @@ class Reader {
       this.#tornBytes = bytes.length - offset;
       return;
     }
-    this.#damages.push({ path, offset, words: 'the last group of records is damaged' });
+    this.#damages.push({ path, offset, reason: 'the last group of records is damaged' });
     this.#lostEnd = { header };
   }
 
@@ -310,8 +310,8 @@ class Reader {
     if (isWhole && run.hardState !== undefined) return this.#whole(run, run.hardState, snapshot);
     if (this.#damages.length === 0) {
       const [{ path }] = this.#segments;
-      const words = 'the preceding segment, or the snapshot that replaced it, is missing';
-      this.#damages.push({ path, offset: 0, words });
+      const reason = 'the preceding segment, or the snapshot that replaced it, is missing';
+      this.#damages.push({ path, offset: 0, reason });
     }
     const end = this.#lostEnd === undefined ? header : this.#lostEnd.header;
     if (end === undefined) return { fatal: this.#damages[this.#damages.length - 1] };
@@ -327,7 +327,7 @@ class Reader {
 
   #whole(run: Run, hardState: HardState, snapshot: SnapshotMetadata | undefined): Recovery {
     const { entries, lost, lastGroup } = run;
-    invariant(lastGroup !== undefined, 'a log that is whole has a last group');
+    invariant(lastGroup !== undefined, 'a complete log has no last group');
     return {
       contents: contentsOf(hardState, snapshot, entries, lost),
       damages: this.#damages,
@@ -335,9 +335,9 @@ class Reader {
       next: {
         sequence: lastGroup.header.sequence,
         previousChecksum: lastGroup.header.previousChecksum,
-        beginsAnew: false,
+        resetsLog: false,
         records: lastGroup.records.filter(
-          (each) => each.kind === 'entry' || (each.kind === 'snapshot' && each.beginsAnew),
+          (each) => each.kind === 'entry' || (each.kind === 'snapshot' && each.resetsLog),
         ),
       },
       highestIndexes: run.highestIndexes,
@@ -365,7 +365,7 @@ class Reader {
       next: {
         sequence: end.sequence + 1,
         previousChecksum: 0,
-        beginsAnew: true,
+        resetsLog: true,
         records: entries.map((entry) => ({ kind: 'entry', entry })),
       },
       highestIndexes: new Map(),

@@ -137,12 +137,12 @@ export class WriteAheadLog implements LogStore {
     let { last } = this.#state;
     if (hardState !== undefined) records.push({ kind: 'hardState', hardState });
     if (snapshot !== undefined) {
-      records.push({ kind: 'snapshot', snapshot, beginsAnew: true });
+      records.push({ kind: 'snapshot', snapshot, resetsLog: true });
       last = { index: snapshot.index, term: snapshot.term };
     }
     entries.forEach((entry, place) => {
       const follows = place === 0 ? entry.index <= last.index + 1 : entry.index === last.index + 1;
-      invariant(follows && entry.index > 0, 'entries follow one another, and the log');
+      invariant(follows && entry.index > 0, 'the entry does not follow the log');
       records.push({ kind: 'entry', entry });
       last = { index: entry.index, term: entry.term };
     });
@@ -159,9 +159,9 @@ export class WriteAheadLog implements LogStore {
 
   compact(snapshot: SnapshotMetadata, dropTo: Index, done: Finish): void {
     const { last, hardState } = this.#state;
-    invariant(dropTo <= snapshot.index, 'only what a snapshot covers may go');
-    invariant(snapshot.index <= last.index, 'a snapshot of our own is not ahead of the log');
-    const records: WalRecord[] = [{ kind: 'snapshot', snapshot, beginsAnew: false }];
+    invariant(dropTo <= snapshot.index, 'compaction goes beyond the snapshot');
+    invariant(snapshot.index <= last.index, 'the local snapshot is ahead of the log');
+    const records: WalRecord[] = [{ kind: 'snapshot', snapshot, resetsLog: false }];
     const bytes = sizeOf(records);
     this.#enqueue({ last, hardState, snapshot, records, bytes, dropTo, done });
   }
@@ -184,7 +184,7 @@ export class WriteAheadLog implements LogStore {
    */
   *beginSegment(
     number: number,
-    beginsAnew: boolean,
+    resetsLog: boolean,
     state: LogState,
     records: readonly WalRecord[],
   ): Steps<number> {
@@ -193,7 +193,7 @@ export class WriteAheadLog implements LogStore {
     const header = encodeSegmentHeader({
       ...this.#identity,
       number,
-      beginsAnew,
+      resetsLog,
       firstSequence: this.#sequence,
       previousChecksum: this.#previousChecksum,
     });
@@ -262,7 +262,10 @@ export class WriteAheadLog implements LogStore {
   *#writeGroup(group: readonly Waiting[]): Steps<number> {
     const segment = this.#segment;
     const state = group.at(-1);
-    invariant(segment !== undefined && state !== undefined, 'there is a segment, and a batch');
+    invariant(
+      segment !== undefined && state !== undefined,
+      'there is no open segment, or no batch',
+    );
     const records = group.flatMap((batch) => batch.records);
     if (segment.bytes >= this.#settings.segmentBytesMax) {
       yield* waitFor((done) => segment.file.close(done));
@@ -297,7 +300,7 @@ export class WriteAheadLog implements LogStore {
   #standing({ hardState, snapshot, last }: LogState): WalRecord[] {
     if (this.#lost !== undefined && comparePositions(last, this.#lost) >= 0) this.#lost = undefined;
     const records: WalRecord[] = [{ kind: 'hardState', hardState }];
-    if (snapshot !== undefined) records.push({ kind: 'snapshot', snapshot, beginsAnew: false });
+    if (snapshot !== undefined) records.push({ kind: 'snapshot', snapshot, resetsLog: false });
     if (this.#lost !== undefined) records.push({ kind: 'lost', position: this.#lost });
     return records;
   }
@@ -305,8 +308,8 @@ export class WriteAheadLog implements LogStore {
   #noteDurable(group: readonly Waiting[]): void {
     for (const { dropTo, records } of group) {
       if (dropTo !== undefined) this.#dropTo = Math.max(this.#dropTo, dropTo);
-      const beginsAnew = records.some((each) => each.kind === 'snapshot' && each.beginsAnew);
-      if (beginsAnew && this.#segment !== undefined) this.#firstNeeded = this.#segment.number;
+      const resetsLog = records.some((each) => each.kind === 'snapshot' && each.resetsLog);
+      if (resetsLog && this.#segment !== undefined) this.#firstNeeded = this.#segment.number;
     }
   }
 

@@ -16,7 +16,7 @@ interface Reign {
 /** A leader checks its quorum only at heartbeats, so it may take longer than one timeout. */
 const TIMEOUTS_MAX = 2;
 /** A gap between ticks longer than this share of a timeout counts as a stall. */
-const HELD_UP_SHARE = 1 / 3;
+const STALL_SHARE = 1 / 3;
 
 export class Attention {
   readonly #electionTimeoutUs: number;
@@ -55,7 +55,7 @@ export class Attention {
     // It may handle other inputs before its next quorum check.
     if (input.kind !== 'tick') return undefined;
     // It sends heartbeats only at ticks, so other steps do not end a stall.
-    if (nowUs - reign.tickedAtUs > this.#electionTimeoutUs * HELD_UP_SHARE) reign.awakeAtUs = nowUs;
+    if (nowUs - reign.tickedAtUs > this.#electionTimeoutUs * STALL_SHARE) reign.awakeAtUs = nowUs;
     reign.tickedAtUs = nowUs;
     const { awakeAtUs } = reign;
     const limitUs = (this.#electionTimeoutUs + (this.#patienceUs.get(id) ?? 0)) * TIMEOUTS_MAX;

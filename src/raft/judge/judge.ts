@@ -118,7 +118,7 @@ export class RaftJudge {
   stepped(id: PeerId, core: RaftCore, input: Input, effects: Effects, nowUs: number): void {
     const { apply, events, messages, persist } = effects;
     const seen = this.#seen.get(id);
-    invariant(seen !== undefined, 'a peer opens its log before it takes steps');
+    invariant(seen !== undefined, 'the peer took a step before opening its log');
     if (input.kind === 'persisted') this.#acknowledge(id, input.sequence, core.log);
     if (persist?.hardState !== undefined) this.#ballots.written(id, persist.hardState);
     if (persist !== undefined) this.#writes.get(id)?.push(persist);
@@ -195,8 +195,8 @@ export class RaftJudge {
   #checkHeard(id: PeerId, core: RaftCore, input: Input, nowUs: number): void {
     const silenceUs = this.#attention.stepped(id, core, input, nowUs);
     if (silenceUs === undefined) return;
-    const words = `${id} still leads term ${core.term} without hearing from a quorum`;
-    this.#fail('heard-leader', `${words} for ${Math.floor(silenceUs / 1000)} ms`);
+    const detail = `${id} still leads term ${core.term} without hearing from a quorum`;
+    this.#fail('heard-leader', `${detail} for ${Math.floor(silenceUs / 1000)} ms`);
   }
 
   #durableOf(id: PeerId): Durable {
@@ -293,8 +293,8 @@ export class RaftJudge {
     }
     if (leads) this.#checkCommitOnQuorum(id, core, seen.configuration ?? log.configuration);
     else if (log.commit > this.#comparisons.through(id, core.term)) {
-      const words = `${id} commits entry ${log.commit} of term ${core.term}`;
-      this.#fail('compared-first', `${words}, which it has not compared with its leader`);
+      const detail = `${id} commits entry ${log.commit} of term ${core.term}`;
+      this.#fail('compared-first', `${detail}, which it has not compared with its leader`);
     }
     for (let index = seen.commit + 1; index <= log.commit; index += 1) {
       const entry = log.entryAt(index);
@@ -327,8 +327,8 @@ export class RaftJudge {
   #checkCommitOnQuorum(id: PeerId, { log, term }: RaftCore, configuration: Configuration): void {
     const entryTerm = log.termAt(log.commit);
     if (entryTerm !== term) {
-      const words = `${id} leads term ${term} and commits entry ${log.commit} of term ${entryTerm}`;
-      this.#fail('commit-on-quorum', words);
+      const detail = `${id} leads term ${term} and commits entry ${log.commit} of term ${entryTerm}`;
+      this.#fail('commit-on-quorum', detail);
     }
     const holds = (peer: PeerId): boolean => this.#durableOf(peer).holds(log.commit, entryTerm);
     if (!decides(configuration, holds)) {
@@ -344,8 +344,8 @@ export class RaftJudge {
     const { hardState } = durable;
     const isTermDurable = hardState.term >= message.term;
     if (!isTermDurable) {
-      const words = `${id} sends ${message.kind} of term ${message.term}`;
-      this.#fail('durable-before-visible', `${words}, but its disk has term ${hardState.term}`);
+      const detail = `${id} sends ${message.kind} of term ${message.term}`;
+      this.#fail('durable-before-visible', `${detail}, but its disk has term ${hardState.term}`);
     }
     if (message.kind === 'vote') this.#ballots.shown(id, message.term, id);
     if (message.kind === 'voteResponse' && message.granted) {
@@ -353,8 +353,8 @@ export class RaftJudge {
     }
     if (message.kind !== 'appendAccepted') return;
     if (!durable.holds(message.match, log.termAt(message.match))) {
-      const words = `${id} acknowledges entry ${message.match}`;
-      this.#fail('durable-before-visible', `${words} before it is on its disk`);
+      const detail = `${id} acknowledges entry ${message.match}`;
+      this.#fail('durable-before-visible', `${detail} before it is on its disk`);
     }
     this.#checkCompared(id, log, message);
     this.#checkAgreement(id, durable, message);
