@@ -15,12 +15,14 @@ const FREE_SHARE = 1 / 8;
 /** A cache is normally full. A value up to this size, or this share of its memory, displaces next to nothing. */
 const NEGLIGIBLE_BYTES = 256 * 1024;
 const NEGLIGIBLE_SHARE = 0.001;
+const SMALL_KEY_BYTES = 2048;
 
 export class ReadBudget {
   /** A larger value cannot be read without making the server evict keys. */
   valueBytesMax = Infinity;
   #ceilingBytes = BYTES_MAX;
   #freeBytes = Infinity;
+  #usedBytes = 0;
   #bytesInFlight = 0;
   readonly #waiting: Array<{ readonly bytes: number; readonly resolve: () => void }> = [];
 
@@ -28,11 +30,25 @@ export class ReadBudget {
     return Math.max(BYTES_MIN, Math.min(this.#ceilingBytes, this.#freeBytes * FREE_SHARE));
   }
 
+  /**
+   * The size to assume for each of a random sample of keys, where measuring them would be a waste: it adds
+   * half to the server's work for small keys. Undefined unless even a copy of all its data would fit.
+   *
+   * @param count the number of keys that the sample is from
+   */
+  averageBytes(count: number): number | undefined {
+    const average = this.#usedBytes / count;
+    const isAmple = this.#ceilingBytes === BYTES_MAX && this.#freeBytes >= this.#usedBytes;
+    return isAmple && average > 0 && average <= SMALL_KEY_BYTES ? average : undefined;
+  }
+
   observe(infos: Iterable<Info>): void {
     this.#freeBytes = this.valueBytesMax = Infinity;
+    this.#usedBytes = 0;
     for (const info of infos) {
       const field = (name: string): number => sumOf([info], name);
       const limit = field('maxmemory');
+      this.#usedBytes += field('used_memory');
       // cachectl keeps replies outside the memory of its keys, and a replica ignores its limit.
       if (limit === 0 || info.get('server_name') === 'cachectl' || info.get('role') === 'slave') {
         continue;

@@ -45,12 +45,24 @@ export class KeyReader {
     this.deadlineErrorMs = isExact ? 0 : DEADLINE_ERROR_MS;
   }
 
-  /** Calls `visit` once for each key, in any order. */
-  async read(database: number, keys: readonly Buffer[], visit: Visitor): Promise<void> {
+  /**
+   * Calls `visit` once for each key, in any order.
+   *
+   * @param averageBytes from `ReadBudget.averageBytes`, instead of a measurement
+   */
+  async read(
+    database: number,
+    keys: readonly Buffer[],
+    visit: Visitor,
+    averageBytes?: number,
+  ): Promise<void> {
     const { budget, endpoint } = this.#server;
     const entry = new RdbEntry();
     entry.database = database;
-    const sizes = await this.#measure(database, keys);
+    let sizes =
+      averageBytes === undefined
+        ? await this.#measure(database, keys)
+        : keys.map(() => averageBytes);
     const bytesMax = endpoint.allowsEviction === true ? Infinity : budget.valueBytesMax;
     const open: number[] = [];
     for (let index = 0; index < keys.length; index++) {
@@ -73,6 +85,7 @@ export class KeyReader {
       if (lost !== undefined) {
         open.unshift(...indexes);
         await this.#afterLoss(retry, lost, bytes);
+        sizes = await this.#measure(database, keys);
         continue;
       }
       retry.progressed();

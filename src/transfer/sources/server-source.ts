@@ -3,6 +3,7 @@
  * keys fails unless the server's own counts confirm it.
  */
 import { CachectlError } from '../../cluster/index.ts';
+import type { RdbEntry } from '../../rdb/index.ts';
 import { ReplyError } from '../../resp/index.ts';
 import { STEP_MS, type Sink, type Source } from '../contracts.ts';
 import { InFlight } from '../in-flight.ts';
@@ -179,7 +180,7 @@ export class ServerSource implements Source {
   async readAgain(sink: Sink, database: number, keys: readonly Buffer[]): Promise<void> {
     const pages = new InFlight();
     for (let at = 0; at < keys.length; at += PAGE_KEYS) {
-      pages.add(this.#readPage(sink, database, keys.slice(at, at + PAGE_KEYS), true));
+      pages.add(this.#readPage(sink, database, keys.slice(at, at + PAGE_KEYS), false));
       await pages.downTo(PAGES_IN_FLIGHT - 1);
     }
     await pages.downTo(0);
@@ -221,7 +222,7 @@ export class ServerSource implements Source {
       let stepUs = clock.monotonicUs();
       for await (const keys of scan(this.server, database, slots)) {
         coverage.seen += keys.length;
-        pages.add(this.#readPage(sink, database, keys, false));
+        pages.add(this.#readPage(sink, database, keys, true));
         const isDue = clock.monotonicUs() - stepUs >= STEP_MS * 1000;
         await pages.downTo(isDue ? 0 : PAGES_IN_FLIGHT - 1);
         if (!isDue) continue;
@@ -249,14 +250,20 @@ export class ServerSource implements Source {
     sink: Sink,
     database: number,
     given: readonly Buffer[],
-    reportsAbsent: boolean,
+    isScanned: boolean,
   ): Promise<void> {
     const keys = this.selection.filter(given);
-    await this.#reader.read(database, keys, (index, entry) => {
+    // A scan returns keys in the order of their hashes, but in a cluster those of one slot can come together.
+    const isRandom = isScanned && !this.server.isCluster;
+    const averageBytes = isRandom
+      ? this.server.budget.averageBytes(sumOf(this.infos.values(), `db${database}`))
+      : undefined;
+    const visit = (index: number, entry: RdbEntry | undefined): Promise<void> | undefined => {
       if (entry !== undefined) sink.put(entry);
-      else if (reportsAbsent) sink.remove(database, keys[index]);
+      else if (!isScanned) sink.remove(database, keys[index]);
       return sink.backPressure();
-    });
+    };
+    await this.#reader.read(database, keys, visit, averageBytes);
     if (this.#reader.canMeasure) return;
     this.#tally.warnings.add(
       `${this.name} refuses MEMORY USAGE, so only a few keys are read at a time`,
