@@ -35,10 +35,16 @@ const environment = {
 };
 using cache = clientOf(shape.ports[0], { ...account.login, tls: { ca } });
 
-async function migrate(args: readonly string[], from: Redis, to: Redis, victim: number) {
+async function migrate(
+  args: readonly string[],
+  from: Redis,
+  to: Redis,
+  victim: number,
+  liveFlags: readonly string[] = [],
+) {
   await using writer = keepWriting(from, keys, rate);
   const writingMs = performance.now();
-  await using live = startLive(args, environment);
+  await using live = startLive([...args, ...liveFlags], environment);
   const inSync = live.untilInSync(LIMIT_MS);
   const isUnderWay = async () => (await to.dbsize()) > keys / 4;
   await Promise.race([inSync, until('a quarter is copied', isUnderWay, LIMIT_MS)]);
@@ -79,6 +85,7 @@ async function migrate(args: readonly string[], from: Redis, to: Redis, victim: 
 }
 await using redis = await startRedisServer();
 using client = clientOf(redis.port);
-await migrate(['export', urlOf(redis)], cache, client, 1);
+// The crash can lose recent keys, which the export would otherwise keep on Redis.
+await migrate(['export', urlOf(redis)], cache, client, 1, ['--allow-deletion']);
 assert.deepEqual(shape.failures(), []);
 say('passed');

@@ -4,7 +4,15 @@
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, rmdirSync, mkdtempSync, rmSync, statSync, utimesSync } from 'node:fs';
+import {
+  mkdirSync,
+  rmdirSync,
+  mkdtempSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
@@ -31,10 +39,25 @@ export function redisServerIsMissing(): boolean {
 }
 
 /** Starts one without persistence on a free port of 127.0.0.1, and waits until it serves. */
-export async function startRedisServer(...options: string[]): Promise<RedisServer> {
+export function startRedisServer(...options: string[]): Promise<RedisServer> {
+  return startRedisProgram({}, options);
+}
+
+interface Launch {
+  /** Default: the `redis-server` in `PATH`. */
+  readonly program?: string;
+  /** The text of a config file, which a Sentinel needs. */
+  readonly config?: string;
+}
+
+/** The same for another release, or with a config file. */
+export async function startRedisProgram(
+  launch: Launch,
+  options: readonly string[],
+): Promise<RedisServer> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return await startOnce(options);
+      return await startOnce(launch, options);
     } catch (error) {
       if (attempt === START_ATTEMPTS) throw error;
     }
@@ -42,11 +65,19 @@ export async function startRedisServer(...options: string[]): Promise<RedisServe
 }
 
 /** The port was free a moment ago: another process may take it first, so callers try again. */
-async function startOnce(options: string[]): Promise<RedisServer> {
+async function startOnce(
+  { program = 'redis-server', config }: Launch,
+  options: readonly string[],
+): Promise<RedisServer> {
   const port = await freePort();
   const directory = mkdtempSync(join(tmpdir(), 'cachectl-redis-'));
   const args = ['--port', `${port}`, '--bind', '127.0.0.1', '--dir', directory];
-  const child = spawn('redis-server', [...args, '--save', '', '--appendonly', 'no', ...options], {
+  if (config === undefined) args.push('--save', '', '--appendonly', 'no');
+  else {
+    args.unshift(join(directory, 'redis.conf'));
+    writeFileSync(args[0], config);
+  }
+  const child = spawn(program, [...args, ...options], {
     stdio: ['ignore', 'pipe', 'ignore'],
   });
   const guard = endWithThisProcess(child.pid ?? 0, directory);
@@ -61,7 +92,7 @@ async function startOnce(options: string[]): Promise<RedisServer> {
   let printed = '';
   for await (const chunk of child.stdout) {
     printed += String(chunk);
-    if (printed.includes('Ready to accept connections')) {
+    if (/Ready to accept connections|Sentinel ID is/.test(printed)) {
       child.stdout.on('data', () => {});
       return { port, pid: child.pid ?? 0, stop, [Symbol.asyncDispose]: stop };
     }
