@@ -8,7 +8,7 @@
  */
 export { candidatesFor } from './candidates.ts';
 export { PromotionLoop } from './promotion.ts';
-export { failoverWaitMs, Proofs } from './proof.ts';
+export { Proofs } from './proof.ts';
 export { emptyStart, receiptOf, RECEIPTS_PER_COMMIT, type ReceiptContext } from './receipt.ts';
 export { ReceiptBoundLoop } from './receipt-bounds.ts';
 export { TrimLoop } from './trim-receipts.ts';
