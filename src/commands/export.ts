@@ -16,7 +16,7 @@ import { confirmOrRefuse } from './frame/input/confirm.ts';
 import { BackupWriter } from './frame/transfer/backup-file.ts';
 import { isUrl, redisEndpoint } from './frame/transfer/endpoints.ts';
 import { checkOutput, writeAtomically } from './frame/transfer/files.ts';
-import { warnOfDatabases, warnOfHiddenKeys, warnOfNamespaces } from './frame/transfer/notices.ts';
+import { warnOfDatabases, warnOfNamespaces } from './frame/transfer/notices.ts';
 import { Plan } from './frame/transfer/selection-flags.ts';
 import { TenantAccess } from './frame/transfer/tenant-access.ts';
 import {
@@ -157,7 +157,6 @@ export default class Export extends TransferCommand {
     const server = this.resources.use(await tenant.connect(namespace));
     const source = await ServerSource.open(server, tally, selection);
     warnOfDatabases(source, [selection], flags, tally);
-    await warnOfHiddenKeys(server, this.tally);
     return source;
   }
 }

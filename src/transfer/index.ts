@@ -21,14 +21,7 @@ export type { Source } from './contracts.ts';
 export { copyToFile, copyToServer } from './copy.ts';
 export { Mirror } from './mirror.ts';
 export { Selection } from './selection.ts';
-export {
-  type Endpoint,
-  keysByDatabase,
-  librariesOf,
-  libraryName,
-  readInfos,
-  Server,
-} from './servers/index.ts';
+export { type Endpoint, librariesOf, libraryName, Server } from './servers/index.ts';
 export { type NamedFile, openFiles, ServerSource } from './sources/index.ts';
 export { type Finding, Tally } from './tally.ts';
 export { Target } from './target.ts';

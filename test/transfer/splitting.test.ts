@@ -7,7 +7,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { testFiles } from '../../src/runtime/node/tls/test-support.ts';
 import { until } from '../conformance/until.ts';
 import { startCacheNode } from '../support/cache-node.ts';
-import { EFFORT } from '../support/effort.ts';
+import { EFFORT, IS_CAMPAIGN } from '../support/effort.ts';
 import { freePort, redisServerIsMissing, startRedisServer } from '../support/redis-server.ts';
 import { clientOf, contentsOf, fill, send, type Words } from './data.ts';
 import { at, run, startLive, urlOf } from './run.ts';
@@ -98,6 +98,7 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
         selected: { ...before.selected, ...source.selected },
         others: before.others,
       });
+      if (kind === 'aof' && !IS_CAMPAIGN) return;
       const surplus = Object.keys(before.selected).filter((name) => !(name in source.selected));
       const { data } = JSON.parse((await run([...args, '--verify', '--json'], at(node))).out);
       const differences = [{ reason: 'only on the target', count: surplus.length }];
@@ -163,8 +164,14 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
       '0 shop:3',
     ]);
     await shared.call('FUNCTION', 'LOAD', 'REPLACE', library('new'));
-    const back = await run(['export', urlOf(redis), '--match', 'shop:*', '--yes'], at(node));
-    expect(back.text).toContain("library 'greet' is left out");
+    await fill(shared, 1000);
+    await using back = startLive(['export', urlOf(redis), '--match', 'shop:*', '--yes'], at(node));
+    await back.untilInSync();
+    await shared.del(await shared.keys('[^sb]*'));
+    const contents = await contentsOf(redis.port);
+    const { exit, text } = await back.cutOver();
+    expect([exit, text]).toEqual([0, expect.stringContaining("library 'greet' is left out")]);
+    expect(await contentsOf(redis.port)).toEqual(contents);
     expect(await shared.call('FCALL', 'hi', 0)).toBe('new');
   });
 

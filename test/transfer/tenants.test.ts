@@ -84,7 +84,7 @@ describe.skipIf(redisServerIsMissing())('a tenant with namespaces', () => {
     ]);
     const [login] = await shape.createUsers(shape.account, ['+@all ~hash:*']);
     const limited = await run(args, direct({ ...shape.account, login }));
-    expect(limited.text).toContain('keys that this ACL user cannot read are left out');
+    expect([limited.exit, limited.text]).toEqual([1, expect.stringContaining('all keys (~*)')]);
     const operator = await run(args, direct({ ...shape.account, login: shape.operator }));
     expect(operator.text).toContain('has 1 other tenant');
     const variables = { CACHECTL_META: `127.0.0.1:${await freePort()}`, CACHECTL_TIMEOUT: '200ms' };

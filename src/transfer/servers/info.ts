@@ -91,7 +91,9 @@ export function requireCounts(server: Server, infos: ReadonlyMap<string, Info>):
   const refusal = [...infos.values()].find((info) => info.has(UNCOUNTED))?.get(UNCOUNTED);
   if (refusal === undefined) return;
   const message = `cannot tell which databases of ${server.name} have keys: ${refusal}`;
-  throw new CachectlError('ERR_CACHECTL_SERVER', message, { hint: 'Allow DBSIZE for this user.' });
+  throw new CachectlError('ERR_CACHECTL_SERVER', message, {
+    hint: `Allow DBSIZE for this user${server.isCachectl ? ', which needs access to all keys (~*)' : ''}.`,
+  });
 }
 
 /** With only the mapped databases, under the source's numbers. */

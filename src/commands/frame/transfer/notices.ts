@@ -1,12 +1,10 @@
 /** What a transfer leaves out, or puts at risk, and the user may not expect. */
-import { ReplyError } from '../../../resp/index.ts';
 import {
-  keysByDatabase,
-  readInfos,
+  ServerSource,
+  Tally,
   type Selection,
   type Server,
   type Source,
-  type Tally,
 } from '../../../transfer/index.ts';
 import type { SelectionFlags } from './selection-flags.ts';
 import type { TenantAccess } from './tenant-access.ts';
@@ -77,24 +75,10 @@ export async function warnOfNamespaces(
   );
 }
 
-/** Undefined: the user cannot see the number. */
-async function countKeys(tenant: TenantAccess, namespace: string): Promise<number | undefined> {
+async function countKeys(tenant: TenantAccess, namespace: string): Promise<number> {
   using server = await tenant.connect(namespace);
-  if (await hidesKeys(server)) return undefined;
-  return sumOfKeys(keysByDatabase(await readInfos(server)));
-}
-
-/** A node shows the number of keys only to a user who may read them all. */
-async function hidesKeys(server: Server): Promise<boolean> {
-  const reply = await server.ask(server.primaries[0], 0, ['DBSIZE']);
-  return reply instanceof ReplyError && reply.code === 'NOPERM';
-}
-
-export async function warnOfHiddenKeys(server: Server, { warnings }: Tally): Promise<void> {
-  if (!(await hidesKeys(server))) return;
-  warnings.add(
-    "keys that this ACL user cannot read are left out. For all keys, use the tenant's own secret",
-  );
+  const source = await ServerSource.open(server, new Tally());
+  return sumOfKeys(source.keys);
 }
 
 /** Data that was never evicted, such as a job queue, would be evicted after the move. */
