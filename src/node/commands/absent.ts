@@ -1,6 +1,6 @@
 /**
- * What Redis has and a node does not: files, modules, masters that are chosen by hand.
- * Consoles and operators' tools ask for these first, and go on with an answer that is true.
+ * Commands for Redis features that a node lacks: save files, modules and manual replication.
+ * Consoles and admin tools send these first, and keep working if they get an accurate reply.
  */
 import { writeArrayHeader, writeInteger, writeVerbatim } from '../../resp/index.ts';
 import type { Call } from '../command/call.ts';
@@ -13,7 +13,7 @@ import { container, subcommandsWith } from './container.ts';
 const group = 'server';
 const NOTHING_TO_SAVE = 'ERR persistence is not supported, so there is nothing to save';
 
-/** Redis, too, gives the time of its start where nothing was saved since. */
+/** Redis also returns its start time if it has not saved since. */
 function lastSave({ out }: Call, node: NodeParts): void {
   writeInteger(out, Math.floor(node.startedAtWallMs / 1000));
 }

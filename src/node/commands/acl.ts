@@ -1,7 +1,7 @@
 /**
- * `ACL`: who the client is, who else there is, and what there is to be allowed. A tenant may do everything
- * with its own keys, and `default` alone may administer; its users may do what their rules say. They are
- * kept by the meta peers, so that all nodes have the same: here they are shown, and not changed.
+ * `ACL`. A tenant has full access to its own keys, and only `default` may run admin commands; a
+ * tenant's users are limited by their rules. The meta peers store users for all nodes, so these
+ * commands are read-only.
  */
 import {
   DEFAULT_NAMESPACE,
@@ -60,7 +60,7 @@ interface ShownUser {
   readonly name: string;
   readonly isOn: boolean;
   readonly isOpen: boolean;
-  /** SHA-256 of each secret, as Redis tells it; undefined: the cluster has a hash of another kind. */
+  /** SHA-256 of each secret, as Redis shows it; undefined if it is stored as another hash. */
   readonly digests: ReadonlyArray<string | undefined>;
   readonly sets: AccessRules['sets'];
 }
@@ -140,7 +140,7 @@ function writeSet({ out }: Call, set: RuleSet): void {
   }
 }
 
-/** Whether a user might send the request in the arguments from 3 on. */
+/** Checks whether a user may run the request that starts at argument 3. */
 function dryRun(call: Call, node: NodeParts): void {
   const name = call.text(2);
   const known = usersOf(node).some((user) => user.name === name);

@@ -1,4 +1,4 @@
-/** `BITFIELD`: integers of any width in a value, at any bit; the highest bit comes first. */
+/** `BITFIELD`: integers of any width at any bit offset, most significant bit first. */
 import { writeArrayHeader, writeBigInteger, writeNull } from '../../resp/index.ts';
 import { untilNul, type Call } from '../command/call.ts';
 import { ERRORS } from '../command/errors.ts';
@@ -22,7 +22,7 @@ interface Operation {
 const INVALID_TYPE =
   'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
 
-/** Undefined after it has replied with an error. */
+/** Returns undefined after an error reply. */
 function parseOperations(call: Call, node: NodeParts): Operation[] | undefined {
   const operations: Operation[] = [];
   let overflow: Overflow = 'wrap';
@@ -76,7 +76,7 @@ function parseOperation(
   return { kind, isSigned, width, offset, operand, overflow };
 }
 
-/** The bits from `offset` on, of which those beyond the value are zero. */
+/** Bits past the end of the value read as zero. */
 function readField(call: Call, ref: number, { offset, width, isSigned }: Operation): bigint {
   const first = Math.floor(offset / 8);
   const last = Math.floor((offset + width - 1) / 8);
@@ -109,7 +109,7 @@ function writeField(call: Call, ref: number, operation: Operation, value: bigint
   }
 }
 
-/** What the field becomes; undefined where it overflows and is to stay. */
+/** Applies the overflow policy. Returns undefined if the value overflows under `FAIL`. */
 function fitted(value: bigint, { width, isSigned, overflow }: Operation): bigint | undefined {
   const wrapped = isSigned ? BigInt.asIntN(width, value) : BigInt.asUintN(width, value);
   if (wrapped === value || overflow === 'wrap') return wrapped;
@@ -122,7 +122,7 @@ function fitted(value: bigint, { width, isSigned, overflow }: Operation): bigint
 function valueAfter(old: bigint, operation: Operation): bigint | undefined {
   const { kind, operand, isSigned } = operation;
   if (kind === 'incrby') return fitted(old + operand, operation);
-  // A negative number is a large one without a sign.
+  // An unsigned field takes a negative operand as its 64-bit two's complement.
   return fitted(isSigned ? operand : BigInt.asUintN(64, operand), operation);
 }
 

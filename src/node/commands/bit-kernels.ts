@@ -17,7 +17,7 @@ const { add, loadLong, local, onesInLong } = wasm;
 export const BLOCK_BYTES = PAGE_BYTES;
 const BLOCKS = 4;
 
-/** `(target, source, length)`: combines `length` bytes into those at `target`, and up to 15 more. */
+/** `(target, source, length)`: combines `length` bytes into `target`, overrunning by up to 15. */
 function combine(operation: (one: wasm.Code, other: wasm.Code) => wasm.Code): wasm.Code {
   const [target, source] = [0, 1].map((parameter) => add(local(parameter), local(AT)));
   const combined = operation(vector.load(target), vector.load(source));

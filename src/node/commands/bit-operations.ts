@@ -1,4 +1,4 @@
-/** `BITOP`: values as rows of bits, combined into another one. */
+/** `BITOP`: bitwise operations on strings. */
 import { writeInteger } from '../../resp/index.ts';
 import { copyBytes, giveBytes, POOLED_BYTES_MIN, takeAtLeast } from '../../runtime/index.ts';
 import type { Call } from '../command/call.ts';
@@ -8,15 +8,15 @@ import { WorkInSteps } from '../command/work-in-steps.ts';
 import { bitKernels, BLOCK_BYTES } from './bit-kernels.ts';
 
 const OPERATIONS: ReadonlySet<string> = new Set(['and', 'or', 'xor', 'not', 'one']);
-/** The first value against all others together. */
+/** Operations that compare the first source with the union of the others. */
 const AGAINST_OTHERS: ReadonlySet<string> = new Set(['diff', 'diff1', 'andor']);
 
 /** Values are combined a block at a time, in these blocks of the kernels' memory. */
 const [FIRST, NEXT, OTHERS, SPARE] = [0, 1, 2, 3].map((block) => block * BLOCK_BYTES);
-/** Naming a source two more times than this changes no result. */
+/** Beyond this count, only the parity of a source's repetitions affects the result. */
 const MENTIONS_MAX = 3;
 
-/** The records of the sources, 0 for a missing one. The first keeps its place. */
+/** The source records, 0 for a missing key. The first source stays first. */
 function sourcesOf(call: Call): number[] {
   const first = call.string(call.read(3));
   const mentions = new Map<number, number>();
@@ -28,7 +28,7 @@ function sourcesOf(call: Call): number[] {
   return [first, ...[...mentions].flatMap(([ref, count]) => Array<number>(count).fill(ref))];
 }
 
-/** Adds one more source. `OTHERS` has the bits of the other sources, or for `ONE` those seen twice. */
+/** Adds one source. `OTHERS` holds the other sources' bits, or for `ONE` those seen twice. */
 function fold(operation: string, length: number): void {
   const kernels = bitKernels();
   if (operation === 'and' || operation === 'or' || operation === 'xor') {
@@ -55,7 +55,7 @@ function conclude(operation: string, length: number): number {
   return FIRST;
 }
 
-/** Writes `total` bytes of `result`, within one turn. A shorter value counts as followed by zeros. */
+/** Writes `total` bytes of `result` within one turn. Shorter values count as zero-padded. */
 function* combine(
   { engine: { arena } }: Call,
   operation: string,

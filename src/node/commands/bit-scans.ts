@@ -2,7 +2,7 @@
 import { copyBytes, viewOf } from '../../runtime/index.ts';
 import { bitKernels, BLOCK_BYTES } from './bit-kernels.ts';
 
-/** Less than this is not worth a copy. */
+/** Shorter ranges are not worth copying into the kernel's memory. */
 const KERNEL_BYTES_MIN = 64;
 const COMPARED_BYTES = 8 * 1024;
 

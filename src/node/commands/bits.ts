@@ -1,4 +1,4 @@
-/** Values as rows of bits; bit 0 is the highest bit of the first byte. */
+/** Bitmap commands. Bit 0 is the most significant bit of the first byte. */
 import { REPLIES, writeEncoded, writeInteger } from '../../resp/index.ts';
 import type { Call } from '../command/call.ts';
 import { ERRORS } from '../command/errors.ts';
@@ -9,13 +9,13 @@ import { countOnes, onesIn, skipBytes } from './bit-scans.ts';
 const group = 'bitmap';
 const HASH = 0x23;
 
-/** Bits that a value has in a Redis as it comes; what is beyond our limit alone is said so. */
+/** Redis's default limit. For a smaller offset, the error names the setting that rejected it. */
 const OFFSET_MAX = 2 ** 32;
 
 /**
- * The position in an argument; NaN after it has replied with an error.
+ * Parses a bit offset. Returns NaN after an error reply.
  *
- * @param width of the fields that `#` counts; 0: it is not taken
+ * @param width the field width that `#N` is multiplied by; 0 if `#` is not allowed
  */
 export function bitOffset(call: Call, node: NodeParts, index = 2, width = 0): number {
   const text = 'ERR bit offset is not an integer or out of range';
@@ -70,7 +70,7 @@ function valueLength(call: Call, ref: number): number {
   return ref === 0 ? 0 : call.engine.arena.valueLength(ref);
 }
 
-/** A part of a value in bits: from `first` to `last`; empty where `last` is before `first`. */
+/** An inclusive range of bit offsets; empty if `last` < `first`. */
 interface BitRange {
   first: number;
   last: number;
@@ -83,7 +83,7 @@ interface RangeOptions {
   inBits: boolean;
 }
 
-/** Whether the unit in an argument is bits; undefined after it has replied with an error. */
+/** Returns true for `BIT`, false for `BYTE`, and undefined after an error reply. */
 function parseUnit(call: Call, index: number): boolean | undefined {
   if (call.is(index, 'bit')) return true;
   if (call.is(index, 'byte')) return false;
@@ -159,12 +159,12 @@ function bitpos(call: Call): void {
   const length = arena.valueLength(ref);
   const range = rangeWithin(length, options);
   const at = findBit(arena.octets(ref), arena.valueStart(ref), range, bit);
-  // A value counts as followed by zeros, unless the client said where it ends.
+  // The value counts as zero-padded, unless the client gave an end.
   const isZeroBeyond = at === -1 && bit === 0 && !options.isEndGiven && range.last >= range.first;
   writeInteger(call.out, isZeroBeyond ? length * 8 : at);
 }
 
-/** Redis looks at the unit before it looks at the end. */
+/** Redis validates the unit before the end. */
 function parsePositionRange(call: Call): RangeOptions | undefined {
   const options = { start: 0, end: -1, isEndGiven: call.count >= 5, inBits: false };
   if (call.count === 3) return options;

@@ -30,7 +30,7 @@ export function tracking(call: Call, node: NodeParts): void {
     return;
   }
   const current = node.tracking.modeOf(session);
-  // A proxy tells a push from a reply in either version.
+  // A proxy can distinguish pushes from replies in either RESP version.
   const version = session.origin.takesPushes === 'always' ? 3 : session.version;
   const problem = problemOf(wanted, current) ?? protocolProblem(version, wanted);
   if (problem !== undefined) {
@@ -69,7 +69,7 @@ function parseMode(call: Call, node: NodeParts): TrackingMode | undefined {
   return mode;
 }
 
-/** Reads the id of another client of the tenant; false after it has replied with an error. */
+/** The target must be a client of the same tenant. Returns false after an error reply. */
 function parseRedirect(call: Call, node: NodeParts, index: number, mode: TrackingMode): boolean {
   if (mode.redirect !== 0) {
     call.fail('ERR A client can only redirect to a single other client');
@@ -85,7 +85,7 @@ function parseRedirect(call: Call, node: NodeParts, index: number, mode: Trackin
   return isKnown;
 }
 
-/** What is wrong with a mode by itself, or after the one there is. */
+/** Returns an error if the mode is invalid or conflicts with the current one. */
 function problemOf(wanted: TrackingMode, current: TrackingMode | undefined): string | undefined {
   if (wanted.prefixes.length > 0 && !wanted.broadcast) {
     return 'ERR PREFIX option requires BCAST mode to be enabled';
@@ -115,7 +115,7 @@ function problemOf(wanted: TrackingMode, current: TrackingMode | undefined): str
   return overlap(wanted.prefixes, existing);
 }
 
-/** A client that is told nothing would go on to serve what is stale. */
+/** A client that cannot receive invalidations would serve stale values. */
 function protocolProblem(version: number, { redirect }: TrackingMode): string | undefined {
   return version === 3 || redirect !== 0
     ? undefined
@@ -141,7 +141,7 @@ function overlaps(one: string, other: string): boolean {
   return one.startsWith(other) || other.startsWith(one);
 }
 
-/** Prefixes add up; none at all is the empty one, which all keys have. */
+/** Prefixes accumulate. No prefix means the empty prefix, which matches every key. */
 function prefixesOf(wanted: TrackingMode, current: TrackingMode | undefined): readonly string[] {
   if (!wanted.broadcast) return [];
   const added = wanted.prefixes.length === 0 ? [''] : wanted.prefixes;

@@ -1,4 +1,4 @@
-/** `CLIENT`: names, lists and ends connections, silences replies, tracks keys, pauses. */
+/** `CLIENT`: connection names, lists, kills, reply modes, tracking and pauses. */
 import { writeBulkText, writeInteger, writeVerbatim } from '../../resp/index.ts';
 import type { Call } from '../command/call.ts';
 import { countLabels } from '../connection/client-labels.ts';

@@ -1,11 +1,12 @@
 /**
- * `CLUSTERSCAN`: goes through the keys of a whole cluster, shard by shard.
+ * `CLUSTERSCAN`: iterates over the keys of a whole cluster, shard by shard.
  *
- * A cursor is `fingerprint-{tag}-position`: the tag is in a slot of the shard that is next, so that
- * clients send the call to its primary, and the position is this node's own. At another node, which
- * the fingerprint shows, the shard begins anew: keys may come twice, and none is left out.
+ * A cursor is `fingerprint-{tag}-position`. The tag hashes to a slot of the next shard, so clients
+ * route the call to its primary. The position is valid only on this node: if the fingerprint
+ * differs, the shard's scan restarts, so keys may repeat but none is missed.
  *
- * With `EPOCH`, a proxy walks all shards that this node leads at once, provided that both have the same map.
+ * With `EPOCH`, a proxy scans all of this node's primary shards at once, provided that both have
+ * the same shard map.
  */
 import { SLOT_COUNT } from '../../cluster/index.ts';
 import type { Call } from '../command/call.ts';
@@ -18,7 +19,7 @@ export const OTHER_EPOCH = 'ERR the shard map of this node has another epoch';
 const LAST_SLOT = SLOT_COUNT - 1;
 const CURSOR = /^([0-9a-z]{1,16})-\{(\d{1,9})\}-(\d{1,10})$/;
 
-/** For each slot a number that is in it as a key; 0: not found yet. */
+/** For each slot, a number whose decimal form hashes to it; 0 if not found yet. */
 const tags = new Uint32Array(SLOT_COUNT);
 let tagsTried = 0;
 
@@ -96,12 +97,12 @@ function cursorOf(call: Call, slot: number, position: number): string {
   return clusterCursor(fingerprintOf(call), slot, position);
 }
 
-/** The cursor with which a node goes on in the shard of a slot, from a position of its own. */
+/** Builds the cursor that resumes at `position` in the shard that owns `slot`. */
 export function clusterCursor(fingerprint: string, slot: number, position: number): string {
   return `${fingerprint}-{${tagOf(slot)}}-${position}`;
 }
 
-/** What such a cursor says; undefined: it is none. */
+/** Returns undefined for a malformed cursor. */
 export function readClusterCursor(
   text: string,
 ): { readonly fingerprint: string; readonly slot: number; readonly position: number } | undefined {
@@ -112,7 +113,7 @@ export function readClusterCursor(
   return { fingerprint: cursor[1], slot, position: Number(cursor[3]) };
 }
 
-/** Tells this process from others, to whom its positions mean nothing. */
+/** Identifies this process, because its scan positions are meaningless elsewhere. */
 function fingerprintOf({ engine }: Call): string {
   return (engine.hash.of(FINGERPRINTED, 0, FINGERPRINTED.length) >>> 0).toString(36);
 }

@@ -1,4 +1,4 @@
-/** `CLUSTER`: which node serves what. A node that stands alone answers as a cluster of one. */
+/** `CLUSTER`: topology commands. A standalone node replies as a one-node cluster. */
 import { SLOT_COUNT } from '../../cluster/index.ts';
 import {
   writeArrayHeader,
@@ -37,20 +37,20 @@ import { KeyCollector, seenBy } from './keyspace.ts';
 
 const group = 'cluster';
 const LAG_MS_MAX = 86_400_000;
-/** As Valkey names it, so that its clients find it. */
+/** Valkey's name for the field, which its clients look for. */
 const ZONE_FIELD = 'availability-zone';
 const LAST_SLOT = SLOT_COUNT - 1;
 
 function topologyOf({ session }: Call, node: NodeParts): Topology {
   if (node.cluster !== undefined) return node.cluster.topologyFor(session);
-  // Else the address under which this client reached the node.
+  // Defaults to the address that this client connected to.
   const { host, port } = { ...session.connection.local, ...node.options.announce };
   return loneTopology(node.nodeId, { host, port });
 }
 
 /**
- * An answer that names nobody would be believed: some clients go on with it for good. An error sends
- * them to the next node.
+ * Some clients cache an empty slot list forever, so reply with an error instead, which makes them
+ * try the next node.
  */
 function slots(call: Call, node: NodeParts): void {
   const { out, version, session } = call;
@@ -63,7 +63,7 @@ function slots(call: Call, node: NodeParts): void {
     if (served.length > 0) writeSlots(to, version, isApart ? apart(served) : served);
   };
   const { length } = out;
-  // Those who have left are named elsewhere in each answer.
+  // Departed nodes rotate through the replies, so those replies cannot be cached.
   if (departed.length > 0) write(out);
   else writeOnce(topology, `${version} ${isApart}`, out, write);
   if (out.length === length) call.fail(CLUSTER_ERRORS.down);
@@ -123,7 +123,7 @@ function shards(call: Call, node: NodeParts): void {
 
 function writeShardNode(call: Call, node: TopologyNode, isPrimary: boolean, offset: number): void {
   const { out, version } = call;
-  // Clients such as go-redis 9.0 to 9.20 take no reply with fields that they do not know.
+  // Some clients, such as go-redis 9.0 to 9.20, reject a reply with unknown fields.
   const zone = shownZone(node.zone);
   const fields = [
     ['id', node.id],
@@ -379,7 +379,7 @@ function readonlyWithin(call: Call): void {
   call.ok();
 }
 
-/** What follows on this connection is carried out as another node's client has sent it. */
+/** Executes this connection's later requests on behalf of another node's or proxy's clients. */
 function carry(call: Call, node: NodeParts): void {
   const { session } = call;
   const { cluster } = node;

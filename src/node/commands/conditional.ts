@@ -1,4 +1,4 @@
-/** Commands that depend on what a value is: the release of a lock, for one. */
+/** Commands that compare a key's value, for example to release a lock safely. */
 import { REPLIES, writeBulkText, writeEncoded } from '../../resp/index.ts';
 import type { Call } from '../command/call.ts';
 import type { NodeCommand } from '../node-parts.ts';

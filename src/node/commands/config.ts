@@ -1,4 +1,4 @@
-/** `CONFIG`: what can be read and changed while the node runs. */
+/** `CONFIG`: reads and changes parameters at run time. */
 import { writeBulkText, writeMapHeader } from '../../resp/index.ts';
 import type { Call } from '../command/call.ts';
 import { ERRORS } from '../command/errors.ts';
@@ -11,7 +11,7 @@ import { container, subcommandsWith } from './container.ts';
 const group = 'server';
 
 function get(call: Call, node: NodeParts): void {
-  /** By lower-case name, as it is to be shown: a name given in full is echoed as it was given. */
+  /** Lower-case name to displayed name. An exact name is echoed in the client's spelling. */
   const shown = new Map<string, string>();
   for (let i = 2; i < call.count; i++) {
     const pattern = call.text(i);
@@ -32,7 +32,7 @@ function get(call: Call, node: NodeParts): void {
   }
 }
 
-/** All of them or none. */
+/** Atomic: applies all parameters or none. */
 function set(call: Call, node: NodeParts): void {
   if (call.count % 2 !== 0) {
     call.fail(ERRORS.syntax);
@@ -61,7 +61,7 @@ function set(call: Call, node: NodeParts): void {
   call.ok();
 }
 
-/** Puts the value in the argument after `index` into `settings`; says what is wrong with it. */
+/** Writes the value at `index + 1` to `settings`. Returns the reason if it is invalid. */
 function change(
   call: Call,
   node: NodeParts,

@@ -20,7 +20,7 @@ function ping(call: Call): void {
   else writeEncoded(call.out, REPLIES.pong);
 }
 
-/** A subscriber that speaks RESP2 takes everything for a message. */
+/** A RESP2 subscriber expects every reply in the shape of a message. */
 function pingAsMessage({ out, count, bytes, starts, ends }: Call): void {
   writeArrayHeader(out, 2);
   writeBulkText(out, 'pong');

@@ -2,7 +2,7 @@
 import { writeArrayHeader, writeSimpleString } from '../../resp/index.ts';
 import type { NodeCommand } from '../node-parts.ts';
 
-/** The HELP that each container has, made from its table. */
+/** Generates a container's `HELP` from its subcommands. */
 function helpCommand(
   { name, group, categories }: Pick<NodeCommand, 'name' | 'group' | 'categories'>,
   subcommands: readonly NodeCommand[],
@@ -36,18 +36,18 @@ function helpCommand(
 
 type WithDefault = 'flags' | 'complexity';
 
-/** What a subcommand says of itself; the rest is common to its family. */
+/** A subcommand's own fields; the rest come from its container's defaults. */
 type SubcommandSpec = Omit<NodeCommand, WithDefault | 'group'> &
   Partial<Pick<NodeCommand, WithDefault>>;
 
-/** Completes the subcommands of a family with what most of them share. */
+/** Returns a function that fills in the defaults shared by a container's subcommands. */
 export function subcommandsWith(
   common: Pick<NodeCommand, WithDefault | 'group'> & Partial<NodeCommand>,
 ): (spec: SubcommandSpec) => NodeCommand {
   return (spec) => ({ ...common, ...spec });
 }
 
-/** A command that does nothing but what its subcommands do, HELP among them. */
+/** Builds a command that dispatches to its subcommands, and adds `HELP`. */
 export function container(
   spec: Pick<NodeCommand, 'name' | 'group' | 'summary' | 'since'> & Partial<NodeCommand>,
   subcommands: readonly NodeCommand[],

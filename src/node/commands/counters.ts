@@ -1,4 +1,4 @@
-/** Values that are numbers. */
+/** `INCR`, `DECR` and their variants. */
 import { putIntegerAtEnd, writeBigInteger, writeBulk, writeInteger } from '../../resp/index.ts';
 import { withView } from '../../runtime/index.ts';
 import { latin1, type Call } from '../command/call.ts';
@@ -21,7 +21,7 @@ import type { NodeCommand } from '../node-parts.ts';
 
 const group = 'string';
 
-/** Where new values are written out, one at a time. */
+/** Scratch buffer for formatting the new value. */
 const digits = withView(new Uint8Array(INT64_DIGITS_MAX));
 
 /** Adds `sign` times the number in argument 2 to the value. */
@@ -37,7 +37,7 @@ function addArgument(call: Call, sign: 1 | -1): void {
   else addLarge(call, BigInt(sign) * large);
 }
 
-/** Both numbers below 10 ** 15, which is nearly always so, makes their sum exact. */
+/** Fast path: if both numbers are below 10 ** 15, their sum is exact as a double. */
 function addSmall(call: Call, increment: number): void {
   const ref = call.string(call.find(1));
   const { arena } = call.engine;
@@ -77,7 +77,7 @@ function addLarge(call: Call, increment: bigint): void {
   if (storeDigits(call, ref, start)) writeBigInteger(call.out, sum);
 }
 
-/** Stores `digits[start, end)` as the value; its deadline stays. */
+/** Stores `digits` from `start` on as the value, keeping the TTL. */
 function storeDigits(call: Call, ref: number, start: number): boolean {
   if (!call.fitsLimits(1, digits.length - start)) return false;
   const deadlineMs = ref === 0 ? 0 : call.engine.arena.deadline(ref);

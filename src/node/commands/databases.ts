@@ -7,7 +7,7 @@ import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { together } from './collections/access.ts';
 import { duplicate } from './keys.ts';
 
-/** `MOVE` copies in one turn, which in a cluster has to end well within a lease. */
+/** `MOVE` copies in one event loop turn, which in a cluster must end well within a lease. */
 const MOVED_BYTES_MAX = 8 * 1024 * 1024;
 
 function select(call: Call, node: NodeParts): void {
@@ -49,7 +49,7 @@ function move(call: Call, node: NodeParts): void {
     together(call, node, () => {
       if (!duplicate(call, node, ref, 1)) return false;
       call.domain = source;
-      // Making room may have moved it, or evicted it.
+      // Freeing memory may have moved or evicted the record.
       const old = call.find(1);
       if (old !== 0) call.remove(1, old);
       call.replyInteger(1);

@@ -1,4 +1,4 @@
-/** `DUMP` and `RESTORE`: a value in the format of Redis, to be kept elsewhere or moved. */
+/** `DUMP` and `RESTORE`: values in Redis's serialization format. */
 import { collectionIn, dumpString, readDump } from '../../rdb/index.ts';
 import { writeBulk } from '../../resp/index.ts';
 import { OutputBuffer } from '../../runtime/index.ts';
@@ -36,8 +36,8 @@ interface RestoreOptions {
 }
 
 /**
- * Undefined after it has replied with an error. How long a key was idle, or how often it was used,
- * is checked and left at that: the policy begins anew with each value that is stored.
+ * Returns undefined after an error reply. `IDLETIME` and `FREQ` are validated but ignored: the
+ * eviction policy treats every stored value as new.
  */
 function parseOptions(call: Call): RestoreOptions | undefined {
   const options = { replaces: false, isAbsolute: false };
@@ -61,7 +61,7 @@ function parseOptions(call: Call): RestoreOptions | undefined {
   return options;
 }
 
-/** Replies with an error where it is not. */
+/** Replies with an error if the hint is invalid. */
 function isHintFine(call: Call, word: 'idletime' | 'freq', index: number): boolean {
   const value = call.integer(index);
   if (Number.isNaN(value)) return false;
@@ -71,7 +71,7 @@ function isHintFine(call: Call, word: 'idletime' | 'freq', index: number): boole
   return false;
 }
 
-/** The deadline, in milliseconds since 1970; 0: none. Undefined after an error reply. */
+/** Returns the expiry time in Unix milliseconds, 0 for none, or undefined after an error reply. */
 function parseDeadline(call: Call, isAbsolute: boolean): number | undefined {
   const plain = parseInteger(call.bytes, call.starts[2], call.ends[2]);
   if (plain === 0 || (isAbsolute && plain > 0 && Number.isSafeInteger(plain))) return plain;
@@ -80,7 +80,7 @@ function parseDeadline(call: Call, isAbsolute: boolean): number | undefined {
   else if (given < 0n) call.fail('ERR Invalid TTL value, must be >= 0');
   else {
     const deadline = isAbsolute ? given : given + BigInt(call.nowMs);
-    // Beyond the end of time Redis counts from its beginning.
+    // In Redis the sum overflows to a time in the past.
     return deadline > INT64_MAX ? 1 : Number(deadline);
   }
   return undefined;
@@ -118,7 +118,7 @@ function restore(call: Call, node: NodeParts): void {
   }
 }
 
-/** 0 for a payload that `RESTORE` refuses. */
+/** Returns 0 for a payload that `RESTORE` rejects. */
 function longestValueOf(call: Call): number {
   const restored = readDump(call.bytes, call.valueBytesMax, call.starts[3], call.ends[3]);
   if (restored.kind === 'string') return restored.bytes.length;

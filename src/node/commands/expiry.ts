@@ -1,4 +1,4 @@
-/** When keys go by themselves. */
+/** Commands that set, read and remove TTLs. */
 import { REPLIES, writeEncoded, writeInteger } from '../../resp/index.ts';
 import type { Call } from '../command/call.ts';
 import type { NodeCommand } from '../node-parts.ts';
@@ -55,7 +55,7 @@ function parseCondition(call: Call): Condition | undefined {
   return condition;
 }
 
-/** `current` is 0 where there is no deadline, which counts as later than any. */
+/** `current` is 0 if the key has no TTL, which counts as infinite. */
 function isMet(condition: Condition, current: number, wanted: number): boolean {
   if (condition.ifNone && current !== 0) return false;
   if (condition.ifAny && current === 0) return false;

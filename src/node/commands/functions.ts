@@ -53,7 +53,7 @@ function fcall(call: Call, node: NodeParts, mayWrite: boolean): void {
   }
 }
 
-/** In a cluster the client waits until all nodes have the change. */
+/** In a cluster, blocks the client until all nodes have the change. */
 function change(
   call: Call,
   node: NodeParts,
@@ -216,7 +216,7 @@ const changing = subcommandsWith({
   ...common,
   flags: ['write', 'noscript'],
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
-  // Code is no value of a key.
+  // Library code is exempt from value size limits.
   longestValueOf: () => 0,
   maySlow: true,
 });

@@ -1,4 +1,4 @@
-/** Who the client is, which protocol it speaks, and what it starts with: HELLO, AUTH and their kin. */
+/** Connection setup: `HELLO`, `AUTH` and `RESET`. */
 import { DEFAULT_TENANT } from '../../cluster/index.ts';
 import {
   REPLIES,
@@ -40,8 +40,8 @@ function auth(call: Call, node: NodeParts): void {
 }
 
 /**
- * Puts the connection into a tenant and then calls `onSuccess`, or replies with an error. Where the
- * secret takes a while to be checked, the client's next requests wait for it.
+ * Logs the connection in to a tenant and calls `onSuccess`, or replies with an error. If the check
+ * is asynchronous, the connection is blocked until it completes.
  */
 function authenticate(
   call: Call,
@@ -71,7 +71,7 @@ function authenticate(
 }
 
 interface Greeting {
-  /** What is wrong after the options that are understood. */
+  /** The first parse error. The options before it are still filled in. */
   problem: string | undefined;
   version: RespVersion;
   user: string | undefined;
@@ -113,7 +113,7 @@ function hello(call: Call, node: NodeParts): void {
   }
 }
 
-/** What HELLO asks for, as far as it is understood. */
+/** Parses the options up to the first error. */
 function parseHello(call: Call): Greeting {
   const greeting: Greeting = {
     problem: undefined,
@@ -175,12 +175,12 @@ function writeHello(out: OutputBuffer, node: NodeParts, session: Session): void 
 export const INVALID_CLIENT_NAME =
   'ERR Client names cannot contain spaces, newlines or special characters.';
 
-/** Printable characters without spaces, so that `CLIENT LIST` can be taken apart. */
+/** Printable characters without spaces, so that `CLIENT LIST` can be parsed. */
 export function isClientName(name: string): boolean {
   return /^[!-~]*$/.test(name);
 }
 
-/** Puts everything back to where it was when the connection was made. */
+/** Restores the connection's initial state. */
 function reset(call: Call, node: NodeParts): void {
   const { session } = call;
   node.tracking.disable(session);
@@ -197,7 +197,7 @@ function reset(call: Call, node: NodeParts): void {
   session.lagMsMax = Infinity;
   session.noEvict = false;
   session.noTouch = false;
-  // The reply to this very command may be the one to be left out.
+  // `CLIENT REPLY SKIP` may apply to this command's own reply.
   if (session.replyMode !== 'skip-this') session.replyMode = 'on';
   session.hasGivenSecret = false;
   if (node.cluster === undefined) session.setAuthenticated(!node.needsSecret());

@@ -1,4 +1,4 @@
-/** `HOTKEYS`: which keys take the most time, or move the most bytes, while somebody measures. */
+/** `HOTKEYS`: measures, on demand, which keys use the most CPU time or network traffic. */
 import { SLOT_COUNT } from '../../cluster/index.ts';
 import {
   writeArrayHeader,
@@ -20,7 +20,7 @@ const COUNT_DEFAULT = 10;
 const COUNT_MAX = 64;
 const SECONDS_MAX = 1_000_000;
 
-/** What is read of the arguments, which are at `at` then; undefined after it has replied. */
+/** A parsed value and the index of the next argument; undefined after an error reply. */
 type Parsed<T> = { readonly value: T; readonly at: number } | undefined;
 
 function start(call: Call, node: NodeParts): void {
@@ -47,7 +47,7 @@ function readMetrics(call: Call): Parsed<Pick<SessionOptions, 'measuresCpu' | 'm
   const words = Array.from({ length: Math.min(count, call.count - 4) }, (_, at) =>
     call.word(4 + at),
   );
-  // Those of later versions are let pass, as long as there is one that is known.
+  // Metrics of later Redis versions are ignored, as long as one metric is known.
   const [cpu, net] = ['cpu', 'net'].map((name) => words.filter((word) => word === name).length);
   const twice = cpu > 1 ? 'CPU' : net > 1 ? 'NET' : undefined;
   if (twice !== undefined) call.fail(`ERR METRICS ${twice} defined more than once!`);
@@ -124,7 +124,7 @@ function readSlots(call: Call, node: NodeParts, at: number): Parsed<ReadonlySet<
   return { value: slots, at: at + 1 + count };
 }
 
-/** The integer in an argument; undefined after it has replied with an error. */
+/** Parses an integer in `[min, max]`. Returns undefined after an error reply. */
 function within(
   call: Call,
   index: number,
@@ -163,7 +163,7 @@ function reset(call: Call, node: NodeParts): void {
   call.ok();
 }
 
-/** An array with one map, so that what several nodes answer can be put together. */
+/** Replies with an array of one map, so that replies from several nodes can be concatenated. */
 function get(call: Call, node: NodeParts): void {
   const { session } = node.hotKeys;
   if (session === undefined) {
@@ -220,7 +220,7 @@ function writeTop({ out }: Call, session: HotKeySession, metric: 'microseconds' 
   }
 }
 
-/** One number for a slot by itself, two for a range; without a choice, those that the node serves. */
+/** Writes each range as `[slot]` or `[first, last]`. Defaults to the slots this node serves. */
 function writeSlots(call: Call, node: NodeParts, slots: ReadonlySet<number> | undefined): void {
   const ranges: number[][] = [];
   for (let slot = 0; slot < SLOT_COUNT; slot++) {

@@ -1,8 +1,8 @@
 /**
- * `INCREX`: counts within bounds and sets a deadline, such as a rate limiter does.
+ * `INCREX`: a bounded increment that can also set a TTL, as a rate limiter needs.
  *
- * A sum that is out of bounds changes nothing, the deadline neither. With `SATURATE` it becomes the
- * bound that it is past, also where the value was past that bound before.
+ * An out-of-bounds sum changes neither the value nor the TTL. With `SATURATE` it is clamped to the
+ * bound, even if the value was already out of bounds.
  */
 import {
   writeArrayHeader,
@@ -27,7 +27,7 @@ import type { NodeCommand } from '../node-parts.ts';
 import { isUnit } from './options/value-options.ts';
 
 interface Options {
-  /** The arguments with them. */
+  /** `increment`, `lowest` and `highest` are argument indexes. */
   increment: number | undefined;
   lowest: number | undefined;
   highest: number | undefined;
@@ -38,13 +38,13 @@ interface Options {
   onlyWithoutDeadline: boolean;
 }
 
-/** What integers and decimals have in common. */
+/** The arithmetic that the command needs, for integers or decimals. */
 interface Numbers<Value> {
-  /** What an argument, or the value, is not. */
+  /** Completes the error "... is not ". */
   readonly kind: string;
   readonly zero: Value;
   readonly one: Value;
-  /** Bounds where none are given. */
+  /** Default bounds. */
   readonly lowest: Value;
   readonly highest: Value;
   readonly tooFarApart: string;
@@ -52,7 +52,7 @@ interface Numbers<Value> {
   add(one: Value, other: Value): Value;
   negate(value: Value): Value;
   isNegative(value: Value): boolean;
-  /** Whether it is a value that can be stored. */
+  /** Whether the value can be stored. */
   isFinite(value: Value): boolean;
   text(value: Value): string;
 }
@@ -80,7 +80,7 @@ const DECIMALS: Numbers<Extended> = {
   highest: EXTENDED_MAX,
   tooFarApart: 'ERR applied increment would be Infinity',
   parse: (bytes, start, end) => parseExtended(latin1(bytes, start, end)),
-  // An infinity less itself: the two are the same.
+  // Infinity minus infinity counts as zero, so that they compare equal.
   add: (one, other) => addExtended(one, other) ?? EXTENDED_ZERO,
   negate: negateExtended,
   isNegative: ({ mantissa, infinity }) => mantissa < 0n || infinity < 0,
@@ -120,7 +120,7 @@ interface Limits<Value> {
   readonly highest: Value;
 }
 
-/** Undefined after it has replied with an error. */
+/** Returns undefined after an error reply. */
 function limitsFrom<Value>(
   call: Call,
   options: Options,
@@ -148,7 +148,7 @@ function limitsFrom<Value>(
   return undefined;
 }
 
-/** 0 where none is given; NaN after it has replied with an error. */
+/** Returns 0 if no TTL is given, and NaN after an error reply. */
 function newDeadline(call: Call, { ttl, timeIndex, onlyWithoutDeadline }: Options): number {
   if (isUnit(ttl)) return deadlineFrom(call, timeIndex, ttl);
   if (!onlyWithoutDeadline) return 0;
@@ -156,7 +156,7 @@ function newDeadline(call: Call, { ttl, timeIndex, onlyWithoutDeadline }: Option
   return NaN;
 }
 
-/** The number at a key; undefined after it has replied with an error. */
+/** Parses the stored number. Returns undefined after an error reply. */
 function valueOf<Value>(call: Call, ref: number, numbers: Numbers<Value>): Value | undefined {
   const { arena } = call.engine;
   const start = arena.valueStart(ref);
@@ -172,7 +172,7 @@ function isLess<Value>(numbers: Numbers<Value>, one: Value, other: Value): boole
   return numbers.isNegative(numbers.add(one, numbers.negate(other)));
 }
 
-/** The sum, or the bound that it is past where it is to be drawn to it; undefined: nothing changes. */
+/** Returns the sum. If it is out of bounds: the bound if `saturates`, else undefined. */
 function sumWithin<Value>(
   numbers: Numbers<Value>,
   before: Value,
@@ -188,7 +188,7 @@ function sumWithin<Value>(
   return isAbove ? highest : lowest;
 }
 
-/** False after it has replied with an error. A deadline that has passed removes the key. */
+/** Returns false after an error reply. An expiry time in the past deletes the key. */
 function store(
   call: Call,
   ref: number,

@@ -1,39 +1,18 @@
 /**
- * The command table's content, by family: one file each, named after what its commands work on.
+ * The commands that a node executes. Each file holds one family and exports its specs; `COMMANDS`
+ * joins them into the table that drives dispatch, `COMMAND` and the generated reference.
  *
- * Reading order: `strings.ts` shows how a family is written; the table below has the others. What they
- * share is in `container.ts` (commands with subcommands), `client-tracking.ts` (those of `CLIENT` about
- * tracking), `bit-scans.ts` and `bit-kernels.ts` (bitmaps), and four folders:
- * - Collections: `collections/access.ts` (how commands reach them), `collections/types.ts`,
- *   `collections/replies.ts` with `collections/reply-sizes.ts`, `collections/sources.ts`,
- *   `collections/walks.ts` (those that take several
- *   turns), `collections/whole.ts` with `collections/restoring.ts`, and the families:
- *   `collections/hashes.ts`, `collections/hash-numbers.ts`, `collections/field-deadlines.ts` and
- *   `collections/field-values.ts` with `collections/field-options.ts`, `collections/sets.ts` with
- *   `collections/members.ts`, `collections/set-operations.ts` with `collections/counted-keys.ts`,
- *   `collections/sorted-sets.ts` with `collections/scores.ts`, `collections/sorted-set-ranges.ts` with
- *   `collections/ranks.ts` and `collections/scored-members.ts`, `collections/sorted-set-pops.ts`,
- *   `collections/sorted-set-operations.ts`, `collections/lists.ts`, `collections/list-moves.ts`,
- *   `collections/blocking.ts`, `collections/sort.ts`, `collections/scans.ts` and
- *   `collections/picks.ts` (random elements).
- * - Streams: `streams/ids.ts`, `streams/entries.ts` with `streams/access.ts` and `streams/trimming.ts`,
- *   `streams/replies.ts`, `streams/ranges.ts`, `streams/reading.ts` with `streams/read-options.ts`; then their
- *   groups: `streams/group-access.ts`, `streams/groups.ts`, `streams/group-reading.ts` with
- *   `streams/read-counters.ts`, `streams/pending.ts`, `streams/claims.ts`, `streams/info.ts` and
- *   `streams/dumps.ts` with `streams/dump-writing.ts`.
- * - HyperLogLog: `hyperloglog/registers.ts` with `hyperloglog/murmur.ts`, `hyperloglog/encodings.ts`,
- *   `hyperloglog/kernels.ts`, `hyperloglog/draft.ts` and `hyperloglog/commands.ts`.
- * - Geospatial indexes: `geo/geohash.ts`, `geo/areas.ts`, `geo/notation.ts`, `geo/queries.ts`,
- *   `geo/searches.ts` and `geo/commands.ts`.
- * - What only proxies send: `for-proxies.ts`.
- * - What `SET` and its kin are asked for beside a key and a value: `options/deadline.ts`,
- *   `options/value-conditions.ts` and `options/value-options.ts`; `options/key-options.ts` has those that
- *   decide a request's keys.
- * - Functions of bytes that know no node: `algorithms/kernels.ts` (SIMD loops),
- *   `algorithms/xxh3.ts` with `algorithms/xxh3-stripes.ts` (digests),
- *   `algorithms/extended-precision.ts` (`INCRBYFLOAT`),
- *   `algorithms/common-subsequence.ts` (`LCS`), `algorithms/syntax.ts` (`COMMAND DOCS`) and
- *   `algorithms/sparkline.ts` (`LATENCY GRAPH`).
+ * A handler gets a `Call` whose arity, permissions and routing have already been checked. It reads
+ * arguments in place from the request buffer and writes its reply to `call.out`. Writes go through
+ * the call, which replicates them and notifies watchers. A parsing helper that fails sends the
+ * error reply itself and returns undefined, NaN or false, so its caller just returns.
+ *
+ * A `ref` addresses a record in the engine's arena, and 0 means a missing key. Allocating can move
+ * or evict records, so look a key up again after storing or reserving. Work on large values is
+ * split into steps with `node.longCommands`, so that other clients are served in between.
+ *
+ * Start with `strings.ts`, a typical family. `collections/access.ts` is the base for hashes, sets,
+ * sorted sets and lists, and `container.ts` builds commands with subcommands.
  */
 import { ABSENT_COMMANDS } from './absent.ts';
 import { ACL_COMMANDS } from './acl.ts';
@@ -168,7 +147,7 @@ export const COMMANDS: readonly NodeCommand[] = [
   ...INTROSPECTION_COMMANDS,
 ];
 
-/** Those of subcommands are `container|name`. */
+/** Subcommands are named `container|name`. */
 export function commandNames(): string[] {
   return COMMANDS.flatMap(({ name, subcommands = [] }) => [
     name,

@@ -1,4 +1,4 @@
-/** `COMMAND`: what the command table says, in the shapes that Redis gives it. */
+/** `COMMAND`: describes the command table in Redis's reply formats. */
 import {
   writeArrayHeader,
   writeBulk,
@@ -27,7 +27,7 @@ function all(call: Call, node: NodeParts): void {
   for (const command of commands) writeCommand(call, command);
 }
 
-/** Several times the size of the table: a request could otherwise name one command a million times. */
+/** Limits the reply size: a request could otherwise name one command a million times. */
 const NAMES_MAX = 2000;
 
 function hasFewNames(call: Call): boolean {
@@ -106,7 +106,7 @@ function writeKeySpec(out: OutputBuffer, positions: KeyPositions, version: RespV
   }
   writeBulkText(out, 'find_keys');
   if (behind !== undefined) {
-    // Half of what follows.
+    // The keys are the first half of the remaining arguments.
     writeTyped(out, 'range', { lastkey: -1, keystep: positions.step, limit: 2 }, version);
     return;
   }
@@ -244,7 +244,7 @@ function filtered(call: Call, commands: readonly Command[]): string[] | undefine
   return undefined;
 }
 
-/** The command of the request in the arguments from 2 on, or undefined after an error reply. */
+/** Looks up the command that starts at argument 2. Returns undefined after an error reply. */
 function inner(call: Call, node: NodeParts): Command | undefined {
   const outer = node.table.byName(call.text(2));
   const command =
@@ -260,7 +260,7 @@ function inner(call: Call, node: NodeParts): Command | undefined {
   return undefined;
 }
 
-/** The keys of the request in the arguments from 2 on, or undefined after an error reply. */
+/** The keys of the request that starts at argument 2; undefined after an error reply. */
 function innerKeys(
   call: Call,
   node: NodeParts,

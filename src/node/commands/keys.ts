@@ -1,4 +1,4 @@
-/** Keys, whatever is stored at them. */
+/** Commands that work on keys of any type. */
 import type { Shard } from '../../cluster/index.ts';
 import {
   REPLIES,
@@ -67,7 +67,7 @@ function renamenx(call: Call, node: NodeParts): void {
   else if (move(call, node, ref)) writeEncoded(call.out, REPLIES.one);
 }
 
-/** Gives the record at key 1 the name key 2; false after it has replied with an error. */
+/** Renames key 1 to key 2. Returns false after an error reply. */
 function move(call: Call, node: NodeParts, ref: number): boolean {
   if (ref === 0) {
     call.fail(ERRORS.noSuchKey);
@@ -81,13 +81,13 @@ function move(call: Call, node: NodeParts, ref: number): boolean {
   return true;
 }
 
-/** Stores the value and deadline of a record at the key in an argument; false after an error reply. */
+/** Copies a record, with its TTL, to the key at argument `to`. False after an error reply. */
 export function duplicate(call: Call, node: NodeParts, ref: number, to = 2): boolean {
   const { arena } = call.engine;
   if (arena.isCollection(ref)) return copyCollection(call, node, ref, to);
   const length = arena.valueLength(ref);
   if (!call.fitsLimits(to, length)) return false;
-  // Making room may move or evict the record.
+  // Copy first: freeing memory may move or evict the record.
   const value = takeAtLeast(length);
   copyBytes(arena.octets(ref), arena.valueStart(ref), value, 0, length);
   const isStored = call.store(to, value, 0, length, arena.deadline(ref));
@@ -128,7 +128,7 @@ function copy(call: Call, node: NodeParts): void {
   else if (duplicate(call, node, ref)) writeEncoded(call.out, REPLIES.one);
 }
 
-/** How often a random key is drawn anew where another node's was drawn. */
+/** How many random keys to try before scanning for one that this client may see. */
 const DRAWS_MAX = 1000;
 
 function randomkey(call: Call, node: NodeParts): void {
@@ -149,7 +149,7 @@ function randomkey(call: Call, node: NodeParts): void {
   if (isShown !== undefined) firstKey(call, node, isShown);
 }
 
-/** Some key, where hardly any of those that are held is served. */
+/** Fallback for when few of the stored keys are visible to this client. */
 function firstKey(call: Call, node: NodeParts, isShown: KeyFilter): void {
   const { version } = call;
   const collector = new KeyCollector(call, isShown, { countMax: 1 });
@@ -171,7 +171,7 @@ function dbsize(call: Call, node: NodeParts): void {
   );
 }
 
-/** All memory is given back at once, in time proportional to the segments: both modes are one. */
+/** `ASYNC` and `SYNC` behave alike. A standalone node frees whole segments at once. */
 function flush(call: Call, node: NodeParts, domains: readonly Domain[]): void {
   if (call.count > 2 || (call.count === 2 && !call.is(1, 'async') && !call.is(1, 'sync'))) {
     call.fail(ERRORS.syntax);
@@ -196,21 +196,21 @@ function flush(call: Call, node: NodeParts, domains: readonly Domain[]): void {
 const SHARD_MOVES =
   'TRYAGAIN a shard is being moved to another node, and its keys were not removed';
 
-/** Buckets of the index that one step looks into, and records that it removes, about. */
+/** Approximate limits for one step: index buckets visited and records removed. */
 const BUCKETS_A_STEP = 2000;
 const RECORDS_A_STEP = 500;
 
-/** Removes what this node is the primary of, one by one: its followers are told of each. */
+/** Removes the keys of this node's primary shards one by one, replicating each removal. */
 class ServedKeysRemoval implements LongCommand {
   readonly #node: NodeParts;
   readonly #session: Session;
-  /** Those that are not done. */
+  /** The domains still to be flushed. */
   readonly #domains: Domain[];
   readonly #cluster: Cluster;
-  /** All that this node was to empty. */
+  /** The shards that this node led when the flush began. */
   readonly #shards: readonly Shard[];
   #cursor = 0;
-  /** Keys were left, since their shard is on its way to another node. */
+  /** Some keys were skipped because their shard is migrating. */
   #hasLeftSome = false;
 
   constructor({ session }: Call, node: NodeParts, cluster: Cluster, domains: readonly Domain[]) {
@@ -248,12 +248,12 @@ class ServedKeysRemoval implements LongCommand {
       writeEncoded(out, REPLIES.ok);
       return;
     }
-    // It says what has become of them.
+    // The error already reports the outcome of these writes.
     this.#session.noted.told();
     writeError(out, SHARD_MOVES);
   }
 
-  /** Others have the keys of what went to another node between two steps. */
+  /** False if a shard changed owner between two steps, taking its keys along. */
   #leadsAll(): boolean {
     const { isOpen, routing } = this.#cluster;
     return isOpen && this.#shards.every(({ id, epoch }) => routing.map.shards[id].epoch === epoch);

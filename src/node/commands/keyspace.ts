@@ -1,4 +1,4 @@
-/** Going through all keys. */
+/** `KEYS` and `SCAN`. */
 import { SLOT_COUNT } from '../../cluster/index.ts';
 import type { Domain, Engine } from '../../engine/index.ts';
 import { writeArrayHeader, writeBulk, writeBulkText } from '../../resp/index.ts';
@@ -14,25 +14,25 @@ import { typeNameOf } from './collections/types.ts';
 
 const group = 'generic';
 
-/** Buckets of the index, about as many as keys, that one step looks into. */
+/** Index buckets visited per step. A bucket holds about one key. */
 const BUCKETS_A_STEP = 4096;
 const BYTES_A_STEP = 256 * 1024;
-/** What one `SCAN` looks into at most, whatever its COUNT. */
+/** The most buckets that one `SCAN` visits, whatever its COUNT. */
 const SCAN_BUCKETS_MAX = 10_000;
 const SCAN_COUNT_DEFAULT = 10;
 
 interface CollectorOptions {
-  /** No more keys than this. */
+  /** Stop after this many keys. */
   countMax?: number;
-  /** Whether they need not be kept. */
+  /** Count the keys without collecting them. */
   isCountOnly?: boolean;
 }
 
 export type KeyFilter = (octets: Uint8Array, start: number, end: number) => boolean;
 
 /**
- * Leaves out what the client's endpoint does not stand for: copies, or what the node is the primary
- * of; and what its user may not see. Undefined: there is nothing to leave out.
+ * Accepts only keys that the client's endpoint serves (primary or replica shards) and that its user
+ * may see. Undefined if no filter is needed.
  */
 export function shownOnly(call: Call, node: NodeParts): KeyFilter | undefined {
   const { cluster } = node;
@@ -44,14 +44,14 @@ export function shownOnly(call: Call, node: NodeParts): KeyFilter | undefined {
   );
 }
 
-/** The same keys, without those that the client's user may not see. */
+/** Narrows `accepts` to the keys that the client's user may see. */
 export function seenBy({ session }: Call, accepts: KeyFilter): KeyFilter {
   const access = session.user?.access;
   if (access === undefined) return accepts;
   return (octets, start, end) => accepts(octets, start, end) && access.sees(octets, start, end);
 }
 
-/** Collects keys step by step; `accepts` says which. */
+/** Collects the keys that `accepts` matches, in steps. */
 export class KeyCollector implements LongCommand {
   count = 0;
   readonly #engine: Engine;
@@ -131,7 +131,7 @@ function scan(call: Call, node: NodeParts): void {
   replyScan(call, cursor, options, { accepts, cursorAt: (next) => next.toString() });
 }
 
-/** As C's `strtoul` reads it, all of it. Of a number beyond 32 bits only the low ones can be ours. */
+/** Parses like C's `strtoul`, without trailing text. Only the low 32 bits are used. */
 export function parseCursor(text: string): number | undefined {
   if (text === '') return 0;
   if (!/^[+-]?\d+$/.test(text)) return undefined;
@@ -143,15 +143,15 @@ export function parseCursor(text: string): number | undefined {
 interface ScanOptions {
   count: number;
   matches: GlobMatcher | undefined;
-  /** No keys but those of this type; undefined: all. */
+  /** Only keys of this type; undefined for all. */
   type: string | undefined;
-  /** No keys but those of this slot. */
+  /** Only keys in this slot. */
   slot: number | undefined;
-  /** From a proxy: that of its shard map. */
+  /** The epoch of a proxy's shard map. */
   epoch?: number;
 }
 
-/** What follows the cursor; undefined after it has replied with an error. */
+/** Parses the options after the cursor. Returns undefined after an error reply. */
 export function parseScanOptions(call: Call, { takesSlot = false } = {}): ScanOptions | undefined {
   const options: ScanOptions = {
     count: SCAN_COUNT_DEFAULT,
@@ -190,13 +190,13 @@ export function parseScanOptions(call: Call, { takesSlot = false } = {}): ScanOp
 }
 
 interface ScanView {
-  /** Which keys are there for the caller; undefined: all. */
+  /** Selects the keys visible to the caller; undefined for all. */
   readonly accepts: KeyFilter | undefined;
-  /** What the caller is to go on with; 0: this walk is done. */
+  /** Formats the next cursor. `next` is 0 when the scan is complete. */
   readonly cursorAt: (next: number) => string;
 }
 
-/** Goes on from a place in the index, and replies with the next one and what there was. */
+/** Scans the index from `from`, and replies with the next cursor and the keys found. */
 export function replyScan(
   call: Call,
   from: number,
@@ -224,7 +224,7 @@ export function replyScan(
   replyKeys(call, cursorAt(cursor), found);
 }
 
-/** @param found records */
+/** @param found record refs */
 export function replyKeys(call: Call, cursor: string, found: readonly number[]): void {
   const { arena } = call.engine;
   writeArrayHeader(call.out, 2);

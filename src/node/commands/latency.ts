@@ -1,4 +1,4 @@
-/** `LATENCY`: what took long, and how long commands take. */
+/** `LATENCY`: latency events and per-command histograms. */
 import {
   writeArrayHeader,
   writeBulkText,
@@ -123,7 +123,7 @@ function meanOf(samples: readonly LatencySample[]): number {
   return samples.reduce((sum, { latencyMs }) => sum + latencyMs, 0) / samples.length;
 }
 
-/** One call in a few is timed, so its counts are those of the timed calls, brought up to all. */
+/** Calls are sampled for timing, so bucket counts are scaled up to the total number of calls. */
 function histogram(call: Call, node: NodeParts): void {
   const asked = new Set<string>();
   for (let i = 2; i < call.count; i++) asked.add(call.word(i));

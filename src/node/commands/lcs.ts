@@ -1,4 +1,4 @@
-/** What two values have in common. */
+/** `LCS`: the longest common subsequence of two strings. */
 import {
   writeArrayHeader,
   writeBulk,
@@ -48,7 +48,7 @@ function lcs(call: Call, node: NodeParts): void {
   });
 }
 
-/** The command may outlast the record. A missing value counts as empty. */
+/** Copied because the command may outlive the record. A missing value counts as empty. */
 function copyOfValue(call: Call, ref: number): Uint8Array {
   if (ref === 0) return new Uint8Array(0);
   const { arena } = call.engine;

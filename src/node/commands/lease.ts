@@ -1,4 +1,4 @@
-/** Fill leases on the wire; `docs/leases.md` shows their use. */
+/** Fill lease commands; see `docs/leases.md`. */
 import {
   REPLIES,
   writeArrayHeader,
@@ -16,19 +16,19 @@ import { fitsValue, replyValue } from './strings.ts';
 
 const group = 'lease';
 
-/** How long a token is good where its client does not say. */
+/** Default lifetime of a token. */
 const TOKEN_MS = 10_000;
 const TIME_MS_MAX = 3_600_000;
 const GRACE_MS_MAX = 1_000 * 365 * 86_400_000;
-/** Notes are kept beside the data, within limits of their own. */
+/** Notes are stored outside the keyspace, so they need their own limit. */
 const NOTE_BYTES_MAX = 65_536;
 
 interface GetOptions {
-  /** A value with no longer to live is stale. */
+  /** A value whose TTL is at most this is stale. */
   grace: number;
-  /** How long the client may load; 0: it does not want to. */
+  /** The lease duration; 0 if the client does not want a lease. */
   for: number;
-  /** How long it would wait for another's load. */
+  /** How long the client will block while another client loads the value. */
   wait: number;
 }
 
@@ -72,7 +72,7 @@ function get(call: Call, node: NodeParts): void {
     else answer(call, 'miss', 0, known?.leftMs ?? 0, undefined);
   } else if (known === undefined) {
     const token = desk.newToken();
-    // The end of a shared connection says nothing about the client that loads.
+    // A shared connection closing does not mean that the loading client is gone.
     const holder = call.session.origin.isShared ? undefined : call.session;
     leases.grant(name, token, epoch, nowMs + options.for, holder);
     if (ref === 0) answer(call, 'miss-won', 0, options.for, token);
@@ -87,7 +87,7 @@ function get(call: Call, node: NodeParts): void {
   }
 }
 
-/** State, value, milliseconds, token. */
+/** Replies with `[state, value, milliseconds, token]`. */
 function answer(
   call: Call,
   state: State,
@@ -140,7 +140,7 @@ function set(call: Call, node: NodeParts): void {
   } else if (isWithinRules(call) && call.storeArgument(1, 3, deadlineMs)) {
     writeEncoded(call.out, REPLIES.one);
   } else {
-    // It does not fit: others need not wait for it.
+    // The value was rejected. Release the lease so that other clients stop waiting.
     node.desk.leases.end(node.desk.nameOf(call, 1));
   }
 }
@@ -171,13 +171,13 @@ function clear(call: Call, node: NodeParts): void {
   call.ok();
 }
 
-/** Whether the token in the second argument is that of the key in the first. */
+/** Whether the token (argument 2) holds the lease on the key (argument 1). */
 function isHolder(call: Call, node: NodeParts): boolean {
   const { desk } = node;
   return desk.leases.isHeldBy(desk.nameOf(call, 1), call.text(2), epochOf(call, node), desk.nowMs);
 }
 
-/** At which the key's shard got its primary. */
+/** The epoch at which the key's shard got its primary. */
 function epochOf(call: Call, node: NodeParts): number {
   const { cluster } = node;
   if (cluster === undefined) return 0;
@@ -191,7 +191,7 @@ export const LEASE_COMMANDS: readonly NodeCommand[] = [
   {
     name: 'lease.get',
     arity: -2,
-    // It belongs to the primary, which alone knows who loads.
+    // Flagged as a write to route it to the primary, which holds the leases.
     flags: ['write', 'fast'],
     keys: [{ ...first, access: 'RW access' }],
     isTracked: true,

@@ -1,4 +1,4 @@
-/** What keys and clients take of the memory. */
+/** `MEMORY`: memory usage reports. */
 import {
   writeBulkText,
   writeDouble,
@@ -17,7 +17,7 @@ const group = 'server';
 
 /** What a key costs in the index. */
 const INDEX_BYTES = 4;
-/** Above this, reserved memory is worth a word; small stores are all fragmentation. */
+/** Fragmentation is reported above both limits; a small store always has a high ratio. */
 const FRAGMENTATION_HIGH = 1.4;
 const FRAGMENTATION_BYTES_MIN = 16 * 1024 * 1024;
 const FULL_SHARE = 0.9;
@@ -106,7 +106,7 @@ function diagnosis(report: MemoryReport, call: Call): string {
 
 const PURGE_TURNS_MAX = 256;
 
-/** Does what housekeeping would do in the next second, or all that there is. */
+/** Runs up to about a second's worth of housekeeping now. */
 function purge(call: Call, node: NodeParts): void {
   const { engine } = call;
   let turns = 0;

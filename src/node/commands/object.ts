@@ -1,4 +1,4 @@
-/** What is known of a key beside its value. */
+/** `OBJECT`: a key's metadata. */
 import { REPLIES, writeBulkText, writeEncoded, writeInteger } from '../../resp/index.ts';
 import type { Call } from '../command/call.ts';
 import { parseInt64 } from '../command/numbers.ts';
@@ -8,10 +8,10 @@ import { container } from './container.ts';
 
 const group = 'generic';
 
-/** Redis keeps strings up to here in one piece with their header. */
+/** The longest string that Redis stores as `embstr`. */
 const EMBEDDED_BYTES_MAX = 44;
 
-/** Replies null where there is no such key. */
+/** Replies null if the key does not exist. */
 function withRecord(call: Call, reply: (ref: number) => void): void {
   const ref = call.peek(2);
   if (ref === 0) call.null();

@@ -1,4 +1,4 @@
-/** Pub/Sub: messages to whoever listens at the moment; see `watching/pub-sub.ts`. */
+/** Pub/Sub commands; see `watching/pub-sub.ts`. */
 import { writeArrayHeader, writeBulk, writeInteger } from '../../resp/index.ts';
 import type { Call } from '../command/call.ts';
 import { globMatcher } from '../command/glob.ts';
@@ -10,10 +10,10 @@ import { container, subcommandsWith } from './container.ts';
 
 const group = 'pubsub';
 
-/** Patterns are compared with the channels of all messages. */
+/** Limited because every published message is matched against all patterns. */
 const PATTERN_BYTES_MAX = 1024;
 
-/** Whether a name is within limits; else it replies with an error. */
+/** Whether the name is within its size limit. Replies with an error if not. */
 function isShort(call: Call, node: NodeParts, index: number, kind: ChannelKind): boolean {
   const bytesMax = kind === 'pattern' ? PATTERN_BYTES_MAX : node.settings.keyBytesMax;
   if (call.length(index) <= bytesMax) return true;
@@ -44,7 +44,7 @@ function unsubscribe(call: Call, node: NodeParts, kind: ChannelKind): void {
   if (names.length === 0) tellChange(call, node, kind, false, undefined);
 }
 
-/** Also a client that has silenced replies is told. */
+/** Confirms a subscription change, even to a client that has turned replies off. */
 function tellChange(
   { session, out }: Call,
   node: NodeParts,
@@ -88,13 +88,13 @@ function countSubscribers(call: Call, node: NodeParts, kind: ChannelKind): void 
   }
 }
 
-/** Less those that only proxies subscribe to, which pass events of keys on: their clients count there. */
+/** Excludes patterns that only proxies hold, to relay keyspace events. Proxies count their own. */
 function patternsOf(session: Session, node: NodeParts): number {
   const patterns = node.pubSub.audienceOf(session)?.pattern.values() ?? [];
   return [...patterns].filter((all) => [...all].some(({ origin }) => !origin.isShared)).length;
 }
 
-/** Between nodes: a message that was published at another one. */
+/** Node to node: delivers a message that was published on another node. */
 function deliver(call: Call, node: NodeParts): void {
   const { session } = call;
   if (session.origin.kind !== 'node') {

@@ -1,4 +1,4 @@
-/** `EVAL` and its kin. */
+/** `EVAL`, `EVALSHA` and `SCRIPT`. */
 import { writeArrayHeader, writeBulkText, writeInteger } from '../../resp/index.ts';
 import type { Call } from '../command/call.ts';
 import { ERRORS } from '../command/errors.ts';
@@ -8,7 +8,7 @@ import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';
 
 const group = 'scripting';
-/** The script, the number of its keys, the keys. */
+/** The keys follow the script and `numkeys`. */
 const KEYS_START = 3;
 
 function evalScript(call: Call, node: NodeParts, mayWrite: boolean): void {
@@ -30,7 +30,7 @@ function find(call: Call, node: NodeParts, index: number): Script | undefined {
   return node.scripts.find(call.session, call.bytes, call.starts[index], call.ends[index]);
 }
 
-/** Where the keys end; undefined after an error reply. */
+/** The index after the last key; undefined after an error reply. */
 export function readKeysEnd(
   call: Call,
   notInteger: string = ERRORS.notInteger,
@@ -51,10 +51,10 @@ export function runScript(
   keysEnd: number,
   mayWrite: boolean,
 ): void {
-  // Admission has routed it by its keys. Where all keys are in one slot, a script may use them unnamed.
+  // Admission has routed it by its keys. In a single-slot namespace, it need not declare them.
   const hasSlot = node.cluster !== undefined && (keysEnd > KEYS_START || call.domain.slot >= 0);
   const slot = hasSlot ? call.slot : undefined;
-  // Before what it asks for.
+  // Monitors see the script before the commands that it calls.
   if (node.monitors.isUsed) node.monitors.tell(call);
   node.scripts.run(call, { script, mayWrite, keysStart: KEYS_START, keysEnd, slot });
 }

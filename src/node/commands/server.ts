@@ -1,4 +1,4 @@
-/** What the node tells of itself: INFO, TIME, SLOWLOG, LATENCY; and WAIT. */
+/** `INFO`, `TIME`, `ROLE`, `SLOWLOG` and `WAIT`. */
 import {
   writeArrayHeader,
   writeBulk,
@@ -80,7 +80,7 @@ function wait(call: Call, node: NodeParts): void {
 
 const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 
-/** A node that stands alone has no replica that could confirm: the answer comes with the timeout. */
+/** A standalone node has no replicas, so it replies 0 at the timeout. */
 function awaitReplicas(call: Call, node: NodeParts, count: number, timeoutMs: number): void {
   const { session } = call;
   let isHere = true;
@@ -96,7 +96,7 @@ function awaitReplicas(call: Call, node: NodeParts, count: number, timeoutMs: nu
   };
   const once = (replicas: number): void => onceWith((out) => writeInteger(out, replicas));
   const { durability } = node.cluster ?? {};
-  // Nothing may wait within a transaction or a script: they learn how many there are by now.
+  // Transactions and scripts cannot block, so they get the current count.
   const wanted = node.steps.isUnderWay || node.scripts.isRunning ? 0 : count;
   const writes = session.origin.isShared ? durability?.endsOfAll() : undefined;
   const ends = writes ?? session.noted.ends;

@@ -1,4 +1,4 @@
-/** `SHUTDOWN` and `DEBUG SLEEP`: a node that ends, or seems to, because a client says so. */
+/** `SHUTDOWN` and `DEBUG SLEEP`. */
 import { REPLIES, writeEncoded } from '../../resp/index.ts';
 import { isLoopback } from '../../cluster/index.ts';
 import type { Call } from '../command/call.ts';
@@ -8,7 +8,7 @@ import type { NodeCommand, NodeParts } from '../node-parts.ts';
 const group = 'server';
 const SLEEP_SECONDS_MAX = 3600;
 
-/** There is no reply but the end of the connection. */
+/** Sends no reply on success: the connection just closes. */
 function shutdown(call: Call, node: NodeParts): void {
   const words = Array.from({ length: call.count - 1 }, (_, index) => call.word(index + 1));
   const { onShutdown, savesAtShutdown = false } = node.options;
@@ -29,7 +29,7 @@ function shutdown(call: Call, node: NodeParts): void {
   }
 }
 
-/** To clients it looks as if the node slept: it goes on, so that it keeps its place in a cluster. */
+/** Pauses clients only. The node keeps running, so that it is not failed over. */
 function sleep(call: Call, node: NodeParts): void {
   const { session } = call;
   if (node.steps.isUnderWay) {

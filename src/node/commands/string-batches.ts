@@ -1,4 +1,4 @@
-/** Reading and writing several values at once. */
+/** `MGET`, `MSET` and their variants. */
 import { Arena, FORESEEN_MAX } from '../../engine/index.ts';
 import { REPLIES, writeArrayHeader, writeEncoded } from '../../resp/index.ts';
 import type { Call } from '../command/call.ts';
@@ -10,10 +10,10 @@ import { replyValue } from './strings.ts';
 
 const group = 'string';
 
-/** From here on it is worth asking how long the reply will be. */
+/** Once a reply reaches this size, its total is checked against the output limit. */
 const LONG_REPLY_BYTES = 1024 * 1024;
 
-/** From this many keys on, looking them up together saves more than it costs. */
+/** With this many keys or more, a batched lookup is faster. */
 const TOGETHER_MIN = 4;
 
 function mget(call: Call, node: NodeParts): void {
@@ -29,7 +29,7 @@ function mget(call: Call, node: NodeParts): void {
   }
 }
 
-/** Looks up the keys from argument `from` on at once, as many as can be. */
+/** Prefetches one batch of keys, starting at argument `from`. */
 function foresee(
   { engine: { foreseen }, domain, bytes, starts, ends, count }: Call,
   from: number,
@@ -57,7 +57,7 @@ function replyValues(call: Call, node: NodeParts, isTogether: boolean): void {
   }
 }
 
-/** Whether all values together are no more than a client may leave unread; else says so. */
+/** Whether the values fit the client's output limit. If not, replaces the reply with an error. */
 function canBeSent(call: Call, node: NodeParts, start: number): boolean {
   const { replyBytesMax } = node.clientMemory;
   let bytes = 0;
@@ -94,7 +94,7 @@ function hasPairs(call: Call): boolean {
   return false;
 }
 
-/** Stores nothing where a pair exceeds a limit, or where all together can have no room. */
+/** Stores nothing if any pair exceeds a size limit, or if the pairs cannot all fit in memory. */
 function storePairs(
   call: Call,
   from = 1,
@@ -108,7 +108,7 @@ function storePairs(
   }
   const { allocator } = call.engine;
   if (!allocator.mayUseHeadroom && !call.hasRoomFor(bytes)) return false;
-  // The index grows with the keys, and takes its memory from the records.
+  // The index may grow meanwhile, taking memory that was counted for the records.
   allocator.mayUseHeadroom = true;
   for (let i = from; i < end; i += 2) {
     if (!call.storeArgument(i, i + 1, deadlineOf(i))) return false;
@@ -116,7 +116,6 @@ function storePairs(
   return true;
 }
 
-/** The arguments of `MSETEX`: how many pairs there are, and the options after them. */
 function msetex(call: Call): void {
   const pairCount = call.integer(1, 'ERR invalid numkeys value');
   if (Number.isNaN(pairCount)) return;

@@ -1,4 +1,4 @@
-/** Reading and writing parts of values. */
+/** `APPEND`, `GETRANGE` and `SETRANGE`. */
 import { REPLIES, writeBulk, writeEncoded, writeInteger } from '../../resp/index.ts';
 import { copyBytes } from '../../runtime/index.ts';
 import type { Call } from '../command/call.ts';
@@ -35,7 +35,7 @@ function valueLengthOf(call: Call): number {
   return ref === 0 ? 0 : call.engine.arena.valueLength(ref);
 }
 
-/** Copies argument `source` into the value, and replies with its new length. Room is reserved. */
+/** Copies argument `source` into the value and replies with the new length. Reserve first. */
 function writePart(call: Call, source: number, offset: number, lengthBefore: number): void {
   const added = call.length(source);
   const length = Math.max(lengthBefore, offset + added);

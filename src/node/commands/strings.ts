@@ -56,12 +56,12 @@ function setWith(call: Call, node: NodeParts, options: ValueOptions, deadlineMs:
   }
   const keepsTtl = options.ttl === 'keepttl' && old !== 0;
   const deadline = keepsTtl ? call.engine.arena.deadline(old) : deadlineMs;
-  // An error takes the place of the old value as the reply.
+  // On failure, the error replaces the old value in the reply.
   if (!call.storeArgument(1, 2, deadline, replyStart)) return;
   if (!options.repliesOld) call.ok();
 }
 
-/** Whether `NX` or `XX` keeps a key from being set. */
+/** Whether `NX` or `XX` prevents the write. */
 function isKeptFrom(options: ValueOptions, isThere: boolean): boolean {
   return options.onlyIfMissing ? isThere : options.onlyIfPresent && !isThere;
 }

@@ -1,4 +1,4 @@
-/** How a client says which trace its next command belongs to. */
+/** `TRACE.PARENT`: attaches a client's next command to a trace. */
 import { parseTraceParent } from '../../cluster/index.ts';
 import type { Call } from '../command/call.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';

@@ -1,4 +1,4 @@
-/** `MULTI` and what belongs to it: requests that are carried out as one. */
+/** `MULTI`, `EXEC`, `DISCARD` and `WATCH`. */
 import { writeNullArray } from '../../resp/index.ts';
 import { CLUSTER_ERRORS } from '../cluster/routing.ts';
 import type { Call } from '../command/call.ts';
@@ -53,13 +53,13 @@ function exec(call: Call, node: NodeParts): void {
   node.steps.recycle(transaction);
 }
 
-/** Whether it can be carried out here and now; else it was answered, or is held back. */
+/** Whether the transaction can run here now. If not, it has been rejected or the client blocked. */
 function mayBegin(call: Call, node: NodeParts, transaction: Transaction): boolean {
   const { typical, commonSlot, isAcrossSlots } = transaction;
   const isAnywhere = typical === undefined || commonSlot === NO_SLOT;
   if (node.cluster === undefined || isAnywhere) return true;
   const { router, limits, routing } = node.cluster;
-  // Only a proxy knows that slots share a shard.
+  // Only a proxy may mix slots, because it knows which of them share a shard.
   const { routesItself } = call.session.origin;
   if (isAcrossSlots && !(routesItself && isInOneShard(transaction, routing.shardBySlot))) {
     call.failCrossSlot(CLUSTER_ERRORS.crossSlot, 'exec');

@@ -1,11 +1,11 @@
 /**
  * The longest common subsequence of two byte strings, by dynamic programming, in bounded steps.
  *
- * One row of lengths is kept, and for every pair of positions two bits: where the way back to the
- * beginning leads. So 2 ** 27 pairs, the most that is taken, need 32 MiB, and less than a second.
+ * It keeps one row of lengths, and a two-bit backtracking direction for each pair of positions. The
+ * maximum of 2 ** 27 pairs needs 32 MiB and less than a second.
  */
 
-/** Positions of a common stretch in both strings; the ends belong to it. */
+/** A matching run's position in both strings. The ends are inclusive. */
 export interface CommonRange {
   readonly aStart: number;
   readonly aEnd: number;
@@ -24,11 +24,11 @@ const BACK_IN_B = 0;
 export class CommonSubsequence {
   /** Once done: the longest common subsequence, unless only its length was wanted. */
   result = new Uint8Array(0);
-  /** Once done: where it lies, from the end to the beginning. */
+  /** Once done: the matching runs, last first. */
   readonly ranges: CommonRange[] = [];
   readonly #a: Uint8Array;
   readonly #b: Uint8Array;
-  /** Absent where only the length is wanted. */
+  /** Undefined if only the length is wanted. */
   readonly #directions: Uint8Array | undefined;
   readonly #directionsPerRow: number;
   readonly #row: Uint32Array;
@@ -59,7 +59,7 @@ export class CommonSubsequence {
     return this.#row[this.#b.length];
   }
 
-  /** Goes on for about half a millisecond; returns whether it is done. */
+  /** Runs for about half a millisecond. Returns true when done. */
   step(): boolean {
     let pairs = 0;
     while (this.#i < this.#a.length) {
@@ -76,7 +76,7 @@ export class CommonSubsequence {
     const byte = this.#a[i];
     const directions = this.#directions;
     let position = i * this.#directionsPerRow;
-    /** What the row before had at j, before this row overwrote it. */
+    /** The previous row's value at j, before it was overwritten. */
     let diagonal = 0;
     let bits = 0;
     for (let j = 0; j < b.length; j++) {

@@ -17,7 +17,7 @@ export interface Extended {
 const MANTISSA_BITS = 64;
 const EXPONENT_MIN = -16_445;
 const EXPONENT_MAX = 16_320;
-/** Beyond these powers of ten all is infinite or zero, whatever the digits. */
+/** Outside these powers of ten, any digits give infinity or zero. */
 const DECIMAL_EXPONENT_MAX = 5_000;
 const DECIMAL_EXPONENT_MIN = -10_100;
 const FRACTION_DIGITS = 17;
@@ -26,7 +26,7 @@ const FRACTION_SCALE = 10n ** BigInt(FRACTION_DIGITS);
 const TEXT_LENGTH_MAX = 5 * 1024 - 1;
 
 export const EXTENDED_ZERO: Extended = { mantissa: 0n, exponent: 0, infinity: 0 };
-/** The largest that is finite. */
+/** The largest finite value. */
 export const EXTENDED_MAX: Extended = {
   mantissa: 2n ** BigInt(MANTISSA_BITS) - 1n,
   exponent: EXPONENT_MAX,
@@ -39,7 +39,7 @@ const DECIMAL = /^([+-]?)(\d*)\.?(\d*)(?:e([+-]?\d+))?$/i;
 const HEXADECIMAL = /^([+-]?)0x([\da-f]*)\.?([\da-f]*)(?:p([+-]?\d+))?$/i;
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
 
-/** What C's `strtold` reads, if it reads all of `text`; undefined where out of range, or NaN. */
+/** Parses all of `text` like C's `strtold`. Undefined if invalid, out of range or NaN. */
 export function parseExtended(text: string): Extended | undefined {
   if (text.length > TEXT_LENGTH_MAX) return undefined;
   const infinite = INFINITE.exec(text);
@@ -81,7 +81,7 @@ function fromBinary(digits: bigint, power: number): Extended {
   return round(digits, power, false);
 }
 
-/** The sum; undefined for an infinity less an infinity. */
+/** Returns undefined for infinity minus infinity. */
 export function addExtended(left: Extended, right: Extended): Extended | undefined {
   if (left.infinity !== 0 || right.infinity !== 0) {
     if (left.infinity === -right.infinity) return undefined;
@@ -99,7 +99,7 @@ export function negateExtended({ mantissa, exponent, infinity }: Extended): Exte
   return { mantissa: -mantissa, exponent, infinity: opposite };
 }
 
-/** Decimal text with up to 17 digits after the point, rounded, and without zeros at its end. */
+/** Formats with up to 17 decimals, rounded, without trailing zeros. */
 export function formatExtended(value: Extended): string {
   const scaled = value.mantissa * FRACTION_SCALE;
   const units =
@@ -117,7 +117,7 @@ export function formatExtended(value: Extended): string {
   return units < 0n ? `-${text}` : text;
 }
 
-/** The nearest number to `mantissa * 2 ** exponent`, which `isInexact` says is a little larger. */
+/** Rounds `mantissa * 2 ** exponent`. If `isInexact`, the true magnitude is slightly larger. */
 function round(mantissa: bigint, exponent: number, isInexact: boolean): Extended {
   const excess = Math.max(bitLength(mantissa) - MANTISSA_BITS, EXPONENT_MIN - exponent);
   if (excess <= 0) return within(mantissa, exponent);

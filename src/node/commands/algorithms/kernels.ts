@@ -1,6 +1,6 @@
 /**
- * Small WebAssembly functions for loops over many bytes, with the SIMD instructions that JavaScript lacks.
- * Their input must be copied into the module's memory, which costs far less than they save.
+ * Small WebAssembly functions for loops over many bytes, with the SIMD instructions that JavaScript
+ * lacks. Their input must be copied into the module's memory, which costs far less than they save.
  *
  * Reference: WebAssembly Core Specification 2.0, "Binary Format".
  */

@@ -1,4 +1,4 @@
-/** Graphs in characters, as `LATENCY GRAPH` shows them. */
+/** ASCII graphs for `LATENCY GRAPH`. */
 
 export interface SparklineSample {
   readonly value: number;
@@ -11,7 +11,7 @@ const COLUMNS = 80;
 /** Characters for the top of a column, from the lowest third of a row to the highest. */
 const TOPS = ['_', 'o', '#'];
 
-/** A filled graph, in lines; where there are more samples than fit into a line, several of them. */
+/** Draws a filled graph, wrapped into several blocks if the samples exceed one line. */
 export function sparkline(samples: readonly SparklineSample[]): string {
   const values = samples.map(({ value }) => value);
   const low = Math.min(...values);

@@ -1,11 +1,14 @@
 /**
- * The notation in which the command table tells a command's arguments, read into a tree.
+ * Parses the command table's argument notation into a tree.
  *
- *     WORD          to be given as it is        key           to be given a value for
- *     WORD value    a value with a name         [ ... ]       may be left out
- *     <a | b>       one of them                 a [a ...]     once or more often
+ * - `WORD`: a literal token
+ * - `key`: a value
+ * - `WORD value`: a named value
+ * - `[ ... ]`: optional
+ * - `<a | b>`: alternatives
+ * - `a [a ...]`: one or more
  *
- * `COMMAND DOCS` is made of it, and tests draw random arguments from it.
+ * `COMMAND DOCS` is generated from the tree, and tests draw random arguments from it.
  */
 import { invariant } from '../../../runtime/index.ts';
 
@@ -23,7 +26,7 @@ export type ArgumentType =
 export interface SyntaxArgument {
   readonly name: string;
   readonly type: ArgumentType;
-  /** The word before the value; for a pure token, all there is. */
+  /** The keyword before the value, or the whole argument for a pure token. */
   readonly token?: string;
   readonly isOptional: boolean;
   readonly isMultiple: boolean;
@@ -63,7 +66,6 @@ const TYPES: Readonly<Record<string, ArgumentType>> = {
   protover: 'integer',
 };
 
-/** What `syntax` says, argument by argument. */
 export function parseSyntax(syntax: string): SyntaxArgument[] {
   const words = syntax.match(/[[\]<>|]|[^\s[\]<>|]+/g) ?? [];
   const reader = new Reader(words);
@@ -84,7 +86,7 @@ class Reader {
     return this.#at === this.#words.length;
   }
 
-  /** Up to what closes it or the end. One alternative is its arguments, several a `oneof`. */
+  /** Reads to the closing bracket or the end. Several alternatives become one `oneof`. */
   readAlternatives(): SyntaxArgument[] {
     const alternatives = [this.#readSequence()];
     while (this.#words[this.#at] === '|') {
@@ -121,7 +123,7 @@ class Reader {
     return word !== undefined && word !== '|' && word !== ']' && word !== '>';
   }
 
-  /** `a [a ...]` says of the `a` before that it may come more often. */
+  /** `a [a ...]` marks the preceding `a` as repeatable. */
   #addOptional(found: SyntaxArgument[], inner: SyntaxArgument[]): void {
     const repeats = inner.at(-1)?.name === '...';
     const repeated = repeats ? inner.slice(0, -1) : inner;

@@ -1,8 +1,8 @@
 /**
- * XXH3 with 64 bits and without a seed: the digest by which newer Redis commands compare values.
+ * Unseeded 64-bit XXH3, the digest by which newer Redis commands compare values.
  *
- * The libraries that have it are compiled to WebAssembly and need a promise to begin with, which the
- * cores have no use for.
+ * The available libraries are WebAssembly with asynchronous initialization, which the synchronous
+ * cores cannot use.
  *
  * Reference: "xxHash fast digest algorithm", section XXH3.
  */

@@ -1,18 +1,18 @@
-/** How commands reach the collections at their keys: to read, or to change them. */
+/** Opens, creates and closes the collections that commands read or edit. */
 import type { Collection } from '../../../engine/index.ts';
 import type { Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
 import { WrongTypeError } from '../../command/wrong-type.ts';
 import type { NodeParts } from '../../node-parts.ts';
 
-/** What a change may take beside its elements: parts that are halved, and nodes above them. */
+/** Memory that an edit may need besides its elements, for split parts and their parent nodes. */
 const CHANGE_BYTES = 4096;
-/** What an element may take beside its contents: lengths, a score, a place in an index. */
+/** Overhead per element: lengths, a score and an index entry. */
 const ELEMENT_BYTES = 32;
-/** Parts are given this share of room, as records of few sizes are. */
+/** Slack for rounding parts up to their size class. */
 const SPARE_SHARE = 1 / 8;
 
-/** Opens the collection at the key in an argument, to read it; false where there is none. */
+/** Opens the collection at argument `index` for reading. False if the key does not exist. */
 export function open(call: Call, index: number, collection: Collection): boolean {
   const ref = call.read(index);
   if (ref === 0) return false;
@@ -21,7 +21,7 @@ export function open(call: Call, index: number, collection: Collection): boolean
   return true;
 }
 
-/** The same, to see what is to be changed: neither a hit nor a miss. */
+/** Like `open`, for a write command: counts neither a hit nor a miss. */
 export function openToWrite(call: Call, index: number, collection: Collection): boolean {
   const ref = use(call, index);
   if (ref === 0) return false;
@@ -30,7 +30,7 @@ export function openToWrite(call: Call, index: number, collection: Collection): 
   return true;
 }
 
-/** The same to change it, after which comes `finish`. */
+/** Like `openToWrite`, and starts an edit. End it with `finish` or `leave`. */
 export function editExisting(call: Call, index: number, collection: Collection): boolean {
   const ref = use(call, index);
   if (ref === 0) return false;
@@ -40,10 +40,10 @@ export function editExisting(call: Call, index: number, collection: Collection):
 }
 
 /**
- * Makes room for elements that are added to the collection which was opened last, by `openToWrite` at the
- * same argument, and has it edited.
+ * Reserves memory for new elements and starts editing the collection that `openToWrite` has just
+ * opened at the same argument.
  *
- * @returns false after a reply: there is no room, or to make it has cost the collection itself
+ * @returns false after a reply: out of memory, or the collection itself was evicted
  */
 export function editOpened(
   call: Call,
@@ -64,11 +64,11 @@ export function editOpened(
 }
 
 /**
- * Has the collection at the key in an argument edited, and makes one where there is none.
+ * Starts editing the collection at argument `index`, creating it if needed.
  *
- * @param elementBytes what is to be added
- * @param isOpen whether `openToWrite` has just found it
- * @returns false after it has replied with an error
+ * @param elementBytes the size of the elements to be added
+ * @param isOpen whether `openToWrite` has just opened it
+ * @returns false after an error reply
  */
 export function edit(
   call: Call,
@@ -90,10 +90,10 @@ export function edit(
 }
 
 /**
- * Makes room for elements at the key in an argument; false after an error reply.
+ * Reserves memory for new elements at argument `index`. Returns false after an error reply.
  *
- * @param elementBytes of all of them
- * @param elements their number: by default no more than there are arguments
+ * @param elementBytes their total size
+ * @param elements their number; by default, the argument count as an upper bound
  */
 export function hasRoom(
   call: Call,
@@ -108,20 +108,20 @@ export function hasRoom(
   return false;
 }
 
-/** Whether `edit` could not refuse, for what is taken from elsewhere first; false after an error reply. */
+/** Checks that `edit` will succeed, before a move removes its source. False after an error. */
 export function mayEdit(call: Call, node: NodeParts, index: number, elementBytes: number): boolean {
   if (!hasRoom(call, index, elementBytes + call.length(index))) return false;
   return use(call, index) !== 0 || mayCreate(call, node);
 }
 
-/** Whether all nodes that follow this key take collections; false after an error reply. */
+/** Whether all of the key's followers support collections. False after an error reply. */
 export function mayCreate(call: Call, { cluster }: NodeParts): boolean {
   const refusal = cluster?.replication.refusalOfCollections(call.slot);
   if (refusal !== undefined) call.fail(refusal);
   return refusal === undefined;
 }
 
-/** Makes an empty collection, whatever is at the key, and has it edited; false after an error reply. */
+/** Replaces the key with an empty collection and starts an edit. False after an error reply. */
 export function create(
   call: Call,
   node: NodeParts,
@@ -137,7 +137,7 @@ export function create(
   return false;
 }
 
-/** The collection that was edited has changed, as the event says; one that is empty is gone. */
+/** Ends an edit and emits `event`. Deletes the key if the collection is now empty. */
 export function finish(call: Call, index: number, collection: Collection, event: string): void {
   const ref = collection.close();
   if (collection.count > 0) {
@@ -148,7 +148,7 @@ export function finish(call: Call, index: number, collection: Collection, event:
   call.remove(index, ref);
 }
 
-/** All elements of the collection that was to be edited go, as the event says: at once, however many. */
+/** Ends an edit by deleting the whole collection, which is fast at any size, and emits `event`. */
 export function removeWhole(
   call: Call,
   index: number,
@@ -160,7 +160,7 @@ export function removeWhole(
   call.remove(index, ref);
 }
 
-/** It has not changed after all. One that was made for the change is gone, and nobody has seen it. */
+/** Ends an edit that changed nothing. A collection created for it is silently removed. */
 export function leave(call: Call, collection: Collection): void {
   const ref = collection.close();
   if (collection.count === 0) call.engine.remove(call.domain, ref);
@@ -171,7 +171,7 @@ export function bytesFrom(call: Call, first: number): number {
   return first >= call.count ? 0 : call.ends[call.count - 1] - call.starts[first];
 }
 
-/** The same without the protocol's bytes between them. */
+/** Like `bytesFrom`, without the RESP framing. */
 export function lengthsFrom(call: Call, first: number): number {
   let bytes = 0;
   for (let index = first; index < call.count; index++) bytes += call.length(index);
@@ -192,7 +192,7 @@ function checkType(call: Call, ref: number, { type }: Collection): void {
   if (!call.engine.collections.isOfType(ref, type)) throw new WrongTypeError();
 }
 
-/** Replicates what several keys are changed to as one, so that nobody ever has half of it. */
+/** Replicates the writes of `run` as one atomic unit. */
 export function together(call: Call, { steps }: NodeParts, run: () => boolean): boolean {
   if (steps.isUnderWay) return run();
   steps.begin();

@@ -1,4 +1,4 @@
-/** Taking elements of lists and sorted sets, and waiting for them where there are none. */
+/** Blocking pops and moves of lists and sorted sets. */
 import { writeArrayHeader, writeBulk, writeNullArray } from '../../../resp/index.ts';
 import type { Collection } from '../../../engine/index.ts';
 import type { OutputBuffer } from '../../../runtime/index.ts';
@@ -35,13 +35,13 @@ interface Blocking {
   readonly from: Collection;
   readonly timeoutMs: number;
   /**
-   * Whether it has found something, and replied with it. It gets its cursor anew each time: a long command
-   * may have taken over the one from before.
+   * Tries to serve the client, and returns true if it replied. It fetches its cursor on each
+   * attempt, because a long command may have taken over the previous one.
    */
   readonly take: (call: Call) => boolean;
 }
 
-/** Takes what there is, or waits for it; in a transaction or a script there is no waiting. */
+/** Serves the client now or blocks it. In a transaction or script, replies null instead. */
 function takeOrWait(call: Call, node: NodeParts, blocking: Blocking): void {
   if (blocking.take(call)) return;
   const { version } = call;
@@ -50,8 +50,8 @@ function takeOrWait(call: Call, node: NodeParts, blocking: Blocking): void {
 }
 
 /**
- * Calls `pop` with the first key of several that has anything, to be changed. While a client waits, keys of
- * other types are none of its.
+ * Starts an edit of the first key that exists, and calls `pop`. For a client that is already
+ * blocked, keys of another type are skipped instead of causing an error.
  */
 function fromFirst(
   call: Call,

@@ -1,4 +1,4 @@
-/** Keys whose number stands before them, as in `SINTERCARD 2 one other`. */
+/** Key lists prefixed by their count, as in `SINTERCARD 2 one other`. */
 import type { Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
 import { parseInteger } from '../../command/numbers.ts';
@@ -14,10 +14,10 @@ const DEFAULT_ERRORS: CountedKeysErrors = {
 };
 
 /**
- * The number in an argument, if so many keys follow; 0 after an error reply.
+ * Parses `numkeys` and checks that enough arguments follow. Returns 0 after an error reply.
  *
- * @param at of the number
- * @param after how many arguments follow the keys at least
+ * @param at the index of `numkeys`
+ * @param after the minimum number of arguments after the keys
  */
 export function countedKeys(
   call: Call,
@@ -31,7 +31,7 @@ export function countedKeys(
     return 0;
   }
   if (at + count + after >= call.count) {
-    // Whoever wants more after the keys misses that first.
+    // Commands that need arguments after the keys report a syntax error instead.
     call.fail(after > 0 ? ERRORS.syntax : errors.tooMany);
     return 0;
   }

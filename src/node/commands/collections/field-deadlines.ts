@@ -1,4 +1,4 @@
-/** `HEXPIRE` and its kin: fields of hashes that go by themselves. */
+/** Hash field expiry: `HEXPIRE`, `HTTL`, `HPERSIST` and their variants. */
 import { writeArrayHeader, writeInteger } from '../../../resp/index.ts';
 import type { Call } from '../../command/call.ts';
 import type { NodeCommand } from '../../node-parts.ts';
@@ -13,13 +13,13 @@ const NOT_MET = 0;
 const DONE = 1;
 const REMOVED = 2;
 
-/** What an entry of `FieldTimes` and a deadline take. */
+/** Memory for a `FieldTimes` entry and an expiry time. */
 const DEADLINE_BYTES = 32;
 
 type Condition = 'nx' | 'xx' | 'gt' | 'lt';
 const CONDITIONS: readonly Condition[] = ['nx', 'xx', 'gt', 'lt'];
 
-/** `current` is 0 where a field has no deadline, which counts as later than any. */
+/** `current` is 0 if the field has no TTL, which counts as infinite. */
 function isMet(condition: Condition | undefined, current: number, wanted: number): boolean {
   switch (condition) {
     case undefined:
@@ -61,7 +61,7 @@ function hexpire(call: Call, unit: DeadlineUnit): void {
   else finish(call, 1, hash, deadlineMs > call.nowMs ? 'hexpire' : 'hdel');
 }
 
-/** Gives the field in an argument, which was just found, a deadline: one that is over already removes it. */
+/** Sets the expiry time of the field that was just found. A time in the past deletes it. */
 export function giveTime(
   call: Call,
   index: number,

@@ -1,16 +1,16 @@
-/** What the commands about deadlines of fields are asked for, in Redis' words where something is wrong. */
+/** Argument parsing for the hash field expiry commands, with Redis's error texts. */
 import type { Call } from '../../command/call.ts';
 import { parseInteger } from '../../command/numbers.ts';
 import type { DeadlineUnit } from '../options/deadline.ts';
 
-/** The last deadline that a field may have. */
+/** The latest expiry time that a field may have. */
 const DEADLINE_MS_MAX = 2 ** 46 - 1;
 
 const NO_FIELDS_WORD = 'ERR Mandatory argument FIELDS is missing or not at the right position';
 const NOT_AS_MANY = 'ERR The `numfields` parameter must match the number of arguments';
 const NOT_POSITIVE = 'ERR Number of fields must be a positive integer';
 
-/** The deadline in argument `index`, in milliseconds since 1970; NaN after an error reply. */
+/** Parses an expiry time into Unix milliseconds. Returns NaN after an error reply. */
 export function fieldDeadline(call: Call, index: number, unit: DeadlineUnit): number {
   const given = call.integer(index);
   if (Number.isNaN(given)) return NaN;
@@ -26,9 +26,9 @@ export function fieldDeadline(call: Call, index: number, unit: DeadlineUnit): nu
 }
 
 /**
- * Reads `FIELDS numfields` at argument `at`, on which so many fields are to follow, and nothing else.
+ * Parses `FIELDS numfields` at argument `at`. Exactly that many arguments must follow.
  *
- * @returns the argument that is the first field; 0 after an error reply
+ * @returns the index of the first field; 0 after an error reply
  */
 export function fieldsFrom(call: Call, at: number, notPositive = NOT_POSITIVE): number {
   if (at >= call.count || !call.is(at, 'fields')) {

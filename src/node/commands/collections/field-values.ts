@@ -1,4 +1,6 @@
-/** `HGETEX`, `HSETEX` and `HGETDEL`: values of fields together with their deadlines, or their end. */
+/**
+ * `HGETEX`, `HSETEX` and `HGETDEL`: get or set fields while changing their TTLs or deleting them.
+ */
 import { REPLIES, writeArrayHeader, writeEncoded } from '../../../resp/index.ts';
 import type { Call } from '../../command/call.ts';
 import { INT32_MAX, parseInteger } from '../../command/numbers.ts';
@@ -11,7 +13,7 @@ import { ofHash } from './hashes.ts';
 import { writeValue } from './replies.ts';
 import { fitsValues } from './reply-sizes.ts';
 
-/** What an entry of `FieldTimes` and a deadline take. */
+/** Memory for a `FieldTimes` entry and an expiry time. */
 const DEADLINE_BYTES = 32;
 
 const OPTIONS = ['fields', 'ex', 'px', 'exat', 'pxat', 'keepttl', 'persist', 'fxx', 'fnx'];
@@ -78,12 +80,12 @@ function hgetex(call: Call, node: NodeParts): void {
 }
 
 interface SetOptions {
-  /** In milliseconds since 1970; 0: none was given. */
+  /** Unix milliseconds; 0 if none was given. */
   deadlineMs: number;
   keepsDeadline: boolean;
-  /** Whether all fields have to be there already, or none. */
+  /** Whether all of the fields must exist, or none. */
   only: 'fxx' | 'fnx' | undefined;
-  /** The argument that is the first field. */
+  /** The index of the first field. */
   first: number;
 }
 
@@ -109,7 +111,7 @@ function parseSetOptions(call: Call): SetOptions | undefined {
       }
       options.deadlineMs = fieldDeadline(call, i, word);
       if (Number.isNaN(options.deadlineMs)) return undefined;
-      // 0 is long ago, as any time in the past is.
+      // 0 means no expiry here, so use another time in the past.
       options.deadlineMs ||= 1;
     } else if (word !== 'fxx' && word !== 'fnx') {
       call.fail(`ERR unknown argument: ${call.quoted(i)}`);
@@ -169,7 +171,7 @@ function hsetex(call: Call, node: NodeParts): void {
   writeEncoded(call.out, REPLIES.one);
 }
 
-/** Whether all fields from `first` on are there, or none is. */
+/** Whether all fields from `first` on exist (`fxx`), or none does (`fnx`). */
 function areFieldsAs(call: Call, first: number, only: 'fxx' | 'fnx'): boolean {
   const { hash } = call.engine.collections;
   if (!openToWrite(call, 1, hash)) return only === 'fnx';

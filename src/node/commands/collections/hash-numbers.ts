@@ -1,4 +1,4 @@
-/** Fields of hashes whose values are numbers. */
+/** `HINCRBY` and `HINCRBYFLOAT`. */
 import { putIntegerAtEnd, writeBigInteger, writeBulk, writeInteger } from '../../../resp/index.ts';
 import { latin1, type Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
@@ -19,13 +19,13 @@ import {
 import { edit, finish, hasRoom, openToWrite } from './access.ts';
 import { ofHash } from './hashes.ts';
 
-/** The most that a number takes as text. */
+/** The maximum length of a number as text. */
 const NUMBER_BYTES = 5 * 1024;
 
-/** Where a small sum is written out. */
+/** Scratch buffer for formatting a small sum. */
 const digits = new Uint8Array(INT64_DIGITS_MAX);
 
-/** Both numbers are nearly always below 10 ** 15, which makes their sum exact. */
+/** Fast path: if both numbers are below 10 ** 15, their sum is exact as a double. */
 function hincrby(call: Call, node: NodeParts): void {
   const { bytes, starts, ends } = call;
   const increment = parseSmallInteger(bytes, starts[3], ends[3]);
@@ -118,7 +118,7 @@ function findField(call: Call): boolean {
   return openToWrite(call, 1, hash) && hash.find(call.bytes, call.starts[2], call.length(2));
 }
 
-/** @param deadlineMs that the field keeps */
+/** @param deadlineMs the field's current expiry time, which is preserved */
 function storeField(
   call: Call,
   node: NodeParts,

@@ -1,4 +1,4 @@
-/** Hashes: fields with values, under one key. */
+/** Hash commands. */
 import {
   REPLIES,
   writeArrayHeader,
@@ -23,7 +23,7 @@ function hmset(call: Call, node: NodeParts): void {
   if (setFields(call, node) !== -1) call.ok();
 }
 
-/** Gives the number of fields that are new; -1 after an error reply. */
+/** Returns the number of new fields, or -1 after an error reply. */
 function setFields(call: Call, node: NodeParts): number {
   if (call.count % 2 !== 0) {
     call.failArity();
@@ -70,7 +70,7 @@ function hget(call: Call): void {
   else call.null();
 }
 
-/** From here on it is worth computing how long the reply will be. */
+/** Once a reply reaches this size, its total is checked against the output limit. */
 const LONG_REPLY_BYTES = 256 * 1024;
 
 function hmget(call: Call, node: NodeParts): void {
@@ -88,7 +88,7 @@ function hmget(call: Call, node: NodeParts): void {
       out.length = start;
       if (!fitsReply(call, node, length - start + restBytes)) return;
       out.length = length;
-      // In one piece: growing by doubling would take three times as much.
+      // Reserve once: growing by doubling would use three times the memory.
       out.reserve(restBytes);
     }
     if (isThere && hash.find(call.bytes, call.starts[i], call.length(i))) {

@@ -1,4 +1,4 @@
-/** Taking elements of lists to other lists, or from the first of several. */
+/** `LMOVE`, `RPOPLPUSH` and `LMPOP`. */
 import { writeArrayHeader, writeBulk, writeNullArray } from '../../../resp/index.ts';
 import type { List } from '../../../engine/index.ts';
 import { OutputBuffer } from '../../../runtime/index.ts';
@@ -20,10 +20,10 @@ import { popEvent, popSome, pushEvent, type End } from './lists.ts';
 import { countAfter } from './sorted-set-pops.ts';
 import { fitsReply, mayPop } from './reply-sizes.ts';
 
-/** The element that is being moved: making room for it may move its list. */
+/** A copy of the element being moved, because freeing memory may relocate its list. */
 const moved = new OutputBuffer(1024, 256 * 1024);
 
-/** Undefined where an argument is neither. */
+/** Parses `LEFT` or `RIGHT`; undefined for anything else. */
 export function endIn(call: Call, index: number): End | undefined {
   if (call.is(index, 'left')) return 'left';
   return call.is(index, 'right') ? 'right' : undefined;
@@ -36,7 +36,7 @@ function lmove(call: Call, node: NodeParts): void {
   else moveElement(call, node, from, to);
 }
 
-/** The type of the destination counts only if there is something to move. */
+/** The destination's type is checked only if the source exists. */
 export function moveElement(call: Call, node: NodeParts, from: End, to: End): void {
   const { list } = call.engine.collections;
   if (!openToWrite(call, 1, list)) {
@@ -53,7 +53,7 @@ export function moveElement(call: Call, node: NodeParts, from: End, to: End): vo
   moved.clear();
 }
 
-/** Moves an element within a list, which is never seen without it; false after a reply. */
+/** Moves an element within one list, in a single edit. Returns false if it has replied. */
 function turn(call: Call, list: List, from: End, to: End): boolean {
   if (!editOpened(call, 1, list, moved.length)) return false;
   removeAt(list, from);

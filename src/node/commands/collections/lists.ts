@@ -1,4 +1,4 @@
-/** Lists: elements in the order in which they were put, under one key. */
+/** List commands. */
 import { writeArrayHeader, writeInteger, writeNullArray } from '../../../resp/index.ts';
 import { haveSameBytes } from '../../../runtime/index.ts';
 import { TYPE, type List } from '../../../engine/index.ts';
@@ -27,7 +27,7 @@ import { canRebuild, storeWhole } from './whole.ts';
 export type End = 'left' | 'right';
 const LETTERS = { left: 'l', right: 'r' } as const;
 
-/** What putting an element there, or taking one, is called in events. */
+/** Keyspace event names. */
 export const pushEvent = (end: End): string => (end === 'left' ? 'lpush' : 'rpush');
 export const popEvent = (end: End): string => (end === 'left' ? 'lpop' : 'rpop');
 
@@ -112,7 +112,7 @@ function sizeOfRange(call: Call): number {
   return end - first;
 }
 
-/** The rank that an index means, below 0 from the end; undefined where there is no such element. */
+/** Resolves an index, negative from the end, to a rank. Undefined if out of range. */
 function rankAt({ count }: List, index: number): number | undefined {
   const rank = index < 0 ? index + count : index;
   return rank >= 0 && rank < count ? rank : undefined;
@@ -155,7 +155,7 @@ function lset(call: Call): void {
   call.ok();
 }
 
-/** Whether the element that was found last is what an argument says. */
+/** Whether the current element equals argument `index`. */
 function isArgument(call: Call, index: number, { octets, nameStart, nameLength }: List): boolean {
   if (nameLength !== call.length(index)) return false;
   return haveSameBytes(call.bytes, call.starts[index], octets, nameStart, nameLength);
@@ -167,9 +167,9 @@ const SEARCHED_TOGETHER = 256;
 const REMOVED_AT_ONCE = 5000;
 
 /**
- * Ranks of the elements that are what an argument says, in the order in which they are found.
+ * The ranks of the elements that equal argument `index`, in search order.
  *
- * @param countMax of matches, and `looksMax` of elements that are looked at
+ * @param countMax stops after this many matches, or after `comparisonsMax` elements
  */
 function matches(
   call: Call,
@@ -216,7 +216,7 @@ function lrem(call: Call, node: NodeParts): void {
   }
   if (ranks.length > 0) {
     editExisting(call, 1, list);
-    // From the end on, so that the other ranks stay; neighbours go together.
+    // Remove from the end, so that earlier ranks stay valid. Adjacent ranks go in one call.
     for (let end = ranks.length, at = end - 1; at >= 0; at--) {
       if (at > 0 && ranks[at - 1] === ranks[at] - 1) continue;
       list.remove(ranks[at], end - at);
@@ -291,7 +291,7 @@ function linsert(call: Call): void {
 
 interface Search {
   rank: number;
-  /** Undefined: one, and not as an array. 0: all. */
+  /** 0 for all matches; undefined for a single match, returned without an array. */
   count: number | undefined;
   looks: number;
 }

@@ -10,7 +10,7 @@ import { replyAll, type ReplyForm } from './walks.ts';
 const MINUS = 0x2d;
 const MEMBERS: ReplyForm<FieldTable> = { head: writeSetHeader, write: writeName };
 
-/** Replies with all members, in the order in which people know them. */
+/** Replies with all members. A small set of integers is sorted, as in Redis. */
 export function replyMembers(call: Call, node: NodeParts, set: FieldTable, isThere: boolean): void {
   if (isThere && isOfSmallIntegers(set)) {
     writeSetHeader(call.out, set.count, call.version);
@@ -22,12 +22,12 @@ export function replyMembers(call: Call, node: NodeParts, set: FieldTable, isThe
   replyAll(call, node, set, isThere, MEMBERS);
 }
 
-/** A set that Redis keeps in order: its members are integers, and not many. */
+/** Whether Redis would store the set as an `intset`. */
 function isOfSmallIntegers({ flags }: FieldTable): boolean {
   return (flags & (IS_OF_INTEGERS | IS_LARGE)) === IS_OF_INTEGERS;
 }
 
-/** The members of such a set, the least first; undefined if one has too many digits to be exact. */
+/** The members in ascending order; undefined if one is too long to be an exact double. */
 function numbersOf(set: FieldTable): Float64Array | undefined {
   const numbers = new Float64Array(set.count);
   let at = 0;
@@ -38,7 +38,7 @@ function numbersOf(set: FieldTable): Float64Array | undefined {
   return numbers.toSorted();
 }
 
-/** The same as digits, of any length. */
+/** Like `numbersOf`, as text, for integers of any length. */
 function integersOf(set: FieldTable): Buffer[] {
   const members: Buffer[] = [];
   for (set.begin(); set.next();) {
@@ -47,7 +47,7 @@ function integersOf(set: FieldTable): Buffer[] {
   return members.toSorted(compareIntegers);
 }
 
-/** Compares digits, since not every 64-bit integer is a number of ours. */
+/** Compares digits, because a double cannot hold every 64-bit integer. */
 function compareIntegers(one: Buffer, other: Buffer): number {
   const isNegative = one[0] === MINUS;
   if (isNegative !== (other[0] === MINUS)) return isNegative ? -1 : 1;

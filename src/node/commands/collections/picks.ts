@@ -1,4 +1,4 @@
-/** `HRANDFIELD` and its kin: elements drawn at random. */
+/** Random elements: `HRANDFIELD`, `SRANDMEMBER`, `ZRANDMEMBER` and `SPOP`. */
 import { TYPE, type Collection, type FieldTable } from '../../../engine/index.ts';
 import { writeArrayHeader, writeDouble, writeSetHeader } from '../../../resp/index.ts';
 import { OutputBuffer, type Random } from '../../../runtime/index.ts';
@@ -18,28 +18,28 @@ import { canRebuild, storeWhole } from './whole.ts';
 import { fitsReply, mayPop } from './reply-sizes.ts';
 import { WorkInSteps } from '../../command/work-in-steps.ts';
 
-/** A walk over all is quicker than to look for each of so many: one in three. */
+/** To pick one element in three or more, a full walk is faster than seeking each. */
 const WALK_SHARE = 3;
 /** How many are drawn for one part of a long reply. */
 const PICKS_A_PART = 1000;
 const PART_BYTES = 256 * 1024;
 /** More distinct elements than this are picked in steps. */
 const DISTINCT_AT_ONCE = 5000;
-/** In a transaction or a script all come at once, so that it cannot be more. */
+/** The limit in a transaction or script, where the reply cannot be streamed. */
 const PICKS_A_STEP_MAX = 1_000_000;
-/** Of pairs there are at most half as many as of elements. */
+/** Halved, because each pair is two reply elements. */
 const PAIRS_MAX = INT64_MAX / 2n;
 const NOT_POSITIVE = 'ERR value is out of range, must be positive';
 
-/** A whole number from 0 to `below`, less one. */
+/** A uniform integer in `[0, below)`. */
 function randomBelow(random: Random, below: number): number {
   return Math.floor((random.uint32() / 2 ** 32) * below);
 }
 
-/** How often a hidden element is passed over before the others are counted. */
+/** How many hidden (expired) elements to draw before falling back to a linear walk. */
 const DRAWS_MAX = 64;
 
-/** Goes to one of the elements, each as likely as any other. */
+/** Moves the cursor to a uniformly random element. */
 function draw(random: Random, collection: Collection): void {
   for (let draws = 0; draws < DRAWS_MAX; draws++) {
     collection.seek(randomBelow(random, collection.tree.count));
@@ -49,7 +49,7 @@ function draw(random: Random, collection: Collection): void {
   for (collection.begin(); collection.next() && left > 0;) left--;
 }
 
-/** Calls back with `count` of the elements, each at most once, in the order in which they lie. */
+/** Visits `count` distinct random elements, in storage order. */
 function pickDistinct(
   random: Random,
   collection: Collection,
@@ -67,7 +67,7 @@ function pickDistinct(
     }
     return;
   }
-  // Floyd's way: each set of so many ranks is as likely as any other.
+  // Floyd's sampling algorithm: every subset of `count` ranks is equally likely.
   const ranks = new Set<number>();
   for (let last = all - count; last < all; last++) {
     const rank = randomBelow(random, last + 1);
@@ -81,12 +81,12 @@ function pickDistinct(
 
 export interface Picking<Of extends Collection> {
   readonly collection: Of;
-  /** Writes one element, of `parts` parts where it is not one array of its own. */
+  /** Writes one element as `parts` reply items. */
   readonly write: (out: OutputBuffer, collection: Of) => void;
   readonly parts: number;
 }
 
-/** Replies with `count` elements; below 0: so many, drawn each anew. */
+/** Replies with `count` distinct elements, or if it is negative, with `-count` that may repeat. */
 function replyPicks<Of extends Collection>(
   call: Call,
   node: NodeParts,
@@ -138,15 +138,15 @@ function replyPicks<Of extends Collection>(
 }
 
 /**
- * More elements than one reply should hold at a time: the next part is drawn when the client has taken
- * those before. Where the collection has gone meanwhile, the last element comes again and again.
+ * Streams a large reply of picks, drawing the next part once the client has read the previous one.
+ * If the collection is deleted meanwhile, the last element fills the rest of the reply.
  */
 class RepeatedPicks<Of extends Collection> implements LongCommand {
   readonly #node: NodeParts;
   readonly #picking: Picking<Of>;
   readonly #domain: Call['domain'];
   readonly #key: Buffer;
-  /** The element that was drawn last, as it is replied. */
+  /** The last element drawn, RESP-encoded. */
   readonly #last = new OutputBuffer(64);
   #left: number;
   #isBegun = false;
@@ -162,7 +162,7 @@ class RepeatedPicks<Of extends Collection> implements LongCommand {
     this.#draw();
   }
 
-  /** It goes on in a turn of its own, so that the reply can be sent in parts. */
+  /** Takes one extra turn, so that the reply can be streamed in parts. */
   step(): boolean {
     const wasBegun = this.#isBegun;
     this.#isBegun = true;
@@ -204,7 +204,7 @@ class RepeatedPicks<Of extends Collection> implements LongCommand {
   }
 }
 
-/** The number in argument 2: below 0, elements may come more than once. NaN after an error reply. */
+/** Parses argument 2. A negative count allows repeats. Returns NaN after an error reply. */
 function parsePickCount(call: Call, hasMore: boolean): number {
   const count = parseInt64(call.bytes, call.starts[2], call.ends[2]);
   if (count === undefined) call.fail(ERRORS.notInteger);
@@ -277,7 +277,7 @@ function srandmember(call: Call, node: NodeParts): void {
   }
 }
 
-/** More are popped in steps: the others are put into a new set, which takes its place. */
+/** If more members are popped, the remaining set is built in steps. */
 const POPPED_AT_ONCE = 500;
 
 function popInSteps(call: Call, node: NodeParts, set: FieldTable, count: number): void {
@@ -323,7 +323,7 @@ function spop(call: Call, node: NodeParts): void {
     else call.null();
     return;
   }
-  // The first members stand for those that will be drawn.
+  // Estimate the reply size from the first members.
   if (!mayPop(call, node, set, count, true)) return;
   if (count > POPPED_AT_ONCE && canRebuild(call, node, set)) {
     set.open(set.close());

@@ -1,4 +1,4 @@
-/** Ranges of sorted sets, whatever they are given by, as ranks: from `first` up to, without, `end`. */
+/** Converts index, score and lexicographic ranges to half-open rank ranges, `[first, end)`. */
 import type { SortedSet } from '../../../engine/index.ts';
 import { compareBytes } from '../../../runtime/index.ts';
 import type { MemberBound, MemberRange, ScoreRange } from './scores.ts';
@@ -10,7 +10,7 @@ export interface Ranks {
 
 export const NO_RANKS: Ranks = Object.freeze({ first: 0, end: 0 });
 
-/** As Redis counts: below 0 from the end, and both are a part of it. */
+/** Redis indexes: inclusive at both ends, and negative from the end. */
 export function ranksBetween(count: number, start: number, stop: number): Ranks {
   const first = Math.max(0, start < 0 ? start + count : start);
   const last = Math.min(count - 1, stop < 0 ? stop + count : stop);
@@ -23,14 +23,14 @@ export function ranksOfScores(set: SortedSet, { least, most }: ScoreRange): Rank
   return end <= first ? NO_RANKS : { first, end };
 }
 
-/** For members of one score: those of several are in no order of bytes. */
+/** Meaningful only if all scores are equal; otherwise members are not in byte order. */
 export function ranksOfMembers(set: SortedSet, { least, most }: MemberRange): Ranks {
   const first = rankOfBound(set, least, least.isOpen);
   const end = rankOfBound(set, most, !most.isOpen);
   return end <= first ? NO_RANKS : { first, end };
 }
 
-/** How many members come before a bound; with `isAfter`, also if they are the very one. */
+/** The number of members below a bound, or with `isAfter`, at or below it. */
 function rankOfBound(set: SortedSet, bound: MemberBound, isAfter: boolean): number {
   if (bound.kind !== 'member') return bound.kind === 'before all' ? 0 : set.count;
   const { bytes, start, length } = bound;

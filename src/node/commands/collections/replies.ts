@@ -1,14 +1,14 @@
-/** Replies that are made of a collection's elements. */
+/** Writes a collection's elements to a reply. */
 import type { Collection, FieldTable } from '../../../engine/index.ts';
 import { writeBulk } from '../../../resp/index.ts';
 import type { OutputBuffer } from '../../../runtime/index.ts';
 
-/** Writes the name of the element that was found last. */
+/** Writes the name of the current element. */
 export function writeName(out: OutputBuffer, { octets, nameStart, nameLength }: Collection): void {
   writeBulk(out, octets, nameStart, nameStart + nameLength);
 }
 
-/** Writes the value of a hash's field that was found last. */
+/** Writes the value of the current hash field. */
 export function writeValue(
   out: OutputBuffer,
   { octets, valueStart, valueLength }: FieldTable,

@@ -1,15 +1,15 @@
 /**
- * Refuses a reply above the reply limit before it is built. That matters where arguments can name one element
- * many times, and where a command removes what it returns.
+ * Refuses a reply above the reply limit before it is built. That matters where arguments can name
+ * one element many times, and where a command removes what it returns.
  */
 import type { Collection, FieldTable } from '../../../engine/index.ts';
 import type { Call } from '../../command/call.ts';
 import { replyTooLong } from '../../command/errors.ts';
 import type { NodeParts } from '../../node-parts.ts';
 
-/** At most what the protocol adds to an element, its score included. */
+/** The most RESP overhead per element, including a score. */
 const FRAMING_BYTES_MAX = 48;
-/** At least what it adds. */
+/** The least RESP overhead per element. */
 const FRAMING_BYTES_MIN = 6;
 
 /** Whether a reply of at least `bytes` may be built; otherwise it replies with an error. */

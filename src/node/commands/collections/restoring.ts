@@ -1,4 +1,4 @@
-/** Stores the hash, set, sorted set or list of a dump: a small one directly, a large one in steps. */
+/** Restores a dumped hash, set, sorted set or list: directly if small, otherwise in steps. */
 import { ElementRun, TYPE, type CollectionType } from '../../../engine/index.ts';
 import {
   Parts,
@@ -25,7 +25,7 @@ const PAYLOAD = 3;
 const SCORE_BYTES = 8;
 /** Elements of a dump that are stored between two pauses. */
 const RESTORED_TOGETHER = 128;
-/** Such a dump takes microseconds, and under a millisecond if it is compressed as far as possible. */
+/** Restoring this much takes microseconds, or under a millisecond if highly compressed. */
 const SMALL_DUMP_BYTES = 1024;
 const SMALL_PARTS_MAX = 1024;
 /** Up to this many names are compared with each other, which is faster than a set of them. */
@@ -37,7 +37,7 @@ function typeOf(name: CollectionName): CollectionType {
   return name === 'sorted set' ? TYPE.sortedSet : TYPE.hash;
 }
 
-/** The error for what cannot be restored. */
+/** The error reply for a payload that cannot be restored. */
 export function whyNotRestored(restored: Restored): string | undefined {
   switch (restored.kind) {
     case 'damaged':
@@ -154,7 +154,7 @@ function* putDump(maker: Maker, call: Call): Work {
   spareParts = parts;
 }
 
-/** Redis writes a large sorted set from its highest score down, and it is stored fastest the other way. */
+/** Redis dumps a large sorted set in descending order, but ascending is faster to insert. */
 function isDescending(parts: Parts): boolean {
   return parts.hasBinaryScores && parts.binaryScoreAt(1) > parts.binaryScoreAt(parts.count - 1);
 }

@@ -1,9 +1,9 @@
 /**
- * `HSCAN`, `SSCAN` and `ZSCAN`: some elements of a collection, and the cursor for the next call.
+ * `HSCAN`, `SSCAN` and `ZSCAN`.
  *
- * The low 32 bits of a cursor are a position among hashes, which are keyed by the process. The bits above
- * identify the process. Another process, as after a failover, starts over: elements may then be returned
- * twice, but none is skipped.
+ * The low 32 bits of a cursor are a position in hash order, which differs between processes. The
+ * higher bits identify the process. Another process, as after a failover, starts over: elements may
+ * then be returned twice, but none is skipped.
  */
 import type { Collection } from '../../../engine/index.ts';
 import { writeArrayHeader, writeBulkText, writeDouble } from '../../../resp/index.ts';
@@ -20,13 +20,13 @@ import { ofSet } from './sets.ts';
 import { ofSortedSet } from './sorted-sets.ts';
 
 const COUNT_DEFAULT = 10;
-/** What one call looks at most, whatever its COUNT. */
+/** The most elements that one call visits, whatever its COUNT. */
 const COUNT_MAX = 10_000;
 const POSITIONS = 2 ** 32;
 /** Keeps cursors below 10^14, so that they survive `tostring` in Lua. */
 const PROCESS_TAGS = 23_000;
 const TAGGED = Buffer.from('cursor');
-/** The elements of a reply, until their number is known. */
+/** Buffers a reply's elements until their number is known. */
 const found = new OutputBuffer(4096, 256 * 1024);
 
 interface ScanOptions {
@@ -62,9 +62,9 @@ function parseOptions(call: Call): ScanOptions | undefined {
 }
 
 /**
- * What follows the cursor is looked at only where there is something to scan, as in Redis.
+ * As in Redis, the options are parsed only if the key exists.
  *
- * @param write one element's reply, of `parts` parts
+ * @param write writes one element as `parts` reply items
  */
 function scanElements<Of extends Collection>(
   call: Call,
@@ -117,7 +117,7 @@ function sscan(call: Call): void {
   scanElements(call, call.engine.collections.set, 1, writeName);
 }
 
-/** As text in both versions of the protocol. */
+/** Scores are bulk strings in both RESP versions. */
 function zscan(call: Call): void {
   scanElements(call, call.engine.collections.sortedSet, 2, (out, set) => {
     writeName(out, set);

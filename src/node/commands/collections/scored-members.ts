@@ -1,4 +1,4 @@
-/** Members with scores that a command has put together, beside the engine. */
+/** A command's temporary list of members and scores, held outside the engine. */
 import type { Collection } from '../../../engine/index.ts';
 import { writeBulk } from '../../../resp/index.ts';
 import { compareBytes, OutputBuffer, viewOf, withView } from '../../../runtime/index.ts';
@@ -6,14 +6,14 @@ import { placesInOrder } from '../../command/sort-in-steps.ts';
 import type { Maker } from '../../command/maker.ts';
 import type { Work } from '../../command/work-in-steps.ts';
 
-/** Members that are given on between two pauses. */
+/** Members stored between two yields. */
 const TOGETHER = 256;
 const NAME_BYTES_EXPECTED = 16;
 const SCORE = withView(new Uint8Array(8));
 
 /**
- * So many have memory of their own: to make one array larger for all would take long, and a call for each
- * would bring the collector of garbage.
+ * Members are stored in chunks: growing a single array would stall, and allocating for each member
+ * would trigger garbage collection.
  */
 const CHUNK_SHIFT = 12;
 const CHUNK_MEMBERS = 2 ** CHUNK_SHIFT;
@@ -21,26 +21,26 @@ const CHUNK_MASK = CHUNK_MEMBERS - 1;
 
 class Chunk {
   readonly names = new OutputBuffer(CHUNK_MEMBERS * NAME_BYTES_EXPECTED);
-  /** Where each name begins, and the last one ends. */
+  /** The start offset of each name, and the end of the last. */
   readonly bounds = new Int32Array(CHUNK_MEMBERS + 1);
   readonly scores = new Float64Array(CHUNK_MEMBERS);
 }
 
-/** The first chunk of the last command that came to its end. */
+/** The first chunk of the last finished command, kept for reuse. */
 let spareChunk: Chunk | undefined;
 
 export class ScoredMembers {
   count = 0;
   readonly #chunks: Chunk[] = [];
 
-  /** They are not used any more. */
+  /** Releases the members' memory for reuse. */
   end(): void {
     const first = this.#chunks.at(0);
     first?.names.clear();
     spareChunk = first ?? spareChunk;
   }
 
-  /** Adds the member that was found last, with this score. */
+  /** Adds the collection's current member with this score. */
   add({ octets, nameStart, nameLength }: Collection, score: number): void {
     const at = this.count++ & CHUNK_MASK;
     if (at === 0) {
@@ -67,7 +67,7 @@ export class ScoredMembers {
     writeBulk(out, names.bytes, bounds[at], bounds[at + 1]);
   }
 
-  /** Has them stored as a sorted set, which is fastest in order. */
+  /** Writes the members to a new sorted set, in order because that is fastest. */
   *giveTo(maker: Maker): Work {
     const places = yield* this.inOrder();
     for (let given = 0; given < this.count; given++) {
@@ -79,7 +79,7 @@ export class ScoredMembers {
     }
   }
 
-  /** The places of all members, in the order of a sorted set. */
+  /** The members' indexes, sorted by score and then by name. */
   inOrder(): Generator<undefined, Int32Array> {
     return placesInOrder(
       this.count,
@@ -98,7 +98,7 @@ export class ScoredMembers {
   }
 }
 
-/** Has a member with its score stored in a new sorted set. */
+/** Adds a member and its score to a sorted set that is being built. */
 export function putScored(
   maker: Maker,
   name: Uint8Array,

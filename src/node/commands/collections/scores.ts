@@ -1,4 +1,4 @@
-/** Scores of sorted sets, and ranges of them, as clients write them. */
+/** Parses sorted set scores and ranges. */
 import type { Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
 import { latin1, type Arguments } from '../../command/request.ts';
@@ -8,7 +8,7 @@ const HEXADECIMAL = /^([+-]?)0x([\da-f]*)\.?([\da-f]*)(?:p([+-]?\d+))?$/i;
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
 const BITS_A_DIGIT = 4;
 
-/** What C's `strtod` reads, if it reads all of it; NaN where it does not. */
+/** Parses all of `text` like C's `strtod`. Returns NaN if it is invalid. */
 export function parseDouble(text: string): number {
   const infinite = INFINITE.exec(text);
   if (infinite !== null) return infinite[1] === '-' ? -Infinity : Infinity;
@@ -30,8 +30,8 @@ const OPEN = 0x28;
 const POWERS_OF_TEN = Float64Array.from({ length: DIGITS_MAX }, (_, power) => Number(`1e${power}`));
 
 /**
- * Digits, perhaps with a minus sign and a point: as most scores are. Without the point they are a safe integer,
- * and a power of ten is exact too, so the quotient is rounded correctly. NaN: it is for `parseDouble` to say.
+ * Fast path for plain decimals, as most scores are. The digits form a safe integer and the power of
+ * ten is exact, so the quotient is correctly rounded. NaN means: fall back to `parseDouble`.
  */
 function simpleNumber(bytes: Uint8Array, start: number, end: number): number {
   const first = start < end && bytes[start] === MINUS ? start + 1 : start;
@@ -55,12 +55,12 @@ export function doubleOf(bytes: Uint8Array, start: number, end: number): number 
   return Number.isNaN(simple) ? parseDouble(latin1(bytes, start, end)) : simple;
 }
 
-/** The same for an argument. */
+/** Like `doubleOf`, for an argument. */
 export function doubleIn(call: Arguments, index: number): number {
   return doubleOf(call.bytes, call.starts[index], call.ends[index]);
 }
 
-/** The score in an argument; NaN where it is none, or too large or small to be one. */
+/** Parses a score. Returns NaN if it is invalid, overflows or underflows. */
 export function parseScore(call: Arguments, index: number): number {
   const simple = simpleNumber(call.bytes, call.starts[index], call.ends[index]);
   if (!Number.isNaN(simple)) return simple;
@@ -71,7 +71,7 @@ export function parseScore(call: Arguments, index: number): number {
   return isInfinite || isZero ? NaN : score;
 }
 
-/** The same; NaN after it has replied with an error. */
+/** Like `parseScore`, but replies with an error when it returns NaN. */
 export function scoreIn(call: Call, index: number): number {
   const score = parseScore(call, index);
   if (Number.isNaN(score)) call.fail(ERRORS.notFloat);
@@ -81,11 +81,11 @@ export function scoreIn(call: Call, index: number): number {
 /** Either end of a range. */
 export interface ScoreBound {
   readonly score: number;
-  /** Whether what has this very score is left out. */
+  /** Whether the bound is exclusive. */
   readonly isOpen: boolean;
 }
 
-/** Undefined where it is none. */
+/** Returns undefined if the bound is invalid. */
 function parseBound(call: Call, index: number): ScoreBound | undefined {
   const { bytes, starts, ends } = call;
   const isOpen = call.length(index) > 0 && bytes[starts[index]] === OPEN;
@@ -113,7 +113,7 @@ export function scoreRange(call: Call, least: number, most: number): ScoreRange 
   return undefined;
 }
 
-/** Either end of a range of members by their bytes: `-` and `+` are before and after all. */
+/** One end of a lexicographic range. `-` and `+` sort before and after all members. */
 export interface MemberBound {
   readonly kind: 'before all' | 'after all' | 'member';
   /** The member, within the request. */

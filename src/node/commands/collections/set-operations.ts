@@ -1,4 +1,4 @@
-/** What several sets have in common, together, or one of them alone. */
+/** Set intersection, union and difference. */
 import { FieldTable, TYPE, type SortedSet } from '../../../engine/index.ts';
 import { writeInteger, writeSetHeader, type RespVersion } from '../../../resp/index.ts';
 import { latin1, type Call } from '../../command/call.ts';
@@ -17,7 +17,7 @@ import { SETS_SEARCHED, Sources } from './sources.ts';
 type Operation = 'inter' | 'union' | 'diff';
 type Sets = ReadonlyArray<FieldTable | undefined>;
 
-/** The sets at keys `[first, end)`, each open beside the others; undefined where there is none. */
+/** Opens a cursor on each set at arguments `[first, end)`; undefined for a missing key. */
 function openAll(call: Call, first: number, end: number): Array<FieldTable | undefined> {
   const sets: Array<FieldTable | undefined> = [];
   const { collections } = call.engine;
@@ -32,12 +32,12 @@ function openAll(call: Call, first: number, end: number): Array<FieldTable | und
   return sets;
 }
 
-/** Visits each member of the result once, until `visit` says that it is enough. */
+/** Visits each member of the result once, until `visit` returns false. */
 function* combine(operation: Operation, sets: Sets, visit: (set: FieldTable) => boolean): Work {
   const there = thereIn(sets);
   if (operation === 'inter' && sets.includes(undefined)) return;
   if (operation === 'diff' && sets[0] === undefined) return;
-  // The fewer there are to look for, the better.
+  // Walking the smallest set needs the fewest lookups.
   if (operation === 'inter') putSmallestFirst(there);
   const others = there.slice(1);
   const isWanted: Test =
@@ -64,10 +64,10 @@ export function putSmallestFirst(sets: Array<FieldTable | SortedSet>): void {
   }
 }
 
-/** About the member of a set that was found last. */
+/** A predicate on a set's current member. */
 type Test = (set: FieldTable | SortedSet) => boolean;
 
-/** Whether a set has the member that a walk is at. A sorted set then has its score. */
+/** Whether `set` has `walked`'s current member. A sorted set is left positioned on it. */
 export function hasMemberOf(set: FieldTable | SortedSet, walked: FieldTable | SortedSet): boolean {
   if (set instanceof FieldTable) {
     if (walked instanceof FieldTable) return set.hasMemberOf(walked);
@@ -97,7 +97,7 @@ function nameOf({ octets, nameStart, nameLength }: FieldTable | SortedSet): stri
   return latin1(octets, nameStart, nameStart + nameLength);
 }
 
-/** Whether none of the sets before has it, while they are walked one after the other. */
+/** For walking the sets in order: tests that no earlier set has the member. */
 function isNew(sets: readonly FieldTable[]): Test {
   if (sets.length <= SETS_SEARCHED) {
     return (set) => {
@@ -112,7 +112,7 @@ function isNew(sets: readonly FieldTable[]): Test {
   return (set) => seen.size !== seen.add(nameOf(set)).size;
 }
 
-/** Whether no other set has a member of the first; takes as long as they have members at most. */
+/** Tests that none of `others` has a member of `first`. The cost is bounded by their total size. */
 export function* isInNone(
   first: FieldTable | SortedSet,
   others: ReadonlyArray<FieldTable | SortedSet>,
@@ -153,13 +153,13 @@ function* writeAll(
   writeSetHeader(head, count, version);
 }
 
-/** The distinct cursors among them. */
+/** The distinct cursors, without missing keys. */
 export function thereIn<Of>(sets: ReadonlyArray<Of | undefined>): Of[] {
   if (sets.length > SETS_SEARCHED) return [...new Set(sets)].filter((set) => set !== undefined);
   return sets.filter((set, at): set is Of => set !== undefined && sets.indexOf(set) === at);
 }
 
-/** Stores the result at key 1, whatever is there; nothing is left there where it is empty. */
+/** Replaces key 1 with the result, or deletes it if the result is empty. */
 function store(call: Call, node: NodeParts, operation: Operation): void {
   const sets = openAll(call, 2, call.count);
   storeWhole(call, node, {

@@ -1,4 +1,4 @@
-/** Sets: members without values, under one key. */
+/** Set commands. */
 import { REPLIES, writeArrayHeader, writeEncoded, writeInteger } from '../../../resp/index.ts';
 import type { Call } from '../../command/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
@@ -71,7 +71,7 @@ function smembers(call: Call, node: NodeParts): void {
   replyMembers(call, node, set, open(call, 1, set));
 }
 
-/** The types of both keys count, but only if there is something to move. */
+/** The destination's type is checked only if the source exists. */
 function smove(call: Call, node: NodeParts): void {
   const { set } = call.engine.collections;
   if (!hasRoom(call, 2, call.length(3))) return;

@@ -1,4 +1,4 @@
-/** `SORT`: the elements of a list or a set in another order, or what other keys say of them. */
+/** `SORT` and `SORT_RO`. */
 import { TYPE, type Collection, type Domain, type Engine } from '../../../engine/index.ts';
 import {
   writeArrayHeader,
@@ -25,12 +25,12 @@ interface Options {
   isDescending: boolean;
   isByText: boolean;
   offset: number;
-  /** Below 0: all. */
+  /** Negative for no limit. */
   limit: number;
-  /** Where to find what to sort by; undefined: the elements themselves. */
+  /** The `BY` pattern; undefined to sort by the elements themselves. */
   by: Buffer | undefined;
   readonly gets: Buffer[];
-  /** The argument that names the key for the result; undefined: it is the reply. */
+  /** The index of the `STORE` key; undefined to reply with the result. */
   storeAt: number | undefined;
 }
 
@@ -39,7 +39,7 @@ const FIELD_ARROW = '->';
 const SELF = Buffer.from('#');
 const EMPTY = Buffer.alloc(0);
 const NO_NUMBER = "ERR One or more scores can't be converted into double";
-/** Elements that are looked at, or written, between two pauses. */
+/** Elements processed between two yields. */
 const TOGETHER = 128;
 const SHORT_VALUE_BYTES = 256;
 
@@ -54,7 +54,7 @@ function parseOptions(call: Call, node: NodeParts, mayStore: boolean): Options |
     gets: [],
     storeAt: undefined,
   };
-  // Keys that a pattern names may be anywhere, but where all have one slot.
+  // A pattern may name keys of any shard, unless the namespace has a single slot.
   const areApart = node.cluster !== undefined && call.domain.slot < 0;
   for (let at = 2; at < call.count; at++) {
     const hasValue = at + 1 < call.count;
@@ -91,7 +91,7 @@ interface Keys {
   readonly domain: Domain;
 }
 
-/** The string at the key, or in the field, that a pattern names for an element; undefined: there is none. */
+/** Resolves a pattern for an element to a string or hash field value; undefined if missing. */
 function lookUp({ engine, domain }: Keys, pattern: Buffer, element: Buffer): Buffer | undefined {
   if (pattern === SELF || pattern.equals(SELF)) return element;
   const star = pattern.indexOf(STAR);
@@ -129,7 +129,7 @@ function compare(one: Buffer, other: Buffer): number {
   return compareBytes(one, 0, one.length, other, 0, other.length);
 }
 
-/** What is at key 1, if it can be sorted. */
+/** Opens the list, set or sorted set at key 1. */
 function openElements(call: Call): Collection | undefined {
   const ref = call.read(1);
   if (ref === 0) return undefined;
@@ -141,7 +141,7 @@ function openElements(call: Call): Collection | undefined {
   return collection;
 }
 
-/** Its elements, as they lie there. */
+/** Copies the elements in storage order. */
 function* elementsOf(collection: Collection): Generator<undefined, Buffer[]> {
   const elements: Buffer[] = [];
   yield* eachOf(collection, () => {
@@ -169,7 +169,7 @@ interface Weighed {
   readonly text: Buffer;
 }
 
-/** Undefined where a weight is no number, though it should be one. */
+/** Returns undefined if a numeric sort meets a weight that is not a number. */
 function weigh(
   keys: Keys,
   element: Buffer,
@@ -187,7 +187,7 @@ function numberIn(weight: Buffer): number {
   return Number.isNaN(number) ? parseDouble(weight.toString('latin1').trimStart()) : number;
 }
 
-/** Undefined where they cannot be put in order. */
+/** Returns undefined if a weight is not a number. */
 function* sortedElements(
   keys: Keys,
   collection: Collection | undefined,
@@ -201,7 +201,7 @@ function* sortedElements(
   const { isDescending, storeAt, offset, limit } = options;
   let { by, isByText } = options;
   let isUnsorted = by !== undefined && !by.includes(STAR);
-  // A set lies in no order that replicas would share, or a script could rely on.
+  // A set's storage order differs between nodes, so sort it for `STORE` and for scripts.
   if (isUnsorted && isSet && (storeAt !== undefined || isScript)) {
     isUnsorted = false;
     isByText = true;
@@ -245,7 +245,7 @@ interface Sorting {
   readonly isScript: boolean;
 }
 
-/** Visits each value of the result, undefined if it is missing. False if the elements cannot be ordered. */
+/** Visits each result, undefined for a missing value. False if a weight is not a number. */
 function* eachResult(
   { keys, options, collection, isScript }: Sorting,
   onWeighed: () => void,
@@ -268,7 +268,7 @@ function* eachResult(
 }
 
 function* putResults(maker: Maker, sorting: Sorting): Work {
-  // What is missing is stored as an empty element.
+  // A missing value is stored as an empty string.
   const put = (result: Buffer = EMPTY): void => maker.put(result, 0, result.length);
   if (yield* eachResult(sorting, () => {}, put)) writeInteger(maker.reply.out, maker.elements);
   else maker.reply.failure = NO_NUMBER;
@@ -302,7 +302,7 @@ function sort(call: Call, node: NodeParts, mayStore: boolean): void {
     collection,
     isScript: node.scripts.isRunning,
   };
-  // What other keys say is to be of one moment.
+  // Patterns must see other keys at a single point in time.
   const getsOthers = gets.some((pattern) => pattern.includes(STAR));
   const isAtOnce = by?.includes(STAR) === true || getsOthers;
   const reads = collection === undefined ? [] : [collection];

@@ -1,4 +1,4 @@
-/** What several sets, sorted or not, have in common, together, or one of them alone, with scores. */
+/** Union, intersection and difference of sorted sets and plain sets, with scores. */
 import { TYPE, type FieldTable, type SortedSet } from '../../../engine/index.ts';
 import {
   writeArrayHeader,
@@ -31,12 +31,12 @@ import { SETS_SEARCHED, Sources } from './sources.ts';
 type Operation = 'union' | 'inter' | 'diff';
 type Source = SortedSet | FieldTable;
 
-/** Members of a set that is not sorted have this score. */
+/** The score of a plain set's members. */
 const SCORE_OF_SET = 1;
-/** Members of a reply between two pauses. */
+/** Members written between two yields. */
 const WRITTEN_TOGETHER = 256;
 
-/** The set or sorted set at a key, beside others; undefined where there is none. */
+/** Opens a cursor on the set or sorted set at a key; undefined if the key is missing. */
 function openSource(call: Call, index: number, sources: Sources<Source>): Source | undefined {
   const ref = call.read(index);
   if (ref === 0) return undefined;
@@ -56,7 +56,7 @@ interface Options {
   hasScores: boolean;
 }
 
-/** What follows the keys, from `from` on; undefined after an error reply. */
+/** Parses the options after the keys. Returns undefined after an error reply. */
 function parseOptions(
   call: Call,
   from: number,
@@ -93,7 +93,7 @@ function parseOptions(
   return options;
 }
 
-/** Infinity times 0, and infinity less itself, are 0 here. */
+/** Infinity times 0, and infinity minus infinity, count as 0. */
 const finite = (score: number): number => (Number.isNaN(score) ? 0 : score);
 
 function aggregated(one: number, other: number, { aggregate }: Options): number {
@@ -166,7 +166,7 @@ function* unite(members: ScoredMembers, sources: readonly Weighted[], options: O
   }
 }
 
-/** Each member is noted, rather than looked for in every set. */
+/** Tracks members in a map instead of looking each up in every set. */
 function* uniteMany(members: ScoredMembers, sources: readonly Weighted[], options: Options): Work {
   const places = new Map<string, number>();
   for (const { source, weight } of sources) {
@@ -192,7 +192,7 @@ interface Combined {
   readonly members: Generator<undefined, ScoredMembers>;
 }
 
-/** Reads the keys and options from the argument `at` on, which is their number. */
+/** Parses `numkeys` at argument `at`, then the keys and options. */
 function combined(call: Call, operation: Operation, at: number): Combined | undefined {
   const keys = keysFrom(call, at);
   if (keys === 0) return undefined;

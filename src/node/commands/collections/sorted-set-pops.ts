@@ -1,4 +1,4 @@
-/** Taking the members with the lowest or highest scores out of sorted sets. */
+/** `ZPOPMIN`, `ZPOPMAX` and `ZMPOP`. */
 import { TYPE, type SortedSet } from '../../../engine/index.ts';
 import { writeArrayHeader, writeBulk, writeDouble, writeNullArray } from '../../../resp/index.ts';
 import type { OutputBuffer } from '../../../runtime/index.ts';
@@ -30,7 +30,7 @@ export interface Pop {
   readonly head: (out: OutputBuffer, popped: number) => void;
 }
 
-/** Replies with members from an end of the set that is being edited, removes them, and ends the edit. */
+/** Pops members from the set being edited, replies with them, and ends the edit. */
 export function popMembers(call: Call, node: NodeParts, set: SortedSet, wanted: Pop): void {
   const { key, end, count, isNested, head } = wanted;
   if (!mayPop(call, node, set, count, end === 'min')) return;
@@ -74,7 +74,7 @@ export function popMembers(call: Call, node: NodeParts, set: SortedSet, wanted: 
   finish(call, key, set, event);
 }
 
-/** The beginning of a reply to `ZMPOP`, which names the key in an argument. */
+/** Returns the writer of a `ZMPOP` reply's header, which includes the key. */
 export function namedHead(call: Call, key: number): Pop['head'] {
   const name = call.copy(key);
   return (out, popped) => {
@@ -102,7 +102,7 @@ function pop(call: Call, node: NodeParts, end: End): void {
   popMembers(call, node, set, { key: 1, end, count, isNested, head });
 }
 
-/** A number from `least` on; NaN after an error reply. */
+/** Parses an integer of at least `least`. Returns NaN after an error reply. */
 export function countIn(
   call: Call,
   index: number,
@@ -115,7 +115,7 @@ export function countIn(
   return NaN;
 }
 
-/** Takes members from the first of several sets that is there; see `BZMPOP`, too. */
+/** Pops from the first non-empty sorted set. */
 function zmpop(call: Call, node: NodeParts): void {
   const keys = countedKeys(call, 1, undefined, 1);
   if (keys === 0) return;
@@ -133,7 +133,7 @@ function zmpop(call: Call, node: NodeParts): void {
   writeNullArray(call.out, call.version);
 }
 
-/** `COUNT count`, from this argument on; undefined after an error reply. */
+/** Parses an optional trailing `COUNT count`. Returns undefined after an error reply. */
 export function countAfter(call: Call, at: number): number | undefined {
   if (at === call.count) return 1;
   const isGiven = call.is(at, 'count') && at + 1 < call.count;

@@ -1,4 +1,4 @@
-/** Ranges of sorted sets by rank, score or member: to read, count, store or remove. */
+/** Commands that read, count, store or remove sorted set ranges by rank, score or member. */
 import { TYPE, type SortedSet } from '../../../engine/index.ts';
 import {
   writeArrayHeader,
@@ -25,7 +25,7 @@ import { canRebuild, storeWhole } from './whole.ts';
 type By = 'rank' | 'score' | 'member';
 type RanksOf = (set: SortedSet) => Ranks;
 
-/** What follows the key, from `at` on; undefined after an error reply. */
+/** Parses the two bounds at argument `at`. Returns undefined after an error reply. */
 function parseRange(call: Call, by: By, at: number, isReverse = false): RanksOf | undefined {
   const isSwapped = isReverse && by !== 'rank';
   const least = isSwapped ? at + 1 : at;
@@ -43,7 +43,7 @@ function parseRange(call: Call, by: By, at: number, isReverse = false): RanksOf 
   if (Number.isNaN(stop)) return undefined;
   return ({ count }) => {
     const { first, end } = ranksBetween(count, start, stop);
-    // Ranks go from the other end then.
+    // Reversed ranks count from the highest score.
     return isReverse ? { first: count - end, end: count - first } : { first, end };
   };
 }
@@ -53,14 +53,14 @@ interface RangeOptions {
   isReverse: boolean | undefined;
   hasScores: boolean;
   offset: number;
-  /** Below 0: all. */
+  /** Negative for no limit. */
   limit: number;
 }
 
 /**
- * What follows the range.
+ * Parses the options after the range.
  *
- * @param given what the command's name says already
+ * @param given the options implied by the command's name
  * @returns undefined after an error reply
  */
 function parseOptions(
@@ -142,7 +142,7 @@ function reply(call: Call, node: NodeParts, given: Pick<RangeOptions, 'by' | 'is
   else replyRange(call, node, set, ranks.first + offset, count, 1, form);
 }
 
-/** How many members a range has whose key is in this argument. */
+/** The number of members in the range, for the key at argument `key`. */
 function sizeOfRange(
   call: Call,
   key: number,
@@ -191,7 +191,7 @@ function replyCount(call: Call, by: By): void {
   writeInteger(call.out, end - first);
 }
 
-/** What takes no longer than others may have to wait for: where few are left, they are put into a new set. */
+/** Above both limits, the remaining set is built in steps so that other clients do not stall. */
 const REMOVED_AT_ONCE = 1000;
 const KEPT_AT_ONCE = 1000;
 
@@ -222,7 +222,7 @@ function remove(call: Call, node: NodeParts, by: By, event: string): void {
   writeInteger(call.out, count);
 }
 
-/** Puts all others into a new set, which takes its place. */
+/** Builds a new set from the members outside the range, and replaces the old one. */
 function removeInSteps(
   call: Call,
   node: NodeParts,

@@ -1,4 +1,4 @@
-/** Sorted sets: members in the order of their scores, under one key. */
+/** Sorted set commands. */
 import {
   writeArrayHeader,
   writeDouble,
@@ -11,14 +11,14 @@ import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { bytesFrom, edit, editExisting, finish, leave, open, openToWrite } from './access.ts';
 import { parseScore, scoreIn } from './scores.ts';
 
-/** What `ZADD` may be told before the pairs: each is a bit. */
+/** `ZADD` options, as bit flags. */
 const OPTION = { nx: 1, xx: 2, gt: 4, lt: 8, ch: 16, incr: 32 } as const;
 const OPTIONS = Object.entries(OPTION);
 const LETTER_FIRST = 0x41;
 
-/** The option in an argument; 0 where it is none. */
+/** The flag for an argument; 0 if it is not an option. */
 function optionIn(call: Call, index: number): number {
-  // Most scores show that they are none of these words by their first byte.
+  // Fast path: the first byte rules out most scores.
   if (index >= call.count || call.bytes[call.starts[index]] < LETTER_FIRST) return 0;
   return OPTIONS.find(([word]) => call.is(index, word))?.[1] ?? 0;
 }
@@ -61,7 +61,7 @@ const NOT_A_NUMBER = 'ERR resulting score is not a number (NaN)';
 function add(call: Call, node: NodeParts, given: number, first: number): void {
   let score = scoreIn(call, first);
   if (Number.isNaN(score)) return;
-  // Those behind it are read again when it is their turn: to keep them would take an array for each call.
+  // Later scores are validated now and parsed again below, to avoid an array per call.
   for (let at = first + 2; at < call.count; at += 2) if (Number.isNaN(scoreIn(call, at))) return;
   const { sortedSet: set } = call.engine.collections;
   const increments = (given & OPTION.incr) !== 0;
@@ -73,7 +73,7 @@ function add(call: Call, node: NodeParts, given: number, first: number): void {
   if (!edit(call, node, 1, set, bytesFrom(call, first))) return;
   let added = 0;
   let updated = 0;
-  /** NaN: none was allowed. */
+  /** Stays NaN if the options allow no update. */
   let result = NaN;
   for (let at = first; at < call.count; at += 2) {
     if (at !== first) score = parseScore(call, at);
@@ -100,7 +100,7 @@ function add(call: Call, node: NodeParts, given: number, first: number): void {
   else writeDouble(call.out, result, call.version);
 }
 
-/** @param before the score of a member that is there */
+/** @param before the current score, if the member exists */
 function isAllowed(given: number, isThere: boolean, before: number, score: number): boolean {
   if (!isThere) return (given & OPTION.xx) === 0;
   if ((given & OPTION.nx) !== 0 || ((given & OPTION.gt) !== 0 && score <= before)) return false;

@@ -1,4 +1,4 @@
-/** What a key's type is called. */
+/** Redis's names for types and encodings. */
 import { IS_LARGE, IS_OF_INTEGERS, nextFieldMs, TYPE, type Engine } from '../../../engine/index.ts';
 
 const NAMES: Readonly<Record<number, string>> = {

@@ -1,4 +1,4 @@
-/** Going through many elements of a collection, with pauses in which others may be served. */
+/** Iterates over large collections, yielding so that other clients can be served. */
 import type { Collection } from '../../../engine/index.ts';
 import type { OutputBuffer } from '../../../runtime/index.ts';
 import type { RespVersion } from '../../../resp/index.ts';
@@ -6,14 +6,14 @@ import type { Call } from '../../command/call.ts';
 import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
 import type { NodeParts } from '../../node-parts.ts';
 
-/** What is gone through between two pauses, where each element counts for some bytes more than it has. */
+/** The work between two yields, in bytes. Each element also counts a fixed overhead. */
 const PIECE_BYTES = 32 * 1024;
 const ELEMENT_BYTES = 128;
-/** A reply up to this size is written at once: that takes less than a step, and steps cost a copy. */
+/** A reply up to this size is written at once: it takes less than a step, and saves a copy. */
 const AT_ONCE_BYTES = 4 * PIECE_BYTES;
 
 /**
- * Goes through all elements; `visit` may say that it is enough.
+ * Visits all elements, until `visit` returns false.
  *
  * @param weight how many lookups a visit may make
  */
@@ -29,7 +29,7 @@ export function* eachOf(collection: Collection, visit: () => boolean | void, wei
   }
 }
 
-/** Goes through `count` elements from a rank on, or back. */
+/** Visits `count` elements from rank `first`, in the direction `by`. */
 export function* eachFrom(
   collection: Collection,
   first: number,
@@ -44,12 +44,12 @@ export function* eachFrom(
   }
 }
 
-/** How many elements come to a piece, if they are as long as the average. */
+/** How many elements of average size fit between two yields. */
 function elementsTogether({ bytes, tree }: Collection): number {
   return Math.max(1, Math.floor(PIECE_BYTES / (bytes / tree.count + ELEMENT_BYTES)));
 }
 
-/** Whether that many elements take no longer than others may have to wait for. */
+/** Whether `count` elements can be written at once without stalling other clients. */
 function areFew(collection: Collection, count: number): boolean {
   return (
     count * (collection.bytes / collection.tree.count + ELEMENT_BYTES) <= AT_ONCE_BYTES ||
@@ -58,15 +58,15 @@ function areFew(collection: Collection, count: number): boolean {
 }
 
 export interface ReplyForm<Of extends Collection> {
-  /** Writes how many there are. */
+  /** Writes the header for `count` elements. */
   readonly head: (out: OutputBuffer, count: number, version: RespVersion) => void;
   readonly write: (out: OutputBuffer, collection: Of, version: RespVersion) => void;
 }
 
 /**
- * Replies with `count` elements from a rank on, or back.
+ * Replies with `count` elements from rank `first`, in the direction `by`.
  *
- * @param count those that are hidden do not count
+ * @param count excludes hidden elements
  */
 export function replyRange<Of extends Collection>(
   call: Call,
@@ -112,7 +112,7 @@ function replyRangeInSteps<Of extends Collection>(
   node.longCommands.start(call, work);
 }
 
-/** Replies with all elements; `isThere` says whether there is such a collection. */
+/** Replies with all elements, or with none unless `isThere`. */
 export function replyAll<Of extends Collection>(
   call: Call,
   node: NodeParts,

@@ -1,4 +1,4 @@
-/** Collections that are stored whole: made by a command, or copied from another key. And their dumps. */
+/** Operations on whole collections: storing a command's result, copying, renaming and dumping. */
 import {
   EDIT,
   Journal,
@@ -24,14 +24,14 @@ import { putScored } from './scored-members.ts';
 import { eachOf } from './walks.ts';
 
 const LINE_END = Buffer.from('\r\n');
-/** For a collection's record, and what the cleaner needs. */
+/** Memory for a collection's record, plus the cleaner's needs. */
 const ROOM_BYTES = 256;
 /** Free memory for a second version of a collection, as a multiple of its size. */
 const REBUILD_ROOM = 1.5;
 
 /**
- * Whether a large removal can be done in steps, by building what remains as a new collection. Otherwise it is
- * done in place: a removal must work when memory is full.
+ * Whether a large removal can be done in steps, by building what remains as a new collection.
+ * Otherwise it is done in place: a removal must work when memory is full.
  */
 export function canRebuild(call: Call, node: NodeParts, { bytes }: Collection): boolean {
   if (node.steps.isUnderWay || node.waiting.isServing) return false;
@@ -65,10 +65,10 @@ function storeAtOnce(call: Call, node: NodeParts, plan: Plan, maker: Maker): boo
   return true;
 }
 
-/** Above this a copy takes longer than others should have to wait. */
+/** Larger collections are copied in steps, so that other clients do not stall. */
 const COPIED_AT_ONCE_BYTES = 256 * 1024;
 
-/** Stores a copy of a record at key 2 in steps, and replies that it has; false: it is to be copied at once. */
+/** Copies a large collection to key 2 in steps and replies. False if the caller must copy it. */
 export function copyInSteps(call: Call, node: NodeParts, ref: number): boolean {
   const { arena, collections } = call.engine;
   const isLarge = arena.isCollection(ref) && arena.partBytes(ref) > COPIED_AT_ONCE_BYTES;
@@ -101,7 +101,7 @@ export function copyInSteps(call: Call, node: NodeParts, ref: number): boolean {
   return true;
 }
 
-/** Stores a copy of a record's collection at the key in an argument, with its deadline; false after an error reply. */
+/** Copies a collection, with its TTL, to the key at argument `to`. False after an error reply. */
 export function copyCollection(call: Call, node: NodeParts, ref: number, to: number): boolean {
   const { engine } = call;
   if (engine.arena.domain(ref) === call.domain.number) return copyParts(call, node, ref);
@@ -112,7 +112,7 @@ export function copyCollection(call: Call, node: NodeParts, ref: number, to: num
   const collection = collections.of(collections.typeOf(ref));
   const { count } = collection;
   const deadlineMs = engine.arena.deadline(ref);
-  // From here on the record may move, or go.
+  // From here on the source record may be moved or evicted.
   if (!hasRoom(call, to, journal.out.length, count) || !create(call, node, to, collection))
     return false;
   collections.fill(collection, journal.out.bytes, journal.out.length);
@@ -120,10 +120,10 @@ export function copyCollection(call: Call, node: NodeParts, ref: number, to: num
   return true;
 }
 
-/** Above this replicas are told the other name alone, where a collection is renamed or copied. */
+/** Above this size, a rename or copy is replicated as the source's name, not its contents. */
 const TOLD_BYTES = 64 * 1024;
 
-/** Whether replicas can repeat the rename or copy of a large collection. Other databases have other keys. */
+/** Whether a rename or copy can be replicated by name: only a large one within a database. */
 function isToBeTold({ engine, domain, slot }: Call, node: NodeParts, ref: number): boolean {
   const { arena } = engine;
   if (arena.partBytes(ref) <= TOLD_BYTES || arena.domain(ref) !== domain.number) return false;
@@ -132,16 +132,16 @@ function isToBeTold({ engine, domain, slot }: Call, node: NodeParts, ref: number
   return [...(held?.followers.values() ?? [])].every(({ isCaughtUp }) => isCaughtUp);
 }
 
-/** The same within a database: its parts are copied as they are. */
+/** Copies a collection within one database, part by part. */
 function copyParts(call: Call, node: NodeParts, ref: number): boolean {
   const { engine, domain, bytes, starts } = call;
   const { collections } = engine;
-  // So that making room evicts other keys first.
+  // Touch it so that other keys are evicted first.
   engine.touch(domain, ref);
   if (!hasRoom(call, 2, engine.arena.partBytes(ref) + ROOM_BYTES) || !mayCreate(call, node)) {
     return false;
   }
-  // To make room may have moved it, or evicted it.
+  // Freeing memory may have moved or evicted the source.
   const from = call.find(1);
   if (from === 0) {
     call.fail(ERRORS.noRoom);
@@ -156,12 +156,12 @@ function copyParts(call: Call, node: NodeParts, ref: number): boolean {
   return true;
 }
 
-/** Gives the collection at key 1 the name key 2, without copying it; false after an error reply. */
+/** Renames the collection at key 1 to key 2 without copying it. False after an error reply. */
 export function renameCollection(call: Call, node: NodeParts): boolean {
   const { engine, domain, bytes, starts } = call;
   const { collections } = engine;
   if (!call.fitsLimits(2, 0) || !mayCreate(call, node)) return false;
-  // To make room may have moved it, or evicted it.
+  // Freeing memory may have moved or evicted the source.
   const from = engine.reserve(domain, call.length(2), ROOM_BYTES) ? call.find(1) : 0;
   if (from === 0) {
     call.fail(ERRORS.noRoom);
@@ -232,9 +232,9 @@ function dumpedType(collection: Collection, earliestMs: number): CollectionName 
 }
 
 /**
- * Writes the element that was found last.
+ * Writes the current element.
  *
- * @param earliestMs the first deadline of a hash's fields; Infinity: they have none
+ * @param earliestMs the earliest expiry time of a hash's fields; Infinity if none has one
  */
 function writeElement(writer: DumpWriter, collection: Collection, earliestMs: number): void {
   const { octets, nameStart, nameLength } = collection;

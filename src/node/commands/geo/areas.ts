@@ -1,7 +1,7 @@
 /**
- * The area of a search, and the ranges of scores that cover it: the cell of its center and up to eight
- * neighbours. The grid and the order of the cells are those of Redis, because they decide the order of
- * unsorted results and what `ANY` finds. Pure.
+ * The area of a search, and the ranges of scores that cover it: the cell of its center and up to
+ * eight neighbours. The grid and the order of the cells are those of Redis, because they decide the
+ * order of unsorted results and what `ANY` finds. Pure.
  */
 import {
   cellOf,

@@ -1,8 +1,8 @@
 /**
- * Positions as scores of a sorted set, with the encoding and the earth of Redis. Pure.
+ * Encodes positions as sorted set scores, with Redis's encoding and earth radius. Pure.
  *
- * The map is a grid of 2^26 columns and rows. A score interleaves the bits of a column and a row, so each
- * cell of a coarser grid is one range of scores.
+ * The map is a grid of 2^26 columns and rows. A score interleaves the bits of a column and a row,
+ * so each cell of a coarser grid is one range of scores.
  */
 
 export interface Position {
@@ -75,7 +75,7 @@ export function positionOf(score: number): Position {
   };
 }
 
-/** The standard geohash, whose latitudes reach the poles. As in Redis, its eleventh character is 0. */
+/** The standard geohash, whose latitudes reach the poles. As in Redis, it always ends in 0. */
 export function geohashOf(position: Position): string {
   const bits = scoreOf(position, 90);
   let text = '';

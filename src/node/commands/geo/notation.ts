@@ -1,4 +1,4 @@
-/** Positions, distances and units in requests and replies. Each reader gives undefined after an error reply. */
+/** Positions, distances and units in requests and replies. Parsers return undefined on error. */
 import { writeArrayHeader, writeBulkText, type RespVersion } from '../../../resp/index.ts';
 import type { OutputBuffer } from '../../../runtime/index.ts';
 import type { Call } from '../../command/call.ts';

@@ -1,4 +1,4 @@
-/** The arguments of `GEOSEARCH`, `GEORADIUS` and their variants. Errors come in the order of Redis. */
+/** Parses `GEOSEARCH`, `GEORADIUS` and their variants, reporting errors in Redis's order. */
 import type { SortedSet } from '../../../engine/index.ts';
 import type { Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';

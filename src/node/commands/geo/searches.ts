@@ -1,4 +1,4 @@
-/** Searches for the members in an area. A large one runs in steps, like other reads of collections. */
+/** Searches for the members in an area. A large search runs in steps. */
 import { TYPE, type SortedSet } from '../../../engine/index.ts';
 import { writeArrayHeader, writeInteger, type RespVersion } from '../../../resp/index.ts';
 import type { OutputBuffer } from '../../../runtime/index.ts';
@@ -32,10 +32,10 @@ function candidatesOf(set: SortedSet, { center, shape }: Query): Ranks[] {
 }
 
 /**
- * Finds the results, in their order.
+ * Finds the results, in order.
  *
- * @param begin is told their number
- * @param visit is called with the set at each, and its distance in the query's unit
+ * @param begin receives their number
+ * @param visit called with the set positioned on each, and its distance in the query's unit
  */
 function* search(
   set: SortedSet,

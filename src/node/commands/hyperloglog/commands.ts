@@ -1,4 +1,4 @@
-/** HyperLogLogs: strings that estimate a number of distinct elements, with a standard error of 0.81%. */
+/** HyperLogLogs: strings that estimate cardinality, with a standard error of 0.81%. */
 import { copyBytes } from '../../../runtime/index.ts';
 import { DUTY } from '../../cluster/routing.ts';
 import type { Call } from '../../command/call.ts';
@@ -34,7 +34,7 @@ const PATCHED_ELEMENTS_MAX = 256;
 const MERGED_TOGETHER = 8;
 
 const draft = new Draft();
-/** One in each byte. */
+/** One register per byte. */
 const registers = new Uint8Array(REGISTERS);
 
 /** Whether the record is missing or a HyperLogLog. */
@@ -115,9 +115,10 @@ function storeDraft(call: Call): boolean {
 }
 
 /**
- * Sets `registers` to the union of all keys, in this turn. Gives their records; undefined after an error reply.
+ * Sets `registers` to the union of all keys, without yielding. Returns their records, or undefined
+ * after an error reply.
  *
- * @param firstRef that of key 1, which was read already
+ * @param firstRef the record of key 1, which was already read
  */
 function unite(call: Call, node: NodeParts, firstRef: number): Set<number> | undefined {
   const refs = new Set<number>();
@@ -158,8 +159,8 @@ function pfcount(call: Call, node: NodeParts): void {
 }
 
 /**
- * Caches the count in the value, if this node may write to the shard now. Replicas are told, but no client:
- * the registers are unchanged.
+ * Caches the count in the value, if this node may write to the shard now. The change is replicated,
+ * but clients are not notified: the registers are unchanged.
  */
 function remember(call: Call, { cluster }: NodeParts, ref: number, count: number): void {
   const { engine, domain, bytes, starts, ends, slot } = call;

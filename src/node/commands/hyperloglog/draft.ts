@@ -1,8 +1,8 @@
 /**
  * A copy of a HyperLogLog that a command changes and then stores.
  *
- * The same registers have many sparse encodings. Runs are split and joined by the rules of Redis, so the
- * same commands give the same bytes.
+ * The same registers have many sparse encodings. Runs are split and joined by the rules of Redis,
+ * so the same commands give the same bytes.
  */
 import { copyBytes, viewOf } from '../../../runtime/index.ts';
 import {
@@ -39,7 +39,7 @@ export class Draft {
   /** What replaces a run: at most two long runs and a value. */
   readonly #runs = new Uint8Array(5);
   #runsBytes = 0;
-  /** Where a run begins, and its first register. A search for a register beyond that run starts there. */
+  /** A known run's offset and first register. Searches for later registers resume there. */
   #knownAt = HEADER_BYTES;
   #knownFirst = 0;
 
@@ -68,7 +68,7 @@ export class Draft {
     return raiseDense(this.bytes, 0, index, rank);
   }
 
-  /** @param registers one in each byte, none lower than the draft's */
+  /** @param registers one per byte, none lower than the draft's */
   raiseAll(registers: Uint8Array): void {
     const words = viewOf(registers);
     for (let index = 0; index < REGISTERS; index++) {
@@ -80,7 +80,7 @@ export class Draft {
     if (this.#isDense()) this.setDense(registers);
   }
 
-  /** @param registers one in each byte */
+  /** @param registers one per byte */
   setDense(registers: Uint8Array): void {
     const { bytes } = this;
     this.length = DENSE_BYTES;
@@ -88,7 +88,7 @@ export class Draft {
     putPacked(registers, bytes, HEADER_BYTES);
   }
 
-  /** Undefined: the value would become too long, and is unchanged. */
+  /** Returns undefined, changing nothing, if the value would become too long. */
   #raiseSparse(index: number, rank: number): boolean | undefined {
     const { bytes, length } = this;
     const resumes = this.#knownFirst + runLength(bytes, this.#knownAt) <= index;

@@ -1,13 +1,13 @@
 /**
- * A HyperLogLog as a string, in the format of Redis.
+ * A HyperLogLog as a string, in Redis's format.
  *
- * The header has `HYLL`, the encoding, three unused bytes, and the cached count in eight bytes,
- * little-endian, whose top bit says that it is stale. The dense encoding has six bits for each register,
+ * The header has `HYLL`, the encoding, three unused bytes, and the cached count as eight
+ * little-endian bytes, whose top bit marks it stale. The dense encoding has six bits per register,
  * lowest first. The sparse encoding is a sequence of runs:
  *
- *     00nnnnnn             n + 1 empty registers
- *     01nnnnnn nnnnnnnn    n + 1 empty registers
- *     1vvvvvnn             n + 1 registers of the value v + 1
+ * - `00nnnnnn`: n + 1 empty registers
+ * - `01nnnnnn nnnnnnnn`: n + 1 empty registers
+ * - `1vvvvvnn`: n + 1 registers with the value v + 1
  */
 import { mergePacked } from './kernels.ts';
 import { REGISTERS } from './registers.ts';
@@ -52,7 +52,7 @@ export function isHyperLogLog(bytes: Uint8Array, start: number, length: number):
   return encoding === SPARSE || (encoding === DENSE && length === DENSE_BYTES);
 }
 
-/** Undefined: it is stale. */
+/** Returns undefined if the cached count is stale. */
 export function cachedCount(bytes: Uint8Array, start: number): number | undefined {
   if (bytes[start + STALE_AT] >= STALE) return undefined;
   let count = 0;
@@ -86,7 +86,7 @@ export function raiseDense(bytes: Uint8Array, start: number, index: number, rank
   return true;
 }
 
-/** Raises `registers`, one in each byte, to those of a HyperLogLog; false if that is corrupt. */
+/** Raises `registers`, one per byte, to those of a HyperLogLog. False if it is corrupt. */
 export function mergeInto(
   registers: Uint8Array,
   bytes: Uint8Array,

@@ -1,4 +1,6 @@
-/** Loops over all registers, sixteen at a time. `registers` has one in each byte; packed, each has six bits. */
+/**
+ * SIMD loops over all registers. `registers` has one per byte; the packed form has six bits each.
+ */
 import { wasm } from '../../../lua/index.ts';
 import { copyBytes } from '../../../runtime/index.ts';
 import {

@@ -1,5 +1,5 @@
 /**
- * The 16,384 registers of a HyperLogLog: what an element does to them, and the count that they give.
+ * The 16,384 registers of a HyperLogLog: how elements update them, and the cardinality estimate.
  *
  * Reference: Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches", 2017.
  */
@@ -19,7 +19,7 @@ const hash = new Int32Array(2);
 
 const trailingZeros = (word: number): number => 31 - Math.clz32(word & -word);
 
-/** `index * RANKS + rank`: the register of the element `bytes[start, end)`, and its least value. */
+/** Hashes an element to its register and rank, encoded as `index * RANKS + rank`. */
 export function observationOf(bytes: Uint8Array, start: number, end: number): number {
   murmur64(bytes, start, end, SEED, hash);
   const low = hash[0] >>> INDEX_BITS;
@@ -32,7 +32,7 @@ export function observationOf(bytes: Uint8Array, start: number, end: number): nu
 
 const histogram = new Int32Array(RANKS);
 
-/** @param registers one in each byte */
+/** @param registers one per byte */
 export function estimate(registers: Uint8Array): number {
   countRanks(registers, histogram);
   let sum = REGISTERS * tau(1 - histogram[RANK_BITS + 1] / REGISTERS);

@@ -1,18 +1,18 @@
-/** Deadlines as clients give them, and as they are told. */
+/** Parses expiry times and writes them to replies. */
 import { writeBigInteger, writeInteger } from '../../../resp/index.ts';
 import type { Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
 import { INT64_MAX, INT64_MIN, parseInt64, parseSmallInteger } from '../../command/numbers.ts';
 
-/** Seconds or milliseconds, from now or since 1970. */
+/** Seconds or milliseconds, relative to now or as Unix time. */
 export type DeadlineUnit = 'ex' | 'px' | 'exat' | 'pxat';
 
-/** Times up to here, in the year 141,388, are exact in whole numbers, also in milliseconds. */
+/** Times up to this, the year 141,388 in seconds, stay exact when converted to milliseconds. */
 const EXACT_TIME_MAX = 2 ** 42;
 
 /**
- * The deadline in argument `index`, in milliseconds since 1970; NaN after it has replied with an
- * error. It is any 64-bit number; past 2^53 it is cut to a multiple of 1024.
+ * Parses any 64-bit expiry time into Unix milliseconds. Above 2^53 it is rounded down to a multiple
+ * of 1024. Returns NaN after an error reply.
  */
 export function anyDeadlineFrom(call: Call, index: number, unit: DeadlineUnit): number {
   const { bytes, starts, ends } = call;
@@ -31,7 +31,7 @@ export function anyDeadlineFrom(call: Call, index: number, unit: DeadlineUnit): 
   return Number(Number.isSafeInteger(Number(deadline)) ? deadline : deadline - (deadline % 1024n));
 }
 
-/** The same deadline, or an earlier one where the namespace has a rule that says so. */
+/** Applies the namespace's TTL rules, which may bring the expiry time forward. */
 function spread(call: Call, deadlineMs: number): number {
   const { session, nowMs, bytes, starts, ends, commandName: command } = call;
   const rules = session.namespace?.rules?.deadlines;
@@ -40,7 +40,7 @@ function spread(call: Call, deadlineMs: number): number {
   return rules.spread(deadlineMs, nowMs, { session, command, key });
 }
 
-/** Like `anyDeadlineFrom`, for `SET`, `GETEX` and their kin: a time has to be positive. */
+/** Like `anyDeadlineFrom`, but the time must be positive, as for `SET` and `GETEX`. */
 export function deadlineFrom(call: Call, index: number, unit: DeadlineUnit): number {
   const isNegative = call.bytes[call.starts[index]] === 0x2d || call.is(index, '0');
   const deadline = anyDeadlineFrom(call, index, unit);
@@ -52,7 +52,7 @@ function failDeadline(call: Call): number {
   return NaN;
 }
 
-/** Replies with a time that may be further away than any use has for it. */
+/** Replies with a time, which may exceed the safe integer range. */
 export function replyTime(call: Call, milliseconds: number): void {
   if (Number.isSafeInteger(milliseconds)) writeInteger(call.out, milliseconds);
   else writeBigInteger(call.out, BigInt(milliseconds));

@@ -1,4 +1,4 @@
-/** Conditions on the present value of a key: `IFEQ`, `IFNE`, and the same for its digest. */
+/** Conditions on a key's current value or digest: `IFEQ`, `IFNE`, `IFDEQ` and `IFDNE`. */
 import type { Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
 import { xxh3 } from '../algorithms/xxh3.ts';
@@ -16,9 +16,9 @@ export function isConditionWord(word: string): word is ValueCondition['kind'] {
 }
 
 /**
- * Whether it holds for a record; 0 is a missing key, which has no value that could be equal.
+ * Whether the condition holds. A missing key (`ref` 0) equals nothing.
  *
- * @returns undefined after it has replied with an error, as what it is to compare with is no digest
+ * @returns undefined after an error reply for a malformed digest
  */
 export function holds(
   call: Call,

@@ -5,18 +5,18 @@ import type { DeadlineUnit } from './deadline.ts';
 import { isConditionWord, type ValueCondition } from './value-conditions.ts';
 
 export interface ValueOptions {
-  /** Which of the options about the deadline was given: each excludes the others. */
+  /** The TTL option given. They are mutually exclusive. */
   ttl: DeadlineUnit | 'keepttl' | 'persist' | undefined;
   /** The argument with the time, where `ttl` is a unit. */
   timeIndex: number;
   onlyIfMissing: boolean;
   onlyIfPresent: boolean;
   repliesOld: boolean;
-  /** What the present value must be; excludes the two above. */
+  /** A condition on the current value; excludes `NX` and `XX`. */
   condition: ValueCondition | undefined;
 }
 
-/** Reads the options from argument `from` on; undefined after it has replied with an error. */
+/** Parses the options from argument `from` on. Returns undefined after an error reply. */
 export function parseValueOptions(
   call: Call,
   from: number,
@@ -62,7 +62,7 @@ function takeSetWord(options: ValueOptions, word: string, command: string): bool
   return true;
 }
 
-/** Whether it has no other condition yet. */
+/** Whether no other condition has been given. */
 function mayHold({ condition, onlyIfMissing, onlyIfPresent }: ValueOptions): boolean {
   return condition === undefined && !onlyIfMissing && !onlyIfPresent;
 }

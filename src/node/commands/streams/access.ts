@@ -1,16 +1,16 @@
-/** How commands change streams, which stay where they are empty. */
+/** Edit helpers for streams. Unlike other collections, an empty stream is not deleted. */
 import type { Stream } from '../../../engine/index.ts';
 import type { Call } from '../../command/call.ts';
 
-/** What a block of entries may take that is copied to grow. */
+/** Memory that a block of entries may need when it is copied to grow. */
 export const BLOCK_BYTES = 8192;
 
-/** The stream that was edited has changed, as the event says. */
+/** Ends an edit and emits `event`. */
 export function finish(call: Call, index: number, stream: Stream, event: string): void {
   call.changedBy(index, stream.close(), event);
 }
 
-/** Removes entries that follow on `before` others from a stream that is being edited. */
+/** Removes `count` entries from the stream being edited, after the first `before`. */
 export function removeEntries(stream: Stream, before: number, count: number): void {
   stream.remove(stream.rows.count + before, count);
 }

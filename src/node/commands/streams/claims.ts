@@ -1,4 +1,4 @@
-/** `XCLAIM` and `XAUTOCLAIM`: entries go to another consumer, since theirs has had them for long. */
+/** `XCLAIM` and `XAUTOCLAIM`: transfer idle pending entries to another consumer. */
 import {
   compareIds,
   findPending,
@@ -27,9 +27,9 @@ import { boundIn, idIn, parseId, writeId } from './ids.ts';
 import { entryBytes, writeEntry } from './replies.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
 
-/** Entries that `XAUTOCLAIM` looks at, for each that it may return. */
+/** `XAUTOCLAIM` examines at most this many times COUNT entries. */
 const LOOKS = 10;
-/** Beyond it Redis could not keep the ids. */
+/** Redis's limit, above which its array of ids would overflow. */
 const COUNT_MAX = 2 ** 59 - 1;
 
 /** In a cluster `XAUTOCLAIM` returns its cursor after this much CPU time, whatever its COUNT. */
@@ -43,17 +43,17 @@ const optionText = (name: string): string => `ERR Invalid ${name} option argumen
 
 interface ClaimOptions {
   readonly ids: readonly Uint8Array[];
-  /** Undefined: now. */
+  /** Defaults to now. */
   deliveredMs: number | undefined;
-  /** Undefined: once more than before. */
+  /** The delivery count; by default it is incremented. */
   times: number | undefined;
-  /** Whether entries are claimed that nobody has. */
+  /** Whether to claim entries that are not pending. */
   isForced: boolean;
   isOnlyIds: boolean;
   lastId: Uint8Array | undefined;
 }
 
-/** The ids from argument 5 on, and what follows them; undefined after an error reply. */
+/** Parses the ids from argument 5 on, then the options. Undefined after an error reply. */
 function parseClaim(call: Call): ClaimOptions | undefined {
   const ids: Uint8Array[] = [];
   let at = 5;
@@ -86,12 +86,12 @@ function parseClaim(call: Call): ClaimOptions | undefined {
   return options;
 }
 
-/** The time in an argument that an entry must have been idle for; NaN after an error reply. */
+/** Parses `min-idle-time`. Returns NaN after an error reply. */
 function idleIn(call: Call, name: string): number {
   return Math.max(0, call.integer(4, idleText(name)));
 }
 
-/** Whether the stream has the entry, which is found then. */
+/** Seeks to the entry with this id. Returns false if there is none. */
 function find({ engine }: Call, id: Uint8Array): boolean {
   const { stream } = engine.collections;
   const before = stream.entriesBefore(id);
@@ -99,7 +99,7 @@ function find({ engine }: Call, id: Uint8Array): boolean {
   return stream.isFound;
 }
 
-/** Writes an entry that was found, or its id. */
+/** Writes the current entry, or only its id. */
 function replyClaimed(call: Call, id: Uint8Array, isOnlyId: boolean): void {
   if (isOnlyId) writeId(call.out, id);
   else writeEntry(call.out, call.engine.collections.stream);
@@ -193,7 +193,7 @@ function parseAuto(call: Call): AutoOptions | undefined {
   return options;
 }
 
-/** Whether the entries that `claimFrom` could claim fit into a reply; otherwise it replies with an error. */
+/** Whether the entries that `claimFrom` could claim fit in a reply. Replies an error if not. */
 function fitsClaimable(
   call: Call,
   node: NodeParts,
@@ -252,9 +252,9 @@ function xautoclaim(call: Call, node: NodeParts): void {
 
 interface AutoClaimed {
   readonly claimed: Uint8Array[];
-  /** Those that the stream does not have any more. */
+  /** Pending ids whose entries have been deleted from the stream. */
   readonly removed: Uint8Array[];
-  /** Where to go on; the lowest id: there are no more. */
+  /** The next cursor; 0-0 when the scan is complete. */
   readonly next: Uint8Array;
 }
 

@@ -1,4 +1,4 @@
-/** Writes a stream for `DUMP`, in steps and straight from its memory. See `rdb/stream-format.ts`. */
+/** Writes a stream for `DUMP`, in steps and without copying it. See `rdb/stream-format.ts`. */
 import {
   consumersOf,
   distance,
@@ -85,7 +85,7 @@ class EntryPacker {
   /** The field names of the first entry, one after the other, and their lengths. */
   readonly #names = new OutputBuffer(256);
   readonly #nameLengths: number[] = [];
-  /** For each field of the current entry: where its name begins and ends, and the same for its value. */
+  /** Four offsets per field of the current entry: start and end of its name, and of its value. */
   readonly #places: number[] = [];
 
   constructor(stream: Stream) {

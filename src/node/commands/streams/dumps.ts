@@ -1,4 +1,4 @@
-/** Streams as `RESTORE` takes them. */
+/** `RESTORE` for streams. */
 import { findGroup, GroupEdit, type Stream } from '../../../engine/index.ts';
 import type { Call } from '../../command/call.ts';
 import type { NodeParts } from '../../node-parts.ts';
@@ -8,12 +8,12 @@ import { create, hasRoom } from '../collections/access.ts';
 import { BLOCK_BYTES } from './access.ts';
 import { entriesUpTo, firstIdOf } from './read-counters.ts';
 
-/** What an entry that is pending takes, or a consumer, beside its name. */
+/** Memory for a pending entry or a consumer, excluding its name. */
 const ROW_BYTES = 64;
 /** The fields and values of one entry. */
 const joined = new OutputBuffer(1024, 64 * 1024);
 
-/** Stores what a dump holds at key 1; false after an error reply. */
+/** Stores a dumped stream at key 1. Returns false after an error reply. */
 export function restoreStream(
   call: Call,
   node: NodeParts,

@@ -1,4 +1,4 @@
-/** Adding entries to streams, and removing them. */
+/** `XADD`, `XDEL`, `XTRIM`, `XLEN` and `XSETID`. */
 import {
   compareIds,
   copyId,
@@ -27,9 +27,9 @@ const NOT_ABOVE =
   'ERR The ID specified in XADD is equal or smaller than the target stream top item';
 
 /**
- * The id of the next entry, after the last one.
+ * Completes the id of a new entry.
  *
- * @returns undefined where that would not be above it
+ * @returns undefined if it would not be greater than `lastId`
  */
 function nextId({ id, has }: WantedId, lastId: Uint8Array, nowMs: number): Uint8Array | undefined {
   if (has === 'nothing') {
@@ -37,7 +37,7 @@ function nextId({ id, has }: WantedId, lastId: Uint8Array, nowMs: number): Uint8
     putHalf(id, NUMBER_AT, 0);
   }
   const isBehind = compareIds(id, 0, lastId, 0) <= 0;
-  // The clock may be behind, and `5-*` goes on counting: but not with another millisecond.
+  // Continue from the last id if the clock is behind it, or if `5-*` names its millisecond.
   const goesOn =
     has === 'nothing' ? isBehind : has === 'milliseconds' && distance(id, 0, lastId, 0) === 0;
   if (!goesOn) return isBehind ? undefined : id;

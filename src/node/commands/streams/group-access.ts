@@ -1,11 +1,11 @@
-/** How commands reach the groups of streams. */
+/** Opens and edits the consumer groups of streams. */
 import { findGroup, GroupEdit, type Consumer, type Group } from '../../../engine/index.ts';
 import { copyBytes } from '../../../runtime/index.ts';
 import type { Call } from '../../command/call.ts';
 import { editExisting, hasRoom, open } from '../collections/access.ts';
 import type { NodeParts } from '../../node-parts.ts';
 
-/** What a row about an entry, or a consumer, takes beside its name. */
+/** Memory for a pending entry or a consumer, excluding its name. */
 const ROW_BYTES = 64;
 
 /** A copy of an argument. For a short name it costs less than a `Buffer` or a view. */
@@ -15,21 +15,18 @@ export function nameIn(call: Call, index: number): Uint8Array {
   return name;
 }
 
-/** The group that an argument names, of the stream at a key, to read it; undefined where there is none. */
+/** Opens a stream's group for reading. Undefined if the key or the group is missing. */
 export function openGroup(call: Call, key: number, group: number): Group | undefined {
   const { stream } = call.engine.collections;
   return open(call, key, stream) ? findGroup(stream, nameIn(call, group)) : undefined;
 }
 
-/**
- * Makes room for what is to be noted about so many entries of a consumer, whose name is an argument; false after an
- * error reply.
- */
+/** Reserves memory for a consumer and `rows` pending entries. False after an error reply. */
 export function hasRoomForRows(call: Call, key: number, consumer: number, rows: number): boolean {
   return hasRoom(call, key, (rows + 1) * (ROW_BYTES + call.length(consumer)));
 }
 
-/** The group, to change it, after which comes `finishGroup`; undefined where there is none. */
+/** Starts an edit of a group, which `finishGroup` ends. Undefined if it does not exist. */
 export function editGroup(call: Call, key: number, group: number): GroupEdit | undefined {
   const { stream } = call.engine.collections;
   if (!editExisting(call, key, stream)) return undefined;
@@ -39,13 +36,13 @@ export function editGroup(call: Call, key: number, group: number): GroupEdit | u
   return undefined;
 }
 
-/** Writes down what has become of a group. Only copies of the stream are told. */
+/** Saves the group and ends the edit. The change is replicated, but no client is notified. */
 export function finishGroup(call: Call, key: number, edit: GroupEdit): void {
   edit.save();
   call.noted(key, call.engine.collections.stream.close());
 }
 
-/** The consumer of this name, which is made if need be, and was seen now. */
+/** Finds or creates the consumer, and updates its seen time. */
 export function consumerOf(call: Call, key: number, edit: GroupEdit, name: Uint8Array): Consumer {
   let consumer = edit.consumer(name);
   if (consumer === undefined) {
@@ -56,15 +53,14 @@ export function consumerOf(call: Call, key: number, edit: GroupEdit, name: Uint8
   return consumer;
 }
 
-/** Says that there is no such key or group. */
 export function failNoGroup(call: Call, key: number, group: number, more = ''): void {
   const names = `'${call.quoted(key)}' or consumer group '${call.quoted(group)}'`;
   call.fail(`NOGROUP No such key ${names}${more}`);
 }
 
 /**
- * Refuses, in a cluster, more ids than can be processed well within the lease; false after an error reply.
- * A transaction or a script has its own time limits.
+ * In a cluster, rejects more ids than can be processed well within the lease. Returns false after
+ * an error reply. Transactions and scripts have their own time limits.
  */
 export function hasFewIds(call: Call, node: NodeParts, count: number, countMax: number): boolean {
   if (count <= countMax || node.cluster === undefined || node.steps.isUnderWay) return true;

@@ -1,4 +1,4 @@
-/** `XREADGROUP`: gives entries out to the consumers of a group, each to one of them. */
+/** `XREADGROUP`: delivers each entry to one consumer of a group. */
 import {
   ID_BYTES,
   increment,
@@ -33,25 +33,25 @@ const NO_LAST =
   'this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would ' +
   'just return an empty result set.';
 
-/** Of each stream, however many are wanted: more would keep others waiting. The next call goes on. */
+/** Entries delivered per stream and call, whatever COUNT, so that other clients do not stall. */
 const GIVEN_MAX = 1000;
 
-/** The same for all streams of a call together, with at least one of each. */
+/** The limit for all streams of a call together. Each may still deliver one entry. */
 const GIVEN_IN_ALL_MAX = 10_000;
 const IN_READING = ' in XREADGROUP with GROUP option';
 
-/** What a consumer wants of one stream: what is new, or what it has from after an id on. */
+/** A request for one stream: new entries, or the consumer's pending entries after an id. */
 interface Wanted {
   readonly key: number;
   readonly after: Uint8Array | undefined;
-  /** Whether there is something to be replied. */
+  /** Whether the stream appears in the reply. */
   readonly isThere: boolean;
-  /** How many entries are given out, and from which rank on. */
+  /** The first rank and the number of the new entries to deliver. */
   readonly first: number;
   readonly entries: number;
 }
 
-/** What is wanted of each stream; undefined after an error reply. */
+/** Resolves the request for each stream. Returns undefined after an error reply. */
 function wantedOf(call: Call, { first, end, group, count }: ReadOptions): Wanted[] | undefined {
   const { stream } = call.engine.collections;
   const wanted: Wanted[] = [];
@@ -76,7 +76,7 @@ function wantedOf(call: Call, { first, end, group, count }: ReadOptions): Wanted
   return wanted;
 }
 
-/** Replies with what there is, or with an error; false where there is nothing. */
+/** Replies with entries or an error. Returns false if there is nothing to reply with. */
 function read(call: Call, node: NodeParts, options: ReadOptions, isWaiting: boolean): boolean {
   const wanted = wantedOf(call, options);
   if (wanted === undefined) return true;
@@ -89,7 +89,7 @@ function read(call: Call, node: NodeParts, options: ReadOptions, isWaiting: bool
   if (found > 0) writeStreamsHeader(call.out, call.version, found);
   for (const each of wanted) {
     if (readOne(call, options, each)) continue;
-    // It had to go to make room.
+    // The stream was evicted to free memory.
     call.out.length = replyStart;
     failNoGroup(call, each.key, options.group, IN_READING);
     return true;
@@ -114,7 +114,7 @@ function readOne(
   return true;
 }
 
-/** @param known the rank of the first entry; a stream that is named again may have been read meanwhile */
+/** @param known the first entry's rank; unknown for later keys, which may repeat a stream */
 function giveOut(
   call: Call,
   edit: GroupEdit,
@@ -141,7 +141,7 @@ function giveOut(
   consumer.activeMs = call.nowMs;
 }
 
-/** What the consumer has from after an id on. An entry that is gone has its id alone. */
+/** Replies with the consumer's pending entries after an id. A deleted entry has only its id. */
 function replyHistory(
   call: Call,
   edit: GroupEdit,
@@ -223,7 +223,7 @@ function fitsWanted(
   return fitsReply(call, node, bytes);
 }
 
-/** The history of a stream that is named again is returned again, at most all of the stream. */
+/** An upper bound on the history that is returned again because a stream is named repeatedly. */
 function repeatedBytes(call: Call, { first, end }: ReadOptions): number {
   if (end - first === 1) return 0;
   const seen = new Set<number>();
@@ -253,7 +253,7 @@ function xreadgroup(call: Call, node: NodeParts): void {
     ...{ first, end, timeoutMs: blockMs },
     take: (its) => read(its, node, options, true),
     giveUp: (out) => writeNullArray(out, version),
-    // The group goes with its stream: then there is nothing to wait for.
+    // Deleting the stream deletes the group, which must unblock the client.
     hearsOfRemoval: true,
   });
 }

@@ -1,4 +1,4 @@
-/** `XGROUP`: groups of consumers, and who is in them. */
+/** `XGROUP`: manages consumer groups and their consumers. */
 import { findGroup, GroupEdit, newId, UNKNOWN, type Stream } from '../../../engine/index.ts';
 import { writeInteger } from '../../../resp/index.ts';
 import type { Call } from '../../command/call.ts';
@@ -18,7 +18,7 @@ const NO_KEY =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use ' +
   'the MKSTREAM option to create an empty stream automatically.';
 
-/** Each option belongs there once; false after an error reply. */
+/** Rejects more arguments than all options together need. False after an error reply. */
 function hasRoomForOptions(call: Call): boolean {
   if (call.count <= COUNT_MAX) return true;
   call.failSubcommand();
@@ -30,7 +30,7 @@ interface GroupOptions {
   entriesRead: number;
 }
 
-/** What follows the id; undefined after an error reply. */
+/** Parses the options after the id. Returns undefined after an error reply. */
 function parseOptions(call: Call, isCreating: boolean): GroupOptions | undefined {
   const options = { makesStream: false, entriesRead: UNKNOWN };
   for (let at = 5; at < call.count; at++) {
@@ -51,7 +51,7 @@ function parseOptions(call: Call, isCreating: boolean): GroupOptions | undefined
   return options;
 }
 
-/** Opens the stream, which must be there; false after an error reply. */
+/** Opens the stream. Returns false after an error reply if it does not exist. */
 function openExisting(call: Call, stream: Stream): boolean {
   if (openToWrite(call, KEY, stream)) return true;
   call.fail(NO_KEY);
@@ -129,14 +129,14 @@ function destroyGroup(call: Call, { waiting }: NodeParts): void {
     edit.destroy();
     call.noted(KEY, stream.close());
     call.alsoDone(KEY, 'xgroup-destroy');
-    // Whoever waits for its entries is to hear of it.
+    // Wake the clients that are blocked on this group.
     const { domain, bytes, starts, ends } = call;
     if (waiting.isUsed) waiting.changed(domain, bytes, starts[KEY], ends[KEY], true);
   }
   writeInteger(call.out, edit === undefined ? 0 : 1);
 }
 
-/** Changes a consumer of a group that is there, and replies with what `change` returns. */
+/** Runs `change` in an edit of an existing group, and replies with its result. */
 function withConsumer(call: Call, change: (edit: GroupEdit) => number): void {
   const { stream } = call.engine.collections;
   if (!openExisting(call, stream)) return;

@@ -1,4 +1,4 @@
-/** Ids of streams' entries as clients write them: `1526919030474-55`, or the milliseconds alone. */
+/** Parses and formats stream entry ids: `1526919030474-55`, or only the milliseconds. */
 import {
   copyId,
   decrement,
@@ -23,13 +23,13 @@ const DIGIT_FIRST = 0x30;
 const OPEN = 0x28;
 const STAR = 0x2a;
 const BILLION = 1_000_000_000;
-/** Where the text of an id is put together, from its end. */
+/** Scratch buffer in which an id is formatted, from the end. */
 const digits = withView(new Uint8Array(40));
 
-/** What stands for the number where an id has none. */
+/** The default for an omitted sequence number. */
 type Missing = 'first' | 'last';
 
-/** Reads the id in an argument; false where it is none. */
+/** Parses the id in an argument into `id`. Returns false if it is invalid. */
 export function parseId(call: Arguments, index: number, id: Uint8Array): boolean {
   return parseBytes(call.bytes, call.starts[index], call.ends[index], id, 'first');
 }
@@ -68,7 +68,7 @@ function parseHalf(
   return true;
 }
 
-/** As C's `strtoull` reads it, all of it. */
+/** Parses all of `text` like C's `strtoull`. */
 function parseHalfText(text: string, id: Uint8Array, at: number): boolean {
   if (!/^\s*\+?\d+$/.test(text)) return false;
   const value = BigInt(text.trim().replace('+', ''));
@@ -123,7 +123,7 @@ export function idIn(call: Call, index: number, id = newId()): Uint8Array | unde
   return undefined;
 }
 
-/** An id as `XADD` is given it: whole, without its number (`5-*`), or none (`*`). */
+/** The id argument of `XADD`: complete, without a sequence number (`5-*`), or automatic (`*`). */
 export interface WantedId {
   readonly id: Uint8Array;
   readonly has: 'all' | 'milliseconds' | 'nothing';
@@ -132,7 +132,7 @@ export interface WantedId {
 /** The id of the `XADD` that is being executed. */
 const added = newId();
 
-/** The one in an argument, valid until the next is read; undefined after an error reply. */
+/** The result is valid until the next call. Returns undefined after an error reply. */
 export function wantedIdIn(call: Call, index: number): WantedId | undefined {
   const { bytes } = call;
   const start = call.starts[index];
@@ -146,18 +146,18 @@ export function wantedIdIn(call: Call, index: number): WantedId | undefined {
   return undefined;
 }
 
-/** Ids that the command under way works on, back to back. */
+/** Scratch buffer for the current command's ids, back to back. */
 const manyIds = new OutputBuffer(1024, 64 * 1024);
 const parsed = newId();
 
-/** Room for so many ids back to back, valid until the next call. */
+/** A buffer for `count` ids, valid until the next call. */
 export function roomForIds(count: number): Uint8Array {
   manyIds.clear();
   manyIds.reserve(count * ID_BYTES);
   return manyIds.bytes;
 }
 
-/** The ids in the arguments from `first` on, in `roomForIds`; undefined after an error reply. */
+/** Parses the ids from argument `first` on into `idBuffer`. Undefined after an error reply. */
 export function idsIn(call: Call, first: number): Uint8Array | undefined {
   const ids = roomForIds(call.count - first);
   for (let index = first; index < call.count; index++) {
@@ -168,8 +168,8 @@ export function idsIn(call: Call, first: number): Uint8Array | undefined {
 }
 
 /**
- * The lowest or highest id of a range, where `-` and `+` are all, and `(` leaves the very id out; undefined after an
- * error reply.
+ * Parses one end of an id range. `-` and `+` are the lowest and highest ids, and `(` makes the
+ * bound exclusive. Returns undefined after an error reply.
  */
 export function boundIn(call: Call, index: number, side: 'start' | 'end'): Uint8Array | undefined {
   const id = newId();

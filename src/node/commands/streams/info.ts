@@ -1,4 +1,4 @@
-/** `XINFO`: what is known of a stream, its groups and their consumers. */
+/** `XINFO`: describes a stream, its groups and their consumers. */
 import {
   consumersOf,
   findGroup,
@@ -35,7 +35,7 @@ import { writeEntry } from './replies.ts';
 
 const KEY = 2;
 const COUNT_DEFAULT = 10;
-/** Entries that are pending, read or written between two pauses. */
+/** Pending entries read or written between two yields. */
 const TOGETHER = 64;
 
 /** Where a reply is written, and how. */
@@ -44,10 +44,10 @@ interface Target {
   readonly version: RespVersion;
 }
 
-/** What a map says of one thing: a number, an id, a name, or more. */
+/** The fields of a map reply. A function writes its own value. */
 type Fields = Readonly<Record<string, number | Uint8Array | undefined | (() => void | Work)>>;
 
-/** Undefined is null; ids are given as such by `id`. */
+/** Writes a map. An undefined value becomes null. */
 function* writeFields({ out, version }: Target, fields: Fields): Work {
   const entries = Object.entries(fields);
   writeMapHeader(out, entries.length, version);
@@ -109,7 +109,7 @@ function consumers(call: Call): void {
   }
 }
 
-/** How many of each are shown in full; undefined: only in short. NaN after an error reply. */
+/** The item limit of `FULL`; undefined without `FULL`, and NaN after an error reply. */
 function countIn(call: Call): number | undefined {
   if (call.count === 3) return undefined;
   const isRight = (call.count === 4 || call.count === 6) && call.is(3, 'full');
@@ -242,7 +242,7 @@ function* writeConsumer(
   });
 }
 
-/** The first entries that are pending, of one consumer or all. */
+/** The first `count` pending entries of the group, or of one consumer. */
 function* pendingOf(
   stream: Stream,
   group: Group,

@@ -1,4 +1,4 @@
-/** `XACK` and `XPENDING`: entries that consumers have, and have not acknowledged. */
+/** `XACK` and `XPENDING`: entries that were delivered but not acknowledged. */
 import {
   compareIds,
   consumersOf,
@@ -30,10 +30,10 @@ import { haveSameBytes, OutputBuffer } from '../../../runtime/index.ts';
 
 /** Acknowledging this many entries takes about as long as a node in a cluster may be busy. */
 const ACKNOWLEDGED_MAX = 50_000;
-/** A consumer with less than this share of the pending entries has its own looked up one by one. */
+/** If a consumer has at most this share of the pending entries, its own are looked up directly. */
 const OWN_SHARE_MIN = 1 / 64;
 const LOOKED_UP_TOGETHER = 16;
-/** So many entries are looked at without steps, and listed here until their number is known. */
+/** Up to this many entries are examined without steps, and buffered in `few` to count them. */
 const LOOKS_AT_ONCE = 256;
 const few = new OutputBuffer(1024, 64 * 1024);
 
@@ -61,7 +61,7 @@ interface Listed {
   readonly most: Uint8Array;
   readonly count: number;
   readonly idleMs: number;
-  /** The argument with the only consumer; undefined: all. */
+  /** The index of the consumer argument; undefined for all consumers. */
   readonly consumer: number | undefined;
 }
 

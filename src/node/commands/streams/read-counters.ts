@@ -1,6 +1,6 @@
 /**
- * How far groups are behind: how many entries the stream ever had, less those up to the one that was given out last.
- * Where entries were deleted from within, nobody knows.
+ * Consumer group lag: the entries ever added to the stream, minus those up to the last delivered
+ * id. It can be unknown if entries were deleted from the middle.
  */
 import {
   compareIds,
@@ -14,7 +14,7 @@ import {
 
 const ZERO = newId();
 
-/** The id of the first entry; the lowest of all where there is none. */
+/** The id of the first entry; 0-0 for an empty stream. */
 export function firstIdOf(stream: Stream): Uint8Array {
   const id = newId();
   if (stream.count === 0) return id;
@@ -25,12 +25,12 @@ export function firstIdOf(stream: Stream): Uint8Array {
 
 const isBefore = (one: Uint8Array, other: Uint8Array): boolean => compareIds(one, 0, other, 0) < 0;
 
-/** Whether entries from an id on were deleted, and not trimmed. */
+/** Whether an entry at or after `id` was deleted. Trimming does not count. */
 function hasGapFrom({ count, deletedIdMax }: Stream, id: Uint8Array): boolean {
   return count > 0 && isBefore(ZERO, deletedIdMax) && !isBefore(deletedIdMax, id);
 }
 
-/** How many entries there ever were up to an id, or `UNKNOWN`. */
+/** How many entries were ever added up to `id`, or `UNKNOWN`. */
 export function entriesUpTo(
   { added, count, lastId, deletedIdMax }: Stream,
   id: Uint8Array,
@@ -46,7 +46,7 @@ export function entriesUpTo(
   return added - count + (isBefore(id, firstId) ? 0 : 1);
 }
 
-/** A group has been given the next `count` entries, whose ids lie back to back. */
+/** Records the delivery of the next `count` entries, whose ids are back to back in `ids`. */
 export function advanceGroup(stream: Stream, group: Group, ids: Uint8Array, count: number): void {
   const { lastId } = group;
   const firstId = firstIdOf(stream);
@@ -63,7 +63,7 @@ export function advanceGroup(stream: Stream, group: Group, ids: Uint8Array, coun
   copyId(ids, (count - 1) * ID_BYTES, lastId);
 }
 
-/** How many entries a group has not been given yet; undefined where nobody knows. */
+/** How many entries have not been delivered to the group yet; undefined if unknown. */
 export function lagOf(stream: Stream, { entriesRead, lastId }: Group): number | undefined {
   const { added } = stream;
   if (added === 0) return 0;

@@ -1,20 +1,20 @@
-/** What `XREAD` and `XREADGROUP` are told before the streams and ids. */
+/** The options of `XREAD` and `XREADGROUP`. */
 import type { Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
 import type { NodeParts } from '../../node-parts.ts';
 
 export interface ReadOptions {
-  /** Entries of each stream at most. */
+  /** The most entries to return per stream. */
   count: number;
-  /** How long to wait where there is nothing; 0: for ever. Undefined: not at all. */
+  /** How long to block; 0 for ever, undefined for not at all. */
   readonly blockMs: number | undefined;
   /** The arguments that are keys: `[first, end)`. As many ids follow. */
   readonly first: number;
   readonly end: number;
-  /** The arguments with the group and its consumer, for `XREADGROUP`. */
+  /** The indexes of the group and consumer arguments of `XREADGROUP`. */
   readonly group: number;
   readonly consumer: number;
-  /** Whether what is read counts as acknowledged. */
+  /** `NOACK`: entries are not added to the pending list. */
   readonly isAcknowledged: boolean;
 }
 

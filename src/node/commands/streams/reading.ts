@@ -1,4 +1,4 @@
-/** `XREAD`: what has come to streams since an id, or what comes next. */
+/** `XREAD`: reads the entries after an id, optionally blocking. */
 import { compareIds, decrement, newId, type Stream } from '../../../engine/index.ts';
 import {
   writeArrayHeader,
@@ -20,7 +20,7 @@ import { writeEntries, writeEntry } from './replies.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
 import { Sources } from '../collections/sources.ts';
 
-/** Of more than these a reply is put together in steps. */
+/** A reply with more entries is built in steps. */
 const ENTRIES_AT_ONCE = 256;
 const NEW_ONES =
   'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> ' +
@@ -44,7 +44,7 @@ function idsToReadAfter(call: Call, { first, end }: ReadOptions): Uint8Array[] |
   return ids;
 }
 
-/** `$` is the last id that was given, and `+` the one before the last entry. */
+/** `$` is the stream's last id, and `+` the id just before its last entry. */
 function idToReadAfter(call: Call, at: number, stream: Stream | undefined): Uint8Array | undefined {
   const isLast = call.is(at, '+');
   if (!isLast && !call.is(at, '$')) return idIn(call, at);
@@ -59,16 +59,14 @@ function idToReadAfter(call: Call, at: number, stream: Stream | undefined): Uint
   return id;
 }
 
-/** What there is of one stream. */
+/** The entries to return from one stream. */
 interface Found {
   readonly key: number;
   readonly first: number;
   readonly count: number;
 }
 
-/**
- * Replies with what has come after these ids; false where there is nothing.
- */
+/** Replies with the entries after these ids. Returns false if there are none. */
 function readAfter(
   call: Call,
   node: NodeParts,
@@ -80,7 +78,7 @@ function readAfter(
   const seen = end - first > 1 ? new Set<number>() : undefined;
   let repeatedBytes = 0;
   for (let key = first; key < end; key++) {
-    // While a client waits, keys of other types are none of its.
+    // For a blocked client, a key of another type is skipped instead of causing an error.
     const ref = call.find(key);
     if (ref === 0 || !call.engine.collections.isOfType(ref, stream.type)) continue;
     stream.open(ref);
@@ -129,7 +127,7 @@ function replyInSteps(call: Call, node: NodeParts, found: readonly Found[]): voi
   node.longCommands.start(call, work);
 }
 
-/** So many streams follow, each with its name and entries: in RESP3 as a map. */
+/** Writes the header for `count` streams: an array in RESP2, a map in RESP3. */
 export function writeStreamsHeader(out: OutputBuffer, version: RespVersion, count: number): void {
   if (version === 2) writeArrayHeader(out, count);
   else writeMapHeader(out, count, version);
@@ -160,12 +158,12 @@ function xread(call: Call, node: NodeParts): void {
     ...{ first, end, timeoutMs: blockMs },
     take: (its) => readAfter(its, node, options, ids),
     giveUp: (out) => writeNullArray(out, version),
-    // Who goes on elsewhere is to miss nothing that came since he asked for what comes next.
+    // Resolve `$` and `+`, so that a request that resumes on another node misses no entry.
     request: withIds(call, end, ids),
   });
 }
 
-/** The same request with other arguments from `from` on. */
+/** A copy of the request with `ids` as its arguments from `from` on. */
 function withIds(call: Call, from: number, ids: readonly Uint8Array[]): RequestArguments {
   const before = Array.from({ length: from }, (_, index) => call.copy(index));
   const all = [...before, ...ids.map((id) => Buffer.from(idText(id)))];

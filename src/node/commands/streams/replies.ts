@@ -1,13 +1,13 @@
-/** Entries of streams as replies have them: an id, and an array of fields and values. */
+/** Writes stream entries to replies: an id, and an array of fields and values. */
 import { newId, type Stream } from '../../../engine/index.ts';
 import { writeArrayHeader, writeBulk } from '../../../resp/index.ts';
 import type { OutputBuffer } from '../../../runtime/index.ts';
 import { writeId } from './ids.ts';
 
-/** Of the entry that is being written. */
+/** Scratch buffer for the id of the entry being written. */
 const ID = newId();
 
-/** Writes the entry that was found last. */
+/** Writes the current entry. */
 export function writeEntry(out: OutputBuffer, stream: Stream): void {
   writeArrayHeader(out, 2);
   stream.copyId(ID);
@@ -20,14 +20,14 @@ export function writeEntry(out: OutputBuffer, stream: Stream): void {
   }
 }
 
-/** The length of the fields and values of the entry that was found last. */
+/** The total length of the current entry's fields and values. */
 export function entryBytes(stream: Stream): number {
   let bytes = 0;
   while (stream.nextField()) bytes += stream.nameLength + stream.valueLength;
   return bytes;
 }
 
-/** Writes `count` entries as an array, from a place in the stream on or back. */
+/** Writes an array of `count` entries from rank `first`, in the direction `by`. */
 export function writeEntries(
   out: OutputBuffer,
   stream: Stream,

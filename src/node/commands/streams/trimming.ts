@@ -1,4 +1,4 @@
-/** What `XADD` and `XTRIM` are told of a stream's length: `MAXLEN ~ 1000`, `MINID = 5-0 LIMIT 100`. */
+/** The trimming options of `XADD` and `XTRIM`: `MAXLEN ~ 1000`, `MINID = 5-0 LIMIT 100`. */
 import type { Stream } from '../../../engine/index.ts';
 import type { Call } from '../../command/call.ts';
 import { ERRORS } from '../../command/errors.ts';
@@ -6,7 +6,7 @@ import { idIn, wantedIdIn, type WantedId } from './ids.ts';
 
 const LIMIT_MAX = 1_000_000;
 const LIMIT_WITHOUT_BLOCKS = 10_000;
-/** Of blocks, where `~` is given and no limit. */
+/** The default `LIMIT` with `~`, in blocks. */
 const BLOCKS_AT_ONCE = 100;
 
 type Bound =
@@ -15,19 +15,19 @@ type Bound =
 
 export interface Trim {
   readonly bound: Bound;
-  /** Whether only whole blocks go. */
+  /** `~`: only whole blocks are removed. */
   readonly isRough: boolean;
-  /** Entries that go at most. */
+  /** The most entries to remove. */
   readonly limit: number;
 }
 
 export interface TrimOptions {
   trim: Trim | undefined;
-  /** Whether `XADD` makes no stream. */
+  /** `NOMKSTREAM`. */
   isOnlyExisting: boolean;
-  /** That of the entry which `XADD` adds; undefined where it is missing. */
+  /** The id argument of `XADD`; undefined if it is missing. */
   id: WantedId | undefined;
-  /** The argument after all these. */
+  /** The index of the next argument. */
   next: number;
 }
 
@@ -93,7 +93,7 @@ function idBoundIn(call: Call, index: number): Bound | undefined {
   return least && { by: 'id', least };
 }
 
-/** How many entries, the oldest ones, are to go. */
+/** How many of the oldest entries to remove. */
 export function surplusOf(stream: Stream, { bound, isRough, limit }: Trim): number {
   const surplus =
     bound.by === 'length'
