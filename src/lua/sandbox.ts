@@ -1,7 +1,4 @@
-/**
- * The world that a script sees: Redis' libraries, no others, and nothing that one script could leave
- * for the next.
- */
+/** A script's environment: only Redis's libraries, and no state that survives between scripts. */
 import { bitLibrary } from './libraries/bit.ts';
 import { chunkFunctions } from './libraries/chunks.ts';
 import { widenIntegers } from './libraries/integers.ts';
@@ -16,7 +13,7 @@ import { isNot } from './shortcuts.ts';
 
 export type LuaLibrary = Readonly<Record<string, LuaFunction | string | number>>;
 
-/** Gives the function that is told of each error before it leaves the script. */
+/** Returns the error handler, which adds the source location to each uncaught error. */
 const HANDLER = `
 local info, type, tostring = debug.getinfo, type, tostring
 return function(problem)
@@ -35,7 +32,7 @@ return function(problem)
 end
 `;
 
-/** What Lua has, and what would lead out of the sandbox. */
+/** Standard globals that are removed because they could escape the sandbox. */
 const MISSING = ['debug', 'dofile', 'getfenv', 'loadfile', 'newproxy', 'print', 'setfenv'] as const;
 
 export class Sandbox {
@@ -43,10 +40,10 @@ export class Sandbox {
   readonly #handler: number;
   readonly #globals: number;
   readonly #shared: SharedTables;
-  /** Second names of libraries, with their first. */
+  /** Library alias to its primary name. */
   readonly #aliases = new Map<string, string>();
   #isCollectorChanged = false;
-  /** Undo what a script may have set. */
+  /** Reset the library state that a script may have changed. */
   readonly #forget: ReadonlyArray<() => void>;
 
   /** @param libraries additional libraries by name; one with two names is one table */
@@ -105,7 +102,7 @@ export class Sandbox {
     return lua.keep();
   }
 
-  /** Pops the globals, and has scripts see what stands for them. */
+  /** Pops the globals table, and replaces it and the libraries with read-only proxies. */
   #shareTables(shared: SharedTables, libraries: readonly string[]): number {
     const { lua } = this;
     shared.guardFunctions();
@@ -122,7 +119,7 @@ export class Sandbox {
       lua.getField(-1, name);
       lua.setField(-2, alias);
     }
-    // Methods of strings are found there.
+    // The string metatable must index the read-only `string` library too.
     lua.pushText('');
     lua.getMetatable(-1);
     lua.getField(-3, 'string');
@@ -149,7 +146,7 @@ export class Sandbox {
 
   /** To be called before each script. */
   begin(): void {
-    // It makes the collector go to work, so not without need.
+    // Restoring triggers a collection, so do it only if a script changed the settings.
     if (this.#isCollectorChanged) this.lua.restoreCollector();
     this.#isCollectorChanged = false;
     this.lua.delayCollection();
@@ -157,7 +154,7 @@ export class Sandbox {
   }
 
   /**
-   * Pops a value, which scripts find under this name, and cannot change.
+   * Pops a value and makes it a read-only global.
    *
    * @param name from `LuaMachine.nameOf`
    */
@@ -203,8 +200,8 @@ export class Sandbox {
   }
 
   /**
-   * As `LuaMachine.call`, without arguments or results. The program sees other globals meanwhile; the
-   * functions that it defines see the usual ones when they are called later.
+   * Like `LuaMachine.call`, without arguments or results, using `globals` during the call.
+   * Functions that it defines see the usual globals when they are called later.
    */
   callWithGlobals(globals: number): boolean {
     this.#showGlobals(globals);
@@ -223,7 +220,7 @@ export class Sandbox {
     lua.top = -4;
   }
 
-  /** Pushes what `call` takes as the handler of errors. */
+  /** Pushes the error handler for `call`. */
   pushHandler(): void {
     this.lua.pushKept(this.#handler);
   }
@@ -239,7 +236,7 @@ function setMembers(lua: LuaMachine, library: LuaLibrary): void {
   }
 }
 
-/** After `pcall`: an error that is a table with words becomes these. */
+/** Wraps `pcall`: an error table with an `err` field is replaced by that message. */
 function withoutPlace(lua: LuaMachine, results: number): number {
   if (lua.isTrue(1) || lua.typeOf(2) !== LUA_TYPE.table) return results;
   lua.pushText('err');
@@ -250,7 +247,7 @@ function withoutPlace(lua: LuaMachine, results: number): number {
   return 2;
 }
 
-/** `cjson.null` has this name in Redis, by which some scripts know it. */
+/** Prints `cjson.null` as Redis does, because some scripts compare that text. */
 function nameNull(lua: LuaMachine): void {
   if (lua.typeOf(1) !== LUA_TYPE.lightUserdata) return;
   lua.pushText('userdata: (nil)');

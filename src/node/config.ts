@@ -1,14 +1,14 @@
-/** How a node is set up. */
+/** A node's start-up options. */
 import type { Address, SystemError } from '../runtime/index.ts';
 import type { ClusterOptions } from './cluster/cluster-options.ts';
 import type { WarmRestartOptions } from './persistence/rules.ts';
 import type { NodeSettings } from './settings.ts';
 
-/** Replaced by tests, which put mistakes in their place. */
+/** A seam for tests, which replace these rules with injected bugs. */
 export interface NodeRules {
   /** Whether a transaction or script is admitted as a whole when memory is short. */
   checksMemoryOnce(): boolean;
-  /** Whether a change of rights also reaches subscribed and blocked clients. */
+  /** Whether an ACL change also applies to subscribed and blocked clients. */
   reviewsRights(): boolean;
 }
 
@@ -17,39 +17,39 @@ export const NODE_RULES: NodeRules = Object.freeze({
   reviewsRights: () => true,
 });
 
-/** What is given once, when the node starts. */
+/** Fixed for the life of the node. */
 export interface NodeOptions {
   listen: Address;
-  /** Whether clients come there by TLS alone. */
+  /** Whether `listen` accepts only TLS. */
   isTlsOnly?: boolean;
-  /** Where they come by TLS, beside `listen`. */
+  /** An additional address for TLS clients. */
   tlsListen?: Address;
   /** Whether other proxies listen on the same ports; the kernel then picks one for each client. */
   sharesPorts?: boolean;
-  /** 40 hex digits; drawn at random where it is not given. */
+  /** 40 hex digits. Default: random. */
   nodeId?: string;
   name?: string;
-  /** The version of cachectl, as `INFO` tells it. */
+  /** The cachectl version that `INFO` reports. */
   version?: string;
-  /** What clients are told of where a node is that stands alone; absent: where each has reached it. */
+  /** The address that a standalone node advertises. Default: the one each client connected to. */
   announce?: Partial<Address>;
   settings?: Partial<NodeSettings>;
   /** How many databases `SELECT` can choose from. Default: 16. */
   databases?: number;
-  /** What the process can keep open at a time: `clientsMax` is never above it. Default: no bound. */
+  /** The process's connection limit, which caps `clientsMax`. Default: none. */
   connectionsMax?: number;
-  /** Whether clients may send `DEBUG`: those of this machine, or all. Default: `no`. */
+  /** Which clients may send `DEBUG`: none, local ones or all. Default: `no`. */
   debugCommand?: 'no' | 'local' | 'yes';
-  /** Ends the process in order; absent: `SHUTDOWN` is refused. */
+  /** Shuts the process down gracefully. Without it, `SHUTDOWN` is rejected. */
   onShutdown?: (isSaveWanted: boolean) => void;
-  /** Whether that saves the data: by this node, or by the nodes behind this proxy. */
+  /** Whether a shutdown saves the data, on this node or on the nodes behind this proxy. */
   savesAtShutdown?: boolean;
   /** The data file is in the root of the runtime's disk. Absent: nothing is saved. */
   warmRestart?: WarmRestartOptions;
-  /** Absent: the node stands alone, and owns all slots. */
+  /** Absent for a standalone node, which owns all slots. */
   cluster?: ClusterOptions;
   rules?: Partial<NodeRules>;
 }
 
-/** Told once, with the error where the node cannot listen, and the address that it is about. */
+/** Called once with the address, and with an error if the node cannot listen on it. */
 export type Started = (error: SystemError | undefined, address: Address) => void;

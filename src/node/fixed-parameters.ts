@@ -1,7 +1,7 @@
 /**
- * Parameters of Redis that tools read, and that nobody can change while a node runs. Each has the
- * value that is true of this node, and says what to do instead of setting it. Those of types that a
- * node does not have are Redis' defaults.
+ * Redis parameters that tools read but that cannot change at run time. Each reports the value that
+ * is true of this node, and says what to do instead of setting it. Parameters of features that a
+ * node lacks have Redis's defaults.
  */
 import { DEFAULT_TENANT, LEASE_TIMES } from '../cluster/index.ts';
 import { LATENCY_PERCENTILES } from './monitoring/latency-histogram.ts';
@@ -31,7 +31,7 @@ function outputLimit({ settings }: NodeParts): string {
   return `normal ${outputBytesMax} ${outputBytesPaused} ${Math.floor(outputTimeoutMs / 1000)}`;
 }
 
-/** From then on others would get `BUSY` in Redis; here nobody waits for longer. */
+/** Redis replies `BUSY` after this long; a node stops the script instead. */
 const scriptMsMax = ({ settings }: NodeParts): string => `${settings.scriptMsMax}`;
 
 const replicasNeeded = ({ cluster }: NodeParts): string =>

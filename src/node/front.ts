@@ -1,6 +1,6 @@
 /**
- * What makes a node a proxy: clients come to it as to any node, and what they ask about keys is carried out
- * by the nodes of its cluster. It serves no shard itself.
+ * The hook that turns a node into a proxy. Clients connect as to any node, but their key commands
+ * are forwarded to the cluster's nodes. A proxy serves no shard itself.
  */
 import type { Call } from './command/call.ts';
 import type { Command } from './command/command.ts';
@@ -9,15 +9,15 @@ import type { NodeParts } from './node-parts.ts';
 import type { SilentNode } from './reports/data-path.ts';
 
 export interface FrontCounts {
-  /** Requests that wait for a shard. */
+  /** Requests queued for an unavailable shard. */
   readonly held: number;
-  /** Since the start, like the others: reads that were not asked of a node by themselves. */
+  /** Reads served from memory or coalesced. This and the next two are cumulative. */
   readonly nearReads: number;
   /** Transactions that were sent to several shards. */
   readonly splitBatches: number;
-  /** Requests that failed for want of a node. */
+  /** Requests that failed because their node was unavailable. */
   readonly nodeErrors: number;
-  /** Clients whose blocking command waits at a node. */
+  /** Clients in a blocking command on a node. */
   readonly blockedClients: number;
 }
 
@@ -27,24 +27,24 @@ export interface Front {
   readonly redirects: {
     /** Whether another proxy has the client that this one has just named. */
     isFound(session: Session, id: number): boolean;
-    /** Passes an invalidation on; false: no other proxy has that client. */
+    /** Forwards an invalidation. Returns false if no other proxy has that client. */
     invalidate(session: Session, id: number, keys: readonly Uint8Array[] | undefined): boolean;
   };
-  /** Whether a request may be looked at now; else it is held back until those before it are answered. */
+  /** Whether the request may be processed now. If not, it waits for earlier replies. */
   isTurnOf(call: Call, command: Command): boolean;
-  /** Whether this node carries a request out itself, that its tenant may make; else it is answered. */
+  /** Whether to execute an authorized request locally. If not, the proxy handles the reply. */
   admits(call: Call, command: Command): boolean;
-  /** The cluster has a new map. */
+  /** Called after the shard map changes. */
   mapChanged(): void;
-  /** Whether requests for keys can be carried out. */
+  /** Whether key commands can be served. */
   readonly isReady: boolean;
   readonly isDraining: boolean;
   /** Shards whose requests fail. */
   readonly unservedShards: number;
   readonly silentNodes: readonly SilentNode[];
-  /** Lets clients go as they have nothing under way, and calls back once they have left, or after a while. */
+  /** Disconnects clients as they become idle. Calls back when all are gone, or on a timeout. */
   drain(done: () => void): void;
-  /** A client is gone. */
+  /** Called when a client disconnects. */
   forget(session: Session): void;
   close(): void;
 }

@@ -1,9 +1,9 @@
 /**
- * When a node does the work that nobody waits for, and how much of it at a time: a round ten times a
- * second, in turns of about half a millisecond, between which clients are served. While records are
- * waiting to be freed the turns follow each other closely, at up to a third of the time there is.
+ * Schedules background work, such as expiry and compaction: ten rounds a second, in turns of about
+ * half a millisecond, with clients served in between. While there is a backlog of records to free,
+ * turns run more often and use up to a third of the time.
  *
- * While clients have to wait all the time, a round has one turn, and freeing takes a tenth of the time.
+ * When the node is saturated, a round has one turn, and freeing uses a tenth of the time.
  */
 import {
   TURN_BYTES,
@@ -15,23 +15,22 @@ import type { Runtime, Timer } from '../runtime/index.ts';
 import type { LatencyMonitor } from './monitoring/latency-monitor.ts';
 
 const ROUND_MS = 100;
-/** Pause between two turns of a round, at which nothing is urgent. */
+/** The pause between turns when there is no backlog. */
 const TURN_MS = 3;
 const TURNS_A_ROUND = Math.floor(ROUND_MS / TURN_MS);
-/** A turn looks at the clock after each so much, since nobody can tell what that takes. */
+/** A turn checks the clock after this much work, whose duration is unpredictable. */
 const STEP_BYTES = 4096;
-/** No step is begun after so long. */
+/** No step starts after this long. */
 const TURN_US = 500;
-/** The longest turn while a node gets memory ready: it has no shards yet, so nobody waits. */
+/** The turn limit while a node preallocates memory. It has no shards yet, so no client waits. */
 const TURN_US_READYING = 3000;
-/** While records are waiting to be freed. */
+/** The work limit of a turn while there is a backlog. */
 const TURN_BYTES_BEHIND = 4 * TURN_BYTES;
-/** Between turns that free records a rest is so many times as long as the turn, and at least so long. */
+/** The pause after a backlog turn: a multiple of its duration, with a minimum. */
 const REST = { times: 2, minMs: 1 } as const;
 const REST_PRESSED = { times: 9, minMs: 5 } as const;
 const US_PER_MS = 1000;
 
-/** What it needs of the node. */
 export interface HousekeepingHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly engine: Engine;
@@ -48,7 +47,7 @@ export class NodeHousekeeping {
   #expired = 0;
   #evicted = 0;
 
-  /** @param eachRound what else is to be done ten times a second */
+  /** @param eachRound other work to do ten times a second */
   constructor(node: HousekeepingHost, eachRound: () => void) {
     this.#node = node;
     this.#eachRound = eachRound;
@@ -62,7 +61,7 @@ export class NodeHousekeeping {
     this.#timer?.cancel();
   }
 
-  /** To be told of each record that goes by itself. */
+  /** Must be called for each expired or evicted record. */
   removed(reason: RemovalReason): void {
     if (reason === 'evicted') this.#evicted++;
     else this.#expired++;
@@ -79,7 +78,7 @@ export class NodeHousekeeping {
     });
   }
 
-  /** Gives the time until the next one. */
+  /** Returns the delay until the next turn. */
   #turn(): number {
     const { engine, runtime, latency, turn } = this.#node;
     engine.isPressed = turn.isPressed;
@@ -102,7 +101,7 @@ export class NodeHousekeeping {
     if (this.#expired > 0) latency.add('expire-cycle', tookUs);
     if (this.#evicted > 0) latency.add('eviction-cycle', tookUs);
     this.#turnsLeft--;
-    // A process that was stopped meanwhile has not worked for so long.
+    // The pause is capped, because `tookUs` includes any time that the process was suspended.
     const rest = engine.isPressed ? REST_PRESSED : REST;
     const owedMs = Math.min(ROUND_MS, Math.round((rest.times * tookUs) / US_PER_MS));
     if (state === 'behind') return Math.max(rest.minMs, owedMs);

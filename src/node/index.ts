@@ -1,20 +1,17 @@
 /**
- * The cache node: a server that speaks RESP and keeps its data in the engine.
+ * The cache node: a RESP server that keeps its data in the engine.
  *
- * Reading order: `config.ts` and `settings.ts` (how it is set up), `node-parts.ts` (what it consists of),
- * `node.ts` (how that works together), and then the rooms, whose `index.ts` has the order within:
- * - `connection/`: clients, their requests and replies.
- * - `command/`: what a command is; `commands/` has all of them, and `scripts/` gives them to clients' scripts.
- * - `admission/`: the checks that each command passes, by `access/` (ACL rules) and `guardrails/`.
- * - `watching/`: who is told when a key changes.
- * - `monitoring/`: what the node tells of its work; `metrics/` are for Prometheus, and `hot-keys/` finds
- *   the keys that are used most.
- * - `cluster/`: what a node adds in a cluster, with `witness/` (serving without a leader), `tenants/` (logins and quotas), `reports/` (for the meta
- *   leader) and `client-compat/` (workarounds for stock clients). `replication/` sends changes to other nodes.
+ * It is single-threaded and works in batches. A session in `connection/` parses a client's
+ * requests. Each is looked up in the command table, checked by `admission/` (ACLs, routing, quotas
+ * and guardrails), and executed by its handler in `commands/`. The batch's replies are sent
+ * together.
  *
- * `persistence/` saves the data for a warm restart. `front.ts` is what makes a node a proxy. `parameters.ts` and `fixed-parameters.ts` are what `CONFIG` reads and sets, `housekeeping.ts` is the work
- * that nobody waits for, and `rehearsal/` what a node does for practice at its start. Beside them:
- * `health.ts` (whether it serves), `slots.ts` (where keys are kept), `process-facts.ts`, `version.ts` and `same-bytes.ts`.
+ * Key changes reach `CacheNode.keyChanged`, which passes them to replication, fill leases, blocked
+ * clients and the observers in `watching/`. In a cluster, `cluster/` adds the shard map and the
+ * lease, without which the node does not serve as a primary. A proxy is a node with a `Front`. All
+ * I/O, time and randomness go through the `Runtime`, so the simulator runs the same code.
+ *
+ * Start with `node-parts.ts` (the components), then `node.ts` (the request path) and `settings.ts`.
  */
 export { CATEGORIES } from './command/command-description.ts';
 export { commandNames } from './commands/index.ts';

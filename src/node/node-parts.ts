@@ -1,6 +1,6 @@
 /**
- * A node with all its parts, as commands and reports see it. `CacheNode` is one. A part of it does not
- * take this: it says in a host of its own what little it needs.
+ * A node's components, as commands and reports see them. `CacheNode` implements it. Components do
+ * not depend on it: each declares a small host interface of its own.
  */
 import type { Cluster } from './cluster/cluster.ts';
 import type { CommandTable } from './command/command-table.ts';
@@ -36,23 +36,22 @@ import type { Tracking } from './watching/tracking.ts';
 import type { WaitingClients } from './watching/waiting-clients.ts';
 import type { Watches } from './watching/watches.ts';
 
-/** A command that works on such a node: a row of the table. */
+/** A row of the command table. */
 export type NodeCommand = CommandSpec<NodeParts>;
 
 export interface NodeParts {
   readonly runtime: Runtime;
   readonly options: NodeOptions;
-  /** `settingsChanged` is to be called after a change. */
+  /** Call `settingsChanged` after a change. */
   readonly settings: NodeSettings;
   readonly nodeId: NodeId;
-  /** Where it listens. */
   readonly address: Address;
   readonly processFacts: () => ProcessFacts;
   readonly startedAtUs: number;
   readonly startedAtWallMs: number;
-  /** Memory in use before there was any key. */
+  /** Memory in use at start-up, before any key was stored. */
   readonly startupBytes: number;
-  /** The time of the batch under way. */
+  /** The wall-clock time of the current batch. */
   readonly nowMs: number;
   /** Keys changed since the start. */
   changes: number;
@@ -60,7 +59,7 @@ export interface NodeParts {
   readonly engine: Engine;
   readonly defaultDomain: Domain;
   readonly databases: Databases;
-  /** Undefined: the node stands alone. */
+  /** Undefined for a standalone node. */
   readonly cluster: Cluster | undefined;
   /** Undefined unless the node is a proxy. */
   readonly front: Front | undefined;
@@ -102,18 +101,18 @@ export interface NodeParts {
   settingsChanged(): void;
   /** Whether a connection has to authenticate before it may do anything. */
   needsSecret(): boolean;
-  /** Whether it is certain that no secret is asked for. */
+  /** Whether it is certain that no secret is required. */
   isOpenToAll(): boolean;
-  /** Puts a connection into a tenant, if the secret is right; `done` is given the error that there was. */
+  /** Logs a connection in to a tenant if the secret is right. `done` gets the error, if any. */
   authenticate(
     session: Session,
     user: string,
     secret: Uint8Array,
     done: (problem: string | undefined) => void,
   ): void;
-  /** A client was told of this error by other means than `Call.fail`. */
+  /** Counts an error reply that was not sent through `Call.fail`. */
   countError(text: string): void;
-  /** The key in `bytes[start, end)` has a new value or deadline by the record `ref`, or is gone: 0. */
+  /** Reports a new value or TTL of the key in `bytes[start, end)`. `ref` is 0 for a deletion. */
   keyChanged(
     domain: Domain,
     bytes: Uint8Array,

@@ -1,8 +1,8 @@
 /**
- * A cache node: listens, keeps the sessions, carries out commands on the engine.
+ * A cache node: accepts connections, holds the sessions and executes commands on the engine.
  *
- * Everything happens in one turn of the event loop a batch: a client's requests are parsed where
- * they arrived or were gathered, carried out one after another, and answered with one send.
+ * A batch is handled in one event loop turn: a client's requests are parsed in place, executed in
+ * order, and answered with one send.
  */
 import {
   asNodeId,
@@ -76,19 +76,19 @@ import {
 } from './watching/index.ts';
 
 const DEFAULT_DOMAIN = 0;
-/** What the output buffer begins with. */
+/** The output buffer's initial size. */
 const OUTPUT_BYTES = 16 * 1024;
-/** It keeps this much between batches, and shrinks again every so many rounds of housekeeping. */
+/** The buffer keeps up to this much between batches, and shrinks every `OUTPUT_ROUNDS` rounds. */
 const OUTPUT_BYTES_KEPT = 32 * 1024 * 1024;
 const OUTPUT_ROUNDS = 20;
-/** One call in so many is timed, for `INFO commandstats`: reading the clock takes 50 to 100 ns. */
+/** One call in 64 is timed for `INFO commandstats`: reading the clock takes 50 to 100 ns. */
 const TIMED_CALLS_MASK = 63;
-/** Each call is timed where the slow log's threshold is below this. */
+/** Every call is timed if the slow log's threshold is below this. */
 const SLOWLOG_TIMES_ALL_US = 1000;
 /** Requests this large are timed too. */
 const LARGE_REQUEST_BYTES = 32 * 1024;
 
-/** How long clients that are told to go have to take what is already on its way to them. */
+/** How long clients get at shutdown to read their pending replies. */
 const DRAIN_MS = 5000;
 const DRAIN_LOOK_MS = 10;
 
@@ -99,7 +99,7 @@ export class CacheNode implements NodeParts {
   readonly settings: NodeSettings;
   readonly engine: Engine;
   readonly table = new CommandTable(COMMANDS.map((spec) => commandOf(spec, this)));
-  /** Where the batch under way writes its replies. */
+  /** The current batch's replies. */
   readonly out = new OutputBuffer(OUTPUT_BYTES, OUTPUT_BYTES_KEPT);
   readonly outputs = new Outputs();
   readonly stats = new NodeStats();
@@ -122,7 +122,7 @@ export class CacheNode implements NodeParts {
   readonly traces = new Traces(this);
   readonly monitors = new Monitors(this);
   readonly requestTimes: RequestTimes;
-  /** Undefined: the node stands alone. */
+  /** Undefined for a standalone node. */
   readonly cluster: Cluster | undefined;
   readonly front: Front | undefined;
   readonly warmRestart: WarmRestart | undefined;
@@ -131,7 +131,7 @@ export class CacheNode implements NodeParts {
   readonly processFacts: () => ProcessFacts;
   readonly startedAtUs: number;
   readonly startedAtWallMs: number;
-  /** Memory in use before there was any key. */
+  /** Memory in use at start-up, before any key was stored. */
   readonly startupBytes: number;
   defaultDomain: Domain;
   readonly databases: Databases;
@@ -146,7 +146,7 @@ export class CacheNode implements NodeParts {
   readonly admission = new Admission(this);
 
   readonly turn: Turn;
-  /** Made with the first session. */
+  /** Created for the first request, then reused. */
   #call: Call | undefined;
   readonly #ports: ClientPorts;
   readonly #housekeeping = new NodeHousekeeping(this, () => this.#eachRound());
@@ -155,7 +155,7 @@ export class CacheNode implements NodeParts {
   readonly #idleClients: IdleClients;
   readonly #logins: LoginAttempts;
 
-  /** @param makeFront makes the node a proxy; for one in a cluster */
+  /** @param makeFront makes the node a proxy; only in a cluster */
   constructor(
     runtime: Runtime,
     options: NodeOptions,
@@ -238,7 +238,7 @@ export class CacheNode implements NodeParts {
     });
   }
 
-  /** Tells the cluster, stops listening, sends what is under way, closes all connections. */
+  /** Notifies the cluster, stops listening, flushes replies and closes all connections. */
   stop(done: () => void): void {
     if (this.cluster === undefined) this.#close(done);
     else this.cluster.stop(() => this.#close(done));
@@ -265,12 +265,12 @@ export class CacheNode implements NodeParts {
     look();
   }
 
-  /** Where the node listens; the port is the one it was given for 0. */
+  /** The listening address, with the actual port if 0 was requested. */
   get address(): { readonly host: string; readonly port: number } {
     return this.#ports.address;
   }
 
-  /** Where clients come by TLS; undefined: nowhere. */
+  /** The TLS address, if there is one. */
   get tlsAddress(): Address | undefined {
     return this.#ports.tlsAddress;
   }
@@ -300,7 +300,7 @@ export class CacheNode implements NodeParts {
     }
   }
 
-  /** Looks whether each call has to be timed now. */
+  /** Recomputes whether every call must be timed. */
   lookTimed(): void {
     const { latencyThresholdMs, slowlogUs } = this.settings;
     this.#timesAll =
@@ -310,12 +310,12 @@ export class CacheNode implements NodeParts {
       this.monitors.isUsed;
   }
 
-  /** Puts a new client where it belongs; or says why it is not let in. */
+  /** Assigns a new client to its tenant. Returns an error if it is rejected. */
   admit(session: Session): string | undefined {
     return this.cluster?.entrance.opened(session);
   }
 
-  /** A client is gone: whoever keeps something for it lets go. */
+  /** Releases all state held for a disconnected client. */
   forget(session: Session): void {
     this.tracking.disable(session);
     this.pubSub.leave(session);
@@ -344,7 +344,7 @@ export class CacheNode implements NodeParts {
     this.engine.nowMs = this.nowMs;
   }
 
-  /** Carries out one request. */
+  /** Executes one request. */
   execute(session: Session, request: RequestArguments): void {
     const call = (this.#call ??= new Call(this, session));
     if (call.session !== session) call.session = session;
@@ -363,13 +363,13 @@ export class CacheNode implements NodeParts {
       this.#run(call, command);
       session.timed?.replied(command);
     }
-    // One that is held back is still to be answered, or not.
+    // A deferred request has no reply yet, so it must not consume the reply mode.
     if (session.replyMode !== 'on' && !session.isHeldBack) this.#muteReply(session, lengthBefore);
     if (this.tracking.isUsed) this.tracking.commandDone(session);
     if (this.waiting.hasReady) this.waiting.serve(call);
   }
 
-  /** Carries out a request that was kept, as a part of a step. */
+  /** Executes a request of a transaction or script. */
   perform(call: Call, request: QueuedRequest): void {
     const { slot, command } = request;
     call.load(request);
@@ -397,7 +397,7 @@ export class CacheNode implements NodeParts {
     const replyStart = call.out.length;
     if (isTimed) this.#runTimed(call, command, run);
     else this.#attempt(call, run);
-    // After it: it may have been to reset the counts.
+    // Counted afterwards, because the command may have reset the counters.
     command.calls++;
     if (isLookedAt) this.hotKeys.end(call, command);
     this.admission.complete(call, command, replyStart);
@@ -413,7 +413,7 @@ export class CacheNode implements NodeParts {
       const failure = failureOf(error, call.command, this.runtime.log);
       out.length = replyStart;
       call.fail(failure);
-      // It waits for a reply that nobody will give.
+      // The client would otherwise stay blocked forever.
       if (session.blocked !== undefined && !(error instanceof WrongTypeError)) session.destroy();
     }
   }
@@ -428,12 +428,12 @@ export class CacheNode implements NodeParts {
     this.turn.timed(startUs, endUs);
     endTrace?.(call, durationUs);
     if (this.monitors.isUsed) this.monitors.carriedOut(call, command);
-    // A command that takes several turns is timed at its end, with all of them.
+    // A command that takes several turns is recorded when it ends, with its total time.
     if (call.session.blocked !== undefined) return;
     this.took(command, durationUs, () => describeRequest(call));
   }
 
-  /** Accounts for the time that a command has taken. */
+  /** Records a command's duration in the histograms, latency monitor and slow log. */
   took(command: Command, durationUs: number, request: () => SlowRequest): void {
     command.timings.add(durationUs);
     command.timedUs += durationUs;
@@ -449,7 +449,7 @@ export class CacheNode implements NodeParts {
     }
   }
 
-  /** The command of a request; undefined where it was answered, forwarded or blocked. */
+  /** Resolves and admits a request. Undefined if it was answered, forwarded or blocked. */
   #admitted(call: Call, way: Way): Command | undefined {
     const found = this.table.find(call.bytes, call.starts[0], call.ends[0]);
     const command =
@@ -457,7 +457,7 @@ export class CacheNode implements NodeParts {
     return command !== undefined && this.admission.admit(call, command, way) ? command : undefined;
   }
 
-  /** A client that silenced replies: `CLIENT REPLY`. */
+  /** Applies `CLIENT REPLY OFF` and `SKIP`. */
   #muteReply(session: Session, lengthBefore: number): void {
     if (session.replyMode === 'skip-next') {
       session.replyMode = 'skip-this';
@@ -483,9 +483,9 @@ export class CacheNode implements NodeParts {
   }
 
   /**
-   * Says in the log where everybody may do everything.
+   * Logs a warning if the node is reachable from the network without a secret.
    *
-   * @param remedy what to set
+   * @param remedy the setting to suggest
    */
   warnIfOpen(remedy: string): void {
     const { host } = this.address;
@@ -495,9 +495,9 @@ export class CacheNode implements NodeParts {
   }
 
   /**
-   * Puts a connection into a tenant, if the secret is right.
+   * Logs a connection in to a tenant if the secret is right.
    *
-   * @param answer called once, at once or later, with the error that there was
+   * @param answer called once, possibly synchronously, with the error if there is one
    */
   authenticate(
     session: Session,
@@ -523,18 +523,19 @@ export class CacheNode implements NodeParts {
     }
   }
 
-  /** Whether this is the node's own secret; where it has none, any is. */
+  /** Whether this is the node's own secret. If none is set, any secret matches. */
   isSecret(given: Uint8Array): boolean {
     const { secret } = this.settings;
     return secret === '' || sameBytes(given, Buffer.from(secret));
   }
 
   /**
-   * The key in `bytes[start, end)` has a new value or deadline, or is gone, by a command.
+   * Reports that a command changed the value or TTL of the key in `bytes[start, end)`, or deleted
+   * it.
    *
-   * @param slot the key's; looked at in a cluster only
-   * @param ref the key's record; 0: it is gone
-   * @param ranges all that was written of a long string; absent: anything may have changed
+   * @param slot the key's slot; used only in a cluster
+   * @param ref the key's record; 0 if it was deleted
+   * @param ranges the modified parts of a long string; absent if anything may have changed
    */
   keyChanged(
     domain: Domain,
@@ -558,7 +559,7 @@ export class CacheNode implements NodeParts {
     }
   }
 
-  /** A hash has lost fields whose time was up. */
+  /** Called after fields of a hash have expired. */
   #fieldsExpired(domain: Domain, ref: number): void {
     const { arena } = this.engine;
     const start = arena.keyStart(ref);
@@ -568,7 +569,7 @@ export class CacheNode implements NodeParts {
     if (this.observers.isUsed) this.observers.fieldsExpired(domain, key);
   }
 
-  /** A key of a shard that another node is the primary of has changed. */
+  /** Called when a key has changed in a shard whose primary is another node. */
   keyInvalidated(domain: Domain, bytes: Uint8Array, start: number, end: number): void {
     if (this.observers.isUsed) this.observers.changed(domain, bytes, start, end, 0);
   }
@@ -581,7 +582,7 @@ export class CacheNode implements NodeParts {
     this.#idleClients.look();
     this.desk.leases.sweep(this.desk.nowMs);
     if (this.waiting.isUsed) this.waiting.look();
-    // What has gone by itself is an answer, too.
+    // An expiry or eviction can unblock a client too.
     if (this.waiting.hasReady && this.#call !== undefined) this.waiting.serve(this.#call);
     this.hotKeys.tick();
     this.cluster?.tick();

@@ -1,6 +1,6 @@
 /**
- * What `CONFIG` can read and set, under Redis' names: clients, load tools and dashboards look for
- * them. Settings that only Redis has are answered with what is true of this node.
+ * The parameters of `CONFIG`, under Redis's names because clients, benchmarks and dashboards look
+ * for those. Parameters that only Redis has report what is true of this node.
  */
 import {
   type CollectionLimits,
@@ -19,9 +19,9 @@ import type { NodeParts } from './node-parts.ts';
 export interface Parameter {
   readonly name: string;
   read(node: NodeParts): string;
-  /** Absent where it can't be changed. Returns what is wrong with the value, if anything is. */
+  /** Absent for an immutable parameter. Returns the reason if the value is invalid. */
   readonly write?: (settings: NodeSettings, value: string, node: NodeParts) => string | undefined;
-  /** What to do where it can't be changed. */
+  /** For an immutable parameter, what to do instead. */
   readonly instead?: string;
 }
 
@@ -56,7 +56,7 @@ type Bound = number | ((node: NodeParts) => number);
 interface Range {
   min: Bound;
   max: Bound;
-  /** What one unit of the parameter is in the setting's unit; 1 where it is left out. */
+  /** Setting units per parameter unit. Default: 1. */
   scale?: number;
 }
 
@@ -89,18 +89,18 @@ function number(
   };
 }
 
-/** Redis' names for what our policies do. Both are taken; what is read is Redis' where there is one. */
+/** Redis's names for our policies. Both are accepted; `CONFIG GET` prefers Redis's. */
 const POLICY_ALIASES: Readonly<Record<string, PolicyName>> = {
   'allkeys-lru': 'lru',
   'allkeys-lfu': 'lfu',
 };
 
-/** The name by which tools for Redis know a policy. */
+/** The policy's Redis name, or its own if it has none. */
 function redisPolicyName(policyName: PolicyName): string {
   return Object.keys(POLICY_ALIASES).find((n) => POLICY_ALIASES[n] === policyName) ?? policyName;
 }
 
-/** A name that Redis has, for clients that know no other: `tinylfu` goes by frequency too. */
+/** The closest Redis policy, for clients that accept no other. `tinylfu` is frequency-based. */
 export function nearestRedisPolicy(policyName: PolicyName): string {
   return policyName === 'tinylfu' ? 'allkeys-lfu' : redisPolicyName(policyName);
 }
@@ -168,7 +168,7 @@ const clientMemory: Parameter = {
 
 const COUNT_MAX = 2 ** 53 - 1;
 
-/** Up to where a collection is small, or a block of one, by Redis' names for it: all but the first are old. */
+/** A size limit of a compact encoding or block. Names after the first are legacy aliases. */
 function smallUpTo(
   setting: keyof CollectionLimits,
   names: readonly string[],

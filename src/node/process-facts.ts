@@ -1,4 +1,4 @@
-/** What `INFO` says of the process; the simulator's processes have none of it. */
+/** Process details for `INFO`. Simulated processes have no real ones. */
 export interface ProcessFacts {
   pid: number;
   residentBytes: number;

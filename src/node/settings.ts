@@ -1,12 +1,12 @@
-/** What can also be changed while a node runs. The frozen defaults are the documentation's source. */
+/** Settings that can change at run time. The docs are generated from the frozen defaults. */
 import type { PolicyName } from '../engine/index.ts';
 import { REQUEST_LIMITS, type RequestLimits } from '../resp/index.ts';
 
 export interface NodeSettings {
-  /** All memory of keys, values, index and eviction, in bytes. */
+  /** The memory limit for keys, values, index and eviction state, in bytes. */
   memoryBytes: number;
   policy: PolicyName;
-  /** What `AUTH` must present; empty: nothing. */
+  /** The password for `AUTH`; empty for none. */
   secret: string;
   /** The longest value, in bytes. */
   valueBytesMax: number;
@@ -20,13 +20,13 @@ export interface NodeSettings {
   inlineBytesMax: number;
   /** Bytes of unfinished commands, over all clients. */
   inputBytesMax: number;
-  /** Connections at a time. */
+  /** Concurrent connections. */
   clientsMax: number;
-  /** While a client leaves this much of its replies unread, its commands are not read either. */
+  /** The node stops reading from a client that has this much unread output. */
   outputBytesPaused: number;
   /** A client with this much unread output is disconnected. */
   outputBytesMax: number;
-  /** Unread output of all clients: past it, the one with most of it is disconnected. */
+  /** Unread output of all clients. Above it, the client with the most is disconnected. */
   unreadBytesMax: number;
   /** A client whose output stays unread for this long is disconnected. 0: never. */
   outputTimeoutMs: number;
@@ -38,11 +38,11 @@ export interface NodeSettings {
   slowlogUs: number;
   /** Entries that the slow log keeps. */
   slowlogLength: number;
-  /** What takes this long or longer is recorded as a latency event. 0: nothing is. */
+  /** The threshold for latency events. 0 disables them. */
   latencyThresholdMs: number;
   /** Keys whose readers are remembered for invalidation. */
   trackingKeysMax: number;
-  /** Which changes of keys subscribers are told of, as `notify-keyspace-events` has it. */
+  /** The keyspace notifications to publish, in the notation of `notify-keyspace-events`. */
   keyspaceEvents: string;
   /** CPU time after which a transaction or a script that has not written is stopped. */
   scriptMsMax: number;
@@ -50,9 +50,9 @@ export interface NodeSettings {
   scriptHardMsMax: number;
   /** Memory of the scripts of one tenant. */
   scriptBytesMax: number;
-  /** Operations a second that are looked at to find the keys that are used most. 0: none. */
+  /** Operations sampled per second to find hot keys. 0 disables sampling. */
   hotKeySamples: number;
-  /** Reads a second at which a key is hot: clients may keep it, and read it from replicas. 0: none is. */
+  /** Reads per second that make a key hot: clients may cache it or use replicas. 0: never. */
   hotKeyRate: number;
 }
 
@@ -63,7 +63,7 @@ export const NODE_SETTINGS: Readonly<NodeSettings> = Object.freeze({
   valueBytesMax: 64 * 1024 * 1024,
   keyBytesMax: 64 * 1024,
   argumentCountMax: REQUEST_LIMITS.argumentCountMax,
-  /** So that it limits no value that may be allowed; `inputBytesMax` bounds what all take. */
+  /** Large enough for any allowed value; `inputBytesMax` limits the total. */
   requestBytesMax: 1024 * 1024 * 1024,
   inlineBytesMax: REQUEST_LIMITS.lineBytesMax,
   inputBytesMax: 256 * 1024 * 1024,
@@ -95,7 +95,7 @@ export function requestLimits(settings: NodeSettings): RequestLimits {
   };
 }
 
-/** Which setting a request is too large for, by what its parser says. */
+/** Names the setting that a request exceeded, given the parser's error. */
 export function tooSmallSettingOf(errorText: string): string {
   return errorText.startsWith('request') ? ' (max-request-size)' : ' (max-value-size)';
 }

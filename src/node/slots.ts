@@ -1,9 +1,9 @@
 /**
- * Which slot of the cluster a key is kept in. Mostly that of the key itself; but some namespaces keep all
- * keys in one slot, so that whatever a lone Redis does with several keys can be done there.
+ * Maps a key to the slot that stores it. That is usually its hash slot, but some namespaces keep
+ * all keys in one slot, so that multi-key commands work as on a standalone Redis.
  *
- * Whoever finds a key's shard goes by `slotIn`: a key that is looked for elsewhere is lost when its shard
- * moves. So no other file of nodes and proxies may import `slotOfKey`, as `npm run check` holds.
+ * Always use `slotIn` to find a key's shard: a key filed under another slot is lost when its shard
+ * moves. `npm run check` forbids importing `slotOfKey` elsewhere in nodes and proxies.
  */
 import { slotOfKey } from '../cluster/index.ts';
 import type { Domain } from '../engine/index.ts';
@@ -13,14 +13,14 @@ export function slotIn(domain: Domain, bytes: Uint8Array, start: number, end: nu
   return domain.slot < 0 ? slotOfKey(bytes, start, end) : domain.slot;
 }
 
-/** The slot of a channel, which is of a tenant and not of a namespace. */
+/** The slot of a channel. Channels belong to a tenant, not to a namespace. */
 export function slotOfChannel(bytes: Uint8Array, start = 0, end = bytes.length): number {
   return slotOfKey(bytes, start, end);
 }
 
 /**
- * The slot that a cluster client reckons for a key, wherever that is kept. Only what is said to such
- * clients goes by it: they see one node with all slots where a namespace has one.
+ * The slot that a cluster client computes for a key, wherever it is stored. Use it only in replies
+ * to such clients, which see a single-slot namespace as one node with all slots.
  */
 export function slotForClients(bytes: Uint8Array, start = 0, end = bytes.length): number {
   return slotOfKey(bytes, start, end);

@@ -1,5 +1,5 @@
 /**
- * The version of Redis that clients are told. Commands and error texts follow 7.2; what 7.4 has beside
- * those is for hashes, and clients allow client-side caching from there on only.
+ * The Redis version reported to clients. Commands and error texts follow 7.2, plus the hash
+ * commands of 7.4. Some clients enable client-side caching only from 7.4 on.
  */
 export const REDIS_VERSION = '7.4.0';

@@ -1,4 +1,4 @@
-/** What a node measures of itself: of counters that it has anyway, when somebody asks. */
+/** A node's Prometheus metrics, computed at scrape time from counters that it keeps anyway. */
 import {
   DEFAULT_TENANT,
   LAG_UNKNOWN_MS,
@@ -23,11 +23,11 @@ import { countsAlone, TenantMetrics, type TenantCounts } from './tenant-counts.t
 export const SHARDS_SHOWN = 1000;
 const GUARDRAILS_SHOWN = 1000;
 const ERRORS_SHOWN = 50;
-/** Codes come from clients' scripts, too. */
+/** Validated because scripts can return arbitrary error codes. */
 const ERROR_CODE = /^[A-Z][A-Z0-9_]{0,31}$/;
-/** Octaves of the histograms for commands: from a microsecond to a second. */
+/** Power-of-two buckets of the command histograms: from a microsecond to a second. */
 const OCTAVES = 20;
-/** Those for requests go on to 17 seconds: one may wait for a failover. */
+/** Request histograms extend to 17 seconds, since a request may wait for a failover. */
 const REQUEST_OCTAVES = 24;
 
 const ROLES = ['primary', 'replica', 'learner'];
@@ -37,7 +37,7 @@ interface NodeView {
   readonly memory: MemoryReport;
   readonly tenants: ReadonlyMap<string, TenantCounts>;
   readonly commands: readonly Command[];
-  /** How many the node holds, by its role, and the first of them. */
+  /** Shard counts by role, and details of the first `SHARDS_SHOWN` shards. */
   readonly roles: ReadonlyMap<string, number>;
   readonly shards: readonly ShardView[];
 }
@@ -346,7 +346,7 @@ export const NODE_METRICS: readonly Row[] = [
   ),
 ];
 
-/** A node's metrics, for as long as it lives. */
+/** One per node, because the tenant metrics keep state between scrapes. */
 export class NodeMetrics {
   readonly #node: NodeParts;
   readonly #tenants = new TenantMetrics();
@@ -372,7 +372,7 @@ export class NodeMetrics {
     return healthOf(this.#node);
   }
 
-  /** Whether the shards have had all their copies since the node has started. */
+  /** Whether the shards have been fully replicated at some point since the node started. */
   get hasHadCopies(): boolean {
     const { cluster, front } = this.#node;
     return front !== undefined || cluster?.copies.haveBeen !== false;

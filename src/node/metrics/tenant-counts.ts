@@ -1,8 +1,8 @@
 /**
- * What tenants do on a node, for metrics: some by name, all others as one.
+ * Per-tenant metrics. The oldest tenants get their own label, and the rest are summed as one.
  *
- * Those that the node has known longest have names. Who is among the others stays there, and leaves
- * what was counted behind: so no counter falls, unless `CONFIG RESETSTAT` resets it.
+ * A tenant never leaves the sum, and its counts stay in it after it is deleted. So no counter
+ * decreases, except by `CONFIG RESETSTAT`.
  */
 import { OTHER } from '../../cluster/index.ts';
 import type { Domain } from '../../engine/index.ts';
@@ -11,7 +11,7 @@ import { familyCounts, type FamilyCounts, type TenantState } from '../tenants/te
 import type { NodeParts } from '../node-parts.ts';
 
 export const TENANTS_NAMED = 100;
-/** Looked at in one step. */
+/** Tenants read between two yields. */
 const STEP_TENANTS = 200;
 
 const COUNTERS = [...KEY_COUNTERS, 'bytesMoved', 'processorUs'] as const;
@@ -37,22 +37,22 @@ const none = (byFamily = familyCounts()): TenantCounts => ({
 
 export class TenantMetrics {
   readonly #named = new Set<TenantState>();
-  /** What was counted of each of the others when it was last looked at. */
+  /** The counts of each summed tenant at the last scrape. */
   readonly #others = new Map<TenantState, TenantCounts>();
-  /** What was counted of them, and of those that are gone. */
+  /** The running total of the summed tenants, including deleted ones. */
   readonly #sum = none();
-  /** Whether there ever was one of them. */
+  /** Whether any tenant has ever been summed. */
   #hasSum = false;
 
   /**
-   * It yields between steps that are short.
+   * Yields between short steps.
    *
-   * @param tenants all that the node knows now, the oldest first
+   * @param tenants all current tenants, oldest first
    */
   *read(tenants: readonly TenantState[]): Generator<undefined, ReadonlyMap<string, TenantCounts>> {
     const counts = new Map<string, TenantCounts>();
     this.#forget(new Set(tenants));
-    // More than one may read at a time.
+    // Local, because scrapes can overlap.
     const others = none();
     for (const [index, tenant] of tenants.entries()) {
       if (index % STEP_TENANTS === STEP_TENANTS - 1) yield undefined;
@@ -95,7 +95,7 @@ export class TenantMetrics {
   }
 }
 
-/** Less than before: it was reset. */
+/** A counter that decreased was reset. */
 function growth(now: number, before = 0): number {
   return now < before ? now : now - before;
 }
@@ -113,7 +113,7 @@ function countsOf(tenant: TenantState): TenantCounts {
   return Object.assign(counts, tenant.keyCounts(), usage);
 }
 
-/** What a node counts that stands alone: all that it does is one tenant's. */
+/** A standalone node's counts, all attributed to one tenant. */
 export function countsAlone({
   databases,
   table,

@@ -1,8 +1,9 @@
 /**
- * The function libraries of each tenant, by its number. A standalone node has the tenant 0.
+ * Each tenant's function libraries, by tenant number. A standalone node has only tenant 0.
  *
- * In a cluster they are a copy of the metadata. A change is worked out here, and the meta leader stores it
- * unless another came first; then it is worked out again. It takes effect when the leader pushes it.
+ * In a cluster they mirror the metadata. The node computes a change and the meta leader stores it
+ * by compare-and-swap; on a conflict the node recomputes it. It takes effect when the leader pushes
+ * it.
  */
 import {
   bytesOfLibraries,
@@ -29,10 +30,10 @@ export interface FoundFunction extends LibraryFunction {
 
 export interface LibraryChange {
   readonly tenant: { readonly name: string; readonly number: number };
-  /** The libraries that it names. */
+  /** The libraries that it affects. */
   readonly names: readonly string[];
   readonly edit: LibraryEdit;
-  /** Called once, at once or later, with the error reply if there is one. */
+  /** Called exactly once, possibly synchronously, with the error reply if there is one. */
   readonly done: (error: string | undefined) => void;
 }
 
@@ -56,7 +57,7 @@ interface TenantLibraries {
 }
 
 const NONE: TenantLibraries = { libraries: [], digest: '', functions: new Map() };
-/** After this long, a change that others keep overtaking is given up. */
+/** A change that keeps conflicting with others is abandoned after this long. */
 const CHANGE_US_MAX = 10_000_000;
 const RETRY_MS = 5;
 const ECHOES_MAX = 10_000;
@@ -133,7 +134,7 @@ export class FunctionLibraries {
   }
 
   #noteEcho(tenant: number, name: string): void {
-    // A proxy stands for a single server.
+    // A proxy looks like a single server, so clients send each change only once.
     if (this.#node.front !== undefined) return;
     this.#echoes.delete(echoOf(tenant, name));
     this.#echoes.add(echoOf(tenant, name));

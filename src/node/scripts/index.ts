@@ -1,11 +1,13 @@
 /**
- * Clients' scripts: `src/lua` runs them, and they are given the node's commands here.
+ * Lua scripts and functions. `src/lua` interprets them; this folder connects it to the node.
  *
- * Reading order: `scripts.ts` (how one is executed), `script-cache.ts` (how they are kept),
- * `shebang.ts` (what it says of itself),
- * `spare-memory.ts`, `redis-library.ts` (what it may call), `script-request.ts` and `reply-to-lua.ts` (a
- * command that it calls), `lua-to-reply.ts` (what it returns). `node-host.ts` connects a machine with the node.
- * Functions: `function-libraries.ts` (how they are kept), `library-edits.ts` and `library-loader.ts`.
+ * Each tenant has its own script cache and Lua machines, so tenants cannot observe each other. A
+ * script runs atomically, within time and memory limits. Each `redis.call` passes the same
+ * admission checks as a client's command, and its RESP reply is converted to a Lua value. The
+ * script's writes are replicated, never the script itself.
+ *
+ * Start with `scripts.ts` (execution), then `node-host.ts` (commands and limits) and
+ * `function-libraries.ts` (how functions reach all nodes).
  */
 export { SHA_LENGTH, type Script } from './script-cache.ts';
 export {

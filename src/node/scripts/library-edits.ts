@@ -1,20 +1,20 @@
-/** What `FUNCTION LOAD`, `RESTORE` and `DELETE` make of a tenant's libraries. Pure. */
+/** How `FUNCTION LOAD`, `RESTORE` and `DELETE` transform a tenant's libraries. Pure. */
 import type { FunctionLibrary } from '../../cluster/index.ts';
 
 type Libraries = readonly FunctionLibrary[];
 
 /**
- * Gives the new libraries, or an error reply.
+ * Returns the new libraries, or an error reply.
  *
- * @param isEcho whether this library was last changed through another node. Cluster clients send a change
- *   to each primary, and expect each to accept it once.
+ * @param isEcho whether this library was last changed through another node. Cluster clients send a
+ * change to each primary, and expect each to accept it once.
  */
 export type LibraryEdit = (
   libraries: Libraries,
   isEcho: (name: string) => boolean,
 ) => Libraries | string;
 
-/** @param whenPresent the error for a library that exists; undefined: it is replaced */
+/** @param whenPresent the error for a library that exists; without it, the library is replaced */
 export function adding(added: Libraries, whenPresent?: (name: string) => string): LibraryEdit {
   return (libraries, isEcho) => {
     const byName = new Map(libraries.map((library) => [library.name, library]));

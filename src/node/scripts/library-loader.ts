@@ -1,6 +1,6 @@
 /**
- * Runs the code of a function library, which registers its functions. As in Redis, the code sees no global
- * but a small `redis` table meanwhile, so it registers the same functions on each node.
+ * Runs a function library's code, which registers its functions. As in Redis, its only global while
+ * loading is a small `redis` table, so it registers the same functions on every node.
  */
 import type { FunctionLibrary, LibraryFunction } from '../../cluster/index.ts';
 import { LUA_TYPE, type LuaLibrary, type LuaMachine, type Sandbox } from '../../lua/index.ts';
@@ -9,7 +9,7 @@ import { FLAGS } from './shebang.ts';
 
 export interface LoadedLibrary {
   readonly library: FunctionLibrary;
-  /** By function name: the number by which the machine keeps its callback. */
+  /** Function name to the machine's handle for its callback. */
   readonly callbacks: ReadonlyMap<string, number>;
 }
 
@@ -31,7 +31,7 @@ export class LibraryLoader {
   /** Undefined unless a library is being loaded. */
   #registered: Map<string, LibraryFunction & { readonly callback: number }> | undefined;
 
-  /** @param redis what functions find under this name */
+  /** @param redis the `redis` table that functions see */
   constructor(sandbox: Sandbox, redis: LuaLibrary) {
     this.#sandbox = sandbox;
     this.#lua = sandbox.lua;
@@ -40,7 +40,7 @@ export class LibraryLoader {
     this.#globals = sandbox.makeGlobals('redis', { ...Object.fromEntries(allowed), ...register });
   }
 
-  /** Gives the library, or an error reply. */
+  /** Returns the library, or an error reply. */
   load(code: string): LoadedLibrary | string {
     const metadata = readMetadata(code);
     if (typeof metadata === 'string') return `ERR ${metadata}`;
@@ -181,7 +181,7 @@ export class LibraryLoader {
   }
 }
 
-/** Reads the first line, `#!lua name=NAME`; gives the problem if it is wrong. */
+/** Parses the first line, `#!lua name=NAME`. Returns an error message if it is invalid. */
 function readMetadata(code: string): { readonly name: string; readonly length: number } | string {
   if (!code.startsWith('#!')) return 'Missing library metadata';
   const length = untilNul(code).indexOf('\n');

@@ -1,6 +1,6 @@
 /**
- * What a script has returned, as its caller gets it. Tables are read in place, and nothing is allocated
- * in the machine meanwhile.
+ * Converts a script's return value to a RESP reply. Tables are read in place, which is safe because
+ * nothing is allocated in the machine meanwhile.
  */
 import { LUA_TYPE, STACK_SLOTS_MAX, type LuaHeap, type LuaMachine } from '../../lua/index.ts';
 import {
@@ -18,13 +18,13 @@ import {
 import type { OutputBuffer } from '../../runtime/index.ts';
 import type { Call } from '../command/call.ts';
 
-/** Redis needs so many free slots of Lua's stack for a table. */
+/** Free Lua stack slots that Redis needs for each level of nesting. */
 const SLOTS_A_LEVEL = 6;
 const TOO_DEEP = 'ERR reached lua stack limit';
 const [PLUS, CR, LF, SPACE] = [0x2b, 0x0d, 0x0a, 0x20];
 const OPEN_PARENTHESIS = 0x28;
 
-/** Fields that say what a table stands for, with their types, in the order in which they count. */
+/** Fields that make a table a typed reply, with their Lua types, in order of precedence. */
 const MARKS = [
   ['err', LUA_TYPE.string],
   ['ok', LUA_TYPE.string],
@@ -56,8 +56,8 @@ export class LuaToReply {
   /**
    * Writes the value on top of the stack.
    *
-   * @param resp the protocol that the script has chosen for itself
-   * @param bytesMax bound for all replies of the batch
+   * @param resp the RESP version that the script selected
+   * @param bytesMax the limit for all replies of the batch
    */
   write(call: Call, resp: 2 | 3, bytesMax: number): void {
     this.#resp = resp;
@@ -66,10 +66,9 @@ export class LuaToReply {
   }
 
   /**
-   * Arrays may be nested as deeply as Lua's stack lets them, which is more than ours does: they are gone
-   * through without a call for each.
+   * Iterative, because arrays may nest as deeply as Lua's stack allows, which exceeds ours.
    *
-   * @param slots how much of Lua's stack Redis would use at this place
+   * @param slots how much of Lua's stack Redis would use at this point
    */
   #write(call: Call, slot: number, slots: number): void {
     const heap = this.#heap;
@@ -158,7 +157,7 @@ export class LuaToReply {
     else this.#writeOne(call, field, slots);
   }
 
-  /** Line ends in it would end the reply. */
+  /** Replaces CR and LF, which would end the reply, with spaces. */
   #writeLine(out: OutputBuffer, type: number, string: number): void {
     const source = this.#heap.bytes;
     const start = this.#heap.startOf(string);
@@ -207,12 +206,12 @@ export class LuaToReply {
   }
 }
 
-/** @param text with its code, and perhaps the dash that begins an error on the wire */
+/** @param text the error with its code, with or without the leading dash of RESP */
 export function writeFailure(call: Call, text: string): void {
   call.failAsScript(text.replace(/^-/, ''));
 }
 
-/** Cut off; what 64 bits do not hold is the least that they do, as processors have it. */
+/** Truncates. Values outside int64 become its minimum, as in an x86 conversion. */
 function writeWhole(out: OutputBuffer, value: number): void {
   const whole = Math.trunc(value);
   if (Number.isSafeInteger(whole)) writeInteger(out, whole);

@@ -1,4 +1,4 @@
-/** What a running script or function asks of the node: its commands, its time and its memory. */
+/** Gives a running script or function access to the node's commands, and enforces its limits. */
 import type { LuaMachine } from '../../lua/index.ts';
 import { OutputBuffer, type Runtime } from '../../runtime/index.ts';
 import { DUTY, type Routing } from '../cluster/routing.ts';
@@ -19,23 +19,23 @@ import { ScriptRequest } from './script-request.ts';
 export interface ScriptCall {
   readonly script: Script | FoundFunction;
   readonly mayWrite: boolean;
-  /** Arguments from here on are keys, and from there on others. */
+  /** The keys are arguments `[keysStart, keysEnd)`; `ARGV` follows. */
   readonly keysStart: number;
   readonly keysEnd: number;
-  /** The slot of its keys, in a cluster; undefined: it names none. */
+  /** In a cluster, the slot of its keys; undefined if it declares none. */
   readonly slot: number | undefined;
 }
 
-/** Looks at a clock that stands still, as in the simulator, after which a script ends. */
+/** Stops a script after this many checks without the clock advancing, as in the simulator. */
 const LOOKS_MAX = 100_000;
-/** A script that has written may use this many times `script-memory`, up to what Lua can address. */
+/** A script that has written may use this multiple of `script-memory`, up to Lua's limit. */
 const MEMORY_AFTER_WRITE = 4;
 const MACHINE_BYTES_MAX = 2048 * 1024 * 1024;
 const US_PER_MS = 1000;
 export const TOO_MUCH_MEMORY = 'ERR the script has used too much memory';
 const LOG_LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
 
-/** Ends a script past everything that it might do about it. */
+/** Aborts a script. Lua code cannot catch it. */
 export class ScriptEnded extends Error {}
 
 export interface ScriptsHost {
@@ -54,7 +54,7 @@ export interface ScriptsHost {
     | undefined;
 }
 
-/** What the scripts of one machine ask of the node. */
+/** The node's side of one Lua machine. */
 export class NodeHost implements ScriptHost {
   respVersion: 2 | 3 = 2;
   readonly request = new ScriptRequest();
@@ -68,9 +68,9 @@ export class NodeHost implements ScriptHost {
   #wasRefused = false;
   /** The slot of the script's keys. */
   #slot: number | undefined;
-  /** What a machine does before its first script counts for none. */
+  /** False until the first script, so that setting up the machine is not timed. */
   #isTimed = false;
-  /** Looks since the clock last moved. */
+  /** Time checks since the clock last advanced. */
   #looks = 0;
 
   constructor(node: ScriptsHost) {
@@ -83,7 +83,7 @@ export class NodeHost implements ScriptHost {
     return Math.min(MACHINE_BYTES_MAX, settings.scriptBytesMax * factor);
   }
 
-  /** A script begins. In a transaction it shares that one's time. */
+  /** Starts a script's time budget. In a transaction it shares the transaction's. */
   begin(): void {
     const { steps } = this.#node;
     if (!steps.isUnderWay) steps.beginBudget();
@@ -97,7 +97,7 @@ export class NodeHost implements ScriptHost {
     steps.stopped(call, 'script-memory');
   }
 
-  /** Executes the function that is between the error handler and its arguments, as one step. */
+  /** Atomically calls the function on the stack, between the error handler and its arguments. */
   run(
     call: Call,
     { script, mayWrite, slot }: ScriptCall,
@@ -136,7 +136,7 @@ export class NodeHost implements ScriptHost {
       this.#call = undefined;
       this.#out.clear();
       this.request.clear();
-      // What a script selects is for the script alone. `SWAPDB` may have changed the domain.
+      // A script's `SELECT` does not outlast it. `SWAPDB` may have changed the domain.
       session.domain = call.domain = this.#node.databases.of(session).get(database) ?? domain;
       session.database = database;
       call.out = out;
@@ -156,7 +156,7 @@ export class NodeHost implements ScriptHost {
     return this.#node.cluster?.routing.duties.includes(DUTY.primary) ?? true;
   }
 
-  /** Ends a script that has taken too long, or that goes on where the clock stands still. */
+  /** Aborts a script that has exceeded its time limit, or that loops while the clock is frozen. */
   look(): void {
     if (!this.#isTimed) return;
     const { budget } = this.#node.steps;
@@ -204,12 +204,12 @@ export class NodeHost implements ScriptHost {
     else call.fail(refusal);
     call.out = out;
     call.version = version;
-    // A few steps of a script may be many of a command that looks through all keys.
+    // A single command can be slow, such as one that scans all keys.
     this.look();
     return scratch.bytes;
   }
 
-  /** Finds the request's command and slot; or gives why it is refused. */
+  /** Resolves the request's command and slot. Returns an error if it is rejected. */
   #admit(call: Call, request: ScriptRequest): string | undefined {
     call.bytes = request.argumentBytes;
     call.starts = request.starts;

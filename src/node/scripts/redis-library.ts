@@ -1,22 +1,22 @@
-/** What scripts call `redis` and `os`. */
+/** The `redis` and `os` libraries of scripts. */
 import { createHash } from 'node:crypto';
 import { LUA_TYPE, type LuaLibrary, type LuaMachine } from '../../lua/index.ts';
 import { REDIS_VERSION } from '../version.ts';
 import { ReplyToLua } from './reply-to-lua.ts';
 import type { ScriptRequest } from './script-request.ts';
 
-/** What the library asks of the node, for the script that runs. */
+/** What the libraries need from the node. */
 export interface ScriptHost {
-  /** What a script asks for, to be filled in before `command`. */
+  /** The next request. Fill it in before calling `command`. */
   readonly request: ScriptRequest;
-  /** Carries the request out; gives its reply, to be read at once. */
+  /** Executes `request`. The reply is valid until the next call. */
   command(): Uint8Array;
   log(level: number, words: string): void;
-  /** Whether the caller may send what is in `request`; undefined: there is no such command. */
+  /** Whether the ACL allows `request`; undefined for an unknown command. */
   mayRun(): boolean | undefined;
-  /** Seconds since some moment before the script. */
+  /** Monotonic time in seconds. */
   clockSeconds(): number;
-  /** The RESP version in which the script gets replies, which begins with 2. */
+  /** The RESP version of the replies that the script gets. Each script starts with 2. */
   respVersion: 2 | 3;
 }
 
@@ -30,7 +30,7 @@ const REPL_ALL = 3;
 
 const [MAJOR, MINOR, PATCH] = REDIS_VERSION.split('.').map(Number);
 
-/** What scripts get of `os`: the seconds of `clock` tell them how long they take. */
+/** The `os` library has only `clock`, with which scripts can time themselves. */
 export function systemLibrary(lua: LuaMachine, host: ScriptHost): LuaLibrary {
   return {
     clock: () => {
@@ -59,7 +59,7 @@ export function redisLibrary(lua: LuaMachine, host: ScriptHost): LuaLibrary {
     return type === LUA_TYPE.string || type === LUA_TYPE.number;
   };
 
-  /** Pushes the reply to the command in the arguments; says whether it was an error. */
+  /** Runs the command in the arguments and pushes its reply. Returns true for an error. */
   const run = (count: number): boolean => {
     if (count === 0)
       return refuse('ERR Please specify at least one argument for this redis lib call');
@@ -138,7 +138,7 @@ export function redisLibrary(lua: LuaMachine, host: ScriptHost): LuaLibrary {
       else raise('ERR RESP version must be 2 or 3.');
       return 0;
     },
-    // All that a script changes is replicated, and there is no debugger.
+    // Effects are always replicated and there is no debugger, so the related calls do nothing.
     replicate_commands: () => {
       lua.pushBoolean(true);
       return 1;

@@ -1,4 +1,4 @@
-/** What a command has answered, as a script gets it. */
+/** Converts a command's RESP reply to a Lua value. */
 import type { LuaMachine } from '../../lua/index.ts';
 import { latin1 } from '../command/call.ts';
 
@@ -6,7 +6,7 @@ const [CR, MINUS, ZERO] = [0x0d, 0x2d, 0x30];
 
 const [INTEGER, BULK, ARRAY, STATUS] = [0x3a, 0x24, 0x2a, 0x2b];
 
-/** Goes through replies that were just written, whole and right. */
+/** The node has just written the reply, so it is complete and needs no validation. */
 export class ReplyToLua {
   readonly #lua: LuaMachine;
   #bytes: Uint8Array = new Uint8Array(0);
@@ -18,7 +18,7 @@ export class ReplyToLua {
     this.#ok = lua.nameOf('ok');
   }
 
-  /** Pushes the reply that `bytes` begin with; says whether it was an error. */
+  /** Pushes the reply at the start of `bytes`. Returns true for an error. */
   push(bytes: Uint8Array): boolean {
     this.#bytes = bytes;
     this.#at = 0;
@@ -26,7 +26,7 @@ export class ReplyToLua {
     return bytes[0] === 0x2d;
   }
 
-  /** The number that the line is. */
+  /** Parses the rest of the line as an integer. */
   #number(): number {
     const bytes = this.#bytes;
     let at = this.#at;
@@ -96,7 +96,7 @@ export class ReplyToLua {
     }
   }
 
-  /** A missing string is `false`, which can stand in a table. */
+  /** A null becomes `false`, because `nil` cannot be stored in a table. */
   #pushBulk(length: number): void {
     if (length < 0) {
       this.#lua.pushBoolean(false);

@@ -1,4 +1,4 @@
-/** The scripts of one tenant, by their SHA1. No other tenant can see, flush or crowd them out. */
+/** One tenant's scripts, by SHA1. No other tenant can see, flush or evict them. */
 import { hash } from 'node:crypto';
 import { haveSameBytes, viewOf, withView } from '../../runtime/index.ts';
 import { latin1 } from '../command/call.ts';
@@ -6,17 +6,17 @@ import { readHeading, type Heading } from './shebang.ts';
 
 export interface Script {
   readonly sha: string;
-  /** The same, as clients send it. */
+  /** `sha` as ASCII bytes. */
   readonly shaBytes: Uint8Array;
   readonly body: Uint8Array;
   readonly heading: Heading;
-  /** Kept by `SCRIPT LOAD`: others make way for newer ones. */
+  /** Pinned by `SCRIPT LOAD`. Other scripts are evicted oldest first. */
   isLoaded: boolean;
 }
 
 export const SHA_LENGTH = 40;
 const HEADING_BYTES_MAX = 1024;
-/** Scripts that came by `EVAL` alone. */
+/** Limits for scripts that were only sent with `EVAL`. */
 const CALLED_MAX = 500;
 const CALLED_BYTES_MAX = 16 * 1024 * 1024;
 export const LOADED_BYTES_MAX = 16 * 1024 * 1024;
@@ -25,11 +25,11 @@ const SCRIPT_BYTES = 512;
 
 export class ScriptCache {
   readonly #scripts = new Map<string, Script>();
-  /** Those that were not loaded, oldest first. */
+  /** The scripts that are not pinned, oldest first. */
   readonly #called = new Set<Script>();
   #calledBytes = 0;
   #loadedBytes = 0;
-  /** Recently used ones, which are found without hashing or making a string: by their length, and by their SHA1. */
+  /** Recently used scripts, by length and by SHA1 prefix, to avoid hashing or creating a string. */
   readonly #byLength = new Map<number, Script>();
   readonly #byShaStart = new Map<number, Script>();
   readonly #onForget: (script: Script) => void;
@@ -46,7 +46,7 @@ export class ScriptCache {
     return this.#calledBytes + this.#loadedBytes + this.count * SCRIPT_BYTES;
   }
 
-  /** The script whose SHA1 `bytes[start, end)` are, in whatever case. */
+  /** Finds a script by its SHA1, ignoring case. */
   find(bytes: Uint8Array, start: number, end: number): Script | undefined {
     if (end - start !== SHA_LENGTH) return undefined;
     const recent = this.#byShaStart.get(startOf(bytes, start));
@@ -58,7 +58,7 @@ export class ScriptCache {
     return script;
   }
 
-  /** The script that `bytes[start, end)` are, remembered from now on. */
+  /** Finds or caches the script whose source is `bytes[start, end)`. */
   of(bytes: Uint8Array, start: number, end: number): Script {
     const length = end - start;
     const recent = this.#byLength.get(length);
@@ -95,7 +95,7 @@ export class ScriptCache {
     return isLoaded || this.#loadedBytes + body.length <= LOADED_BYTES_MAX;
   }
 
-  /** Keeps a script until the cache is flushed. */
+  /** Pins a script until the cache is flushed. */
   keep(script: Script): void {
     if (!this.#called.delete(script)) return;
     script.isLoaded = true;

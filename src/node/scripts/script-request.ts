@@ -1,4 +1,4 @@
-/** A command that a script puts together; one object serves all, one after another. */
+/** A command built by a script. One instance is reused for all calls. */
 import { LUA_TYPE, NUMBER_BYTES_MAX, putInteger, type LuaMachine } from '../../lua/index.ts';
 import { doubleText } from '../../resp/index.ts';
 import { invariant, OutputBuffer } from '../../runtime/index.ts';
@@ -29,7 +29,7 @@ export class ScriptRequest implements QueuedRequest {
     this.#command = command;
   }
 
-  /** Takes the arguments on the machine's stack; false where one is neither a string nor a number. */
+  /** Copies the arguments from the Lua stack. False if one is neither a string nor a number. */
   take(lua: LuaMachine, count: number): boolean {
     if (count > this.starts.length) {
       this.starts = new Int32Array(count * 2);
@@ -58,7 +58,7 @@ export class ScriptRequest implements QueuedRequest {
     return true;
   }
 
-  /** 0 has no sign here. */
+  /** Formats -0 as 0. */
   #addNumber(value: number): void {
     const out = this.#out;
     if (Number.isSafeInteger(value)) {
@@ -71,7 +71,7 @@ export class ScriptRequest implements QueuedRequest {
     for (let at = 0; at < text.length; at++) out.bytes[out.length++] = text.charCodeAt(at);
   }
 
-  /** Gives back memory that a large command made it take. */
+  /** Releases the memory that a large command needed. */
   clear(): void {
     this.#out.clear();
   }

@@ -1,10 +1,9 @@
 /**
- * Lua scripts: kept by what they are, carried out as one step.
+ * Caches Lua scripts and executes scripts and functions atomically.
  *
- * A tenant has its own script cache and its own machine, so nothing that its scripts do is seen by another.
- * Its functions have a second machine, into which a library is loaded when it is first called.
- * A machine that has run out of memory, or whose script was ended, is let go with all it had; scripts
- * stay, and are compiled again.
+ * Each tenant has its own script cache and machine, so tenants cannot observe each other. Its
+ * functions use a second machine, which loads a library on its first call. A machine is discarded
+ * if it runs out of memory or its script is aborted; the scripts stay cached and are recompiled.
  */
 import type { FunctionLibrary } from '../../cluster/index.ts';
 import { Sandbox, type LuaLibrary, type LuaMachine } from '../../lua/index.ts';
@@ -33,26 +32,26 @@ interface Machine {
   readonly reply: LuaToReply;
   /** The addresses of these names. */
   readonly names: { readonly keys: number; readonly argv: number };
-  /** By script: the function that it is. */
+  /** Each script's handle for its compiled function. */
   readonly functions: Map<Script, number>;
   readonly loader: LibraryLoader;
   readonly libraries: Map<FunctionLibrary, LoadedLibrary>;
 }
 
-/** For the scripts of all tenants. Above it the largest cache is dropped: its clients send them again. */
+/** The limit for all tenants' caches. Above it the largest is dropped, and its clients resend. */
 const CACHES_BYTES_MAX = 128 * 1024 * 1024;
 const MACHINES_MAX = 16;
-/** A machine that has grown further is let go, since it never shrinks. */
+/** A larger machine is discarded after use, since its memory never shrinks. */
 const MACHINE_BYTES_KEPT = 32 * 1024 * 1024;
 const SOURCE = '@user_script';
 
 export class Scripts {
-  /** Whether commands come from a script now. */
+  /** Whether a script is executing. */
   isRunning = false;
   readonly #node: ScriptsHost;
-  /** By the tenant's number, which a later tenant of the same name does not get. */
+  /** By tenant number, which unlike the name is never reused. */
   readonly #caches = new Map<number, ScriptCache>();
-  /** By their keys, in the order in which they were used. */
+  /** By key, least recently used first. */
   readonly #machines = new Map<number, Machine>();
   #machineInUse: Machine | undefined;
   readonly #spare = new SpareMemory();
@@ -66,12 +65,12 @@ export class Scripts {
     return this.#caches.get(tenantOf(session))?.count ?? 0;
   }
 
-  /** The script whose SHA1 `bytes[start, end)` are. */
+  /** Finds a cached script by its SHA1. */
   find(session: Session, bytes: Uint8Array, start: number, end: number): Script | undefined {
     return this.#caches.get(tenantOf(session))?.find(bytes, start, end);
   }
 
-  /** The script in an argument, remembered from now on. */
+  /** Finds or caches the script in an argument. */
   of({ session, bytes, starts, ends }: Call, index: number): Script {
     const cache = this.#cacheOf(session);
     const bytesBefore = cache.bytes;
@@ -109,7 +108,7 @@ export class Scripts {
     machine.functions.delete(script);
   }
 
-  /** `SCRIPT LOAD` of an argument; undefined after it has replied with an error. */
+  /** `SCRIPT LOAD`. Returns undefined after an error reply. */
   load(call: Call, index: number): Script | undefined {
     const script = this.of(call, index);
     const cache = this.#cacheOf(call.session);
@@ -139,7 +138,7 @@ export class Scripts {
     this.#machines.delete(tenant);
   }
 
-  /** Releases everything: the node stops. */
+  /** Releases everything at shutdown. */
   flush(): void {
     for (const tenant of [...this.#caches.keys()]) this.#flush(tenant);
     this.#machines.clear();
@@ -170,7 +169,7 @@ export class Scripts {
     machine.libraries.delete(library);
   }
 
-  /** Carries the script or function out, and replies with what it returns. */
+  /** Executes the script or function, and replies with its return value. */
   run(call: Call, of: ScriptCall): void {
     const { script } = of;
     const isScript = 'sha' in script;
@@ -202,8 +201,8 @@ export class Scripts {
   }
 
   /**
-   * Has the caller's machine do something. Whatever is thrown meanwhile is the reply, and the machine is
-   * let go: what it was doing is of no use any more.
+   * Runs `work` on a machine. An exception becomes the error reply, and the machine is discarded
+   * because its state is unknown.
    */
   #use<Result>(call: Call, key: number, work: (machine: Machine) => Result): Result | undefined {
     const { out } = call;
@@ -240,7 +239,7 @@ export class Scripts {
   #drop({ key, sandbox }: Machine): void {
     this.#machines.delete(key);
     this.#machineInUse = undefined;
-    // One that is only too large must not leave the next one so.
+    // Memory that has merely grown too large is not reused, or the next machine would be too.
     if (sandbox.lua.isSpent) this.#spare.keep(sandbox.lua.release(), this.#node.runtime.timers);
   }
 
@@ -286,7 +285,7 @@ export class Scripts {
     return { key, sandbox, host, reply, names, functions: new Map(), loader, libraries: new Map() };
   }
 
-  /** The number by which the machine knows the script; undefined after an error reply. */
+  /** Compiles the script if needed and returns its handle. Undefined after an error reply. */
   #functionOf(
     call: Call,
     { sandbox: { lua }, functions }: Machine,
@@ -325,7 +324,7 @@ function loadLibrary(call: Call, machine: Machine, code: string): LoadedLibrary 
   return undefined;
 }
 
-/** The number by which the machine knows the function; undefined after an error reply. */
+/** Loads the library if needed and returns the function's handle. Undefined after an error. */
 function callbackOf(
   call: Call,
   machine: Machine,
@@ -353,7 +352,7 @@ function pushArguments(
   }
 }
 
-/** What was wrong, in Redis' words, with the place where it went wrong. */
+/** The error in Redis's format, with its source location. */
 function problemOf({ lua }: Sandbox, script: string): string {
   const fieldOf = (name: string): string => {
     lua.getField(-1, name);

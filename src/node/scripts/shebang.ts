@@ -1,12 +1,12 @@
-/** The first line of a script that says in what it is written, and what it may do: `#!lua flags=…`. */
+/** Parses a script's optional first line, `#!lua flags=…`. */
 
 export interface Heading {
   readonly mayWrite: boolean;
-  /** When memory is full: whether it is refused at once, runs freely, or its first write decides. */
+  /** When memory is full: reject the script, run it anyway, or decide at its first write. */
   readonly onFull: 'refuse' | 'allow' | 'first write';
   /** Why the script is refused. */
   readonly problem?: string;
-  /** How many bytes of the script it takes up. */
+  /** The length of the line. */
   readonly bytes: number;
 }
 
@@ -16,7 +16,7 @@ export const FLAGS: readonly string[] = [
 ];
 const NONE: Heading = { mayWrite: true, onFull: 'first write', bytes: 0 };
 
-/** @param script each character a byte */
+/** @param script decoded as Latin-1 */
 export function readHeading(script: string): Heading {
   if (!script.startsWith('#!')) return NONE;
   const end = script.indexOf('\n');

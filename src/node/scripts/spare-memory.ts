@@ -1,27 +1,27 @@
 /**
- * The memory of the last machine whose script was ended, for a moment: the next machine takes it. Only the
- * garbage collector frees such memory. Where scripts are ended time and again, it would keep clients
- * waiting for tens of milliseconds more.
+ * Briefly keeps the memory of the last aborted machine, for the next one to reuse. Only the garbage
+ * collector can free it, which stalls clients for tens of milliseconds if scripts are aborted
+ * repeatedly.
  *
- * It goes from one tenant to another, so a machine empties it before it begins.
+ * The memory can pass between tenants, so a machine clears it before use.
  */
 import type { LuaMemory } from '../../lua/index.ts';
 import type { Timer, Timers } from '../../runtime/index.ts';
 
 const KEPT_MS = 1000;
-/** Bounds the time that it takes to empty it, in which clients wait. */
+/** Limits how long clearing it stalls clients. */
 const BYTES_MAX = 128 * 1024 * 1024;
 
 export class SpareMemory {
   #kept: { readonly memory: LuaMemory; readonly timer: Timer } | undefined;
 
-  /** @param memory that no machine uses any more */
+  /** @param memory no longer used by any machine */
   keep(memory: LuaMemory, timers: Pick<Timers, 'after'>): void {
     this.forget();
     this.#kept = { memory, timer: timers.after(KEPT_MS, () => this.forget()) };
   }
 
-  /** Undefined: there is none of this size or less. */
+  /** Returns undefined unless the kept memory is at most `bytesMax`. */
   take(bytesMax: number): LuaMemory | undefined {
     const memory = this.#kept?.memory;
     this.forget();
