@@ -1,7 +1,6 @@
 /**
- * A whole measurement: fill, warm up, then rounds in which the servers take turns under the same
- * load, the first of a round going second in the next, so that a slow spell of the machine meets
- * both.
+ * A complete benchmark: fill, warm up, then rounds in which the servers take turns under the same
+ * load. The order alternates each round, so that a slow period of the machine affects both.
  */
 import { availableParallelism } from 'node:os';
 import { CachectlError, SLOT_COUNT, slotOfKey } from '../cluster/index.ts';
@@ -24,16 +23,16 @@ export interface BenchPlan {
   readonly isFilledFirst: boolean;
   readonly warmUpMs: number;
   readonly rounds: number;
-  /** To each server, over all rounds; `Infinity` where time ends them. */
+  /** Per server, over all rounds; `Infinity` for a run limited by time. */
   readonly requests: number;
-  /** On each server, over all rounds; `Infinity` where the number of requests ends them. */
+  /** Per server, over all rounds; `Infinity` for a run limited by requests. */
   readonly durationMs: number;
   readonly ratePerSecond: number | undefined;
 }
 
 export interface Round {
   readonly operationsPerSecond: number;
-  /** What the server took, in µs an operation; undefined where its process cannot be looked at. */
+  /** The server's CPU time per operation; undefined if its process cannot be inspected. */
   readonly cpu: { readonly userUs: number; readonly systemUs: number } | undefined;
 }
 
@@ -44,22 +43,22 @@ export interface ServerResult {
   /** Medians of the rounds. */
   readonly operationsPerSecond: number;
   readonly cpu: Round['cpu'];
-  /** What all rounds counted together. */
+  /** The sum of all rounds. */
   readonly tally: Tally;
 }
 
-/** Leaves a core to the server for each one that it takes. */
+/** Uses at most half of the cores, leaving the rest to the server. */
 export function threadsByDefault(): number {
   return Math.min(4, Math.max(1, availableParallelism() >> 1));
 }
 
 /**
- * What is written to the servers after the first is deleted in the end: they are somebody else's.
+ * Runs the benchmark, then deletes its keys from every server but the first.
  *
- * @param say gets a line of words as each step begins
- * @param interrupted rejects where the measurement is to end early
+ * @param report receives a progress message as each step begins
+ * @param interrupted rejects to end the benchmark early
  * @throws {CachectlError} `ERR_CACHECTL_CONNECT`, `ERR_CACHECTL_TIMEOUT`, `ERR_CACHECTL_AUTH`, or
- *   `ERR_CACHECTL_SERVER` where a server answered nothing but errors.
+ * `ERR_CACHECTL_SERVER` if a server returned only errors.
  */
 export async function runBench(
   plan: BenchPlan,
@@ -139,8 +138,8 @@ async function measureAll(
 const TAG_CHARACTERS = '0123456789abcdefghijklmnopqrstuvwxyz';
 
 /**
- * What the keys of all servers begin with: a hash tag where one of them is a node of a cluster, so
- * that it serves every key itself instead of naming another node.
+ * The key prefix for all servers. If one is a cluster node, it is a hash tag of a slot that the
+ * node serves, so that no request is redirected.
  */
 function keyPrefixFor(facts: readonly ServerFacts[], workload: Workload): string {
   const isServed = (slot: number): boolean => facts.every(({ serves }) => serves(slot));

@@ -1,12 +1,10 @@
 /**
- * Drives one server from one thread: holds the connections, runs one order after another on them,
- * and tallies.
+ * Drives one server from one thread: holds the connections, runs orders on them, and tallies.
  *
- * A closed run (the default) has each connection send as many requests as the pipeline is deep,
- * wait for all of their replies, and send again: latency is from the sending to the reply, and a
- * server that stalls is simply asked less. An open run sends by a schedule, whatever the server
- * does: latency is from the instant at which a request was due, so a stall counts for all that it
- * kept waiting.
+ * In a closed-loop run (the default), each connection sends a full pipeline and waits for all of
+ * its replies before sending more. Latency is measured from the send, and a stalled server simply
+ * gets fewer requests. An open-loop run sends on a fixed schedule. Latency is measured from when a
+ * request was due, so a stall counts against every request that it delays.
  */
 import { SKIMMED_ERROR, SKIMMED_NULL, type ReplySkimmer } from '../resp/index.ts';
 import { OutputBuffer, type Timer } from '../runtime/index.ts';
@@ -16,23 +14,23 @@ import { type Tally, createTally, recordError, recordLatency } from './tally.ts'
 
 export interface Order {
   readonly source: Source;
-  /** Requests in flight on a connection at most, up to the driver's depth. */
+  /** The most requests in flight per connection, up to the driver's depth. */
   readonly pipeline: number;
-  /** The run sends so many requests at most; `Infinity` where time alone ends it. */
+  /** The most requests to send; `Infinity` for a run limited by time. */
   readonly requests: number;
-  /** No request is sent after this; `Infinity` where their number alone ends it. */
+  /** No request is sent after this; `Infinity` for a run limited by requests. */
   readonly durationMs: number;
-  /** Requests a second of an open run; undefined: closed. */
+  /** The rate of an open-loop run; undefined for a closed loop. */
   readonly ratePerSecond: number | undefined;
-  /** The run is given up when there was no reply at all for so long. */
+  /** The run is aborted after this long without any reply. */
   readonly stallMs: number;
 }
 
 const CONNECTING_MAX = 64;
 const RECONNECT_MS = 100;
-/** How often it is looked whether anything answers, in parts of the time that it may take. */
+/** Watchdog checks per `stallMs`. */
 const CHECKS_A_STALL = 10;
-/** A request due within this is waited for by spinning, since timers are only good to 1 ms. */
+/** Spin for a request due this soon, since timers have only 1 ms resolution. */
 const SPIN_US = 2_000;
 
 interface Run {
@@ -42,13 +40,13 @@ interface Run {
   readonly done: (tally: Tally) => void;
   end: Timer | undefined;
   watch: Timer | undefined;
-  /** In an open run: will send what is due next. */
+  /** Open loop: the timer for the next request. */
   pump: Timer | undefined;
   isSpinning: boolean;
   /** Requests that are still to be sent. */
   left: number;
   lastReplyUs: number;
-  /** In an open run: how many requests it has sent, which says when the next is due. */
+  /** Open loop: requests sent so far, which determines when the next is due. */
   sent: number;
 }
 
@@ -71,7 +69,7 @@ export class Driver implements LaneOwner {
     );
   }
 
-  /** Makes all connections. `done` gets the first error, and then the driver is of no use. */
+  /** Opens all connections. `done` gets the first error, after which the driver is unusable. */
   open(done: (error: Error | undefined) => void): void {
     this.#opening = done;
     for (const lane of this.#lanes.slice(0, CONNECTING_MAX)) lane.connect();
@@ -101,7 +99,7 @@ export class Driver implements LaneOwner {
     for (const lane of this.#lanes) lane.connect();
     if (order.ratePerSecond === undefined) for (const lane of this.#lanes) this.#refill(run, lane);
     else this.#pump(run);
-    // A share of few requests may be none.
+    // With few requests, this thread's share may be zero.
     if (run.left === 0 && this.#inFlight === 0) {
       this.#runtime.timers.defer(() => this.#finish(run));
     }
@@ -173,7 +171,7 @@ export class Driver implements LaneOwner {
     done?.(error);
   }
 
-  /** In a closed run: sends the next batch, where all of the last one has been answered. */
+  /** Closed loop: sends the next batch once the previous one is fully answered. */
   #refill(run: Run, lane: Lane): void {
     if (lane.inFlight > 0 || !lane.isOpen) return;
     const count = Math.min(run.order.pipeline, run.left);
@@ -181,7 +179,7 @@ export class Driver implements LaneOwner {
     this.#send(run, lane, count, this.#runtime.clock.monotonicUs(), 0);
   }
 
-  /** In an open run: sends what is due by now, and sees to being called for what is due next. */
+  /** Open loop: sends the requests that are due, and schedules the next call. */
   #pump(run: Run): void {
     const { pipeline, ratePerSecond = 1 } = run.order;
     const intervalUs = 1_000_000 / ratePerSecond;
@@ -193,7 +191,7 @@ export class Driver implements LaneOwner {
         return;
       }
       const lane = this.#laneWithRoom(pipeline);
-      // All are full: the next reply calls again.
+      // All pipelines are full. The next reply calls this again.
       if (lane === undefined) return;
       const due = Math.floor(lateUs / intervalUs) + 1;
       const count = Math.min(due, pipeline - lane.inFlight, run.left);
@@ -215,7 +213,7 @@ export class Driver implements LaneOwner {
     }
   }
 
-  /** In turn, so that all connections share the load. */
+  /** Round-robin, so that all connections share the load. */
   #laneWithRoom(pipeline: number): Lane | undefined {
     const lanes = this.#lanes;
     for (let tried = 0; tried < lanes.length; tried++) {
@@ -226,7 +224,7 @@ export class Driver implements LaneOwner {
     return undefined;
   }
 
-  /** @param gapUs between the instants at which the requests were due */
+  /** @param gapUs the interval between the requests' due times */
   #send(run: Run, lane: Lane, count: number, sinceUs: number, gapUs: number): void {
     const { source } = run.order;
     const output = this.#output;
@@ -259,7 +257,7 @@ export class Driver implements LaneOwner {
     }
   }
 
-  /** Gives the run up where nothing answers. */
+  /** Aborts the run if the server stops replying. */
   #watch(run: Run): void {
     const { stallMs } = run.order;
     const isWaiting = this.#inFlight > 0 || !this.#lanes.some((lane) => lane.isOpen);

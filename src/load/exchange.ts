@@ -1,4 +1,4 @@
-/** A few commands to one server, over a connection of their own. */
+/** Sends a few commands to one server over a temporary connection. */
 import { CachectlError, type ErrorCode } from '../cluster/errors.ts';
 import {
   INCOMPLETE,
@@ -12,7 +12,7 @@ import { type ClientRuntime, type Connection, OutputBuffer } from '../runtime/in
 import type { Target } from './lane.ts';
 
 /**
- * The replies, in order; errors of the server are among them.
+ * Resolves to the replies in order, including error replies.
  *
  * @throws {CachectlError} `ERR_CACHECTL_CONNECT` or `ERR_CACHECTL_TIMEOUT`, naming the address
  */
@@ -72,7 +72,7 @@ export function exchange(
   });
 }
 
-/** `name:value` lines; none where the server would not tell. */
+/** Parses the `name:value` lines of `INFO`. Finds no fields if the server refused it. */
 export function readInfo(reply: Reply): ReadonlyMap<string, string> {
   const lines = (replyText(reply) ?? '').split('\r\n').map((line) => line.split(':'));
   return new Map(lines.map(([name, ...rest]) => [name, rest.join(':')]));

@@ -1,4 +1,4 @@
-/** The threads of a load, as one: each task is divided among them, and their tallies are added. */
+/** The load generator's worker threads. Each task is split among them, and their tallies summed. */
 import { once } from 'node:events';
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -11,12 +11,12 @@ import type { Workload } from './workload.ts';
 export interface FleetPlan {
   readonly targets: readonly Target[];
   readonly workload: Workload;
-  /** To each target, over all threads. */
+  /** Per target, over all threads. */
   readonly connections: number;
   readonly pipeline: number;
-  /** At most as many as connections. */
+  /** At most `connections`. */
   readonly threads: number;
-  /** A task is given up when a thread has had no reply at all for so long. */
+  /** A task is aborted after a thread gets no reply for this long. */
   readonly stallMs: number;
 }
 
@@ -28,7 +28,7 @@ export interface LoadOrder {
   readonly ratePerSecond: number | undefined;
 }
 
-/** The worker has the extension of this file: `.ts` in development, `.js` once it is compiled. */
+/** The worker has this file's extension: `.ts` in development, `.js` once compiled. */
 const WORKER = new URL(`./worker${extname(import.meta.url)}`, import.meta.url);
 
 export class Fleet implements AsyncDisposable {
@@ -125,7 +125,7 @@ export class Fleet implements AsyncDisposable {
   }
 }
 
-/** One of `count` parts of `total`: they differ by one at most and add up. */
+/** Part `index` of `total` split into `count` parts that differ by at most one. */
 function share(total: number, index: number, count: number): number {
   return Math.floor((total * (index + 1)) / count) - Math.floor((total * index) / count);
 }

@@ -1,20 +1,15 @@
 /**
- * The load generator: asks a server for as much as it can give, or for a fixed rate, and tells
- * what came of it without flattering.
+ * The load generator: drives a server at full speed or at a fixed rate, and reports throughput and
+ * latency.
  *
- * - It keeps ahead of the server: requests are copied templates, replies are stepped over, each
- *   thread has connections of its own, and nothing is allocated for a request.
+ * - It stays faster than the server: requests are copied from templates, replies are skipped rather
+ *   than parsed, each thread has its own connections, and nothing is allocated per request.
  * - The same seed sends the same requests to every server.
- * - No request is left out of the figures: errors, broken connections and requests without a
- *   reply are counted beside the latencies, and in an open run waiting begins when a request was
- *   due.
+ * - Every request is accounted for. Errors, broken connections and unanswered requests are counted,
+ *   and open-loop latency starts when a request was due, avoiding coordinated omission.
  *
- * Reading order: `workload.ts`, `requests.ts` and `source.ts` (what is sent) with `zipf.ts` and
- * `random.ts` (which keys), `lane.ts`, `driver.ts` and `target-runtime.ts` (how), `tally.ts` (what is
- * counted), `fleet.ts` with `worker.ts` and `messages.ts` (threads), `bench.ts` (a whole measurement).
- *
- * Beside them: `exchange.ts`, `server-facts.ts` and `process-cpu.ts` (what is asked of the server), and
- * `statistics.ts`.
+ * Start with `bench.ts` (a whole benchmark), then `driver.ts` (one thread's connections) and
+ * `source.ts` (the requests).
  */
 export {
   type BenchPlan,

@@ -1,6 +1,6 @@
 /**
- * One connection of the load, and the requests in flight on it: since when each waits, and whether
- * it is a read, in a ring that is as long as the pipeline is deep.
+ * One connection of the load generator. A ring buffer as long as the pipeline holds each in-flight
+ * request's start time and whether it is a read.
  */
 import { ReplySkimmer, SKIMMED_ERROR, encodeRequest } from '../resp/index.ts';
 import {
@@ -25,13 +25,13 @@ export interface Target {
 }
 
 export interface LaneOwner {
-  /** Connected, and let in where a secret was needed. */
+  /** Connected, and authenticated if there is a secret. */
   onOpen(lane: Lane): void;
-  /** `reply` is at a reply: what it is, is there to be read. */
+  /** `reply` is positioned on the reply that has arrived. */
   onReply(isRead: boolean, latencyUs: number, reply: ReplySkimmer): void;
-  /** All replies that have arrived by now were handed over. */
+  /** All replies received so far have been delivered. */
   onReplies(lane: Lane): void;
-  /** Could not connect, or the connection has ended; `inFlight` requests are without a reply. */
+  /** The connection failed or closed, leaving `inFlight` requests unanswered. */
   onDown(lane: Lane, error: Error, inFlight: number): void;
 }
 
@@ -49,7 +49,7 @@ export class Lane implements ConnectionHandler {
   #connection: Connection | undefined;
   #replies = new ReplySkimmer();
 
-  /** @param capacity requests in flight at most */
+  /** @param capacity the most requests in flight */
   constructor(runtime: LoadRuntime, target: Target, capacity: number, owner: LaneOwner) {
     this.#runtime = runtime;
     this.#target = target;
@@ -59,7 +59,7 @@ export class Lane implements ConnectionHandler {
     this.#isRead = new Uint8Array(capacity);
   }
 
-  /** Does nothing where the connection is there, or being made. */
+  /** Does nothing if already connected or connecting. */
   connect(): void {
     if (this.#attempt !== undefined || this.#connection !== undefined) return;
     this.#replies = new ReplySkimmer();
@@ -74,7 +74,7 @@ export class Lane implements ConnectionHandler {
     });
   }
 
-  /** Notes a request that was appended to what will be sent next. */
+  /** Records a request that was appended to the next send. */
   note(sinceUs: number, isRead: boolean): void {
     let at = this.#first + this.inFlight;
     if (at >= this.#capacity) at -= this.#capacity;
@@ -87,7 +87,7 @@ export class Lane implements ConnectionHandler {
     this.#connection?.send(output);
   }
 
-  /** Ends the connection without waiting for what is in flight. */
+  /** Closes the connection without waiting for replies. */
   drop(): void {
     this.#attempt?.cancel();
     this.#attempt = undefined;

@@ -1,13 +1,13 @@
-/** What the fleet's main thread and its threads say to each other. */
+/** Messages between the fleet's main thread and its workers. */
 import type { Target } from './lane.ts';
 import type { Tally } from './tally.ts';
 import type { Workload } from './workload.ts';
 
-/** What a thread is started with. It holds connections to every target, and loads one at a time. */
+/** A worker's start-up data. It connects to every target, and loads one at a time. */
 export interface ThreadPlan {
   readonly targets: readonly Target[];
   readonly workload: Workload;
-  /** To each target. */
+  /** Per target. */
   readonly connections: number;
   readonly pipeline: number;
   readonly thread: number;

@@ -1,17 +1,15 @@
-/** What a process on this machine has spent, from Linux' `/proc/PID/stat` (proc_pid_stat(5)). */
+/** A local process's CPU time, from Linux's `/proc/PID/stat` (proc_pid_stat(5)). */
 import { readFileSync } from 'node:fs';
 
 export interface CpuTime {
-  /** In the process' own code. */
   readonly userMs: number;
-  /** In the kernel, on its behalf. */
   readonly systemMs: number;
 }
 
-/** Linux reports to user space in ticks of 10 ms, whatever the kernel's own. */
+/** Linux reports to user space in 10 ms ticks, whatever the kernel's tick rate. */
 const TICK_MS = 10;
 
-/** Undefined where there is no such process here, or no such file system. */
+/** Undefined if the process or `/proc` does not exist. */
 export function readCpuTime(pid: number): CpuTime | undefined {
   let text: string;
   try {

@@ -1,6 +1,6 @@
 /**
- * xoshiro128** (Blackman and Vigna, 2018): a load must be the same for every server that it is
- * run against, so its draws come from a seed and not from the runtime's randomness.
+ * xoshiro128** (Blackman and Vigna, 2018). The load must be identical for every server, so it uses
+ * a seeded generator rather than the runtime's randomness.
  */
 export class SeededRandom {
   readonly #state: Uint32Array;

@@ -1,18 +1,17 @@
 /**
- * Requests as bytes, made without allocating: for each key length there is a request with the
- * number's digits at zero, for each value length all that follows the key; a request is a copy or
- * two of these, and the digits.
+ * Encodes requests without allocating. There is a template for each key length, with zeros for the
+ * key's number, and one for each value length. A request is one or two copies, plus the digits.
  *
- * Measured on one core: 30 ns for a GET, 45 ns for a SET of 100 bytes, so that one generator
- * thread keeps ahead of a server at over a million operations a second.
+ * Measured on one core: 30 ns for a GET and 45 ns for a SET of 100 bytes, so one generator thread
+ * stays ahead of a server at over a million operations a second.
  */
 import type { OutputBuffer } from '../runtime/index.ts';
 import { SeededRandom, scramble } from './random.ts';
 import { KEY_PREFIX, keyBytesMin, type Span, type Workload } from './workload.ts';
 
-/** A range of lengths is drawn from so many lengths, spread evenly over it... */
+/** A range of lengths is represented by this many evenly spaced lengths... */
 const LENGTHS_MAX = 64;
-/** ...or from fewer, where the templates of all would take more than this. */
+/** ...or by fewer, if their templates would exceed this size. */
 const TEMPLATE_BYTES_MAX = 64 * 1024 * 1024;
 
 const VALUE_PATTERN_BYTES = 64 * 1024;
@@ -89,7 +88,7 @@ function lengthsOver(span: Span): number[] {
   return Array.from({ length: count }, (_, step) => Math.round(span.min + gap * step));
 }
 
-/** The key with number 0: the prefix where there is room for it, and zeros. */
+/** The key with number 0: the prefix if it fits, padded with zeros. */
 function keyZero(length: number, { keyCount, keyPrefix = KEY_PREFIX }: Workload): string {
   const prefix = length >= keyPrefix.length + keyBytesMin(keyCount) ? keyPrefix : '';
   return prefix.padEnd(length, '0');

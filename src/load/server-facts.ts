@@ -1,4 +1,4 @@
-/** What a server says of itself, asked once before it is loaded. */
+/** Facts about a server, queried once before the benchmark. */
 import { CachectlError, isLoopback } from '../cluster/index.ts';
 import { type Reply, ReplyError, replyText } from '../resp/index.ts';
 import { exchange, nameOf, readInfo } from './exchange.ts';
@@ -9,9 +9,9 @@ import { runtimeFor } from './target-runtime.ts';
 export interface ServerFacts {
   /** Such as `redis 7.0.15`. */
   readonly name: string;
-  /** Where its process is on this machine and can be looked at. */
+  /** Set if the process is local and can be inspected. */
   readonly pid: number | undefined;
-  /** Whether it answers for a slot itself; one that is no cluster's does for all. */
+  /** Whether it serves a slot itself. A standalone server serves all. */
   readonly serves: (slot: number) => boolean;
 }
 
@@ -46,7 +46,7 @@ export async function askForFacts(target: Target, timeoutMs: number): Promise<Se
   };
 }
 
-/** By what it answers to `CLUSTER MYID` and `CLUSTER SLOTS`. */
+/** Derived from the replies to `CLUSTER MYID` and `CLUSTER SLOTS`. */
 function servedBy(id: Reply, slots: Reply): ServerFacts['serves'] {
   const ownId = replyText(id);
   if (ownId === undefined || !isList(slots) || slots.length === 0) return () => true;

@@ -1,4 +1,4 @@
-/** Where requests come from: the load itself, or filling the key space before it and clearing it after. */
+/** Request generators: the workload itself, the fill before it and the cleanup after it. */
 import type { OutputBuffer } from '../runtime/index.ts';
 import { SeededRandom } from './random.ts';
 import type { RequestWriter } from './requests.ts';
@@ -10,7 +10,7 @@ export interface Source {
   append(output: OutputBuffer): boolean;
 }
 
-/** Reads and writes drawn as the workload says; the same ones for the same stream. */
+/** Random reads and writes according to the workload; deterministic for each stream. */
 export class LoadSource implements Source {
   readonly #writer: RequestWriter;
   readonly #random: SeededRandom;
@@ -18,7 +18,7 @@ export class LoadSource implements Source {
   readonly #readFraction: number;
   readonly #zipf: Zipf | undefined;
 
-  /** @param stream tells apart what shares a seed: threads and rounds */
+  /** @param stream distinguishes the threads and rounds that share a seed */
   constructor(workload: Workload, writer: RequestWriter, stream: number) {
     this.#writer = writer;
     this.#random = new SeededRandom(workload.seed, stream);
@@ -37,13 +37,13 @@ export class LoadSource implements Source {
   }
 }
 
-/** Writes each key once, from the last to the first: so that the most frequent are the newest. */
+/** Writes each key once, last to first, so that the most popular keys are the newest. */
 export class FillSource implements Source {
   readonly #writer: RequestWriter;
   readonly #random: SeededRandom;
   #next: number;
 
-  /** Begins at key `end - 1`; the run's request count says where it ends. */
+  /** Starts at key `end - 1`. The run's request count determines where it stops. */
   constructor(workload: Workload, writer: RequestWriter, end: number) {
     this.#writer = writer;
     this.#random = new SeededRandom(workload.seed);

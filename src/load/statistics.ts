@@ -1,4 +1,4 @@
-/** The middle value, or the mean of the two in the middle; `NaN` of none. */
+/** Returns `NaN` for an empty array. */
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((one, other) => one - other);
   const middle = sorted.length >> 1;

@@ -1,4 +1,4 @@
-/** What came of a run. Plain data: it crosses from thread to thread, and adds up. */
+/** The results of a run, as plain data that can be sent between threads and summed. */
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 
 interface ErrorCount {
@@ -19,7 +19,7 @@ export interface Tally {
   readonly errors: Map<string, ErrorCount>;
   /** Requests whose connection broke before their reply. */
   lost: number;
-  /** Requests that the server left without a reply until the run was given up. */
+  /** Requests still without a reply when the run was aborted. */
   unanswered: number;
   /**
    * Requests of an open-loop run that were due, and not sent before its end. Their waiting time so
@@ -58,13 +58,13 @@ export function recordError(tally: Tally, text: string): void {
   addErrors(tally, word, { count: 1, example: text });
 }
 
-/** Adds what happened at the same time on another thread. */
+/** Merges a concurrent thread's results. */
 export function addParallel(total: Tally, part: Tally): void {
   addCounts(total, part);
   total.elapsedUs = Math.max(total.elapsedUs, part.elapsedUs);
 }
 
-/** Adds what happened in another round. */
+/** Merges another round's results. */
 export function addSerial(total: Tally, part: Tally): void {
   addCounts(total, part);
   total.elapsedUs += part.elapsedUs;

@@ -1,4 +1,4 @@
-/** A thread of the fleet: does the tasks it is sent, one after another. */
+/** A worker thread of the fleet. It executes tasks one at a time. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { Driver, type Order } from './driver.ts';
 import type { Report, Task, ThreadPlan } from './messages.ts';

@@ -1,6 +1,6 @@
-/** What a load asks for, in numbers that were checked; the command's flags are its words. */
+/** A validated workload description, as set by the command's flags. */
 
-/** Both ends included. */
+/** An inclusive range. */
 export interface Span {
   readonly min: number;
   readonly max: number;
@@ -9,9 +9,9 @@ export interface Span {
 export interface Workload {
   /** Keys are numbered from 0 to this, exclusive. */
   readonly keyCount: number;
-  /** A key keeps its length: it is drawn from the key's number. */
+  /** A key's length is derived from its number, so it never changes. */
   readonly keyBytes: Span;
-  /** Drawn anew for each write. */
+  /** Drawn at random for each write. */
   readonly valueBytes: Span;
   /** Written keys expire after this; undefined: never. */
   readonly ttlMs: number | undefined;
@@ -20,7 +20,7 @@ export interface Workload {
   /** Exponent of the Zipf distribution over the keys; 0 is uniform. */
   readonly theta: number;
   readonly seed: number;
-  /** What keys begin with, where there is room for it; absent: `key:`. */
+  /** Used if it fits the key length. Default: `key:`. */
   readonly keyPrefix?: string;
 }
 
@@ -29,7 +29,7 @@ export const KEY_PREFIX = 'key:';
 /** Key numbers stay small integers, on which V8's arithmetic is fast. */
 export const KEY_COUNT_MAX = 1_000_000_000;
 
-/** The shortest key length that can tell this many keys apart. */
+/** The shortest key length that can distinguish this many keys. */
 export function keyBytesMin(keyCount: number): number {
   return String(keyCount - 1).length;
 }
@@ -37,7 +37,7 @@ export function keyBytesMin(keyCount: number): number {
 const FILL_PIPELINE_MAX = 64;
 const FILL_BYTES_IN_FLIGHT = 256 * 1024;
 
-/** How deep to pipeline the filling, on each connection: big values fill the wire by themselves. */
+/** The pipeline depth for the fill. Large values saturate a connection with less. */
 export function fillPipeline(workload: Workload): number {
   const fitting = Math.floor(FILL_BYTES_IN_FLIGHT / Math.max(workload.valueBytes.max, 1));
   return Math.min(Math.max(fitting, 1), FILL_PIPELINE_MAX);

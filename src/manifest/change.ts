@@ -43,7 +43,7 @@ export interface Planning {
   readonly prunes: boolean;
   /** How long a replaced secret stays valid. */
   readonly overlapMs: number;
-  /** The hash to store; undefined if the manifest has no secret for it, or the cluster has the same. */
+  /** The hash to store; undefined if the manifest has no secret for it, or it is unchanged. */
   newHashFor(login: string): string | undefined;
   placeOf(path: Path): Place;
   refuse(path: Path, message: string): void;
@@ -82,7 +82,7 @@ export function merged<T>(
   return new Map([...(prunes ? [] : (live ?? [])), ...declared]);
 }
 
-/** The change of a group of entries that one call writes: the guardrails or objectives of an owner. */
+/** The change to an owner's guardrails or objectives, which one call writes together. */
 export function groupChange<T>(
   before: ReadonlyMap<string, T>,
   after: ReadonlyMap<string, T>,

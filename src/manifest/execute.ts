@@ -1,4 +1,4 @@
-/** Executes a plan. Tenants are changed in parallel, so that the leader commits many calls at once. */
+/** Executes a plan. Tenants are changed in parallel, so that the leader can batch commits. */
 import { CachectlError, plural } from '../cluster/index.ts';
 import { changesOf, type Ask, type Change, type Plan } from './change.ts';
 import { inParallel } from './in-parallel.ts';

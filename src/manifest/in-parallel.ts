@@ -1,7 +1,7 @@
 /** As many calls as the meta leader puts into one commit. */
 const IN_FLIGHT_MAX = 64;
 
-/** After the first failure it starts nothing more, waits for the work in flight, and then throws. */
+/** After the first failure it starts nothing more, waits for running work, and then throws. */
 export async function inParallel<T>(
   items: readonly T[],
   work: (item: T) => Promise<void>,

@@ -22,7 +22,7 @@ import { loginOf } from './secrets.ts';
 const PAGE_TENANTS = 1000;
 
 interface Revised {
-  /** Guards the change: a record that somebody else has modified meanwhile is not overwritten. */
+  /** For compare-and-swap, so that a concurrent change is not overwritten. */
   readonly revision: Revision;
 }
 

@@ -1,8 +1,9 @@
 /**
  * Changes of the guardrails of a tenant and its namespaces.
  *
- * The cluster checks after every call that each namespace's rules fit those it inherits. So a namespace
- * is changed before its tenant if its old rules contradict the tenant's new ones, and otherwise after.
+ * The cluster checks after every call that each namespace's rules fit those it inherits. So a
+ * namespace is changed before its tenant if its old rules contradict the tenant's new ones, and
+ * otherwise after.
  */
 import { contradictionIn } from '../cluster/index.ts';
 import { groupChange, merged, type Change, type Planning } from './change.ts';

@@ -1,6 +1,6 @@
 /**
- * The changes of one tenant, in an order that the cluster accepts. Pruned namespaces go first, because
- * they may stand in the way of a lower quota. Users come after the guardrails that are to bind them.
+ * One tenant's changes, in an order that the cluster accepts. Pruned namespaces go first, because
+ * they may block a lower quota. Users come after the guardrails that apply to them.
  */
 import {
   DEFAULT_NAMESPACE,

@@ -1,6 +1,6 @@
 /**
- * The changes that make a cluster match a manifest. Config documents come first, because a rollout in
- * progress refuses them, and pruned tenants last, so that a run that fails has not deleted any.
+ * The changes that make a cluster match a manifest. Config documents come first, because a rollout
+ * in progress refuses them, and pruned tenants last, so that a run that fails has not deleted any.
  */
 import {
   DEFAULT_TENANT,

@@ -1,6 +1,6 @@
 /**
- * The manifest format. Fields have the names of the CLI's flags. Parsing brings every value into one
- * canonical form (`65536kb` becomes `64mb`), so that equal settings compare equal.
+ * The manifest format. Fields have the names of the CLI's flags. Parsing brings every value into
+ * one canonical form (`65536kb` becomes `64mb`), so that equal settings compare equal.
  */
 import { z } from 'zod';
 import {

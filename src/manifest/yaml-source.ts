@@ -1,8 +1,8 @@
 /**
  * YAML documents as plain values that remember their lines.
  *
- * The library's own checks for duplicate keys and aliases take quadratic time, so they are done here.
- * Keys are taken as written: a tenant named `007` keeps its zeros.
+ * The library's own checks for duplicate keys and aliases take quadratic time, so they are done
+ * here. Keys are taken as written: a tenant named `007` keeps its zeros.
  */
 import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments } from 'yaml';
 import type { YAMLMap } from 'yaml';

@@ -1,9 +1,9 @@
 /**
- * The time by which what a client keeps grows old: Linux' `CLOCK_BOOTTIME`, with a zero of its own.
- * It counts the time in which the machine sleeps, and no step of the wall clock moves it.
+ * The clock by which a client's cached values age: Linux's `CLOCK_BOOTTIME`, with an arbitrary
+ * zero. It includes suspend time, and is unaffected by wall clock steps.
  *
- * A `ContinuousClock` also sees a virtual machine that was paused and had its wall clock put right.
- * That is worth its leaps to the holder of a lease, and not to a client's cache.
+ * A `ContinuousClock` also detects a paused virtual machine whose wall clock was corrected, but it
+ * can jump forward. That trade suits a lease holder, not a client's cache.
  */
 import type { Clock } from './ports.ts';
 

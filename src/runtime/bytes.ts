@@ -1,9 +1,9 @@
 /**
- * Copying and comparing bytes, at the lowest price for the length.
+ * Copies and compares bytes, by the fastest method for the length.
  *
- * A native copy costs the same from 16 bytes to 1 KiB, and a loop over bytes as much from 24 on.
- * Eight at a time are cheaper than both, but take a `DataView`, which costs more to make than to use.
- * So the arrays of the hot path carry one: requests, records, replies and streams.
+ * A native copy costs the same from 16 bytes to 1 KiB, and a byte loop costs as much at 24 bytes.
+ * Copying eight bytes at a time beats both, but needs a `DataView`, which is expensive to create.
+ * So hot-path arrays (requests, records, replies and streams) cache one.
  */
 
 interface ViewedBytes extends Uint8Array {
@@ -13,20 +13,20 @@ interface ViewedBytes extends Uint8Array {
 // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- Node types the prototype as any
 const nativeCopy = (Buffer.prototype as Buffer).copy;
 
-/** From here on the native copy is cheaper (Node 26, EPYC: 61 and 95 ns for 100 bytes, 87 for 250). */
+/** Above this the native copy is faster (Node 26, EPYC: 61 and 95 ns for 100 bytes, 87 for 250). */
 const WORDS_BYTES_MAX = 256;
 /** The same for `copyWithin`. */
 const MOVED_WORDS_BYTES_MAX = 192;
-/** Up to here a loop is, where there is no view. */
+/** Without a view, a byte loop is fastest up to this length. */
 const LOOP_BYTES_MAX = 24;
 
-/** Gives an array that is used again and again a view of itself. */
+/** Attaches a cached view to a long-lived array. */
 export function withView<Bytes extends Uint8Array>(bytes: Bytes): Bytes {
   viewOf(bytes);
   return bytes;
 }
 
-/** The view that an array carries; from now on, where it had none. */
+/** The array's cached view, created on first use. */
 export function viewOf(bytes: Uint8Array): DataView {
   // Short enough for V8 to inline it everywhere.
   return (bytes as ViewedBytes).view ?? addView(bytes);
@@ -36,7 +36,7 @@ function addView(bytes: ViewedBytes): DataView {
   return (bytes.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
 }
 
-/** The view that an array carries; undefined where it has none. */
+/** The array's cached view, if it has one. */
 export function carriedView(bytes: Uint8Array): DataView | undefined {
   const { view }: ViewedBytes = bytes;
   return view;
@@ -101,8 +101,8 @@ export function moveBytes(bytes: Uint8Array, from: number, to: number, count: nu
 }
 
 /**
- * Eight bytes or more. The last eight may have been copied in part already. As integers: some
- * bytes would change on their way through a float.
+ * Copies eight bytes or more; the last word may overlap the one before. Uses integers, because
+ * floats do not preserve every bit pattern.
  */
 function copyWords(
   from: DataView,
@@ -111,7 +111,7 @@ function copyWords(
   toStart: number,
   count: number,
 ): void {
-  // All seen to be 32-bit integers: no sum is checked for having become larger.
+  // `| 0` lets V8 use 32-bit arithmetic without overflow checks.
   const last = (fromStart + count - 8) | 0;
   const shift = (toStart - fromStart) | 0;
   for (let at = fromStart | 0; at < last; at = (at + 8) | 0) {
@@ -120,7 +120,7 @@ function copyWords(
   to.setBigInt64((last + shift) | 0, from.getBigInt64(last, true), true);
 }
 
-/** Whether `count` bytes are the same. Looks at the last ones first: most keys differ there. */
+/** Whether `count` bytes are equal. Compares from the end, where most keys differ. */
 export function haveSameBytes(
   a: Uint8Array,
   aStart: number,

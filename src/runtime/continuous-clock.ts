@@ -1,26 +1,26 @@
 /**
- * A monotonic clock that also counts the time in which the machine slept.
+ * A monotonic clock that also counts the time for which the machine was suspended.
  *
- * The machine's own monotonic clock stands still meanwhile (on Linux; what Node offers), and the
- * wall clock runs on. So this one follows whichever has run further. Whoever has promised others
- * something for a time, such as the holder of a lease, goes by it. Whoever only waits for others
- * does well with the monotonic clock: a machine that slept has not listened either.
+ * During a suspend the monotonic clock stops (on Linux, as Node exposes it) while the wall clock
+ * continues, so this clock follows whichever has advanced more. Use it for time-limited guarantees,
+ * such as holding a lease. Use the monotonic clock for timeouts on peers, since a suspended machine
+ * could not have heard from them.
  *
- * - It never goes back, and is never behind the monotonic clock by rate.
- * - Where the wall clock is set forward, it leaps by as much: that cannot be told from sleep, and a
- *   promise that ends too soon does no harm. Where it is set back, nothing happens.
- * - Where both clocks stood still, it did, too: nothing in the machine can tell.
+ * - It never goes back, and never runs slower than the monotonic clock.
+ * - A forward step of the wall clock looks like a suspend, so it jumps too. That is safe: a lease
+ *   only ends early. A backward step has no effect.
+ * - If both clocks stop, so does this one: the machine cannot detect it.
  */
 import type { Clock, Runtime } from './ports.ts';
 
-/** Less than this is how the wall clock is read: in whole milliseconds, and a moment before. */
+/** A smaller lag is measurement error: the wall clock has 1 ms resolution and is read first. */
 const SET_BACK_US = 5000;
 
 export class ContinuousClock implements Clock {
   readonly #clock: Clock;
-  /** What it has run further than the monotonic clock. */
+  /** Its lead over the monotonic clock. */
   #aheadUs = 0;
-  /** From the wall clock's time to its own, since the wall clock was last set back. */
+  /** Its offset from the wall clock, since that last stepped back. */
   #fromWallUs: number;
   /** The last reading, and the wall clock's at that moment. */
   #nowUs: number;
@@ -38,13 +38,13 @@ export class ContinuousClock implements Clock {
   }
 
   monotonicUs(): number {
-    // The wall clock first: a pause between the two ends a promise sooner, if anything.
+    // Wall clock first: a pause between the two reads can then only end a lease earlier.
     return this.#read(this.#clock.wallUs());
   }
 
   /**
-   * The time where the wall clock has just been read: to the millisecond, as that is. For the hot
-   * path, since the monotonic clock is read only once for each reading of the wall clock.
+   * The time for a fresh wall clock reading, with its 1 ms resolution. For the hot path: the
+   * monotonic clock is read only when the wall clock has changed.
    */
   at(wallUs: number): number {
     return wallUs === this.#wallUs ? this.#nowUs : this.#read(wallUs);
@@ -66,7 +66,7 @@ export class ContinuousClock implements Clock {
   }
 }
 
-/** The same runtime for a program that makes promises for a time. */
+/** The same runtime with a `ContinuousClock`, for a program that gives time-limited guarantees. */
 export function withContinuousClock(
   runtime: Runtime,
 ): Runtime & { readonly clock: ContinuousClock } {

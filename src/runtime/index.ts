@@ -1,9 +1,10 @@
 /**
- * The seam between the product and the world: the ports' types, and what both implementations
- * share. The real implementation is in `node/`; the simulator has its own.
+ * The seam between the product and its environment. Clocks, timers, randomness, network and disk
+ * are reached only through a `Runtime`, so the same code runs on Node (`node/`) and in the
+ * deterministic simulator. The folder also has the byte, buffer and assertion helpers that all
+ * layers share.
  *
- * Reading order: `ports.ts`, `invariant.ts`, `bytes.ts`, `queue.ts`, `shared-output.ts`, `spare-bytes.ts`,
- * `continuous-clock.ts`, `boottime.ts`, `lag.ts`, `probe.ts`; then `node/` for how the real one does it.
+ * Start with `ports.ts` (the interfaces and their guarantees), then `node/index.ts`.
  */
 export * from './ports.ts';
 export { boottimeUs } from './boottime.ts';

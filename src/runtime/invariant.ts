@@ -1,6 +1,6 @@
 /**
- * A condition that holds unless the program itself is wrong. Stays on in production: a core that
- * has broken its own rules must stop before it answers anyone.
+ * Asserts a condition that only a bug can violate. Stays on in production: a core with corrupt
+ * state must stop before it replies. `message` describes the failure.
  *
  * @throws {InvariantError} when the condition does not hold.
  */
@@ -14,7 +14,7 @@ export class InvariantError extends Error {
 
 const fatal = new WeakSet<Error>();
 
-/** Marks an exception that interrupted a core in the middle of a step, so that no guard contains it. */
+/** Marks an exception that interrupted a core mid-step, so that no handler recovers from it. */
 export function markFatal(error: unknown): void {
   if (error instanceof Error) fatal.add(error);
 }

@@ -1,9 +1,9 @@
 /**
- * The seam: every touch of the world goes through one `Runtime`, passed in at construction.
+ * The seam: all I/O, time and randomness go through one `Runtime`, passed in at construction.
  *
- * There are two implementations, the real one (`runtime/node`) and the simulator's (`sim`); code
- * above the seam cannot tell them apart. Everything is callback-based and single-threaded: a
- * callback is never called before the call that takes it has returned, and never two at a time.
+ * There are two implementations, the real one (`runtime/node`) and the simulator's (`sim`), and
+ * code above the seam cannot tell them apart. Everything is callback-based and single-threaded: a
+ * callback never runs before the call that takes it has returned, or concurrently with another.
  */
 import { copyBytes, viewOf } from './bytes.ts';
 import { giveBytes, POOLED_BYTES_MAX, takeAtLeast } from './spare-bytes.ts';
@@ -11,17 +11,17 @@ import { giveBytes, POOLED_BYTES_MAX, takeAtLeast } from './spare-bytes.ts';
 /** Time, in whole microseconds. Reads are free of side effects. */
 export interface Clock {
   /**
-   * Never goes back. Its zero is arbitrary and differs between processes. It may stand still while
-   * the machine sleeps: what is promised to others for a time goes by a `ContinuousClock`.
+   * Never goes back. Its zero is arbitrary and differs between processes. It may stop while the
+   * machine is suspended, so leases and similar guarantees use a `ContinuousClock`.
    */
   monotonicUs(): number;
   /** Since 1970-01-01 UTC. May step in either direction. */
   wallUs(): number;
   /**
-   * For how long the monotonic clock has stood still while the machine slept. Never goes back. Absent
-   * where the machine does not tell. Read through `boottimeUs`.
+   * The total time that the monotonic clock missed during suspends. Never decreases. Absent if the
+   * platform does not report it. Read through `boottimeUs`.
    *
-   * @param nowUs the monotonic time, just read
+   * @param nowUs a fresh monotonic reading
    */
   sleptUs?(nowUs: number): number;
 }
@@ -33,15 +33,15 @@ export interface Timer {
 
 export interface Timers {
   /**
-   * Calls once, no sooner than `delayMs` from now. Where the process was held up meanwhile, what has
-   * come over the network comes first: so nobody takes others for silent whom it did not listen to.
+   * Calls once, no sooner than `delayMs` from now. After a stall, pending network input is
+   * delivered first, so that a timeout does not blame a peer whose messages were merely unread.
    */
   after(delayMs: number, callback: () => void): Timer;
-  /** Calls once, after the input and output that is ready now has been served. */
+  /** Calls once, after the I/O that is ready now has been handled. */
   defer(callback: () => void): void;
   /**
-   * How late the timers of this process have recently been, including the one that is running: see `Lag`.
-   * Absent where it is not measured. Read through `localLagUs`.
+   * How late the timers of this process have recently been, including the one that is running: see
+   * `Lag`. Absent where it is not measured. Read through `localLagUs`.
    */
   lagUs?(): number;
 }
@@ -68,67 +68,67 @@ export class SystemError extends Error {
     this.code = code;
   }
 
-  /** The code alone, where it says enough: of TLS, words do. */
+  /** A short description: the code, or for a TLS error the message. */
   get reason(): string {
     return this.code === 'EPROTO' ? this.message : this.code;
   }
 }
 
-/** What a connection calls. All calls come after `Connection.start`. */
+/** A connection's callbacks. All come after `Connection.start`. */
 export interface ConnectionHandler {
   /**
-   * Bytes have arrived in `bytes[start, end)`. The array is the transport's: it is valid only
-   * during this call, and what is to outlive the call must be copied.
+   * Bytes have arrived in `bytes[start, end)`. The transport owns the array, which is valid only
+   * during this call.
    */
   onData(bytes: Uint8Array, start: number, end: number): void;
   /**
-   * `onData` has thrown a recoverable error, and the connection has been destroyed; `onClose` follows.
-   * Without this method the exception is uncaught. The simulator never calls it: there any exception
-   * fails the run.
+   * `onData` has thrown a recoverable error, and the connection has been destroyed; `onClose`
+   * follows. Without this method the exception is uncaught. The simulator never calls it: there any
+   * exception fails the run.
    */
   onInputError?(error: Error): void;
-  /** All queued output has been handed to the network; not called where nothing was queued. */
+  /** All queued output has been handed to the network. Not called if nothing was queued. */
   onDrain(): void;
   /** The peer has finished sending. Sending to it may still work. */
   onEnd(): void;
-  /** The last call. `error` is set unless both sides closed in order. */
+  /** The last call. `error` is set unless both sides closed cleanly. */
   onClose(error: SystemError | undefined): void;
 }
 
 /**
  * How connections are secured.
  *
- * - `plain`: not at all.
- * - `clients`: by TLS. The server shows its certificate, and a caller may show one.
- * - `members`: for the parts of one cluster, which know each other by certificate. A runtime without
- *   certificates leaves them plain, and one may do so for members that do not speak TLS yet.
- * - `everybody`: as `members`, and others may call as well: who they are is in `Connection.secured`.
+ * - `plain`: no TLS.
+ * - `clients`: TLS, with an optional client certificate.
+ * - `members`: mutual TLS between cluster members. A runtime without certificates uses plaintext,
+ *   and one with certificates may allow it for members that do not speak TLS yet.
+ * - `everybody`: like `members`, but others may connect too; see `Connection.secured`.
  */
 export type Security = 'plain' | 'clients' | 'members' | 'everybody';
 
-/** What is known of the other side of a connection by TLS. */
+/** The peer of a TLS connection. */
 export interface Secured {
-  /** Whether it is a part of the same cluster, by its certificate. */
+  /** Whether its certificate makes it a member of this cluster. */
   readonly isMember: boolean;
 }
 
 /**
- * A reliable, ordered stream of bytes. Pieces arrive cut anywhere.
+ * A reliable, ordered byte stream. Input may be split at any point.
  *
- * Input back-pressure: `pause` and `resume`. Output back-pressure: `bytesQueued`, and `onDrain`.
+ * Input back-pressure: `pause` and `resume`. Output back-pressure: `bytesQueued` and `onDrain`.
  */
 export interface Connection {
   readonly local: Address;
   readonly remote: Address;
-  /** Undefined: it is in plain text. */
+  /** Undefined for plaintext. */
   readonly secured?: Secured | undefined;
   /** Bytes given to `send` that the network has not taken yet. */
   readonly bytesQueued: number;
-  /** Begins delivery to `handler`. Called once; may be called again to hand over to another. */
+  /** Starts delivery to `handler`. Call it again to switch to another handler. */
   start(handler: ConnectionHandler): void;
   /**
-   * Sends all that is in `output` and empties it. The transport may keep the array for a send
-   * that could not end at once, and then leaves a new one in its place.
+   * Sends and empties `output`. If the send cannot complete at once, the transport may keep the
+   * array and give the buffer a new one.
    */
   send(output: OutputBuffer): void;
   /** No `onData` from now until `resume`. */
@@ -139,17 +139,17 @@ export interface Connection {
   /** Closes now; queued output is lost. */
   destroy(): void;
   /**
-   * The same, and the peer is told that it is broken: the machine sends nothing again, and the peer drops
-   * what it has not carried out. For requests that are given up, since later ones may go another way.
-   * Where the reset is lost, the peer finds out only when it sends, or by keepalive.
+   * Like `destroy`, but sends a TCP reset: nothing is retransmitted, and the peer drops the
+   * requests that it has not executed. Use it when abandoning requests, since later ones may take
+   * another route. If the reset is lost, the peer finds out only when it sends, or by keepalive.
    */
   reset(): void;
 }
 
 export interface Listener {
-  /** The bound address: with port 0 asked for, the one that was given. */
+  /** The bound address, with the actual port if 0 was requested. */
   readonly address: Address;
-  /** Takes no more connections; those there are stay. `done` is called once the port is free. */
+  /** Stops accepting; existing connections stay open. `done` is called once the port is free. */
   close(done: () => void): void;
 }
 
@@ -157,7 +157,7 @@ export interface ListenHandler {
   onListening(listener: Listener): void;
   /** The connection delivers nothing until its `start` is called, which may be later. */
   onConnection(connection: Connection): void;
-  /** Could not listen, or cannot go on listening. */
+  /** Listening failed, at the start or later. */
   onError(error: SystemError): void;
 }
 
@@ -167,22 +167,22 @@ export interface ConnectHandler {
 }
 
 export interface ConnectAttempt {
-  /** Gives up; no handler is called any more. Harmless once connected. */
+  /** Cancels the attempt; no handler is called afterwards. Harmless once connected. */
   cancel(): void;
 }
 
-/** What is known of the certificates of this process. */
+/** The TLS status of this process. */
 export interface TlsFacts {
-  /** When the first of them ends that it rests on, by the wall clock. */
+  /** The earliest expiry of the certificates that it depends on, in wall-clock time. */
   readonly certificateEndsMs: number | undefined;
-  /** The same of its CAs alone. */
+  /** The same for its CAs only. */
   readonly caEndsMs?: number | undefined;
-  /** Connections with members in plain text, since the start. */
+  /** Plaintext connections with members since the start. */
   readonly plainMembers: number;
 }
 
 export interface Network {
-  /** Undefined: it has none, and speaks no TLS. */
+  /** Undefined if the process has no certificates. */
   readonly tls?: TlsFacts | undefined;
   /** @param security default: `plain` */
   listen(address: Address, handler: ListenHandler, security?: Security): void;
@@ -190,10 +190,10 @@ export interface Network {
   connect(address: Address, handler: ConnectHandler, security?: Security): ConnectAttempt;
 }
 
-/** `value` is meaningful only where `error` is undefined. */
+/** `value` is meaningful only if `error` is undefined. */
 export type Done<T = void> = (error: SystemError | undefined, value: T) => void;
 
-/** A file open for appending. Calls are carried out in the order they were made. */
+/** A file open for appending. Calls execute in the order in which they were made. */
 export interface AppendFile {
   /**
    * Writes at the end. Durable only after a later `sync` has succeeded. After an error the
@@ -202,12 +202,12 @@ export interface AppendFile {
   append(bytes: Uint8Array, done: Done): void;
   /** Makes all appends that were done before this call durable (data and length). */
   sync(done: Done): void;
-  /** Cuts the file to `length` bytes. Durable after a later `sync`. */
+  /** Truncates the file to `length` bytes. Durable after a later `sync`. */
   truncate(length: number, done: Done): void;
   close(done: Done): void;
 }
 
-/** An exclusive lock, held until it is released or its process has ended in whatever way. */
+/** An exclusive lock, held until it is released or its process ends for any reason. */
 export interface FileLock {
   release(done: Done): void;
 }
@@ -217,23 +217,23 @@ export interface FileLock {
  * root itself. A path that would leave the root is refused with `EINVAL`.
  */
 export interface Disk {
-  /** Creates the file where it is missing. Its directory entry is durable after `syncDirectory`. */
+  /** Creates the file if it is missing. Its directory entry is durable after `syncDirectory`. */
   openAppend(path: string, done: Done<AppendFile>): void;
-  /** Reads `length` bytes at `offset`; fewer at the file's end. `ENOENT` where it is missing. */
+  /** Reads `length` bytes at `offset`; fewer at the file's end. `ENOENT` if it is missing. */
   read(path: string, offset: number, length: number, done: Done<Uint8Array>): void;
   size(path: string, done: Done<number>): void;
-  /** Replaces `to` in one step. Durable after `syncDirectory`. */
+  /** Replaces `to` atomically. Durable after `syncDirectory`. */
   rename(from: string, to: string, done: Done): void;
   remove(path: string, done: Done): void;
-  /** Names in a directory, sorted by code unit. `ENOENT` where it is missing. */
+  /** Names in a directory, sorted by code unit. `ENOENT` if it is missing. */
   list(directory: string, done: Done<readonly string[]>): void;
-  /** Creates the directory and its parents, durably; succeeds where it exists. */
+  /** Creates the directory and its parents, durably. Succeeds if it exists. */
   makeDirectory(directory: string, done: Done): void;
   /** Makes creations, renames and removals in this directory durable. */
   syncDirectory(directory: string, done: Done): void;
   /**
-   * Locks the file of that name, which is created where it is missing and has no other use.
-   * `EBUSY` at once where anyone holds it, this process included.
+   * Locks a dedicated lock file, creating it if needed. Fails at once with `EBUSY` if any process
+   * holds the lock, including this one.
    */
   lock(path: string, done: Done<FileLock>): void;
 }
@@ -242,22 +242,22 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
 
-/** Words for an operator. Never on a hot path. */
+/** Messages for an operator. Never use it on a hot path. */
 export interface Log {
-  /** Never throws, and never waits for whoever reads: a line that cannot be written is lost. */
+  /** Never throws or blocks: a line that cannot be written is dropped. */
   write(level: LogLevel, message: string, fields?: LogFields): void;
 }
 
-/** What scrypt is to cost: see RFC 7914. Its memory is 128 * N * r bytes. */
+/** The scrypt cost parameters of RFC 7914. It needs 128 * N * r bytes. */
 export interface ScryptCost {
   readonly N: number;
   readonly r: number;
   readonly p: number;
 }
 
-/** What is meant to take long, so that it must not hold up the event loop. */
+/** Deliberately slow operations, which must not block the event loop. */
 export interface Crypto {
-  /** The key of `length` bytes. `EINVAL` where the cost is none that scrypt can have. */
+  /** Derives a key of `length` bytes. `EINVAL` if the cost parameters are invalid. */
   scrypt(
     secret: Uint8Array,
     salt: Uint8Array,
@@ -269,21 +269,21 @@ export interface Crypto {
 
 export interface Processor {
   /**
-   * Time for which the program has had a processor, in whole microseconds from an arbitrary zero. It
-   * goes on no faster than the monotonic clock, and costs 30 times as much to read.
+   * CPU time used, in whole microseconds from an arbitrary zero. It advances no faster than the
+   * monotonic clock, and costs 30 times as much to read.
    */
   usedUs(): number;
 }
 
-/** The part of a `Runtime` that a client needs: it listens to nobody. */
+/** The part of a `Runtime` that a client needs. It cannot listen. */
 export interface ClientRuntime {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
   readonly network: Pick<Network, 'connect'>;
-  /** The disk with this directory of its user's as its root. Absent where a client keeps nothing. */
+  /** Opens a disk rooted at the given directory. Absent if the client cannot store anything. */
   readonly openDisk?: (root: string) => Disk;
-  /** Shows a warning to the developer of a service. Absent where nobody would see it. */
+  /** Shows a warning to a service's developer. Absent if there is nowhere to show it. */
   readonly warn?: (message: string) => void;
 }
 
@@ -297,7 +297,7 @@ export interface Runtime extends ClientRuntime {
 
 const VIEWS_MAX = 4096;
 
-/** Short arrays are cut from a common one: an `ArrayBuffer` of their own costs as much as a command. */
+/** Short arrays share a slab: an `ArrayBuffer` each would cost as much as a command. */
 const CUT_BYTES_MAX = 1024;
 const SHEET_BYTES = 8192;
 let sheet = new ArrayBuffer(0);
@@ -315,11 +315,11 @@ export function newBytes(length: number): Uint8Array<ArrayBuffer> {
 }
 
 /**
- * Bytes on their way out: append with `reserve`, then write into `bytes` and advance `length`.
+ * A growable output buffer. Call `reserve`, write into `bytes`, then advance `length`.
  *
- * One buffer can serve all connections of an event loop, since `Connection.send` empties it. Views
- * of short lengths are kept, so that sending a short reply allocates nothing (measured: a fresh
- * `subarray` costs as much as parsing a whole GET).
+ * One buffer can serve all connections of an event loop, since `Connection.send` empties it. Short
+ * views are cached, so sending a short reply allocates nothing (measured: a fresh `subarray` costs
+ * as much as parsing a whole GET).
  */
 export class OutputBuffer {
   bytes: Uint8Array<ArrayBuffer>;
@@ -331,11 +331,11 @@ export class OutputBuffer {
   readonly isShared: boolean = false;
   readonly #capacityInitial: number;
   readonly #capacityKept: number;
-  /** The array that it began with, if its longer ones are borrowed. */
+  /** Its initial array; set only if it borrows larger ones from the pool. */
   #own: Uint8Array<ArrayBuffer> | undefined;
   #views: Array<Uint8Array | undefined> = [];
 
-  /** @param capacityKept how long its array may be once it is empty */
+  /** @param capacityKept the largest array that it keeps when emptied */
   constructor(capacity = 64 * 1024, capacityKept = capacity * 4) {
     this.#capacityInitial = capacity;
     this.#capacityKept = capacityKept;
@@ -345,8 +345,9 @@ export class OutputBuffer {
   }
 
   /**
-   * A buffer that is long at times. It borrows its longer arrays, with arbitrary contents, and gives one
-   * back when it grows, or in `clear` if it is above `capacityKept`: no view may be used after that.
+   * A buffer that is only occasionally large. It borrows larger arrays, uninitialized, from the
+   * pool. It returns one when it grows, or in `clear` if it is above `capacityKept`; views are
+   * invalid after that.
    */
   static borrowing(capacity: number, capacityKept = capacity): OutputBuffer {
     const buffer = new OutputBuffer(capacity, capacityKept);
@@ -354,14 +355,14 @@ export class OutputBuffer {
     return buffer;
   }
 
-  /** Makes room for `count` more bytes after `length`; afterwards read `bytes` anew. */
+  /** Ensures capacity for `count` more bytes. This may replace `bytes`. */
   reserve(count: number): void {
     if (this.length + count > this.#capacity) this.#grow(count);
   }
 
   #grow(count: number): void {
     const needed = this.length + count;
-    // With room for what ends a large value: else all of it would be copied again for two bytes.
+    // Add slack, or the CRLF after a large value would force another full copy.
     const wanted = Math.max(needed + this.#capacityInitial, this.bytes.length * 2);
     const grown = this.#own === undefined ? new Uint8Array(wanted) : takeAtLeast(wanted);
     const { bytes } = this;
@@ -394,13 +395,13 @@ export class OutputBuffer {
     return length <= this.#capacityKept || (this.#isBorrowed && length <= POOLED_BYTES_MAX);
   }
 
-  /** Empties the buffer, and gives back memory that one large reply made it take. */
+  /** Empties the buffer, and releases the memory that a large reply needed. */
   clear(): void {
     this.length = 0;
     if (this.#capacity > this.#capacityKept) this.giveBack();
   }
 
-  /** Empties the buffer, which has no more memory than at first afterwards. */
+  /** Empties the buffer and shrinks it to its initial capacity. */
   giveBack(): void {
     const { bytes } = this;
     const isBorrowed = this.#isBorrowed;
@@ -408,7 +409,7 @@ export class OutputBuffer {
     if (isBorrowed) giveBytes(bytes);
   }
 
-  /** Empties the buffer and leaves the old array to whoever has a view of it. */
+  /** Empties the buffer and switches to another array, so existing views stay valid. */
   release(): void {
     this.length = 0;
     const own = this.#own;

@@ -1,13 +1,14 @@
 /**
- * Tells an overloaded machine from one that is off or cut off. The kernel accepts or refuses a TCP
- * connection even while the listening process gets no CPU, so only a lost machine stays silent.
+ * Distinguishes an overloaded machine from one that is down or partitioned. The kernel accepts or
+ * refuses a TCP connection even while the listening process gets no CPU, so only a lost machine
+ * stays silent.
  *
  * A probe sends no data. Its result only shortens an adaptive timeout to the fixed one, so safety
  * never depends on it.
  */
 import type { Address, ConnectHandler, Runtime, Timer } from './ports.ts';
 
-/** Errors that report a missing answer. Any other error is an answer, or says nothing about the machine. */
+/** Errors that mean no answer. Any other is an answer, or says nothing about the machine. */
 const SILENCE_CODES: ReadonlySet<string> = new Set([
   'EHOSTDOWN',
   'EHOSTUNREACH',

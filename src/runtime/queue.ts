@@ -1,6 +1,6 @@
 /**
- * First in, first out, in an array that it keeps. An array that is filled and thrown away in each turn of
- * the event loop is much of a busy process's garbage, and clients wait while that is collected.
+ * A FIFO queue that reuses its array. Allocating a new array in each event loop turn would produce
+ * much of a busy process's garbage, and clients wait while that is collected.
  */
 
 const CAPACITY_MIN = 16;
@@ -21,7 +21,7 @@ export class Queue<Item> {
     this.#length++;
   }
 
-  /** Removes the first. */
+  /** Removes and returns the first item. */
   take(): Item | undefined {
     if (this.#length === 0) return undefined;
     const item = this.#items[this.#first];
@@ -31,7 +31,7 @@ export class Queue<Item> {
     return item;
   }
 
-  /** The one that has so many before it. */
+  /** The item at `index`, counted from the front. */
   at(index: number): Item | undefined {
     return index < this.#length
       ? this.#items[(this.#first + index) & (this.#items.length - 1)]

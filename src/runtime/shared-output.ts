@@ -3,8 +3,8 @@ import { OutputBuffer } from './ports.ts';
 const NOTHING = new Uint8Array(0);
 
 /**
- * What many connections are sent: they share one array, which nobody may change any more. A transport
- * that cannot send it at once keeps the array, as with any output, and not a copy.
+ * Sends one immutable array to many connections. A transport that cannot send it at once keeps a
+ * reference, not a copy.
  */
 export class SharedOutput extends OutputBuffer {
   override readonly isShared = true;
@@ -13,7 +13,7 @@ export class SharedOutput extends OutputBuffer {
     super(0);
   }
 
-  /** To be sent next. */
+  /** Sets the bytes to send next. */
   show(bytes: Uint8Array<ArrayBuffer>): this {
     this.bytes = bytes;
     this.length = bytes.length;

@@ -1,26 +1,26 @@
 /**
- * Memory for partly received requests and partly sent replies, reused by whichever connection needs it next.
- * V8 keeps what is done with until a later collection: with values of 10 kB that would be thirty
- * megabytes, of a megabyte a hundred.
+ * A pool of arrays for partly received requests and partly sent replies, shared by all connections.
+ * Without it, V8 holds dead arrays until a later collection: 30 MB with 10 kB values, and 100 MB
+ * with 1 MB values.
  */
 import { withView } from './bytes.ts';
 
-/** Arrays from here on are kept, as powers of two. */
+/** Pooled sizes are the powers of two in this range. */
 const SHIFT_MIN = 12;
 const SHIFT_MAX = 22;
 export const POOLED_BYTES_MIN = 2 ** SHIFT_MIN;
 export const POOLED_BYTES_MAX = 2 ** SHIFT_MAX;
-/** How many of each size are kept, or more of small ones. */
+/** Each size keeps at least `KEPT_MIN` arrays, or as many as fit in `KEPT_BYTES`. */
 const KEPT_MIN = 2;
 const KEPT_BYTES = 256 * 1024;
-/** Not on Node 20, where tests of services have a cache in memory. */
+/** Missing on Node 20, where a service's tests may run an in-memory cache. */
 const CAN_FREE = 'transfer' in ArrayBuffer.prototype;
 
 const spare: Array<Array<Uint8Array<ArrayBuffer>>> = [];
 
 /**
- * An array of `lengthMin` to `lengthMax` bytes with arbitrary contents: a pooled one where a pooled
- * size is in that range, else one of `lengthMax`.
+ * Returns an uninitialized array of `lengthMin` to `lengthMax` bytes: a pooled one if a pooled size
+ * is in that range, else one of `lengthMax`.
  */
 export function takeBytes(lengthMin: number, lengthMax: number): Uint8Array<ArrayBuffer> {
   const shift = 31 - Math.clz32(lengthMax);
@@ -41,8 +41,9 @@ function allocate(length: number): Uint8Array<ArrayBuffer> {
 }
 
 /**
- * Nobody uses the array any more: one that is not kept is empty from now on. This frees its memory now. V8
- * would do so later, and collect all garbage twice a second while many clients send values of a megabyte.
+ * Returns an array that is no longer used. If the pool does not keep it, it is detached, which
+ * frees its memory now. Left to V8, 1 MB values from many clients cause two full collections a
+ * second.
  */
 export function giveBytes(bytes: Uint8Array<ArrayBuffer>): void {
   const shift = 31 - Math.clz32(bytes.length);

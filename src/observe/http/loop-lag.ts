@@ -1,13 +1,13 @@
 /**
- * How long turns of the event loop take, under the names that the metrics library gives this. Its own
- * way wakes an idle process a hundred times a second, and a scrape reckons all figures of its own, too.
+ * Event loop lag, under the metrics library's names. The library's own collector wakes an idle
+ * process a hundred times a second, and recomputes all its statistics at each scrape.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { Gauge, type Registry } from '@prometheus-io/client';
 
 const FIGURES = ['min', 'max', 'mean', 'stddev', 'p50', 'p90', 'p99'] as const;
 
-/** Replaces those of the library in `registry`. Each scrape begins anew. */
+/** Replaces the library's metrics in `registry`. Each scrape resets the statistics. */
 export function measureLoopLag(registry: Registry): void {
   const turns = monitorEventLoopDelay({ samplePerIteration: true });
   turns.enable();
@@ -31,7 +31,7 @@ export function measureLoopLag(registry: Registry): void {
       help: `Event loop delay since the last scrape: ${figure}.`,
       registers: [registry],
       collect: () => {
-        // All are asked in turn.
+        // Gauges are collected in order, so the first takes the snapshot for all.
         if (figure === 'min') seconds = secondsOf(turns);
         gauge.set(seconds.get(figure) ?? 0);
       },

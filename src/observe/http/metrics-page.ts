@@ -1,8 +1,8 @@
 /**
- * The page that Prometheus reads, in its text format or in OpenMetrics.
+ * The metrics page, in Prometheus's text format or OpenMetrics.
  *
- * It is made in short steps, between which the process serves others. However many ask at a time,
- * one page is made for all of them, and none more often than once a second.
+ * It is rendered in short steps, between which the process serves clients. Concurrent scrapes share
+ * one page, which is rendered at most once a second.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { setImmediate as otherWork } from 'node:timers/promises';
@@ -11,31 +11,30 @@ import type { Metric, MetricSteps } from '../../cluster/index.ts';
 import { measureLoopLag } from './loop-lag.ts';
 import { MetricsText, type TextMetric, type TextSample } from './metrics-text.ts';
 
-/** An answer to whoever asks for metrics. */
+/** The response to a scrape. */
 export interface Page {
   readonly contentType: string;
   readonly text: string;
 }
 
 export interface MetricsPageOptions {
-  /** What the process is to its cluster. */
   readonly role: 'node' | 'meta';
   /** The version of cachectl. */
   readonly version: string;
-  /** That lets a caller read metrics, and nothing else. */
+  /** A bearer token that grants read access to metrics only. */
   readonly token: string | undefined;
-  /** What ended the process before this one; undefined: it ended by itself, or there was none. */
+  /** What killed the previous process; undefined after a clean exit or on the first start. */
   readonly death: string | undefined;
 }
 
 const KEPT_MS = 1000;
 const NEVER_MS = 2 ** 31 - 1;
-/** Clients wait for so long, until they have their turn. */
+/** The longest that a step delays clients. */
 const STEP_MS = 0.25;
-/** Written between two looks at the clock. */
+/** Samples written between two clock checks. */
 const STEP_SAMPLES = 100;
 
-/** Those of the library's own that take long with many connections, or say a thing twice. */
+/** Default metrics of the library that are slow with many connections, or redundant. */
 const LEFT_OUT = [
   'nodejs_eventloop_utilization_histogram',
   'process_open_fds',
@@ -76,7 +75,7 @@ export class MetricsPage {
     this.#always = death === undefined ? [info] : [info, died];
     collectDefaultMetrics({
       register: this.#process,
-      // How often an idle process is woken for them.
+      // These intervals determine how often an idle process is woken.
       eventLoopMonitoringPrecision: NEVER_MS,
       eventLoopUtilizationTimeout: 1000,
     });
@@ -84,7 +83,7 @@ export class MetricsPage {
     for (const name of LEFT_OUT) this.#process.removeSingleMetric(name);
   }
 
-  /** Whether there is a token, which all have to give then. */
+  /** Whether a token is required. */
   get isGuarded(): boolean {
     return this.#token !== undefined;
   }
@@ -96,7 +95,7 @@ export class MetricsPage {
     return given !== undefined && timingSafeEqual(hashOf(given), hashOf(this.#token));
   }
 
-  /** @param accept the header of the request */
+  /** @param accept the request's `Accept` header */
   async answer(accept: string | undefined): Promise<Page> {
     const isOpen = accept?.includes('application/openmetrics-text') === true;
     const contentType = isOpen
@@ -140,7 +139,7 @@ export class MetricsPage {
   }
 }
 
-/** A metric as the library has it. */
+/** A metric in the library's format. */
 interface LibraryMetric extends Omit<TextMetric, 'samples'> {
   readonly values: ReadonlyArray<TextSample & { readonly metricName?: string }>;
 }
@@ -151,7 +150,7 @@ function ofLibrary({ name, type, help, values }: LibraryMetric): TextMetric {
     labels,
     ...(metricName === undefined ? {} : { part: metricName.slice(name.length + 1) }),
   }));
-  // Prometheus has names without the type, and `promtool check metrics` says so.
+  // `promtool check metrics` rejects names that end with their type.
   return { name: name.replace(new RegExp(`_${type}$`), ''), type, help, samples };
 }
 

@@ -1,14 +1,14 @@
 /**
- * Metrics as the text that Prometheus reads: in its own format, or in OpenMetrics, where the name of a
- * counter is without its ending `_total`, and only its samples have it.
+ * Formats metrics as Prometheus text or OpenMetrics. In OpenMetrics, a counter's family name omits
+ * the `_total` suffix that its samples have.
  *
- * A node is asked every few seconds while it serves, and has a thousand samples: nothing is made of them
- * but their lines.
+ * A serving node is scraped every few seconds for about a thousand samples, so they are formatted
+ * directly, without intermediate objects.
  */
 export interface TextSample {
   readonly value: number;
   readonly labels: Readonly<Partial<Record<string, string | number>>>;
-  /** In a histogram or summary: how the name of this series ends. */
+  /** The series suffix in a histogram or summary, such as `bucket`. */
   readonly part?: string;
 }
 

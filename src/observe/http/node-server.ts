@@ -1,4 +1,4 @@
-/** What a node answers over HTTP: its metrics, and whether it is well. It changes nothing. */
+/** A node's read-only HTTP endpoints: metrics, liveness and readiness. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import {
   CachectlError,
@@ -17,7 +17,7 @@ const PLAIN = { 'content-type': 'text/plain; charset=utf-8' };
 
 export interface NodeHttpOptions {
   readonly listen: Address;
-  /** Has the server speak HTTPS. */
+  /** Enables HTTPS on the server. */
   readonly secure?: ((server: Server) => void) | undefined;
 }
 
@@ -28,7 +28,7 @@ interface ServedNode {
 
 export interface RunningNodeHttp {
   readonly address: Address;
-  /** The node has started. Until then it is alive but not ready, however long its data takes to load. */
+  /** Called once the node has started. Until then it is alive but not ready. */
   serve(node: ServedNode): void;
   close(): Promise<void>;
 }
@@ -97,8 +97,8 @@ async function answer(
 }
 
 /**
- * A process is ready while it serves any shard, with or without a meta leader: otherwise one unavailable
- * shard would take every proxy out of its load balancer. The text names any problem.
+ * A process is ready while it serves any shard, with or without a meta leader: otherwise one
+ * unavailable shard would take every proxy out of its load balancer. The text names any problem.
  */
 function readiness(
   path: string,
@@ -114,7 +114,7 @@ function mayRead(request: IncomingMessage, metrics: MetricsPage): boolean {
   return metrics.isGuarded ? metrics.admits(request.headers.authorization) : isLocal(request);
 }
 
-/** Asked by a program of this machine, and not by a web page under a name of its own. */
+/** Whether the client is local. Checking `Host` as well prevents DNS rebinding. */
 function isLocal({ socket, headers }: IncomingMessage): boolean {
   const host = (headers.host ?? '').replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
   return isLoopback(socket.remoteAddress ?? '') && isLoopback(host);

@@ -1,8 +1,8 @@
 /**
- * Sends spans of traced commands to an OpenTelemetry collector, by OTLP over HTTP.
+ * Exports spans of traced commands to an OpenTelemetry collector, by OTLP over HTTP.
  *
- * Nothing waits for the collector: spans are gathered for a second, and where it is slow or gone, those
- * that do not fit are dropped and counted.
+ * Commands never wait for the collector. Spans are batched for a second; if the collector is slow
+ * or down, those that overflow the queue are dropped and counted.
  */
 import { ROOT_CONTEXT, SpanKind, SpanStatusCode, trace, TraceFlags } from '@opentelemetry/api';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
@@ -19,14 +19,14 @@ import type { Address } from '../../runtime/index.ts';
 
 const TRACES_PATH = '/v1/traces';
 const GATHERED_MS = 1000;
-/** On their way at a time: a few megabytes. */
+/** The most spans queued or in flight: a few megabytes. */
 const SPANS_MAX = 4096;
 const BATCH_SPANS = 512;
 const TIMEOUT_MS = 5000;
 const ENDING_MS = 2000;
 
 export interface TraceExporterOptions {
-  /** Where spans go, whole: see `tracesUrl`. */
+  /** The complete URL; see `tracesUrl`. */
   readonly url: string;
   /** Where clients reach the node. */
   readonly address: Address;
@@ -37,8 +37,7 @@ export interface TraceExporterOptions {
 }
 
 /**
- * Where a collector takes spans, by the address of the collector as a whole: OpenTelemetry has each
- * signal at a path of its own below it. One that ends with that path already is meant as it is.
+ * Appends the OTLP traces path to a collector's base URL, unless it already ends with that path.
  */
 export function tracesUrl(endpoint: string): string {
   const url = new URL(endpoint);
@@ -70,7 +69,7 @@ export class TraceExporter implements TraceSink {
         'service.version': version,
         'service.instance.id': name,
       }),
-      // Whoever began the trace has decided.
+      // The trace's originator has already made the sampling decision.
       sampler: new AlwaysOnSampler(),
       spanProcessors: [processor],
     });
@@ -106,7 +105,7 @@ export class TraceExporter implements TraceSink {
     replicate.end(at(startUs + Math.max(durationUs, replicatedUs)));
   }
 
-  /** Sends what is left, if the collector takes it soon. */
+  /** Flushes the remaining spans, with a short timeout. */
   async close(): Promise<void> {
     await Promise.race([
       this.#provider.shutdown().catch(() => undefined),

@@ -1,6 +1,6 @@
 /**
- * What of the real Runtime a client needs, by Node's documented interfaces alone: it runs on every
- * Node that is supported, and under the permission model with `--allow-net`.
+ * The client's subset of the real Runtime. It uses only Node's documented APIs, so it runs on every
+ * supported Node version, and under the permission model with `--allow-net`.
  */
 import { connect } from 'node:net';
 import type { Address, ClientRuntime, ConnectAttempt, ConnectHandler } from '../ports.ts';
@@ -40,7 +40,7 @@ function connectTo(address: Address, handler: ConnectHandler): ConnectAttempt {
       },
     },
   });
-  // It begins to read when the connection is started.
+  // Reading begins when the connection is started.
   socket.pause();
   const onError = (error: Error): void => handler.onError(systemErrorOf(error));
   socket.once('error', onError);

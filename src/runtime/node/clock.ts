@@ -5,8 +5,8 @@ import { Queue } from '../queue.ts';
 import { coalescing } from './coalescing.ts';
 import { sleepCounter } from './sleep.ts';
 
-// As they are when this is loaded: tests of a service may put other clocks and timers in their place,
-// and an answer that comes over the network would wait for them for ever.
+// Captured at load time: a service's tests may install fake timers, which would stall network
+// replies forever.
 const { setTimeout, clearTimeout, setImmediate, performance, Date } = globalThis;
 
 const monotonicUs = (): number => Math.floor(performance.now() * 1000);
@@ -14,11 +14,11 @@ const monotonicUs = (): number => Math.floor(performance.now() * 1000);
 export const clock: Clock = {
   monotonicUs,
   wallUs: () => Date.now() * 1000,
-  // Elsewhere the uptime is too coarse, or goes by the wall clock.
+  // On other platforms the uptime is too coarse, or follows the wall clock.
   ...(process.platform === 'linux' && { sleptUs: sleepCounter(uptime, monotonicUs) }),
 };
 
-/** Time of the thread that asks: others compile and collect meanwhile. */
+/** The calling thread's CPU time, which excludes V8's compiler and GC threads. */
 export const processor: Processor = {
   usedUs: () => {
     const { user, system } = process.threadCpuUsage();
@@ -26,11 +26,11 @@ export const processor: Processor = {
   },
 };
 
-/** Node counts whole milliseconds, and so can be early by up to one; a lease must not be. */
+/** Node's timers can fire up to 1 ms early, which a lease cannot tolerate. */
 const EARLY_MS_MAX = 1;
 /** Node fires a longer timeout at once. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 2;
-/** A timer that is later was held up, and what has come meanwhile is still to be read. */
+/** A timer this late means that the process stalled, and input may be waiting to be read. */
 const LATE_MS = 20;
 
 const lag = new Lag();
@@ -46,7 +46,7 @@ export const timers: Timers = {
       const nowUs = monotonicUs();
       lag.note(dueAtUs, nowUs);
       if (nowUs < dueAtUs + LATE_MS * 1000) callback();
-      // Node runs timers before it looks at the network.
+      // Node runs timers before it polls the network.
       else timers.defer(() => (isCancelled ? undefined : callback()));
     }, waitMs);
     return {
@@ -62,7 +62,7 @@ export const timers: Timers = {
   },
 };
 
-/** Callbacks of `defer` that have not run yet. They share one immediate, which is 300 bytes of garbage. */
+/** Pending `defer` callbacks. They share one immediate, since each allocates 300 bytes. */
 const deferred = new Queue<() => void>();
 let willRunDeferred = false;
 
@@ -71,7 +71,7 @@ function runDeferredSoon(): void {
   setImmediate(runDeferred);
 }
 
-/** Runs those that wait now: what they defer comes in the next turn, as what a failed one leaves. */
+/** Runs the queued callbacks. Newly deferred ones, and any left by an exception, run next turn. */
 function runDeferred(): void {
   try {
     for (let left = deferred.length; left > 0; left--) deferred.take()?.();

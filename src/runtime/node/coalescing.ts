@@ -1,33 +1,32 @@
 /**
- * Under load the event loop rests between turns, for some ten microseconds, so that what many
- * clients send is served together: as a network card holds an interrupt back for more packets.
+ * Under load, the event loop rests for tens of microseconds between turns, so that requests from
+ * many clients are served together. It is like interrupt coalescing in a network card.
  *
- * Clients that each wait for a reply fall into step with the node, and a turn of the loop then
- * brings 1.2 requests: each pays for a whole turn and three system calls. A rest once the replies
- * are sent lets several come together; docs/design-decisions.md has the figures.
+ * Unpipelined clients fall into lockstep with the node, so a turn averages 1.2 requests, and each
+ * pays for a whole turn and three system calls. Resting after the replies are sent lets several
+ * accumulate; docs/design-decisions.md has the figures.
  *
- * Invariants: nothing waits for more than one rest; the loop rests only where it would else fall
- * behind many clients whose requests come one by one.
+ * Invariants: no request waits for more than one rest, and the loop rests only if it would
+ * otherwise fall behind many unpipelined clients.
  */
 
-/** What came, and what the event loop did, since it was looked at before. */
+/** Event loop activity during one measurement window. */
 export interface LoopWindow {
   readonly elapsedMs: number;
-  /** The part of it in which the loop had nothing to do. */
   readonly idleMs: number;
   readonly reads: number;
-  /** Different connections that they came from. */
+  /** Distinct connections that were read. */
   readonly connections: number;
 }
 
-/** Fewer may all be waiting for replies at one time: a rest would only keep them waiting. */
+/** With fewer connections, all may be waiting for replies, and a rest would only delay them. */
 const CONNECTIONS_MIN = 32;
 /** A rest costs as much as two or three turns, so it has to save more of them. */
 const READS_A_REST_MIN = 3;
-/** As a part of the time: a loop with more to spare keeps up by itself, and a delay is felt. */
+/** Minimum utilization. A less busy loop keeps up without rests, which would only add latency. */
 const BUSY_MIN = 0.95;
 
-/** Whether a loop that has not rested would fall behind, and rests of `restMs` would help. */
+/** Whether the loop would fall behind without rests, and rests of `restMs` would help. */
 function paysToRest(window: LoopWindow, restMs: number): boolean {
   const { elapsedMs, idleMs, connections } = window;
   return (
@@ -41,51 +40,48 @@ function comeTogether({ reads, elapsedMs }: LoopWindow, restMs: number): boolean
   return reads * restMs >= READS_A_REST_MIN * elapsedMs;
 }
 
-/** After so many reads the loop is looked at anew: each 5 to 15 ms under load. */
+/** Reads per measurement window: 5 to 15 ms under load. */
 const WINDOW_READS = 512;
 /**
- * So many windows in a row, half a second or more, have to be busy before it rests. What has gathered
- * while the machine stood still keeps it busy for less, and is served sooner without rests.
+ * Consecutive busy windows, half a second or more, before the loop starts to rest. The backlog
+ * after a stall clears sooner than that, and faster without rests.
  */
 const BUSY_WINDOWS = 64;
-/** After so many windows with rests one without them shows whether they are still needed. */
+/** After this many windows with rests, one without tests whether they are still needed. */
 const RESTING_WINDOWS = 64;
-/** Linux wakes a thread up to 50 us later than asked, so that wake-ups come together. */
+/** Linux's timer slack: a thread wakes up to 50 us late. */
 const TIMER_SLACK_MS = 0.05;
-/** With this many together each costs little more than with twice as many. */
+/** Larger batches than this barely reduce the cost per read. */
 const TURN_READS_ENOUGH = 24;
-/** As much of fewer reads is pipelines, which share the cost of a turn by themselves. */
+/** This much input indicates pipelining, which already amortizes the cost of a turn. */
 const TURN_BYTES_ENOUGH = 4096;
-/**
- * After this many rests in a row that brought next to nothing there are none until the loop is
- * looked at anew.
- */
+/** After this many consecutive rests that gain nothing, resting stops until the next window. */
 const VAIN_RESTS_MAX = 4;
 
-/** What `Coalescing` keeps with a connection: the last window in which it was heard. */
+/** Per-connection state of `Coalescing`: the last window in which it was read. */
 export interface Heard {
   heardIn: number;
 }
 
 export interface EventLoop {
   nowMs(): number;
-  /** For how long it has had nothing to do since it began. */
+  /** Total idle time since the loop started. */
   idleMs(): number;
-  /** Does nothing at all for so long. */
+  /** Blocks the thread. */
   rest(durationMs: number): void;
 }
 
 export class Coalescing {
-  /** How long the loop may rest, without what the kernel adds; 0: never. */
+  /** The duration of a rest, excluding timer slack. 0 disables rests. */
   restMsMax = 0;
   readonly #loop: EventLoop;
   #isResting = false;
-  /** Windows until it is looked anew whether the loop keeps up without rests. */
+  /** Windows until the next one without rests. */
   #restingLeft = 0;
   #busyWindows = 0;
   #turnReads = 0;
   #turnBytes = 0;
-  /** A turn with as many reads needs no rest. */
+  /** A turn with this many reads needs no rest. */
   #turnReadsEnough = 0;
   #vainRests = 0;
   #window = 1;
@@ -98,7 +94,7 @@ export class Coalescing {
     this.#loop = loop;
   }
 
-  /** This many bytes have come from a connection. */
+  /** Records a read from a connection. */
   heard(connection: Heard, bytes: number): void {
     if (this.restMsMax === 0) return;
     this.#turnReads++;
@@ -110,7 +106,7 @@ export class Coalescing {
     if (++this.#windowReads === WINDOW_READS) this.#look();
   }
 
-  /** What has come in this turn of the loop is served, and replies are sent. */
+  /** Called once this turn's requests are served and their replies sent. */
   turnEnded(): void {
     const reads = this.#turnReads;
     if (reads === 0) return;
@@ -137,7 +133,7 @@ export class Coalescing {
       connections: this.#windowConnections,
     };
     this.#isResting = this.#isToRest(window, restMs);
-    // With half of all clients in one turn the others keep the far side busy.
+    // With half of the clients served in one turn, the other half keep the client side busy.
     this.#turnReadsEnough = Math.min(TURN_READS_ENOUGH, window.connections / 2);
     this.#vainRests = 0;
     this.#window++;
@@ -163,10 +159,10 @@ export class Coalescing {
   }
 }
 
-/** Nobody changes it: to wait for that is to sleep. */
+/** Never modified, so waiting on it is a sleep. */
 const unchanging = new Int32Array(new SharedArrayBuffer(4));
 
-/** The process has one, as it has one event loop. */
+/** One per process, like the event loop. */
 export const coalescing = new Coalescing({
   nowMs: () => performance.now(),
   idleMs: () => performance.eventLoopUtilization().idle,

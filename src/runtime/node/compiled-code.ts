@@ -1,8 +1,8 @@
 import { flushCompileCache } from 'node:module';
 
 /**
- * Keeps the code that was compiled until now for the next process, which starts in half the time then.
- * Node does so by itself when a process ends, but not when it is killed.
+ * Flushes the compile cache, which halves the next start-up time. Node does so on exit, but not
+ * when the process is killed.
  */
 export function keepCompiledCode(): void {
   flushCompileCache();

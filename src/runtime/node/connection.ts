@@ -1,9 +1,9 @@
 /**
- * A TCP connection on its handle: reads into one array that all connections share, writes straight
- * from the caller's output buffer. The handle may be one of TLS.
+ * A TCP or TLS connection that uses the stream handle directly. It reads into one shared array, and
+ * writes straight from the caller's output buffer.
  *
- * The socket object stays the handle's owner and does what is rare: options, half-closing,
- * destroying. It never reads or writes itself.
+ * The socket object still owns the handle and does the rare operations: options, half-close and
+ * destroy. It never reads or writes.
  */
 import type { Socket } from 'node:net';
 import { getSystemErrorName } from 'node:util';
@@ -40,23 +40,23 @@ export const openConnections = { count: 0 };
 /** After our side has finished, how long to wait for the peer to finish too. */
 const LINGER_MS = 1000;
 
-/** The array of longer output is too costly to replace, so what the kernel does not take is copied. */
+/** A larger output buffer is too costly to give away, so its unsent part is copied instead. */
 const LENT_BYTES_MAX = 16 * 1024;
 
-/** Used for the next write, and again for the one after it unless the kernel made it wait. */
+/** Reused for each write, until one completes asynchronously. */
 let spareRequest: WriteRequest = createWriteRequest();
 
-/** A socket that listens on `::` has IPv4 addresses in the form of IPv6, which clients do not know. */
+/** Unmaps the IPv4-mapped addresses of a socket bound to `::`, which clients do not expect. */
 function plain(host = ''): string {
   return host.replace(/^::ffff:(?=\d+\.\d+\.\d+\.\d+$)/i, '');
 }
 
-/** How a connection is secured, and what has come by it before it was made. */
+/** A connection's TLS state, and any bytes that were read before it was created. */
 export interface Origin {
-  /** Absent: it is in plain text. */
+  /** Absent for plaintext. */
   readonly secured?: Secured;
   readonly received?: Uint8Array;
-  /** Below TLS, where this side has made the connection. */
+  /** The TCP socket under TLS, for an outgoing connection. */
   readonly tcp?: Socket | undefined;
 }
 
@@ -74,18 +74,18 @@ export class HandleConnection implements Connection, Heard {
   readonly remote: Address;
   readonly secured: Secured | undefined;
   readonly #socket: Socket;
-  /** Undefined for one of TLS that others have made: it is closed in place of a reset. */
+  /** Undefined for an incoming TLS connection, which is closed instead of reset. */
   readonly #tcp: Socket | undefined;
   readonly #handle: StreamHandle;
   #handler: ConnectionHandler = noHandler;
   #isWriting = false;
-  /** Bytes of a write of TLS that is to wait: others end in a later turn, too, and nobody need know. */
+  /** The size of a blocked TLS write. Unblocked ones also complete asynchronously, but count 0. */
   #bytesWaiting = 0;
-  /** What came before anybody wanted it. */
+  /** Input that arrived before `start`, or while paused. */
   #early: EarlyInput | undefined;
-  /** For the next write. */
+  /** Output queued for the next write. */
   #waiting: WaitingOutput | undefined;
-  /** What the write under way consists of, if it had to wait. */
+  /** The output of the write in flight, if it did not complete at once. */
   #writing: WaitingOutput | undefined;
   #started = false;
   #paused = false;
@@ -114,7 +114,7 @@ export class HandleConnection implements Connection, Heard {
     if (!this.#isWriting) return 0;
     const waiting = this.#waiting?.bytes ?? 0;
     if (this.secured === undefined) return this.#handle.writeQueueSize + waiting;
-    // Those that are not encrypted yet are not in the handle's queue.
+    // Bytes that are not encrypted yet are not in the handle's queue.
     const bytes = this.#bytesWaiting;
     return bytes === 0 ? waiting : (this.#handle.writeQueueSize || bytes) + waiting;
   }
@@ -123,7 +123,7 @@ export class HandleConnection implements Connection, Heard {
     this.#handler = handler;
     if (this.#started) return;
     this.#started = true;
-    // Nobody could be told when it closed. Later, so that the caller is never called back within.
+    // It closed before it had a handler. Report that asynchronously, to avoid reentrancy.
     if (this.#closed) setImmediate(() => this.#handler.onClose(this.#error));
     else if (!this.#paused) this.#read();
   }
@@ -169,10 +169,10 @@ export class HandleConnection implements Connection, Heard {
   }
 
   /**
-   * Ends a call of the handle with `spareRequest`.
+   * Handles the result of a write that used `spareRequest`.
    *
-   * @param bytes are not to be changed while the kernel has not taken them; TLS has encrypted them
-   * @returns whether they may be changed
+   * @param bytes must not change until the kernel has taken them, unless TLS has encrypted them
+   * @returns whether they may be reused
    */
   #wasTaken(status: number, bytes: Uint8Array | readonly Uint8Array[], length: number): boolean {
     if (status !== 0) {
@@ -204,13 +204,13 @@ export class HandleConnection implements Connection, Heard {
     if (this.#started && !this.#closed && !this.#ended) this.#read();
   }
 
-  /** Delivers what came too early, and then what comes. */
+  /** Delivers buffered input, then resumes reading. */
   #read(): void {
     if (this.#early === undefined) {
       this.#handle.readStart();
       return;
     }
-    // Later, so that the caller is never called back within.
+    // Asynchronously, to avoid reentrancy.
     setImmediate(() => {
       while (this.#early !== undefined && !this.#paused && !this.#closed) {
         const { bytes, result } = this.#early.next();
@@ -239,13 +239,13 @@ export class HandleConnection implements Connection, Heard {
   }
 
   reset(): void {
-    // One that is closing cannot be reset any more.
+    // A closing socket can no longer be reset.
     if (!this.#closing && this.#socket.writable) this.#tcp?.resetAndDestroy();
     this.destroy();
   }
 
   #onRead(result: number): void {
-    // What has come by TLS in one piece is told in several, whatever is asked for meanwhile.
+    // TLS may deliver one read in several callbacks, even after a pause.
     const isEarly = this.#paused || !this.#started || this.#early !== undefined;
     if (isEarly && !this.#closing) this.#keep(result, input);
     else this.#take(input, result);
@@ -302,8 +302,8 @@ export class HandleConnection implements Connection, Heard {
   }
 
   /**
-   * Ends our side, and reads on until the peer ends its own: closing with unread input would make
-   * the kernel reset the connection, and the peer lose the last reply.
+   * Half-closes, and keeps reading until the peer closes too. Closing with unread input would make
+   * the kernel reset the connection, and the peer would lose the last reply.
    */
   #finish(): void {
     this.#socket.end(() => {
@@ -334,11 +334,11 @@ export class HandleConnection implements Connection, Heard {
   }
 }
 
-/** A connection over a connected socket; undefined where the peer has gone already. */
+/** Wraps a connected socket. Returns undefined if the peer has already disconnected. */
 export function connectionOver(socket: Socket, origin?: Origin): HandleConnection | undefined {
   const handle = handleOf(socket);
   if (handle !== undefined) return new HandleConnection(socket, handle, origin);
-  // Nobody is told of it, so nobody would listen.
+  // The socket is abandoned, so ignore its errors.
   socket.on('error', () => {});
   return undefined;
 }

@@ -4,7 +4,7 @@ import { SystemError, type Crypto } from '../ports.ts';
 export const crypto: Crypto = {
   scrypt(secret, salt, length, { N, r, p }, done) {
     try {
-      // In the thread pool of the process: the event loop goes on.
+      // Runs in the thread pool, without blocking the event loop.
       scrypt(secret, salt, length, { N, r, p, maxmem: 256 * N * r }, (error, key) => {
         done(error === null ? undefined : new SystemError('EIO', error.message), key);
       });

@@ -1,12 +1,11 @@
 /**
- * A network that can be cut in two, with this process alone on one side.
+ * A network that can be partitioned, isolating this process.
  *
- * While it is cut nothing leaves and nothing is read, on all connections that are there and on new
- * ones: what is sent waits here, what others send waits in the kernel, and nobody is told. So both
- * sides see what they would see of a cable that is pulled, silence, and have to come to their own
- * conclusions. Once it heals the bytes go on where they were, as TCP's retransmissions would.
+ * While it is cut, nothing is sent or read on existing or new connections, and no error is raised.
+ * Output queues here, and input in the kernel. Both sides see only silence, as with an unplugged
+ * cable. After healing, the streams continue where they stopped, as TCP retransmission would.
  *
- * One thing differs from a cable: the kernel accepts connections meanwhile. They are as silent.
+ * Unlike with a cable, the kernel still accepts connections. They are silent too.
  */
 import {
   OutputBuffer,
@@ -27,11 +26,11 @@ export class CuttableNetwork implements Network {
   readonly #network: Network;
   readonly #isSpared: (address: Address) => boolean;
   readonly #connections = new Set<CuttableConnection>();
-  /** What is done once it heals, in order. */
+  /** Actions deferred until the network heals, in order. */
   #waiting: Array<() => void> = [];
   #isCut = false;
 
-  /** @param isSpared listens at this address as if nothing were: for clients, say */
+  /** @param isSpared selects listeners that are exempt from the cut, such as the client port */
   constructor(network: Network, isSpared: (address: Address) => boolean) {
     this.#network = network;
     this.#isSpared = isSpared;
@@ -114,7 +113,7 @@ class CuttableConnection implements Connection {
   #handler: ConnectionHandler | undefined;
   #isHeld = false;
   #isPaused = false;
-  /** What its owner has done with it while it was held. */
+  /** How its owner ended it during the partition. */
   #end: 'close' | 'destroy' | undefined;
   readonly #outgoing = new OutputBuffer(1024);
 
@@ -207,7 +206,7 @@ class CuttableConnection implements Connection {
     if (this.#end === 'destroy') return;
     this.#end = 'destroy';
     this.#outgoing.clear();
-    // Its owner is rid of it at once; the other side hears of it once it can.
+    // The owner sees the close at once; the peer sees it after healing.
     setImmediate(() => this.#tell(undefined));
   }
 

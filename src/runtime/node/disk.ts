@@ -1,11 +1,10 @@
 /**
- * The real disk: files under one root directory, over `node:fs`.
+ * The real disk: files under one root directory, using `node:fs`.
  *
- * - Nothing is synchronous but taking a lock, so a slow disk never holds up the event loop.
- * - Calls on one open file run one after another, in the order they were made; calls on different
- *   files run side by side.
- * - A path cannot name anything outside the root. Symbolic links are followed: they are the
- *   operator's, who may well keep one directory on another device.
+ * - Everything but locking is asynchronous, so a slow disk never stalls the event loop.
+ * - Calls on one open file run in order, one at a time. Calls on different files run concurrently.
+ * - A path cannot name anything outside the root. Symbolic links are followed, because an operator
+ *   may keep a directory on another device.
  */
 import * as fs from 'node:fs';
 import * as nodePath from 'node:path';
@@ -15,14 +14,14 @@ import { invariant } from '../invariant.ts';
 import { type AppendFile, type Disk, type Done, type FileLock, SystemError } from '../ports.ts';
 
 /**
- * @param rootDirectory made by the first `makeDirectory` where it is missing; relative to the
- *   process' working directory at this call.
+ * @param rootDirectory created by the first `makeDirectory` if missing; relative to the current
+ * working directory
  */
 export function createDisk(rootDirectory: string, fileMode = 0o640): Disk {
   return new NodeDisk(nodePath.resolve(rootDirectory), fileMode);
 }
 
-/** Directories that this process has made durable: a sync takes long, and one is enough. */
+/** Directories that this process has already synced. A sync is slow, and one is enough. */
 const durable = new Set<string>();
 
 class NodeDisk implements Disk {
@@ -99,7 +98,7 @@ class NodeDisk implements Disk {
       if (error) fail(done, error, 'make directory', full);
       else if (firstMade === undefined && durable.has(full)) done(undefined);
       else {
-        // Also where nothing was made: whoever made it may have died before it was durable.
+        // Sync even if it existed: its creator may have crashed before it was durable.
         syncUpwards(full, nodePath.dirname(firstMade ?? this.#root), (failure) => {
           if (failure === undefined) durable.add(full);
           done(failure);
@@ -116,9 +115,9 @@ class NodeDisk implements Disk {
   lock(path: string, done: Done<FileLock>): void {
     const full = this.#resolve(path, done);
     if (full === undefined) return;
-    // Node has no call for file locks. SQLite holds one of the kernel's on an empty file for as
-    // long as an exclusive transaction is open: it vanishes with the process, however that ends,
-    // and is seen across containers that share the volume, which no process id is.
+    // Node has no file locking API. SQLite holds a kernel lock on an empty file while an exclusive
+    // transaction is open. The lock is released however the process ends, and unlike a PID file it
+    // works across containers that share the volume.
     let database: DatabaseSync | undefined;
     let refusal: SystemError | undefined;
     try {
@@ -137,7 +136,7 @@ class NodeDisk implements Disk {
     });
   }
 
-  /** The absolute path, or undefined once `done` has been promised an error. */
+  /** Returns the absolute path, or undefined after scheduling an error for `done`. */
   #resolve<T>(path: string, done: Done<T>): string | undefined {
     const parts = path.split('/');
     const leaves = parts.some((part) => part === '' || part === '..' || part === '.');
@@ -152,7 +151,7 @@ class NodeDisk implements Disk {
 class NodeAppendFile implements AppendFile {
   readonly #fd: number;
   readonly #path: string;
-  /** The first one is under way. */
+  /** The first operation is in progress. */
   readonly #queue: Array<(next: () => void) => void> = [];
   #closing = false;
 
@@ -166,7 +165,7 @@ class NodeAppendFile implements AppendFile {
   }
 
   sync(done: Done): void {
-    // Data and, where it has changed, the length: all that a reader of the file needs.
+    // `fdatasync` covers the data and the length, which is all that a reader needs.
     this.#enqueue('sync', done, (finish) => fs.fdatasync(this.#fd, finish));
   }
 
@@ -187,7 +186,7 @@ class NodeAppendFile implements AppendFile {
     }
     this.#queue.push((next) => {
       run((error) => {
-        // The next one starts first, so that the disk is not idle while the caller thinks.
+        // Start the next operation first, so that the disk is not idle during the callback.
         next();
         if (error) fail(done, error, what, this.#path);
         else done(undefined);
@@ -205,7 +204,7 @@ class NodeAppendFile implements AppendFile {
 }
 
 class NodeFileLock implements FileLock {
-  /** The locks held: a database that nothing refers to is closed when it is collected. */
+  /** Keeps held locks reachable: garbage collection would close their databases. */
   static readonly #held = new Set<NodeFileLock>();
   readonly #database: { close(): void; readonly isOpen: boolean };
 
@@ -265,7 +264,7 @@ function readFully(
   readOn(0);
 }
 
-/** Makes durable the entry of `directory` in its parent, and so on up to the parent `last`. */
+/** Syncs each ancestor of `directory`, up to and including `last`. */
 function syncUpwards(directory: string, last: string, done: Done): void {
   const parent = nodePath.dirname(directory);
   if (parent.length < last.length) {
@@ -294,7 +293,7 @@ function syncOneDirectory(path: string, done: Done): void {
   });
 }
 
-/** Node's messages name no path for calls on an open file, so each message is put together here. */
+/** Builds the message here, because Node's omit the path for calls on an open file. */
 function fail<T>(done: Done<T>, cause: unknown, what: string, path: string): void {
   const error =
     cause instanceof SystemError
@@ -311,7 +310,7 @@ function posixCode(cause: unknown): string {
 }
 
 function reasonOf(cause: unknown): string {
-  // Without Node's ending of ", open '/the/path'": the message names both already.
+  // Strip Node's suffix ", open '/the/path'": our message already names both.
   return cause instanceof Error ? cause.message.replace(/, \w+(?: '.*')?$/, '') : String(cause);
 }
 
@@ -333,7 +332,7 @@ function lockError(cause: unknown, path: string): SystemError {
   if (result === SQLITE_BUSY) {
     return new SystemError('EBUSY', `${path} is locked by a process that is running`);
   }
-  // SQLite says no more than that it could not; the usual call says why.
+  // SQLite gives no reason, so open the file directly to get one.
   if (result === SQLITE_CANTOPEN) {
     try {
       fs.closeSync(fs.openSync(path, 'a'));

@@ -1,4 +1,4 @@
-/** What has come by a connection before its owner wants it, in order. */
+/** Buffers a connection's input, in order, until its owner is ready for it. */
 export class EarlyInput {
   readonly #pieces: Array<{ readonly bytes: Uint8Array; readonly result: number }> = [];
 
@@ -7,14 +7,14 @@ export class EarlyInput {
   }
 
   /**
-   * @param result how many bytes there are, or a negative errno
-   * @param bytes are copied
+   * @param result the byte count, or a negative errno
+   * @param bytes copied
    */
   add(result: number, bytes: Uint8Array): void {
     this.#pieces.push({ bytes: bytes.slice(0, Math.max(0, result)), result });
   }
 
-  /** There has to be one. */
+  /** The buffer must not be empty. */
   next(): { readonly bytes: Uint8Array; readonly result: number } {
     return this.#pieces.shift() ?? { bytes: new Uint8Array(0), result: 0 };
   }

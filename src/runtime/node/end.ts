@@ -1,16 +1,16 @@
 /**
- * How a process ends. `process.exit` waits for the threads on which V8 compiles, and one of those may
- * wait for a garbage collection, which only the main thread can make: then the process stays for ever
- * (https://github.com/nodejs/node/issues/54918). One that has nothing left to do ends without that.
+ * Exits the process by letting the event loop drain. `process.exit` can deadlock: it waits for V8's
+ * compiler threads, which may be waiting for a garbage collection on the main thread
+ * (https://github.com/nodejs/node/issues/54918).
  */
 
-/** For what a command that failed has left open. */
+/** The exit is forced after this long, in case a failed command left handles open. */
 const PATIENCE_MS = 1000;
 
-/** Ends this process with a code, as soon as nothing is left to do. */
+/** Exits with `code` as soon as the event loop is empty. */
 export function endWith(code: number): void {
   process.exitCode = code;
-  // The channel to whoever started this process would keep it.
+  // The IPC channel to the parent would keep the process alive.
   if (process.connected) process.disconnect?.();
   setTimeout(() => process.exit(code), PATIENCE_MS).unref();
 }

@@ -1,7 +1,7 @@
 /**
- * Keeps a process about as large as what it holds. V8 collects garbage as more is allocated, so what
- * thousands of clients leave would stay for as long as a process is quiet. And its space for young
- * objects grows to 48 MB where many of them live on, as those of new clients do.
+ * Keeps the heap close to the size of its live data. V8 collects only as it allocates, so the
+ * garbage of thousands of disconnected clients would stay while the process is idle. Its young
+ * generation also grows to 48 MB when many objects survive, as those of new clients do.
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -11,18 +11,18 @@ const MB = 1_000_000;
 const YOUNG_SPACE = 'new_space';
 const YOUNG_LOOK_MS = 100;
 const LOOK_MS = 1000;
-/** It grows no more from here on. */
+/** The young generation stops growing at this size. */
 const YOUNG_BYTES_ENOUGH = 6 * MB;
 const GARBAGE_BYTES_MIN = 12 * MB;
-/** What a connection takes of the heap, about. */
+/** Approximate heap usage of a connection. */
 const CONNECTION_BYTES = 4000;
 /** A collection can take a tenth of a second. */
 const COLLECTIONS_GAP_MS = 20_000;
-/** The share of the time that a quiet process works. */
+/** A process is quiet below this event loop utilization. */
 const QUIET_SHARE = 0.5;
-/** A process that is never quiet has waited long enough. */
+/** The longest that a collection waits for the process to become quiet. */
 const WAIT_MS_MAX = 10_000;
-/** Clients that have waited for a longer turn, as of a script, are not to wait for a collection, too. */
+/** After a longer stall, as from a script, do not delay clients further with a collection. */
 const HELD_MS_MAX = 25;
 
 function collectGarbage(): void {
@@ -31,15 +31,15 @@ function collectGarbage(): void {
   setFlagsFromString('--no-expose-gc');
 }
 
-/** What a heap consists of at a time. */
+/** A sample of the heap and the load. */
 export interface HeapState {
   readonly nowMs: number;
-  /** Bytes of all but young objects. */
+  /** Excludes the young generation. */
   readonly bytesUsed: number;
   readonly connections: number;
-  /** The share of the time since the last look in which the process has worked. */
+  /** Event loop utilization since the last sample. */
   readonly workShare: number;
-  /** For how long the process's own work has held this look up. */
+  /** How long the process's own work delayed this sample. */
   readonly heldMs: number;
 }
 
@@ -47,14 +47,14 @@ export interface HeapState {
 export class GarbageWatch {
   #last: HeapState | undefined;
   #sinceMs = Infinity;
-  /** When it was looked at last. */
+  /** At the previous sample. */
   #connectionsBefore = 0;
   #heldMsBefore = 0;
   #isSteady = true;
-  /** The last collection came while clients were coming or leaving: it has not found all. */
+  /** The last collection ran while the client count was changing, so it missed some garbage. */
   #isPartial = false;
 
-  /** To be told of the state after each collection that it has asked for, too. */
+  /** Must be called with the state after each collection that `isTime` requested. */
   collected(state: HeapState): void {
     this.#last = state;
     this.#sinceMs = Infinity;
@@ -62,7 +62,7 @@ export class GarbageWatch {
   }
 
   isTime(state: HeapState): boolean {
-    // What the start has left is garbage, too: its first collection is not to come when clients wait.
+    // Count start-up allocations as garbage, so that they are collected before clients are busy.
     this.#last ??= { ...state, bytesUsed: 0 };
     this.#isSteady = state.connections === this.#connectionsBefore;
     this.#connectionsBefore = state.connections;
@@ -70,7 +70,7 @@ export class GarbageWatch {
     const hasLongTurns = Math.max(state.heldMs, this.#heldMsBefore) > HELD_MS_MAX;
     this.#heldMsBefore = state.heldMs;
     const isDue = !hasLongTurns && state.nowMs >= nowMs + COLLECTIONS_GAP_MS;
-    // While clients are leaving, a part of what they leave is not garbage yet.
+    // While clients are disconnecting, some of their objects are still live.
     const isQuiet = this.#isSteady && state.workShare < QUIET_SHARE;
     if (this.#isPartial && isDue && isQuiet) return true;
     const liveBytes = bytesUsed + (state.connections - connections) * CONNECTION_BYTES;
@@ -83,7 +83,7 @@ export class GarbageWatch {
   }
 }
 
-/** To be called when all code is loaded: ends what `bin/cachectl.js` has set for that time, too. */
+/** Call once all code is loaded. Also overrides the start-up settings of `bin/cachectl.js`. */
 export function keepHeapSmall(): void {
   setInterval(limitYoungSpace, YOUNG_LOOK_MS).unref();
   const watch = new GarbageWatch();

@@ -1,8 +1,8 @@
-/** Timers that do not keep the process alive: for what only goes on beside something else. */
+/** Timers that do not keep the process alive, for background work. */
 import type { Timer, Timers } from '../ports.ts';
 import { timers } from './clock.ts';
 
-// As they are when this is loaded, as in `clock.ts`.
+// Captured at load time, as in `clock.ts`.
 const { setTimeout, clearTimeout } = globalThis;
 const EARLY_MS_MAX = 1;
 

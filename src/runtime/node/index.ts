@@ -1,17 +1,12 @@
 /**
- * The real Runtime, over Node: the only place, beside the adapters of the real process, that may
- * touch clock, timers, randomness, network and disk.
+ * The real Runtime, on Node. Apart from the adapters of the real process, only this folder may use
+ * clocks, timers, randomness, network and disk directly.
  *
- * Reading order:
- * - `clock.ts` with `sleep.ts`, `random.ts` and `disk.ts`.
- * - The network of servers: `stream-binding.ts` and `connection.ts`, which make it fast, with
- *   `coalescing.ts`, `waiting-output.ts` and `early-input.ts`; then `network.ts` (with `bind-host.ts`). `cuttable-network.ts`
- *   shows a partition.
- * - `tls/`: the same network with TLS.
- * - `client.ts`: what a client needs, by documented interfaces alone, with `socket-connection.ts`.
- *   `idle-timers.ts` are for what stands beside one in its process.
- * - The process: `machine.ts` (what it may use), `heap.ts`, `compiled-code.ts`, `end.ts`,
- *   `line-output.ts` (logs), `run-record.ts` (how the last one ended), `needed-version.ts`.
+ * There are two network stacks. Servers use Node's internal stream handles, which cost less per
+ * request. Clients use only documented APIs, so that they run on a service's own Node version.
+ * `tls/` adds TLS to both.
+ *
+ * Start with `connection.ts` (servers), `client.ts` and `disk.ts`.
  */
 import type { Log, Network, Runtime } from '../ports.ts';
 import { clock, processor, timers } from './clock.ts';
@@ -35,11 +30,11 @@ export interface NodeRuntimeOptions {
   /** Default: the process's own. */
   network?: Network | ((log: Log) => Network);
   /**
-   * How long the process may do nothing at a time, in microseconds, so that requests of many clients
-   * come together; only for one that does nothing but serve. Holds for all runtimes. Default: 0.
+   * The longest pause with which the event loop coalesces requests, in microseconds. Only for a
+   * dedicated server process. Applies to all of its runtimes. Default: 0.
    */
   restUsMax?: number;
-  /** Whether other processes may listen at the same addresses. Holds for all runtimes. Default: no. */
+  /** Whether to listen with `SO_REUSEPORT`. Applies to all runtimes. Default: false. */
   sharesPorts?: boolean;
 }
 

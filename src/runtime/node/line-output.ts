@@ -1,17 +1,17 @@
 /**
- * Lines for a stream that may be full, closed, or read slowly: standard error, where a log goes.
+ * Writes log lines to a stream that may be full, closed or slow, such as standard error.
  *
- * A line that cannot be written is counted, never waited for: a full disk for logs, or a reader that
- * stands still, costs lines and nothing else. How many were lost is said once writing works again.
+ * A line that cannot be written is dropped and counted, so a full log disk or a stalled reader
+ * never blocks the process. The count is reported once writing works again.
  */
 import type { Writable } from 'node:stream';
 
-/** What a slow reader may leave unread before further lines are lost. */
+/** Lines are dropped while more than this is unread. */
 const UNREAD_BYTES_MAX = 1024 * 1024;
-/** How often it is tried to say what was lost. */
+/** The interval between attempts to report dropped lines. */
 const RETRY_MS = 1000;
 
-/** Streams with a listener: several logs may write to one. */
+/** Streams that already have an error listener. Several logs may share one. */
 const heard = new WeakSet<Writable>();
 
 export class LineOutput {
@@ -21,17 +21,17 @@ export class LineOutput {
   #reason = '';
   #willRetry = false;
 
-  /** @param describeLoss the line, with its end, that says how many were lost, and why */
+  /** @param describeLoss formats the line, with its newline, that reports dropped lines */
   constructor(stream: Writable, describeLoss: (lines: number, reason: string) => string) {
     this.#stream = stream;
     this.#describeLoss = describeLoss;
     if (heard.has(stream)) return;
     heard.add(stream);
-    // Each write hears of its own error; without a listener it would end the process as well.
+    // Each write's callback handles its error. Without a listener it would also crash the process.
     stream.on('error', () => {});
   }
 
-  /** @param line with its end */
+  /** @param line including its newline */
   write(line: string): void {
     if (this.#isClogged()) this.#lose('its reader is too slow');
     else this.#stream.write(line, (error) => error && this.#lose(error.message));

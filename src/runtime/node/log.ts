@@ -3,7 +3,7 @@ import type { Log, LogFields, LogLevel } from '../ports.ts';
 import { LineOutput } from './line-output.ts';
 
 export interface LogOptions {
-  /** Words below this level are dropped. Default `info`. */
+  /** Messages below this level are dropped. Default `info`. */
   level?: LogLevel | 'silent';
   /** `json` for machines, a line each; `text` for people. Default `text` on a terminal. */
   format?: 'json' | 'text';
@@ -12,8 +12,8 @@ export interface LogOptions {
 const LINES_LOST = 'lines of this log could not be written';
 
 /**
- * A log on standard error: standard output is for data. In a file and on a terminal a line is written
- * before `write` returns.
+ * A log on standard error: standard output is for data. In a file and on a terminal a line is
+ * written before `write` returns.
  */
 export function createLog(options: LogOptions = {}): Log {
   const level = options.level ?? 'info';
@@ -31,7 +31,7 @@ function jsonLog(level: LogLevel | 'silent'): Log {
       level,
       base: null,
       timestamp: pino.stdTimeFunctions.isoTime,
-      // Pipelines of logs know levels by name.
+      // Log pipelines expect level names, not numbers.
       formatters: { level: (name) => ({ level: name }) },
     },
     output,

@@ -1,19 +1,19 @@
-/** What the machine, or the container, allows this process. */
+/** The resource limits of the machine or container. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { posix } from 'node:path';
 
-/** Where control groups are mounted, and which file has the limit, by the version of the interface. */
+/** The cgroup mount point and limit file, by cgroup version. */
 const MEMORY_LIMITS = {
   v1: { mount: '/sys/fs/cgroup/memory', file: 'memory.limit_in_bytes' },
   v2: { mount: '/sys/fs/cgroup', file: 'memory.max' },
 } as const;
 
 /**
- * Bytes that this process may use before it is killed: the smallest limit of its control group and all
- * groups above it that can be seen, or the memory of the machine.
+ * Bytes that this process may use before it is killed: the smallest limit of its cgroup and that
+ * group's visible ancestors, or the machine's memory.
  *
- * @param root of the file system to look at
+ * @param root the file system root
  */
 export function memoryAllowed(root = '/'): number {
   const limits = [totalmem()];
@@ -23,7 +23,7 @@ export function memoryAllowed(root = '/'): number {
     const isV2 = controllers === '';
     if (!isV2 && !controllers.split(',').includes('memory')) continue;
     const { mount, file } = MEMORY_LIMITS[isV2 ? 'v2' : 'v1'];
-    // In a container the path may be the one outside, of which only the top is to be seen here.
+    // In a container the path may be the host's, of which only the root is visible here.
     for (let group = posix.resolve('/', path); ; group = posix.dirname(group)) {
       const limit = Number.parseInt(textOf(posix.join(root, mount, group, file)), 10);
       if (limit > 0) limits.push(limit);
@@ -34,8 +34,8 @@ export function memoryAllowed(root = '/'): number {
 }
 
 /**
- * Files and connections that this process can open beside those that it has open; undefined where the
- * system does not say. Node has raised the soft limit to the hard one before any of our code runs.
+ * How many more file descriptors this process can open; undefined if the system does not say. Node
+ * raises the soft limit to the hard limit before any of our code runs.
  */
 export function filesLeft(): number | undefined {
   const limit = /^Max open files +(\d+)/m.exec(textOf('/proc/self/limits'))?.[1];

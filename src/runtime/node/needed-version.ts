@@ -1,4 +1,4 @@
-/** @throws {Error} where this Node is older than what is loaded needs. */
+/** @throws {Error} if Node's major version is below `majorMin`. */
 export function needNode(majorMin: number, what: string): void {
   const major = Number(process.versions.node.split('.')[0]);
   if (major >= majorMin) return;

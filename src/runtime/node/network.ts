@@ -16,7 +16,7 @@ import { connectionOver, toSystemError } from './connection.ts';
 const BACKLOG = 4096;
 const KEEP_ALIVE_MS = 300_000;
 
-/** Of all sockets of a node. */
+/** For all of a node's sockets. */
 export const SOCKET_OPTIONS = {
   allowHalfOpen: true,
   noDelay: true,
@@ -24,7 +24,7 @@ export const SOCKET_OPTIONS = {
   keepAliveInitialDelay: KEEP_ALIVE_MS,
 } as const;
 
-/** Whether other processes may listen at the same addresses: the system divides who connects among them. */
+/** Whether to listen with `SO_REUSEPORT`, so that the kernel spreads clients over processes. */
 export const listening = { isShared: false };
 
 export const network: Network = {
@@ -39,7 +39,7 @@ export const network: Network = {
 
   connect(address: Address, handler: ConnectHandler): ConnectAttempt {
     const socket = connect({ ...SOCKET_OPTIONS, host: address.host, port: address.port });
-    // A paused socket does not begin to read when it connects: the connection does.
+    // Pause so that the socket does not start reading: the connection does that.
     socket.pause();
     const onError = (error: NodeJS.ErrnoException): void => handler.onError(toSystemError(error));
     socket.once('error', onError);
@@ -58,11 +58,11 @@ export const network: Network = {
   },
 };
 
-/** Who connects is the server's affair. */
+/** The caller handles the server's `connection` events. */
 export function listenOn(server: Server, address: Address, handler: ListenHandler): void {
   server.on('error', (error) => handler.onError(toSystemError(error)));
   const { host, port } = address;
-  // A port that the system picks is for this process alone.
+  // An ephemeral port is never shared.
   const reusePort = listening.isShared && port !== 0;
   server.listen({ host: bindHostOf(host), port, backlog: BACKLOG, reusePort }, () => {
     handler.onListening(listenerOver(server));
@@ -87,7 +87,7 @@ function listenerOver(server: Server): Listener {
   return {
     address,
     close: (done) => {
-      // The server calls back only when its last connection has gone; the port is free at once.
+      // The port is free at once; the server's own callback would wait for all connections.
       server.close();
       setImmediate(done);
     },

@@ -1,7 +1,7 @@
 import { randomBytes, randomFillSync } from 'node:crypto';
 import type { Random } from '../ports.ts';
 
-/** Drawn ahead, since one call into the system's generator costs as much as a thousand draws. */
+/** Prefetched, since one call to the system's generator costs as much as a thousand draws. */
 const pool = new Uint32Array(256);
 let drawn = pool.length;
 

@@ -1,31 +1,30 @@
 /**
- * How the process before this one ended: a file is there while a process runs, so one that is found at
- * the start is of a process that had no time to remove it.
+ * Detects how the previous process ended. A file exists while a process runs, so finding it at
+ * start-up means that the previous one was killed.
  *
- * The system counts the processes that it kills for want of memory. If that count has grown since the
- * file was written, it is taken for the reason.
+ * If the kernel's OOM kill count has grown since the file was written, that is taken as the cause.
  */
 import { readFileSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 
-/** Between two looks at the system's count while the process runs. */
+/** The interval at which the OOM kill count is refreshed. */
 const LOOK_MS = 10_000;
 
 export type Death = 'killed' | 'out-of-memory';
 
 export interface RunRecord {
-  /** How the process before ended; undefined: by itself, or there was none. */
+  /** What killed the previous process; undefined after a clean exit or on the first start. */
   readonly death: Death | undefined;
-  /** To be called when this process ends by itself. */
+  /** Call on a clean exit. */
   end(): Promise<void>;
 }
 
 /**
- * Where the records of this user's processes are. systemd's `StateDirectory=` comes first.
+ * The path of a process's record. systemd's `StateDirectory=` takes precedence.
  *
- * @param name of the process among them, without the characters of a path
+ * @param name unique among this user's processes, without path separators
  */
 export function runRecordPath(name: string, environment: NodeJS.ProcessEnv = process.env): string {
   const { STATE_DIRECTORY: own = '', XDG_STATE_HOME: state = '' } = environment;
@@ -34,7 +33,7 @@ export function runRecordPath(name: string, environment: NodeJS.ProcessEnv = pro
   return join(base, 'cachectl', `${name}.run`);
 }
 
-/** Begins a record. Where no file can be written there is none, and no death is known. */
+/** Starts a record. If the file cannot be written, no death is ever reported. */
 export async function beginRun(path: string, vmstat = '/proc/vmstat'): Promise<RunRecord> {
   const before = Number.parseInt(textOf(path) ?? '', 10);
   let kills = killsIn(vmstat);
@@ -44,7 +43,7 @@ export async function beginRun(path: string, vmstat = '/proc/vmstat'): Promise<R
       await mkdir(dirname(path), { recursive: true, mode: 0o700 });
       await writeFile(path, `${kills}\n`, { mode: 0o600 });
     } catch {
-      // The next process will know of no death.
+      // The next process will not detect a kill.
     }
   };
   await write();

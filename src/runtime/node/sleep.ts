@@ -1,13 +1,13 @@
 /**
- * Finds how long the machine has slept: by how much its uptime has gained on the monotonic clock.
+ * Measures suspend time as the uptime's gain on the monotonic clock.
  *
- * The uptime is read from a file, so that is done once in a millisecond at most. It comes in hundredths
- * of a second, cut off, so less than that is not seen.
+ * The uptime is read from a file, at most once a millisecond. It is truncated to hundredths of a
+ * second, so shorter suspends go undetected.
  */
 import type { Clock } from '../ports.ts';
 
 const READ_AGAIN_US = 1000;
-/** A gain up to this is how the uptime was cut off. */
+/** A gain up to this is truncation error. */
 const STEP_US = 10_000;
 
 export function sleepCounter(

@@ -1,7 +1,7 @@
 /**
- * A TCP connection by Node's documented interfaces alone: for clients, which run on the Node that
- * a service has, with whatever permissions it gives. Nodes and their load generators use
- * `connection.ts`, which costs less a request.
+ * A TCP connection that uses only Node's documented APIs. It is for clients, which run on a
+ * service's Node version and permissions. Nodes and load generators use `connection.ts`, which
+ * costs less per request.
  */
 import type { Socket } from 'node:net';
 import {
@@ -13,7 +13,7 @@ import {
   SystemError,
 } from '../ports.ts';
 
-/** Longer output goes out in its own array; a copy of less is cheaper than a new array. */
+/** Larger output is sent from its own array. Below this, copying is cheaper than a new array. */
 const COPIED_BYTES_MAX = 16 * 1024;
 
 /** After our side has finished, how long to wait for the peer to finish too. */
@@ -46,8 +46,8 @@ export class SocketConnection implements Connection {
   };
 
   /**
-   * @param socket connected and paused, with what it reads given to `onRead`
-   * @param tcp below it, where it is one of TLS
+   * @param socket connected and paused; the caller passes its input to `onRead`
+   * @param tcp the underlying socket, if `socket` is TLS
    */
   constructor(socket: Socket, secured?: Secured, tcp = socket) {
     this.#tcp = tcp;
@@ -87,7 +87,7 @@ export class SocketConnection implements Connection {
     this.#handler = handler;
     if (this.#started) return;
     this.#started = true;
-    // Nobody could be told when it closed. Later, so that the caller is never called back within.
+    // It closed before it had a handler. Report that asynchronously, to avoid reentrancy.
     if (this.#closed) setImmediate(() => this.#handler.onClose(this.#error));
     else if (!this.#paused) this.#socket.resume();
   }
@@ -118,7 +118,7 @@ export class SocketConnection implements Connection {
     if (this.#started) this.#socket.resume();
   }
 
-  /** Reads on until the peer ends its side, so that it is not reset before it has read all. */
+  /** Keeps reading until the peer closes, so that a reset cannot discard its unread data. */
   close(): void {
     if (this.#closing || this.#closed) return;
     this.#closing = true;
@@ -134,7 +134,7 @@ export class SocketConnection implements Connection {
   }
 
   reset(): void {
-    // One that is closing cannot be reset any more.
+    // A closing socket can no longer be reset.
     if (!this.#closing && this.#socket.writable) this.#tcp.resetAndDestroy();
     this.destroy();
   }

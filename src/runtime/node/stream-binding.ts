@@ -10,7 +10,7 @@
 import { writeSync } from 'node:fs';
 import type { Socket } from 'node:net';
 
-/** One write under way. */
+/** A write in flight. */
 export interface WriteRequest {
   oncomplete: ((status: number) => void) | undefined;
   /** Keeps the memory alive while the kernel has not taken it. */
@@ -103,20 +103,20 @@ function isStreamHandle(value: unknown): value is StreamHandle {
   return typeof value === 'object' && value !== null && 'useUserBuffer' in value;
 }
 
-/** More of one write of TLS than this is encrypted in several steps. */
+/** A larger TLS write is encrypted in several steps. */
 const ENCRYPTED_AT_ONCE_MAX = 128 * 1024;
 
-/** Whether the kernel has taken the bytes that were just written to a handle of TLS. */
+/** Whether the kernel has accepted the bytes just written to a TLS handle. */
 export function isTaken(handle: StreamHandle, length: number): boolean {
   const below: unknown = Reflect.get(handle, '_parent');
   return isStreamHandle(below) && below.writeQueueSize === 0 && length <= ENCRYPTED_AT_ONCE_MAX;
 }
 
 /**
- * Gives the kernel as much as it takes at once, and queues nothing: unlike `writeBuffer`, this never keeps
- * a reference to `bytes`. For a plaintext handle without a write under way.
+ * Writes as much as the kernel accepts now, and queues nothing: unlike `writeBuffer`, this never
+ * keeps a reference to `bytes`. Only for a plaintext handle with no write in flight.
  *
- * @returns how many bytes were taken
+ * @returns the number of bytes written
  */
 export function writeAtOnce({ fd }: StreamHandle, bytes: Uint8Array, length: number): number {
   if (fd < 0) return 0;

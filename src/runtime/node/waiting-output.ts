@@ -1,7 +1,6 @@
 /**
- * What a connection is to send once the write under way has ended. Small output is gathered, so that a
- * client which reads nothing costs no more than the bytes that it leaves; what others get, too, is not
- * copied.
+ * Output queued behind the write in flight. Small pieces are merged, so a client that does not read
+ * costs no more than its unread bytes. Shared output is not copied.
  */
 import { copyBytes } from '../bytes.ts';
 import { OutputBuffer } from '../ports.ts';
@@ -12,10 +11,10 @@ const GATHERED_BYTES_MAX = 16 * 1024;
 const GATHERED_BYTES_INITIAL = 256;
 
 export class WaitingOutput {
-  /** Bytes of all output. */
+  /** The total size. */
   bytes = 0;
   readonly #pieces: Uint8Array[] = [];
-  /** Arrays of the pool that hold some of the pieces. */
+  /** Pooled arrays that hold some of the pieces. */
   readonly #borrowed: Array<Uint8Array<ArrayBuffer>> = [];
   #gathered: OutputBuffer | undefined;
 
@@ -51,7 +50,7 @@ export class WaitingOutput {
     return this.#pieces;
   }
 
-  /** The pieces are written, and nothing refers to them any more. */
+  /** Call once the pieces are written and no longer referenced. */
   recycle(): void {
     for (const bytes of this.#borrowed.splice(0)) giveBytes(bytes);
   }

@@ -1,37 +1,36 @@
 /**
- * Certificates and keys as people save them: read, checked against each other, and where they do not
- * fit, an error that names the file and the cause. OpenSSL's own words name neither, and it takes an
- * empty file for a certificate.
+ * Reads certificate and key files and checks them against each other. Errors name the file and the
+ * cause; OpenSSL's name neither, and it accepts an empty file as a certificate.
  *
- * The order of certificates in a file, a byte order mark, UTF-16 and DER make no difference.
+ * Certificates may be in any order, with a byte order mark, in UTF-16 or in DER.
  */
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 
-/** A part of the cluster has it as a DNS name in its certificate; no other certificate of the authority may. */
+/** The DNS name that marks a cluster member. The CA must not issue it to anything else. */
 export const MEMBER_NAME = 'node.cachectl.internal';
 
-/** Where certificates are. */
+/** File paths. */
 export interface CertificateFiles {
-  /** The certificate, and those between it and its authority. */
+  /** The certificate and any intermediates. */
   readonly cert: string;
   readonly key: string;
-  /** The authorities whose certificates are accepted. */
+  /** The trusted CAs. */
   readonly ca?: string | undefined;
-  /** What the authorities have withdrawn. */
+  /** Certificate revocation lists. */
   readonly crl?: string | undefined;
 }
 
-/** What the files have, in the form that OpenSSL takes. */
+/** The files' contents, in the form that OpenSSL accepts. */
 export interface Certificates {
-  /** That of this process first, then its authorities, the nearest first. */
+  /** This process's certificate first, then its issuers in order. */
   readonly chain: readonly X509Certificate[];
   readonly key: string;
   readonly authorities: readonly X509Certificate[];
   readonly crl: string | undefined;
 }
 
-/** What is wrong with a file, in words for whoever has made it. */
+/** A problem with a certificate file, with a hint for the operator. */
 export class CertificateError extends Error {
   override readonly name = 'CertificateError';
   readonly hint: string;
@@ -53,7 +52,7 @@ interface Block {
   readonly text: string;
 }
 
-/** @throws {CertificateError} where it cannot be read, or is no text with what begins with `-----BEGIN` */
+/** @throws {CertificateError} if the file is unreadable, or neither PEM nor a DER certificate */
 export function blocksOf(path: string): readonly Block[] {
   let bytes: Buffer;
   try {
@@ -93,7 +92,7 @@ function blockOfDer(path: string, bytes: Buffer): Block {
   }
 }
 
-/** @throws {CertificateError} where there is none */
+/** @throws {CertificateError} if the file has none */
 export function certificatesOf(path: string): readonly X509Certificate[] {
   const blocks = blocksOf(path);
   const found = blocks.filter(({ label }) => label.endsWith('CERTIFICATE'));
@@ -134,7 +133,7 @@ export function keyOf(path: string): KeyObject {
 }
 
 /**
- * Reads all files, and sees that they fit: a process that began with others would refuse all callers.
+ * Reads all files and checks that they match. Otherwise the process would reject every client.
  *
  * @throws {CertificateError}
  */
@@ -146,7 +145,7 @@ export function readCertificates(files: CertificateFiles, nowMs: number): Certif
   if (own.ca) {
     throw new CertificateError(`${files.cert} is a CA certificate, not a server certificate`, MAKE);
   }
-  // What it may be used for; absent: for all.
+  // Extended key usage; absent means any.
   const uses: readonly string[] | undefined = own.keyUsage;
   if (uses !== undefined && !uses.includes(SERVER_USE)) {
     throw new CertificateError(
@@ -172,11 +171,11 @@ function revocationsOf(path: string): string {
 
 const TIME_TAGS = [0x17, 0x18];
 
-/** Whether the lists name the certificate: in them, a number with a time behind it is of a certificate. */
+/** Whether a CRL revokes the certificate. Searches the DER for its serial followed by a time. */
 export function isListed({ serialNumber }: X509Certificate, lists: string): boolean {
   const digits = serialNumber.padStart(serialNumber.length + (serialNumber.length % 2), '0');
   const bytes = [...Buffer.from(digits, 'hex')];
-  // DER has a zero before what would else be negative.
+  // DER prefixes a zero if the integer would otherwise be negative.
   if (bytes[0] >= 0x80) bytes.unshift(0);
   return [...lists.matchAll(BLOCK)].some(([text]) => {
     const list = Buffer.from(text.replaceAll(/-----[^-]+-----|\s/g, ''), 'base64');
@@ -184,7 +183,7 @@ export function isListed({ serialNumber }: X509Certificate, lists: string): bool
   });
 }
 
-/** The certificate of the key first, and each before its issuer, in whatever order they were saved. */
+/** Orders the chain: the key's certificate first, and each certificate before its issuer. */
 function chainOf(
   found: readonly X509Certificate[],
   key: KeyObject,
@@ -205,7 +204,7 @@ function chainOf(
   }
 }
 
-/** Whether the last of a chain is one of the authorities, or was issued by one. */
+/** Whether any certificate of the chain is one of the CAs, or was issued by one. */
 export function isIssuedBy(
   chain: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
@@ -226,7 +225,7 @@ function checkDates(certificate: X509Certificate, path: string, nowMs: number): 
   throw new CertificateError(`${path}: '${nameOf(certificate.subject)}' ${words}`, hint);
 }
 
-/** Both times are named, since it may be the clock that is wrong. */
+/** Names the current time too, since the clock may be wrong. */
 export function dateFault(certificate: X509Certificate, nowMs: number): string | undefined {
   const { validFromDate: from, validToDate: to } = certificate;
   const now = shortTime(new Date(nowMs));
@@ -240,7 +239,7 @@ export function dateFault(certificate: X509Certificate, nowMs: number): string |
 
 const shortTime = (date: Date): string => date.toISOString().replace(/:\d\d\.\d+Z$/, 'Z');
 
-/** `CN=n1` and `O=shop`, each in a line, as one name. */
+/** Joins a multi-line subject, such as `CN=n1` and `O=shop`, into one line. */
 export function nameOf(subject: string | undefined): string {
   return (subject ?? '').split('\n').join(', ') || 'no name';
 }

@@ -1,9 +1,9 @@
 /**
- * Makes an authority, and certificates of it. Loaded by `cachectl cert` alone: what it is built on takes
- * longer to load than a node to start.
+ * Creates a CA and issues certificates. Only `cachectl cert` loads this, because its library takes
+ * longer to load than a node takes to start.
  *
- * Keys are of ECDSA on P-256, which every client knows. Certificates begin an hour in the past, for
- * machines whose clock is behind.
+ * Keys are ECDSA P-256, which every client supports. Certificates are backdated by an hour, to
+ * tolerate clock skew.
  */
 import 'reflect-metadata';
 import type { webcrypto } from 'node:crypto';
@@ -31,7 +31,7 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const AUTHORITY_DAYS = 3650;
 
-/** Both as text that begins with `-----BEGIN`. */
+/** Both in PEM format. */
 export interface Pair {
   readonly certificate: string;
   readonly key: string;
@@ -53,7 +53,7 @@ function readKey(text: string): Promise<CryptoKey> {
   return crypto.subtle.importKey('pkcs8', bytes, ALGORITHM, true, ['sign']);
 }
 
-/** @param name of whom it is, such as `shop` */
+/** @param name the CA's common name, such as `shop` */
 export async function makeAuthority(name: string): Promise<Pair> {
   const keys = await makeKeys();
   const nowMs = Date.now();
@@ -74,12 +74,12 @@ export async function makeAuthority(name: string): Promise<Pair> {
 
 export interface Wanted {
   readonly name: string;
-  /** Names and addresses at which it is reached. */
+  /** Subject alternative names: DNS names and IP addresses. */
   readonly hosts: readonly string[];
   readonly days: number;
 }
 
-/** A certificate that is good in both directions, as parts of a cluster call each other. */
+/** Valid for both server and client authentication, since members connect to each other. */
 export async function makeCertificate(
   authority: Pair,
   { name, hosts, days }: Wanted,
@@ -106,7 +106,7 @@ export async function makeCertificate(
     signingKey: await readKey(authority.key),
     signingAlgorithm: ALGORITHM,
     notBefore: new Date(nowMs - HOUR_MS),
-    // Nobody accepts it for longer than its authority.
+    // A certificate cannot outlive its CA.
     notAfter: new Date(Math.min(nowMs + days * DAY_MS, issuer.notAfter.getTime())),
     extensions,
   });
@@ -114,10 +114,10 @@ export async function makeCertificate(
 }
 
 /**
- * A list of withdrawn certificates.
+ * Creates a CRL that revokes one more certificate.
  *
- * @param serial of one more, in hexadecimal digits
- * @param before the list so far
+ * @param serial its serial number, in hexadecimal
+ * @param before the previous CRL
  */
 export async function makeRevocations(
   authority: Pair,
@@ -139,6 +139,6 @@ export async function makeRevocations(
     signingKey: await readKey(authority.key),
     signingAlgorithm: ALGORITHM,
   });
-  // By this name OpenSSL knows it.
+  // The PEM label that OpenSSL expects.
   return `${PemConverter.encode(list.rawData, 'X509 CRL')}\n`;
 }

@@ -1,7 +1,6 @@
 /**
- * Who this process is to others, and whom it knows: what it makes of its certificate files. They are
- * read when it starts and looked at again from time to time; connections that there are stay as they
- * are, and new ones take what is new. Files that do not fit change nothing.
+ * This process's TLS identity and trusted CAs, loaded from its certificate files at start-up and
+ * reloaded periodically. New connections use the new files. Invalid files change nothing.
  */
 import { randomBytes, type X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
@@ -18,12 +17,12 @@ import {
   type Certificates,
 } from './certificate-files.ts';
 
-/** Each of 48 bytes: OpenSSL encrypts tickets with it, by which clients come back sooner. */
+/** The size of the keys with which OpenSSL encrypts session tickets. */
 const TICKET_KEY_BYTES = 48;
-/** Sessions of other programs on one machine are not ours. */
+/** The session id context, which keeps other programs' sessions apart from ours. */
 const SESSIONS_OF = 'cachectl';
 
-/** What one caller may know before it has any certificate of its own. */
+/** A client may have only a CA, without a certificate of its own. */
 export type CallerFiles = Pick<CertificateFiles, 'ca'> & Partial<CertificateFiles>;
 
 export class Credentials {
@@ -34,7 +33,7 @@ export class Credentials {
   #ticketKeys = randomBytes(TICKET_KEY_BYTES);
   readonly #onRenewed = new Set<() => void>();
 
-  /** @throws {CertificateError} where the files cannot be used */
+  /** @throws {CertificateError} if the files are invalid */
   constructor(files: CallerFiles) {
     this.files = files;
     this.#found = readFiles(files);
@@ -42,7 +41,7 @@ export class Credentials {
     this.#context = createSecureContext(this.#options);
   }
 
-  /** For new connections to others. */
+  /** For outgoing connections. */
   get context(): SecureContext {
     return this.#context;
   }
@@ -56,17 +55,17 @@ export class Credentials {
     return this.files.ca !== undefined;
   }
 
-  /** The certificate of this process; undefined: it has none. */
+  /** This process's certificate, if it has one. */
   get own(): X509Certificate | undefined {
     return this.#found.chain?.[0];
   }
 
-  /** The first of its certificates and authorities to end; undefined: it has none. */
+  /** The earliest expiry among its certificates and CAs; undefined if it has none. */
   get expiresAtMs(): number | undefined {
     return firstExpiryMs([...(this.#found.chain ?? []), ...(this.#found.authorities ?? [])]);
   }
 
-  /** The same of the authorities and intermediates alone. */
+  /** The same for CAs and intermediates only. */
   get caExpiresAtMs(): number | undefined {
     const { chain = [], authorities = [] } = this.#found;
     return firstExpiryMs([...chain.slice(1), ...authorities]);
@@ -78,15 +77,15 @@ export class Credentials {
   }
 
   /**
-   * Reads the files again.
+   * Rereads the files.
    *
-   * @returns whether there is anything new in them
-   * @throws {CertificateError} where they cannot be used: then all stays as it was
+   * @returns whether they changed
+   * @throws {CertificateError} if they are invalid; the old credentials stay in use
    */
   look(): boolean {
     const found = readFiles(this.files);
     if (textOf(found) === textOf(this.#found)) return false;
-    // Who comes back by an earlier session is not looked at again: it may have been withdrawn.
+    // A resumed session skips verification, so invalidate the tickets if the CAs or CRLs change.
     const trustsSame = trustOf(found) === trustOf(this.#found);
     const ticketKeys = trustsSame ? this.#ticketKeys : randomBytes(TICKET_KEY_BYTES);
     const options = { ...this.#optionsOf(found), ticketKeys };
@@ -99,9 +98,9 @@ export class Credentials {
   }
 
   /**
-   * Why another one's certificate is not accepted, in words for both sides; undefined: it is.
+   * Explains why a peer's certificate was rejected, in a message suitable for both sides.
    *
-   * @param reason OpenSSL's
+   * @param reason OpenSSL's error code
    */
   refusalOf(certificate: X509Certificate, reason: string): string {
     const name = `the certificate '${nameOf(certificate.subject)}'`;
@@ -116,7 +115,7 @@ export class Credentials {
     return `${name} is not accepted: ${reason}`;
   }
 
-  /** Whether a certificate that was accepted would be so still. */
+  /** Whether a previously accepted certificate is still trusted. */
   accepts(certificate: X509Certificate): boolean {
     const { authorities = [], crl = '' } = this.#found;
     const chain = [certificate];
@@ -145,12 +144,12 @@ function firstExpiryMs(certificates: readonly X509Certificate[]): number | undef
   return ends.length === 0 ? undefined : Math.min(...ends);
 }
 
-/** OpenSSL's trust settings in DER: the certificate is trusted for server and client authentication. */
+/** OpenSSL trust settings in DER: trusted for server and client authentication. */
 const TRUST_FOR_TLS = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex');
 
 /**
- * OpenSSL ends a chain only at a root, or at a certificate with trust settings. So an intermediate CA
- * whose issuer is not listed gets those. TLS servers do not take `allowPartialTrustChain`.
+ * OpenSSL ends a chain only at a root, or at a certificate with trust settings. So an intermediate
+ * CA whose issuer is not listed gets those. TLS servers do not take `allowPartialTrustChain`.
  */
 function trustAnchorsOf(authorities: readonly X509Certificate[]): string[] {
   return authorities.map((authority) => {

@@ -1,16 +1,16 @@
-/** What a connection begins with: it tells whether TLS is spoken. */
+/** Reads a connection's first bytes, to detect TLS. */
 import type { Socket } from 'node:net';
 
-/** No request of any protocol here begins with it: it opens a handshake. */
+/** The TLS handshake record type. No request of our plaintext protocols starts with it. */
 const HANDSHAKE = 0x16;
-/** Who has connected and says nothing is let go. */
+/** A client that sends nothing for this long is disconnected. */
 const SILENCE_MS = 10_000;
-/** Who was told to go, and does not. */
+/** How long a rejected client gets to close the connection. */
 const LEAVING_MS = 2000;
 
 export const isHandshake = (bytes: Uint8Array): boolean => bytes[0] === HANDSHAKE;
 
-/** Waits for them; a caller that says nothing is let go. */
+/** Waits for the first bytes, and disconnects a client that sends none. */
 export function firstBytesOf(socket: Socket, use: (bytes: Buffer) => void): void {
   const timer = setTimeout(() => socket.destroy(), SILENCE_MS);
   const onError = (): void => {};
@@ -19,7 +19,7 @@ export function firstBytesOf(socket: Socket, use: (bytes: Buffer) => void): void
   socket.once('readable', () => {
     clearTimeout(timer);
     const bytes: unknown = socket.read();
-    // It has gone without a word.
+    // The client closed without sending anything.
     if (!Buffer.isBuffer(bytes)) {
       socket.destroy();
       return;
@@ -29,10 +29,10 @@ export function firstBytesOf(socket: Socket, use: (bytes: Buffer) => void): void
   });
 }
 
-/** Tells a caller why it is not let in, and lets it go, whatever it does. */
+/** Sends a rejection message and closes the connection, by force if necessary. */
 export function turnAway(socket: Socket, words: string): void {
   socket.on('error', () => {});
-  // Its end comes behind what it has sent.
+  // Discard its input, or its close would never be seen.
   socket.on('data', () => {});
   const timer = setTimeout(() => socket.destroy(), LEAVING_MS);
   socket.once('close', () => clearTimeout(timer));

@@ -1,7 +1,7 @@
-/** Why a connection by TLS did not come about, in words for whoever has called. */
+/** Translates TLS handshake failures into messages for the connecting side. */
 import { SystemError } from '../../ports.ts';
 
-/** What OpenSSL makes of an answer in plain text. */
+/** OpenSSL's errors for a plaintext response. */
 const IN_PLAIN_TEXT = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTP_REQUEST/;
 const OF_UNKNOWN_AUTHORITY = /SELF_SIGNED_CERT|UNABLE_TO_(?:VERIFY_LEAF|GET_ISSUER)/;
 

@@ -1,11 +1,12 @@
 /**
- * The real network with TLS, for servers and those who call them.
+ * The real network with TLS, for servers and their clients.
  *
- * Read `certificate-files.ts` (what people give), `credentials.ts` (what a process makes of it) and
- * `secure-network.ts`, with `first-bytes.ts`, `over-tcp.ts` and `handshake-error.ts`;
- * `secure-http.ts` is the same for HTTP.
- * `secure-client.ts` is for services, and `certificate-maker.ts` for `cachectl cert`: both are loaded only where
- * they are needed.
+ * Certificate files are validated up front and reloaded without a restart. Cluster members
+ * authenticate each other by a reserved DNS name in their certificates. A port detects TLS from a
+ * connection's first byte, so a cluster can switch to TLS one member at a time. The TLS client and
+ * the certificate maker are slow to load, so they are not exported here.
+ *
+ * Start with `credentials.ts`, then `secure-network.ts`.
  */
 export { Credentials, type CallerFiles } from './credentials.ts';
 export { serveHttps } from './secure-http.ts';

@@ -1,4 +1,4 @@
-/** Connects by TCP first, and has TLS laid over that: Node resets no socket but one of TCP. */
+/** Connects by TCP first and then starts TLS, because Node can only reset a TCP socket. */
 import { connect, type Socket, type TcpNetConnectOpts } from 'node:net';
 import type { ConnectAttempt, ConnectHandler } from '../../ports.ts';
 import { handshakeError } from './handshake-error.ts';

@@ -1,6 +1,6 @@
 /**
- * The network of clients that speak TLS, by Node's documented interfaces alone. A file of its own, since
- * Node's TLS takes longer to load than all else that a client has.
+ * The client network with TLS, using only Node's documented APIs. It is a separate module because
+ * `node:tls` takes longer to load than the rest of a client.
  */
 import { isIP, type Socket } from 'node:net';
 import { connect, createSecureContext, type ConnectionOptions } from 'node:tls';
@@ -12,13 +12,13 @@ import { overTcp } from './over-tcp.ts';
 
 const KEEP_ALIVE_MS = 300_000;
 
-/** Certificates and keys as text that begins with `-----BEGIN`, or as bytes. */
+/** Certificates and keys, as PEM text or bytes. */
 export type ClientTls = Pick<
   ConnectionOptions,
   'ca' | 'cert' | 'key' | 'servername' | 'checkServerIdentity'
 >;
 
-/** What of the real Runtime a client needs that speaks TLS. */
+/** The client runtime with TLS connections. */
 export function secureClientRuntime(tls: ClientTls): ClientRuntime {
   return {
     ...clientRuntime,
@@ -31,7 +31,7 @@ function connectByTls(
   handler: ConnectHandler,
   tls: ClientTls,
 ): ConnectAttempt {
-  // What is wrong with the certificates or the key is thrown now.
+  // Throws now if the certificates or the key are invalid.
   const secureContext = createSecureContext(tls);
   const options = {
     host,
@@ -59,7 +59,7 @@ function shakeHands(
   socket.once('secureConnect', () => {
     isConnected = true;
     socket.removeListener('error', onError);
-    // It begins to read when the connection is started.
+    // Reading begins when the connection is started.
     socket.pause();
     const connection = new SocketConnection(socket, { isMember: false }, tcp);
     socket.on('data', (bytes: Buffer) => connection.onRead(bytes, bytes.length));

@@ -1,4 +1,4 @@
-/** An HTTP server that also speaks HTTPS at the same port, or nothing else. */
+/** Serves HTTPS on an HTTP server's port, optionally alongside plain HTTP. */
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { createServer } from 'node:tls';
@@ -9,7 +9,7 @@ const REFUSAL =
   'HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n' +
   'This port speaks HTTPS.\n';
 
-/** @param server takes connections from now on as this says */
+/** @param server its `connection` listeners are replaced */
 export function serveHttps(
   server: Server,
   credentials: Credentials,

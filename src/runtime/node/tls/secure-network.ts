@@ -1,12 +1,11 @@
 /**
- * The network with TLS. A port tells by the first byte of a connection whether it begins with TLS:
- * so one that must not be plain says so in words, and the parts of a cluster can go over to TLS one by
- * one.
+ * The network with TLS. A port detects TLS from a connection's first byte, so it can reject
+ * plaintext with a clear error, and a cluster can switch to TLS one member at a time.
  *
- * - Who calls is looked at here, for all ports, and told why where it is not let in: OpenSSL would
- *   close without a word.
- * - While members may be plain, a call tries TLS first. Who does not speak it answers in plain text, and
- *   is called plainly for a while.
+ * - Peers are verified here, for all ports, and a rejected one is told why. OpenSSL would close the
+ *   connection silently.
+ * - While plaintext members are allowed, connections try TLS first. A member that answers in
+ *   plaintext is connected to without TLS for a while.
  */
 import { createServer, type Socket } from 'node:net';
 import {
@@ -35,18 +34,18 @@ import { handshakeError, isInPlainText } from './handshake-error.ts';
 import { overTcp } from './over-tcp.ts';
 
 const HANDSHAKE_MS = 10_000;
-/** For so long a member that did not speak TLS is called plainly. */
+/** How long to use plaintext for a member that did not speak TLS. */
 const PLAIN_MS = 10_000;
 /**
- * A protocol that no server picks. Its line end has those that read lines answer at once, where they
- * would else wait for one.
+ * An ALPN protocol that no server selects. Its CRLF makes a line-based plaintext server reply at
+ * once instead of waiting for the end of the line.
  */
 const LINE_END = 'cachectl\r\n';
 
 export interface SecureNetworkOptions {
-  /** Whether members may be plain, until all of them speak TLS. */
+  /** Whether members may use plaintext, during a migration to TLS. */
   readonly allowsPlain: boolean;
-  /** Told of each caller that is not let in. */
+  /** Called for each rejected client. */
   readonly onRefused: (from: string, reason: string) => void;
 }
 
@@ -54,9 +53,9 @@ export class SecureNetwork implements Network {
   readonly #plain: Network;
   readonly #credentials: Credentials;
   readonly #options: SecureNetworkOptions;
-  /** Until when members are called plainly, by address. */
+  /** By address: until when to connect to that member in plaintext. */
   readonly #plainUntilMs = new Map<string, number>();
-  /** Connections that rest on a certificate of the other side. */
+  /** Open connections with their peer certificates, to recheck after a reload. */
   readonly #certified = new Map<
     TLSSocket,
     NonNullable<ReturnType<TLSSocket['getPeerX509Certificate']>>
@@ -132,7 +131,7 @@ export class SecureNetwork implements Network {
       rejectUnauthorized: false,
     });
     const onError = (error: NodeJS.ErrnoException): void => {
-      // Some close where they do not understand.
+      // Some plaintext servers just close the connection.
       const isPlain = isInPlainText(error) || error.code === 'ECONNRESET';
       if (this.#options.allowsPlain && isPlain) {
         this.#plainUntilMs.set(name, Date.now() + PLAIN_MS);
@@ -172,7 +171,7 @@ export class SecureNetwork implements Network {
     return this.#plain.connect(address, handler);
   }
 
-  /** Why the server that was called is none of the cluster; undefined: it is one. */
+  /** Why the server is not a valid cluster member; undefined if it is. */
   #faultOf(socket: TLSSocket): string | undefined {
     if (socket.authorized) return undefined;
     const certificate = socket.getPeerX509Certificate();
@@ -192,7 +191,7 @@ export class SecureNetwork implements Network {
     if (connection !== undefined) handler.onConnection(connection);
   }
 
-  /** Who calls; or why it is not let in. */
+  /** Returns the client's identity, or the reason to reject it. */
   #judge(socket: TLSSocket, security: Security): Secured | string {
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) {
@@ -232,7 +231,7 @@ export class SecureNetwork implements Network {
     return connectionOver(socket, { secured, tcp });
   }
 
-  /** Whoever was let in by an authority that is not known any more. */
+  /** Closes connections whose certificate is revoked or whose CA is no longer trusted. */
   #endWithdrawn(): void {
     for (const [socket, certificate] of this.#certified) {
       if (!this.#credentials.accepts(certificate)) socket.destroy();
