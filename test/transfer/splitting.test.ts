@@ -13,6 +13,8 @@ import { clientOf, contentsOf, fill, send, type Words } from './data.ts';
 import { at, run, startLive, urlOf } from './run.ts';
 
 const DATABASES = [0, 1, 2, 3];
+/** Each run starts servers and commands, and all must fit into the timeout of one test. */
+const RUNS = Math.min(EFFORT, 12);
 const directory = mkdtempSync(join(tmpdir(), 'cachectl-split-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
@@ -104,7 +106,7 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
       const differences = [{ reason: 'only on the target', count: surplus.length }];
       expect(data.differences).toMatchObject(surplus.length === 0 ? [] : differences);
     });
-    await fc.assert(property, { numRuns: EFFORT, endOnFailure: true });
+    await fc.assert(property, { numRuns: RUNS, endOnFailure: true });
   });
 
   test('a live copy in either direction touches only the selection', async () => {
@@ -134,7 +136,7 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
       const checked = await run(['import', urlOf(redis), '--check', '--json', ...flagsOf(choice)]);
       expect(JSON.parse(checked.out).data.keys).toBe(Object.keys(selected).length);
     });
-    await fc.assert(property, { numRuns: EFFORT, endOnFailure: true });
+    await fc.assert(property, { numRuns: RUNS, endOnFailure: true });
   });
 
   test("another application's keys and libraries are neither read nor replaced", async () => {
