@@ -21,6 +21,7 @@ const REPLICAS = 2;
 const CALM_MS = 1000;
 /** Keys are watched for at least this long, since those of other machines could stop late. */
 const WATCH_MS = 1500;
+const SKIPS_MAX = 5;
 const TARGETS = { medianMs: 1700, worstMs: 3000, otherKeysMs: 500 };
 
 type FaultKind = 'power loss' | 'kill -9';
@@ -140,8 +141,10 @@ async function measure(site: Site, cluster: Deployment, series: readonly Series[
   const rows: Row[] = [];
   for (const each of series.filter(({ times }) => times > 0)) {
     const samples: Sample[] = [];
-    while (samples.length < each.times) {
+    for (let attempts = 0; samples.length < each.times; attempts++) {
+      if (attempts > each.times + SKIPS_MAX) throw new Error('the primaries are not spread');
       const sample = await failOnce(site, cluster, workload, each);
+      if (sample === undefined) continue;
       samples.push(sample);
       const others = `other keys ${seconds(sample.otherKeysMs)}, load ${loadavg()[0].toFixed(1)}`;
       say(`${each.name}: ${seconds(sample.failoverMs)}; ${others}`);
@@ -152,12 +155,13 @@ async function measure(site: Site, cluster: Deployment, series: readonly Series[
   return rows;
 }
 
+/** Returns undefined if the machine happens to be the primary of none of the new keys. */
 async function failOnce(
   { directory }: Site,
   cluster: Deployment,
   workload: Workload,
   { fault, victim }: Series,
-): Promise<Sample> {
+): Promise<Sample | undefined> {
   await workload.start();
   await sleep(CALM_MS);
   const machine = cluster.machines[await victim()];
@@ -165,7 +169,10 @@ async function failOnce(
   const slots = new Set(
     keys.filter((key) => acknowledged(key).at(-1)?.host === machine.host).map(({ slot }) => slot),
   );
-  if (slots.size === 0) throw new Error(`${machine.host} is the primary of no key`);
+  if (slots.size === 0) {
+    await workload.stop();
+    return undefined;
+  }
   await (fault === 'power loss' ? machine.powerOff() : machine.kill('node'));
   const failedMs = nowMs();
   await sleep(WATCH_MS);

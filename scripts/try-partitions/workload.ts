@@ -27,17 +27,21 @@ export interface Target {
   readonly isProxy: boolean;
 }
 
-/** Hash tags whose slots are spread evenly. All targets use them, so their keys share shards. */
-const TAGS = Array.from({ length: KEYS_PER_TARGET }, (_, index) => {
+/**
+ * An empty history for a key in the target's range of slots with this index. All targets use the same
+ * hash tags, so their keys share shards, and each recording uses others.
+ */
+function newHistory({ name, isDurable }: Target, index: number, recording: number): KeyHistory {
   for (let number = 0; ; number++) {
-    const tag = Buffer.from(String(number));
-    const slot = slotOfKey(tag, 0, tag.length);
-    if (Math.floor((slot * KEYS_PER_TARGET) / SLOT_COUNT) === index) return { number, slot };
+    const tag = `${recording}-${number}`;
+    const slot = slotOfKey(Buffer.from(tag), 0, tag.length);
+    if (Math.floor((slot * KEYS_PER_TARGET) / SLOT_COUNT) !== index) continue;
+    return { key: `${name}:{${tag}}`, slot, isDurable, writes: [], reads: [] };
   }
-});
+}
 
-/** The client of one slot, with a connection to each server. */
-class SlotClient {
+/** The client of one key, with a connection to each server. */
+class KeyClient {
   readonly connections: readonly Connection[];
   #current: Connection;
 
@@ -71,8 +75,8 @@ class SlotClient {
 
 interface Lane {
   readonly target: Target;
-  readonly client: SlotClient;
-  readonly tag: (typeof TAGS)[number];
+  readonly client: KeyClient;
+  readonly index: number;
   history: KeyHistory;
 }
 
@@ -85,11 +89,11 @@ export class Workload implements Disposable {
 
   constructor(targets: readonly Target[]) {
     this.#lanes = targets.flatMap((target) =>
-      TAGS.map((tag) => ({
+      Array.from({ length: KEYS_PER_TARGET }, (_, index) => ({
         target,
-        tag,
-        client: new SlotClient(target),
-        history: this.#newHistory(target, tag),
+        index,
+        client: new KeyClient(target),
+        history: newHistory(target, index, 0),
       })),
     );
     this.#readers = targets
@@ -113,7 +117,8 @@ export class Workload implements Disposable {
       this.#lanes.every(({ client }) => client.connections.every(({ isReady }) => isReady)),
     );
     this.#recordings++;
-    for (const lane of this.#lanes) lane.history = this.#newHistory(lane.target, lane.tag);
+    for (const lane of this.#lanes)
+      lane.history = newHistory(lane.target, lane.index, this.#recordings);
     this.#isRunning = true;
     this.#writers = this.#lanes.map((lane) => this.#write(lane));
     for (const { target, connection } of this.#readers) void this.#read(target, connection);
@@ -165,16 +170,6 @@ export class Workload implements Disposable {
     for (const connection of this.#lanes.flatMap(({ client }) => client.connections))
       connection.close();
     for (const { connection } of this.#readers) connection.close();
-  }
-
-  #newHistory({ name, isDurable }: Target, { number, slot }: Lane['tag']): KeyHistory {
-    return {
-      key: `${name}:{${number}}:${this.#recordings}`,
-      slot,
-      isDurable,
-      writes: [],
-      reads: [],
-    };
   }
 
   async #write({ target, client, history }: Lane): Promise<void> {

@@ -7,14 +7,16 @@
  */
 import type { NodeId, NodeRecord } from '../../../cluster/index.ts';
 import { probeMachine, type Runtime } from '../../../runtime/index.ts';
-import type { ClusterState, Leases } from '../../fleet/index.ts';
+import type { Leases } from '../../fleet/index.ts';
 
 /** The time for an answer, and between the starts of two rounds. */
 const ROUND_MS = 250;
 
+type Target = Pick<NodeRecord, 'host' | 'id' | 'port' | 'replicationPort'>;
+
 interface ProbesHost {
   readonly runtime: Pick<Runtime, 'network' | 'timers'>;
-  readonly state: Pick<ClusterState, 'nodes'>;
+  readonly state: { readonly nodes: ReadonlyMap<NodeId, Target> };
 }
 
 export class MachineProbes {
@@ -50,7 +52,7 @@ export class MachineProbes {
     }
   }
 
-  #controlFor(suspects: readonly NodeRecord[], nowUs: number): NodeRecord | undefined {
+  #controlFor(suspects: readonly Target[], nowUs: number): Target | undefined {
     const hosts = new Set(suspects.map(({ host }) => host));
     return [...this.#host.state.nodes.values()].find(
       ({ id, host }) => !hosts.has(host) && this.#leases.isOnTime(id, nowUs),

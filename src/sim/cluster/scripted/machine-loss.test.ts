@@ -5,7 +5,7 @@ import { EFFORT } from '../../../../test/support/effort.ts';
 import { heldMs, LEASE_TIMES } from '../../../cluster/index.ts';
 import type { SimProcess } from '../../process.ts';
 import { SHARED_MACHINE } from '../../scheduler.ts';
-import { META_PEERS, ScriptedCluster, type ScriptedOptions } from './test-support.ts';
+import { META_PEERS, NODES, ScriptedCluster, type ScriptedOptions } from './test-support.ts';
 
 const BUSY_MACHINE = { everyMs: 400, msMax: 150 };
 const SEEDS = Array.from({ length: 5 * EFFORT }, (_, index) => index + 1);
@@ -75,6 +75,27 @@ describe.each([
     expect(fail(cluster, followerOf(cluster), powerOff).failoverMs).toBeLessThan(HELD_MS + slackMs);
   });
 });
+
+test.each(SEEDS)(
+  "a node on the old leader's side of a partition stops before it is replaced (%i)",
+  (seed) => {
+    const cluster = started({ seed });
+    const peer = cluster.leader.name;
+    const node = nodeBeside(peer);
+    const key = KEYS.find((it) => cluster.nodeOf(it) === node) ?? assert.fail();
+    const client = cluster.connect(node);
+    // The leader keeps its majority with one follower, while the other already counts its silence.
+    const [first, second] = META_PEERS.filter((name) => name !== peer);
+    cluster.cutOff(node, [first, second, ...NODES]);
+    cluster.cutOff(peer, [first, nodeBeside(first), nodeBeside(second)]);
+    cluster.run(700);
+    cluster.cutOff(peer, [second]);
+    cluster.untilFailover(key);
+    client.send(['SET', key, 'value']);
+    cluster.run(100);
+    expect(client.replies).not.toContain('OK');
+  },
+);
 
 test('before feature version 3, a new leader waits a whole lease from its election', () => {
   const cluster = started({ meta: { featureVersion: 2 } });
