@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { AdminClient } from '../../src/commands/frame/admin/admin-client.ts';
 import { PORTS } from '../../src/commands/frame/setup/machine-files.ts';
 import type { Deployment, Site } from './deployment.ts';
-import { receiptSchema, type HealthSample, type Receipt } from './history.ts';
+import { receiptSchema, type HealthSample, type Receipt, type SlotRange } from './history.ts';
 import { Machine } from './machine.ts';
 import { nowMs, run, waitFor } from './tools.ts';
 import type { Target } from './workload.ts';
@@ -91,6 +91,12 @@ export class CachectlCluster implements Deployment {
 
   shardMap() {
     return this.#admin.ask('shard.list', {});
+  }
+
+  async slotsOf(machine: number): Promise<readonly SlotRange[]> {
+    const { nodes } = await this.#admin.ask('node.list', {});
+    const node = nodes.find(({ host }) => host === this.machines[machine].host);
+    return (await this.shardMap()).shards.filter(({ primary }) => primary === node?.id);
   }
 
   async receiptsAfter(epoch: number): Promise<Receipt[]> {

@@ -4,6 +4,7 @@
  */
 import {
   acknowledged,
+  isIn,
   type HealthSample,
   type History,
   type KeyHistory,
@@ -73,10 +74,8 @@ function* checkKey(history: KeyHistory, isGuaranteed: boolean): Generator<Violat
 }
 
 function checkReceipts({ keys, shards, receipts }: History): Violation[] {
-  return shards.flatMap(({ id, slotFirst, slotLast }): Violation[] => {
-    const lost = keys
-      .filter(({ slot }) => slot >= slotFirst && slot <= slotLast)
-      .flatMap(lostWrites);
+  return shards.flatMap(({ id, ...slots }): Violation[] => {
+    const lost = keys.filter((key) => isIn(slots, key)).flatMap(lostWrites);
     const own = receipts.filter(({ shard, kind }) => shard === id && kind === 'failover');
     const excess = lost.length === 0 ? undefined : excessOver(own, lost);
     return excess === undefined

@@ -1,5 +1,6 @@
 /** What the trial needs of a running cluster, whether cachectl or Valkey. */
 import type { Target } from './workload.ts';
+import type { SlotRange } from './history.ts';
 import type { Machine } from './machine.ts';
 import type { Network } from './network.ts';
 
@@ -17,4 +18,6 @@ export interface Deployment extends AsyncDisposable {
   readonly targets: readonly Target[];
   /** Waits until all replicas are in sync, and spreads the primaries over the machines. */
   settle(): Promise<void>;
+  /** The slots whose primary is on this machine, after `settle`. */
+  slotsOf(machine: number): Promise<readonly SlotRange[]>;
 }

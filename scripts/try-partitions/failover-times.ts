@@ -10,7 +10,7 @@ import { describeMachine } from '../../bench/support/redis-servers.ts';
 import { median } from '../../src/load/index.ts';
 import { CachectlCluster } from './cachectl-cluster.ts';
 import type { Deployment, Site } from './deployment.ts';
-import { acknowledged, longestGapMs } from './history.ts';
+import { acknowledged, isIn, longestGapMs } from './history.ts';
 import { isInstalled } from './sandbox.ts';
 import { nowMs, say, seconds, waitFor } from './tools.ts';
 import { ValkeyCluster } from './valkey-cluster.ts';
@@ -164,12 +164,17 @@ async function failOnce(
 ): Promise<Sample | undefined> {
   await workload.start();
   await sleep(CALM_MS);
-  const machine = cluster.machines[await victim()];
+  const index = await victim();
+  const machine = cluster.machines[index];
+  const slots = await cluster.slotsOf(index);
   const { keys } = workload;
-  const slots = new Set(
-    keys.filter((key) => acknowledged(key).at(-1)?.host === machine.host).map(({ slot }) => slot),
-  );
-  if (slots.size === 0) {
+  const owned = keys.filter((key) => slots.some((range) => isIn(range, key)));
+  // After a switchover, a former primary forwards requests, so its clients are hit as well.
+  const hit = new Set([
+    ...owned,
+    ...keys.filter((key) => acknowledged(key).at(-1)?.host === machine.host),
+  ]);
+  if (owned.length === 0) {
     await workload.stop();
     return undefined;
   }
@@ -188,7 +193,7 @@ async function failOnce(
     Math.max(
       0,
       ...keys
-        .filter(({ slot }) => slots.has(slot) === isHit)
+        .filter((key) => hit.has(key) === isHit)
         .map((key) => longestGapMs(key, failedMs, endMs)),
     );
   return { failoverMs: gapMs(true), otherKeysMs: gapMs(false) };

@@ -50,10 +50,18 @@ export const receiptSchema = z.object({
 
 export type Receipt = z.infer<typeof receiptSchema>;
 
+export interface SlotRange {
+  readonly slotFirst: number;
+  readonly slotLast: number;
+}
+
+export const isIn = ({ slotFirst, slotLast }: SlotRange, { slot }: KeyHistory): boolean =>
+  slot >= slotFirst && slot <= slotLast;
+
 export interface History {
   readonly keys: readonly KeyHistory[];
   readonly health: readonly HealthSample[];
-  readonly shards: ReadonlyArray<{ id: number; slotFirst: number; slotLast: number }>;
+  readonly shards: ReadonlyArray<SlotRange & { readonly id: number }>;
   /** Those of this episode. */
   readonly receipts: readonly Receipt[];
   /** The cluster had recovered, and no fault was injected, until this time. */

@@ -9,6 +9,7 @@ import { replyText } from '../../src/resp/index.ts';
 import type { Address } from '../../src/runtime/index.ts';
 import { Connection } from './connection.ts';
 import type { Deployment, Site } from './deployment.ts';
+import type { SlotRange } from './history.ts';
 import { Machine } from './machine.ts';
 import { waitFor } from './tools.ts';
 import type { Target } from './workload.ts';
@@ -76,6 +77,10 @@ export class ValkeyCluster implements Deployment {
       await waitFor('a failback', isPrimary);
     }
     await this.#untilInSync();
+  }
+
+  slotsOf(machine: number): Promise<readonly SlotRange[]> {
+    return Promise.resolve([shardSlots(MACHINES)[machine]]);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

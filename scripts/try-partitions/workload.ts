@@ -13,6 +13,8 @@ import { nowMs, waitFor, within } from './tools.ts';
 const KEYS_PER_TARGET = 12;
 const WRITE_PAUSE_MS = 50;
 const READ_PAUSE_MS = 250;
+const PING_PAUSE_MS = 100;
+const PING_MS = 600;
 /** Shorter than a failover, so that waiting for a lost node does not lengthen the measured gap. */
 const DIRECT_MS = 800;
 /** Longer than a proxy holds a request. A paused primary's late answer to a read is of interest too. */
@@ -40,12 +42,37 @@ function newHistory({ name, isDurable }: Target, index: number, recording: numbe
   }
 }
 
+/** Pings one server, so that clients do not each wait for a timeout to learn that it is lost. */
+class Pinger {
+  readonly connection: Connection;
+  #isClosed = false;
+
+  constructor(address: Address, access: Access) {
+    this.connection = new Connection(address, access);
+    void this.#ping();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.connection.close();
+  }
+
+  async #ping(): Promise<void> {
+    while (!this.#isClosed) {
+      await this.connection.call(['PING'], PING_MS);
+      await sleep(PING_PAUSE_MS);
+    }
+  }
+}
+
 /** The client of one key, with a connection to each server. */
 class KeyClient {
   readonly connections: readonly Connection[];
+  readonly #isUp: (address: Address) => boolean;
   #current: Connection;
 
-  constructor({ addresses, access }: Target) {
+  constructor({ addresses, access }: Target, isUp: (address: Address) => boolean) {
+    this.#isUp = isUp;
     this.connections = addresses.map((address) => new Connection(address, access));
     [this.#current] = this.connections;
   }
@@ -63,7 +90,7 @@ class KeyClient {
   #nextAfter(asked: Connection, { text }: ReplyError): Connection {
     const after = this.connections.indexOf(asked) + 1;
     const ready = [...this.connections.slice(after), ...this.connections.slice(0, after)].filter(
-      (it) => it.isReady,
+      (it) => it.isReady && this.#isUp(it.address),
     );
     return (
       ready.find(({ address }) => text.endsWith(` ${formatAddress(address)}`)) ??
@@ -83,16 +110,24 @@ interface Lane {
 export class Workload implements Disposable {
   readonly #lanes: readonly Lane[];
   readonly #readers: ReadonlyArray<{ target: Target; connection: Connection }>;
+  readonly #pingers = new Map<string, Pinger>();
   #writers: Array<Promise<void>> = [];
   #isRunning = false;
   #recordings = 0;
 
   constructor(targets: readonly Target[]) {
+    for (const { addresses, access } of targets) {
+      for (const address of addresses.filter((it) => !this.#pingers.has(formatAddress(it)))) {
+        this.#pingers.set(formatAddress(address), new Pinger(address, access));
+      }
+    }
+    const isUp = (address: Address): boolean =>
+      this.#pingers.get(formatAddress(address))?.connection.isReady === true;
     this.#lanes = targets.flatMap((target) =>
       Array.from({ length: KEYS_PER_TARGET }, (_, index) => ({
         target,
         index,
-        client: new KeyClient(target),
+        client: new KeyClient(target, isUp),
         history: newHistory(target, index, 0),
       })),
     );
@@ -170,6 +205,7 @@ export class Workload implements Disposable {
     for (const connection of this.#lanes.flatMap(({ client }) => client.connections))
       connection.close();
     for (const { connection } of this.#readers) connection.close();
+    for (const pinger of this.#pingers.values()) pinger.close();
   }
 
   async #write({ target, client, history }: Lane): Promise<void> {
