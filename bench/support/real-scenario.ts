@@ -11,7 +11,7 @@ import { connect } from '../../src/sdk/connect.ts';
 import { shardOfKey } from '../../src/sim/cluster/parts.ts';
 import { CALM_NETWORK } from '../../src/sim/network.ts';
 import { PlainClient } from '../../src/sim/service/plain-client.ts';
-import { Recorder, type CallOutcome } from '../../src/sim/service/recorder.ts';
+import { isRefusal, Recorder, type CallOutcome } from '../../src/sim/service/recorder.ts';
 import type { ServiceFile, Step } from '../../src/sim/service/schema.ts';
 import { GroupTraffic, keyOf } from '../../src/sim/service/traffic.ts';
 import { transportOf } from '../../src/sim/service/transport.ts';
@@ -164,7 +164,8 @@ class RealRun {
       sessions: undefined,
       load: group.loads === true ? async (key) => this.#load(name, key) : undefined,
       onCall: ({ kind }, atUs, outcome) => this.#called(name, atUs, kind === 'read', outcome),
-      onCommand: (key, atUs, isAnswered) => {
+      onCommand: (key, atUs, error) => {
+        const isAnswered = error === undefined || isRefusal(error);
         const shard = shardOfKey(key, cluster.shards);
         this.#recorder.commands.push({ ...this.#recorded(name, atUs), shard, isAnswered });
       },

@@ -41,3 +41,6 @@ export const FIRST_COUNTERS: Counters = Object.freeze({
 
 /** Events that are kept; older ones go. */
 export const AUDIT_EVENTS_MAX = 10_000;
+
+/** The text of a `node.remove` event for a proxy that fell silent without leaving. */
+export const LOST_PROXY = 'a proxy that stopped sending heartbeats';

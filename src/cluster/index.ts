@@ -22,6 +22,7 @@
 export {
   AUDIT_EVENTS_MAX,
   auditEventSchema,
+  LOST_PROXY,
   countersSchema,
   FIRST_COUNTERS,
   type AuditEvent,

@@ -12,6 +12,7 @@ import {
   type Ack,
   type DeposedReport,
   STALE_AFTER_MS,
+  type HeartbeatCall,
   type LeaseTimes,
   type LossBound,
   type ReachedPosition,
@@ -76,6 +77,8 @@ export interface ControllerRules {
   hasAll(reached: ShardPosition, final: ShardPosition): boolean;
   /** Whether a replica that was last level with its primary this long ago is unhealthy. */
   isStale(lagMs: number): boolean;
+  /** The broken links and refusals of a member that count for the cluster's health. */
+  faultsOf(heartbeat: HeartbeatCall | undefined): HeartbeatCall['dataPath'];
   /** A proxy's weight when spare quota is divided; that of a node is the shards that it leads. */
   proxyWeight(shardsLed: number, primaries: number): number;
   /** How many times its demand a member is given beyond it, of a quota that allows `times`. */
@@ -123,6 +126,7 @@ export const CONTROLLER_RULES: ControllerRules = Object.freeze({
   hasAll: (reached: ShardPosition, final: ShardPosition) =>
     reached.epoch === final.epoch && reached.offset >= final.offset,
   isStale: (lagMs: number) => lagMs > STALE_AFTER_MS,
+  faultsOf: (heartbeat: HeartbeatCall | undefined) => heartbeat?.dataPath,
   // Requests are counted where the client is connected: as much as an average primary.
   proxyWeight: (shardsLed: number, primaries: number) =>
     Math.ceil(shardsLed / Math.max(1, primaries)),

@@ -1,11 +1,14 @@
 /** The admin API as calls of a meta peer: `MetaPeerOptions.makeCalls`. */
 import type { CallHandler, CallTable, MetaPeer } from '../peer.ts';
+import { clusterReads } from './cluster.ts';
+import { readingOf } from './handlers.ts';
 import type { AdminHost } from './host.ts';
 import { OPERATIONS } from './schemas.ts';
 import { AdminService } from './service.ts';
+import type { ClusterStatus } from './views.ts';
 
-export function adminCalls(peer: MetaPeer): CallTable {
-  const host: AdminHost = {
+function hostOf(peer: MetaPeer): AdminHost {
+  return {
     shownPlan: undefined,
     runtime: peer.runtime,
     store: peer.store,
@@ -24,7 +27,15 @@ export function adminCalls(peer: MetaPeer): CallTable {
     migrate: (...given) => peer.migrate(...given),
     transferLeader: (to, done) => peer.group.transferLeader(to, done),
   };
-  const service = new AdminService(host);
+}
+
+/** The status by this peer's own view, without confirming that it leads: for observers that must not cause traffic. */
+export function readStatus(peer: MetaPeer): ClusterStatus {
+  return clusterReads['cluster.status'](readingOf(hostOf(peer)));
+}
+
+export function adminCalls(peer: MetaPeer): CallTable {
+  const service = new AdminService(hostOf(peer));
   return new Map(
     OPERATIONS.map(({ name }): [string, CallHandler] => [
       name,

@@ -8,6 +8,7 @@ import {
   unwritableProblems,
 } from './data-path-problems.ts';
 import type { Reading } from './handlers.ts';
+import { lostProxyProblems } from './lost-proxies.ts';
 import type { ServingProblem } from './serving.ts';
 import type { ClusterStatus } from './views.ts';
 
@@ -19,7 +20,8 @@ interface DataPathStatus {
   readonly warnings: readonly string[];
 }
 
-export function dataPathStatus({ fleet, host }: Reading): DataPathStatus {
+export function dataPathStatus(context: Reading): DataPathStatus {
+  const { fleet, host } = context;
   const links = brokenLinks(fleet);
   const refused = refusals(fleet);
   const unwritable = Array.from(unwritableShards(fleet), ([tenant, shards]) => ({
@@ -38,6 +40,7 @@ export function dataPathStatus({ fleet, host }: Reading): DataPathStatus {
       ...linkProblems(links),
       ...(hasReplicas ? unwritableProblems(unwritable) : []),
       ...refusalProblems(refused),
+      ...lostProxyProblems(context),
     ],
     warnings: [...cutWarnings(cuts), ...quotaWarnings(refused, rateLimited)],
   };

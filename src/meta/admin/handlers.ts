@@ -1,6 +1,6 @@
 /** What it takes to carry out an operation: the handlers are pure functions of what is in here. */
 import { CachectlError, type Revision } from '../../cluster/index.ts';
-import { THIS_COMMIT, type Draft } from '../change/index.ts';
+import { Draft, THIS_COMMIT } from '../change/index.ts';
 import type { Fleet } from '../fleet/index.ts';
 import type { AdminHost } from './host.ts';
 import type { CheckedInput, OperationName, OperationOutput } from './schemas.ts';
@@ -14,6 +14,18 @@ export interface Reading {
   readonly revision: Revision;
   readonly host: AdminHost;
   readonly nowMs: number;
+}
+
+export function readingOf(host: AdminHost): Reading {
+  const view = host.store.view();
+  const nowMs = Math.round(host.runtime.clock.wallUs() / 1000);
+  return {
+    draft: new Draft(view, nowMs),
+    fleet: host.fleet(),
+    revision: view.revision,
+    host,
+    nowMs,
+  };
 }
 
 export interface Writing extends Reading {

@@ -13,9 +13,9 @@
  *   people, and `redaction.ts` keeps secrets out of records.
  * `audit.ts` generates the event of a change, and `certificates.ts` the warnings about certificates.
  * - `data-path.ts`, with `data-path-views.ts` and `data-path-problems.ts`, adds broken links and refused
- *   requests to `status`.
+ *   requests to `status`, and `lost-proxies.ts` the proxies that fell silent.
  */
-export { adminCalls } from './calls.ts';
+export { adminCalls, readStatus } from './calls.ts';
 export { receiptView } from './receipts.ts';
 export type { AdminHost } from './host.ts';
 export { COMMON_ERRORS, type HttpMethod, type Operation } from './operation.ts';

@@ -21,9 +21,10 @@ import { clusterReads } from './cluster.ts';
 import { configReads, configWrites } from './configs.ts';
 import { curveReads } from './curves.ts';
 import { workloadReads } from './workloads.ts';
-import { Draft, type NewEvent } from '../change/index.ts';
+import type { NewEvent } from '../change/index.ts';
 import { guardrailReads, guardrailWrites } from './guardrails.ts';
 import type { Reading, Writing } from './handlers.ts';
+import { readingOf } from './handlers.ts';
 import type { AdminHost } from './host.ts';
 import { hotKeyReads } from './hot-keys.ts';
 import { failoverWrites } from './failover.ts';
@@ -217,7 +218,7 @@ export class AdminService {
         answer({ ok: false, error: this.#refused(refusal) });
         return;
       }
-      answer(this.#attempt(() => run(this.#reading(), input)));
+      answer(this.#attempt(() => run(readingOf(this.#host), input)));
     });
   }
 
@@ -226,19 +227,6 @@ export class AdminService {
     this.#host.store.read({ key: BARRIER_KEY }, (outcome) => {
       then(outcome.kind === 'refused' ? outcome.reason : undefined);
     });
-  }
-
-  #reading(): Reading {
-    const host = this.#host;
-    const view = host.store.view();
-    const nowMs = Math.round(host.runtime.clock.wallUs() / 1000);
-    return {
-      draft: new Draft(view, nowMs),
-      fleet: host.fleet(),
-      revision: view.revision,
-      host,
-      nowMs,
-    };
   }
 
   #commitNext(): void {
@@ -262,7 +250,7 @@ export class AdminService {
         done();
         return;
       }
-      const reading = this.#reading();
+      const reading = readingOf(this.#host);
       const prepared = this.#prepareAll(reading, batch);
       const settle = (revision: Revision) => {
         for (const { write, outcomeAt } of prepared) write.answer(outcomeAt(revision));

@@ -93,7 +93,7 @@ export function unwritableShards(fleet: Fleet): Map<string, number> {
 export function brokenLinks(fleet: Fleet): BrokenLink[] {
   const links = replicationLinks(fleet);
   for (const { record, heartbeat } of fleet.leaseholders) {
-    for (const { kind, to, forMs, tenants } of heartbeat?.dataPath?.links ?? []) {
+    for (const { kind, to, forMs, tenants } of fleet.rules.faultsOf(heartbeat)?.links ?? []) {
       if (!fleet.isLive(to)) continue;
       links.push({ kind, from: record.name, to: fleet.nameOf(to), forMs, tenants });
     }
@@ -130,9 +130,9 @@ function replicationLinks(fleet: Fleet): BrokenLink[] {
 }
 
 /** The refusals that have persisted for a second or more, and still go on. */
-export function refusals({ leaseholders }: Fleet): Refusal[] {
+export function refusals({ leaseholders, rules }: Fleet): Refusal[] {
   return leaseholders.flatMap(({ record, heartbeat }) =>
-    (heartbeat?.dataPath?.refusals ?? []).map(({ reason, tenant = null, count }) => ({
+    (rules.faultsOf(heartbeat)?.refusals ?? []).map(({ reason, tenant = null, count }) => ({
       reason,
       member: record.name,
       tenant,

@@ -79,7 +79,7 @@ interface FleetSources extends Pick<Fleet, 'fences' | 'baselines'> {
   readonly heard: Heard;
   readonly answers: Answered;
   readonly links: LinkTimes;
-  readonly rules: Pick<ControllerRules, 'isStale'>;
+  readonly rules: Pick<ControllerRules, 'isStale' | 'faultsOf'>;
 }
 
 /** To be asked in the turn of the event loop in which it was made, and not later. */

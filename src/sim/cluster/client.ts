@@ -19,6 +19,9 @@ import { SCRIPT_STEPS_A_MS } from '../script-time.ts';
 import type { TrackedWrite } from './shard-judge.ts';
 import type { Account } from './tenants.ts';
 
+/** Deleting a missing key waits for no replica, so its success says nothing about writes. */
+type CallKind = 'reads' | 'writes' | 'deletions';
+
 export interface ClientOptions {
   readonly simulation: Simulation;
   readonly name: string;
@@ -35,6 +38,13 @@ export interface ClientOptions {
   /** All clients, by number. */
   readonly clients: readonly DataClient[];
   onAcknowledged(write: TrackedWrite, key: string): void;
+  /** Each call when it ends; `error` is undefined if it has succeeded. */
+  onOutcome(call: {
+    key: string;
+    kind: CallKind;
+    calledAtUs: number;
+    error: string | undefined;
+  }): void;
   /** To be told of each call, and of what was refused for want of connections. */
   readonly quotas: Pick<QuotaJudge, 'called' | 'refusedConnection'> | undefined;
 }
@@ -220,7 +230,7 @@ export class DataClient {
   #read(record: KeyRecord, end: (isDone: boolean) => void): void {
     const { queue } = this.#options.simulation;
     const calledAtUs = queue.nowUs;
-    this.#call(record.key, readingOf(record.key, record.type), (outcome) => {
+    this.#call(record.key, readingOf(record.key, record.type), 'reads', (outcome) => {
       if (outcome.kind === 'reply') {
         const value = valueIn(outcome.reply);
         record.reads.push({ calledAtUs, returnedAtUs: queue.nowUs, value });
@@ -289,7 +299,8 @@ export class DataClient {
     };
     record.writes.push(write);
     this.#writing.add(number);
-    this.#call(key, argsOf(writingOf(key, type, value)), (outcome) => {
+    const kind = value === undefined ? 'deletions' : 'writes';
+    this.#call(key, argsOf(writingOf(key, type, value)), kind, (outcome) => {
       this.#writing.delete(number);
       if (outcome.kind === 'reply') {
         write.returnedAtUs = queue.nowUs;
@@ -323,8 +334,19 @@ export class DataClient {
     }
   }
 
-  #call(key: string, args: readonly string[], done: (outcome: Outcome) => void): void {
+  #call(
+    key: string,
+    args: readonly string[],
+    kind: CallKind,
+    done: (outcome: Outcome) => void,
+  ): void {
+    const call = { key, kind, calledAtUs: this.#options.simulation.queue.nowUs };
+    const succeed = (reply: Reply): void => {
+      this.#options.onOutcome({ ...call, error: undefined });
+      done({ kind: 'reply', reply });
+    };
     const fail = (error: CachectlError): void => {
+      this.#options.onOutcome({ ...call, error: error.message });
       this.#failed(`${key}: ${error.message}`);
       this.#options.simulation.sometimes(
         error.message.includes('NOREPLICAS'),
@@ -334,7 +356,7 @@ export class DataClient {
       done(isRefused(error) ? { kind: 'refused', isFull } : { kind: 'unknown' });
     };
     this.#options.quotas?.called(this.account.name);
-    this.#router?.call(key, args, this.#timeoutMs, (reply) => done({ kind: 'reply', reply }), fail);
+    this.#router?.call(key, args, this.#timeoutMs, succeed, fail);
   }
 }
 

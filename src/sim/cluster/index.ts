@@ -6,6 +6,7 @@
  * - What is promised: `key-history.ts` (to clients), `shard-judge.ts` (when a write may be lost) with
  *   `copies.ts` and `streams.ts`, `only-primaries.ts` with `misled.ts`, and `quota-judge.ts`. `ledger.ts`
  *   and `chronicle.ts` tell the judges what really happened; `judged-node.ts` is what they see of a node.
+ * - What operators are told: `health-checker.ts`.
  * - Who uses it: `client.ts` with `key-commands.ts`, `job-client.ts` with `queue.ts` and `job-stream.ts`, `tracked-keys.ts`, `replies/conversation.ts` with `replies/questions.ts` and
  *   `replies/line.ts`, `probes.ts`, `administrator.ts` and `tenants.ts`.
  * - `workloads/`: quotas behind proxies, full memory, large collections and ACL changes.

@@ -84,6 +84,12 @@ export const CLUSTER_MUTANTS: readonly ClusterMutant[] = [
     },
   },
   {
+    name: 'health-from-heartbeats',
+    mistake: 'whatever sends heartbeats is healthy, also a replica that has not heard its primary',
+    seenIn: 'cachectl: status said healthy while half of a tenant’s keys took no write',
+    mistakes: { rules: { isStale: () => false, faultsOf: () => undefined } },
+  },
+  {
     name: 'resumes-anywhere',
     mistake: 'a follower resumes a stream that has diverged from its data',
     seenIn: 'redis#2694: partial resynchronization after a failover',

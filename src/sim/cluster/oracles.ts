@@ -17,6 +17,11 @@ export const CLUSTER_ORACLES = [
       'a receipt’s count covers the lost writes or is unknown, and a lost quorum write is flagged',
   },
   {
+    name: 'true-health',
+    promise:
+      'status is not healthy once calls have failed for three seconds, and raises no alarm without a fault',
+  },
+  {
     name: 'acknowledged-by-quorum',
     promise: 'a quorum write is acknowledged when a majority has it',
   },

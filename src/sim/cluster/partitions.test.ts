@@ -9,6 +9,7 @@ import { CLUSTER_MUTANTS, clusterWorld, clusterWorldWith } from './index.ts';
 test.each([
   ['complete-copies-cut-off', 'gives-up-on-the-dead', 'no-loss'],
   ['primary-and-leader-lost', 'estimate-as-bound', 'true-receipts'],
+  ['replica-cut-off', 'health-from-heartbeats', 'true-health'],
 ])('%s passes, and the mutant %s violates %s', (file, mutant, oracle) => {
   const path = join(import.meta.dirname, `../../../scenarios/cluster/${file}.yaml`);
   const scenario = parseScenarioFile(readFileSync(path, 'utf8'), path, WORLDS).resolve(1);

@@ -3,6 +3,8 @@ export const CLUSTER_POINTS = [
   'cluster: a node is declared dead',
   'cluster: a node that was dead comes back with its memory',
   'cluster: a shard fails over',
+  'cluster: calls fail for three seconds',
+  'cluster: a calm cluster is reported healthy',
   'cluster: acknowledged writes are lost by a failover',
   'cluster: two nodes are dead at one time',
   'cluster: shards of two nodes fail over in one commit',

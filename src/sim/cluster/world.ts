@@ -18,6 +18,7 @@ import { Administrator } from './administrator.ts';
 import { Chronicle, type Decision } from './chronicle.ts';
 import { DataClient } from './client.ts';
 import { Convergence } from './convergence.ts';
+import { HealthChecker } from './health-checker.ts';
 import { judgeKey } from './key-history.ts';
 import { Ledger } from './ledger.ts';
 import { NodeSituations } from './node-situations.ts';
@@ -111,6 +112,7 @@ export class ClusterSubject implements Subject {
   readonly #onlyPrimaries: OnlyPrimaries;
   readonly #quotas: QuotaJudge | undefined;
   readonly #situations: NodeSituations;
+  readonly health: HealthChecker;
   /** Acknowledged writes that a failover has lost, known once the run is over. */
   readonly lostWrites = new Map<TrackedWrite, Account>();
   readonly #supervisor: Supervisor;
@@ -138,6 +140,7 @@ export class ClusterSubject implements Subject {
     this.#convergence = new Convergence(this.nodes, this.#byId);
     this.#onlyPrimaries = new OnlyPrimaries(simulation, this.nodes);
     this.#situations = new NodeSituations(simulation, () => this.leader());
+    this.health = new HealthChecker(simulation, this);
     const { quotas } = scenario.options;
     this.#quotas = quotas === undefined ? undefined : new QuotaJudge(simulation, this.nodes);
     this.#chronicle = new Chronicle(
@@ -206,10 +209,15 @@ export class ClusterSubject implements Subject {
 
   begun(): void {
     this.#workloads.hasBegun = true;
+    this.health.begin(this.#scenario, this.isReady());
   }
 
   leader(): SimProcess | undefined {
     return leaderAmong(this.#running);
+  }
+
+  processOf(node: NodeId): SimProcess | undefined {
+    return this.#byId.get(node);
   }
 
   /** A majority of the meta peers, most nodes, and all clients. */
@@ -228,6 +236,7 @@ export class ClusterSubject implements Subject {
 
   healed(core: readonly SimProcess[]): void {
     this.#supervisor.healed(core);
+    this.health.disturb();
     this.#administrator.tidyUp();
     // Each client does more, so that what was done before is no excuse.
     this.#clients.forEach((client, number) => {
@@ -281,6 +290,7 @@ export class ClusterSubject implements Subject {
 
   ended(process: SimProcess): void {
     this.#ledger.ended(process);
+    this.health.disturb();
     this.#running.delete(process);
     this.nodes.delete(process);
     this.#onlyPrimaries.forget(process);
@@ -293,6 +303,7 @@ export class ClusterSubject implements Subject {
   }
 
   finalChecks(): void {
+    this.health.check();
     this.#checkHistories();
     this.#workloads.finalChecks();
     const peer = this.#lastLeader;
@@ -362,6 +373,7 @@ export class ClusterSubject implements Subject {
     }
     if (peer.isLeading && !running.wasLeading) {
       this.#leaders += 1;
+      if (this.#leaders > 1) this.health.disturb();
       this.#simulation.note(process, 'leads');
       this.#simulation.sometimes(this.#leaders > 1, 'cluster: a second leader takes over');
       this.#simulation.signal('leading', process);
@@ -397,6 +409,12 @@ export class ClusterSubject implements Subject {
       mayBeFull: this.#mayBeFull,
       quotas: this.#quotas,
       onAcknowledged: (write, key) => this.#acknowledged(write, key, account),
+      onOutcome: ({ key, kind, ...outcome }) =>
+        this.health.observe({
+          ...{ ...outcome, client: name, isProxied: false, mayQueue: false },
+          series: `the ${kind} of tenant ${account.name}`,
+          shard: shardOfKey(key, options.shards, account.slot),
+        }),
     });
   }
 
@@ -436,6 +454,7 @@ export class ClusterSubject implements Subject {
   perform(operation: Extract<AdminOperation, { kind: 'join' | 'stop' }>): void {
     const process = this.#simulation.processNamed(operation.node);
     if (process === undefined) return;
+    this.health.disturb();
     if (operation.kind === 'join') {
       if (process.life === 0) process.start();
       return;

@@ -22,8 +22,8 @@ export interface ServiceClient {
 export interface Reporting {
   readonly nowUs: () => number;
   readonly onCall: (call: Pick<ServiceCall, 'kind'>, atUs: number, outcome: CallOutcome) => void;
-  /** Something was asked of the key's shard, since `atUs` until now. */
-  readonly onCommand: (key: string, atUs: number, isAnswered: boolean) => void;
+  /** Something was asked of the key's shard, since `atUs` until now; without `error` it has succeeded. */
+  readonly onCommand: (key: string, atUs: number, error?: unknown) => void;
 }
 
 export interface ClientOptions extends Reporting {

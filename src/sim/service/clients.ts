@@ -1,5 +1,6 @@
 /** Builds the client processes of a scenario's traffic groups and queues, and records what they do. */
 import type { Runtime } from '../../runtime/index.ts';
+import type { HealthChecker } from '../cluster/health-checker.ts';
 import { nodeAddress, shardOfKey } from '../cluster/parts.ts';
 import { isNode, isProxy } from '../cluster/scenario.ts';
 import type { SimProcess } from '../process.ts';
@@ -11,7 +12,7 @@ import type { Reporting, ServiceClient } from './client.ts';
 import { Jobs } from './jobs.ts';
 import { PlainClient } from './plain-client.ts';
 import { Producer } from './producer.ts';
-import type { Recorder } from './recorder.ts';
+import { isRefusal, type Recorder } from './recorder.ts';
 import type { ServiceFile, Workload } from './schema.ts';
 import { SdkClient } from './sdk-client.ts';
 import { Sessions } from './sessions.ts';
@@ -24,6 +25,7 @@ export interface ClientsOptions {
   readonly simulation: Simulation;
   readonly service: ServiceFile;
   readonly recorder: Recorder;
+  readonly health: HealthChecker;
   /** The names of all processes. */
   readonly names: readonly string[];
   /** Whether clients may connect. */
@@ -139,7 +141,7 @@ export class Clients {
     const { simulation, service } = this.#options;
     const group = service.traffic[name];
     const options = {
-      ...this.#reporting(name, group),
+      ...this.#reporting(name, group, process),
       name,
       group,
       traffic: this.#traffic(name, group, number),
@@ -178,7 +180,7 @@ export class Clients {
     };
     this.#queues.set(name, running);
     const route = this.#route(queue, order);
-    const options = { ...this.#reporting(name, queue), queue, route, jobs: running.jobs };
+    const options = { ...this.#reporting(name, queue, process), queue, route, jobs: running.jobs };
     if (role === 'workers') {
       const worker = new Worker(options, () => this.#isOver);
       running.workers.set(worker, process);
@@ -209,10 +211,11 @@ export class Clients {
     };
   }
 
-  #reporting(group: string, workload: Workload): Reporting {
-    const { recorder, service } = this.#options;
+  #reporting(group: string, workload: Workload, process: SimProcess): Reporting {
+    const { recorder, service, health } = this.#options;
     const { tenant } = workload;
     const home = homeSlotOf(service, workload);
+    const series = `the calls of ${group}`;
     const sinceBeginUs = (atUs: number): number => atUs - (this.#beganUs ?? 0);
     return {
       nowUs: this.#nowUs,
@@ -221,11 +224,21 @@ export class Clients {
         const [atUs, tookUs] = [sinceBeginUs(startUs), this.#nowUs() - startUs];
         recorder.calls.push({ group, tenant, atUs, tookUs, isRead: kind === 'read', outcome });
       },
-      onCommand: (key, startUs, isAnswered) => {
+      onCommand: (key, startUs, error) => {
         if (this.#isOver) return;
         const [atUs, tookUs] = [sinceBeginUs(startUs), this.#nowUs() - startUs];
         const shard = shardOfKey(key, service.cluster.shards, home);
+        const isAnswered = error === undefined || isRefusal(error);
         recorder.commands.push({ group, tenant, atUs, tookUs, shard, isAnswered });
+        health.observe({
+          client: process.name,
+          series,
+          shard,
+          calledAtUs: startUs,
+          isProxied: workload.via === 'proxies',
+          mayQueue: true,
+          error: error instanceof Error ? error.message : undefined,
+        });
       },
     };
   }

@@ -7,7 +7,7 @@ import type { Reply } from '../../resp/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import type { ServiceCall } from '../sdk/index.ts';
 import { firstCalls, WARMING_AT_ONCE, type ClientOptions, type ServiceClient } from './client.ts';
-import { failureOf, hasFailed, isRefusal, type CallOutcome } from './recorder.ts';
+import { failureOf, hasFailed, type CallOutcome } from './recorder.ts';
 import type { Sessions } from './sessions.ts';
 import { keepOpening, RETRY_MS, transportOf, type Transport } from './transport.ts';
 
@@ -114,7 +114,7 @@ export class PlainClient implements ServiceClient {
         this.#perform(this.#asking(own, call.key, onCommand), call, end, close);
         return;
       }
-      onCommand(call.key, atUs, isRefusal(error));
+      onCommand(call.key, atUs, error);
       this.#perform((_args, _then, fail) => fail(failureOf(error)), call, end, close);
     });
   }
@@ -124,11 +124,11 @@ export class PlainClient implements ServiceClient {
     return (args, then, fail) => {
       const atUs = nowUs();
       const onReply = (reply: Reply): void => {
-        onCommand(key, atUs, true);
+        onCommand(key, atUs);
         then(reply);
       };
       const onError = (error: CachectlError): void => {
-        onCommand(key, atUs, isRefusal(error));
+        onCommand(key, atUs, error);
         fail(failureOf(error));
       };
       transport.call(key, args, group.timeout, onReply, onError);

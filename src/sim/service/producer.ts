@@ -3,7 +3,7 @@ import type { CachectlError } from '../../cluster/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import type { Reporting, ServiceClient } from './client.ts';
 import type { Jobs } from './jobs.ts';
-import { failureOf, isRefusal, type CallOutcome } from './recorder.ts';
+import { failureOf, type CallOutcome } from './recorder.ts';
 import type { Queue } from './schema.ts';
 import type { GroupTraffic } from './traffic.ts';
 import { keepOpening, transportOf, type Route, type Transport } from './transport.ts';
@@ -74,12 +74,12 @@ export class Producer implements ServiceClient {
     const attempt = (retriesLeft: number): void => {
       const sentUs = nowUs();
       const onReply = (): void => {
-        onCommand(key, sentUs, true);
+        onCommand(key, sentUs);
         jobs.acknowledged(payload);
         end('written');
       };
       const onError = (error: CachectlError): void => {
-        onCommand(key, sentUs, isRefusal(error));
+        onCommand(key, sentUs, error);
         if (retriesLeft === 0) end(failureOf(error));
         else timers.after(PUSH_AGAIN_MS, () => attempt(retriesLeft - 1));
       };

@@ -11,7 +11,7 @@ import {
 import type { SimProcess } from '../process.ts';
 import type { Simulation } from '../simulation.ts';
 import { firstCalls, WARMING_AT_ONCE, type ClientOptions, type ServiceClient } from './client.ts';
-import { failureOf, isRefusal, type CallOutcome } from './recorder.ts';
+import { failureOf, type CallOutcome } from './recorder.ts';
 import type { Group } from './schema.ts';
 import { RETRY_MS } from './transport.ts';
 
@@ -47,7 +47,7 @@ export class SdkClient implements ServiceClient {
         onCall: (call) => this.#called(call),
         onCommand: ({ key, beganUs, error }) => {
           if (this.#hasBegun) {
-            options.onCommand(key, beganUs, error === undefined || isRefusal(error));
+            options.onCommand(key, beganUs, error);
           }
         },
       },

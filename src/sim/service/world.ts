@@ -93,7 +93,11 @@ class ServiceSubject implements Subject {
     this.#operator = new Operator(simulation, metaAddresses(scenario), seeds);
     hooks.addPeer(OPERATOR, (runtime) => this.#operator.run(runtime));
     const isProvisioned = (): boolean => this.#provision.isDone;
-    this.#clients = new Clients({ simulation, service, recorder, names, isProvisioned }, hooks);
+    const { health } = this.#cluster;
+    this.#clients = new Clients(
+      { simulation, service, recorder, health, names, isProvisioned },
+      hooks,
+    );
     separateZones(simulation, service);
   }
 
@@ -108,6 +112,7 @@ class ServiceSubject implements Subject {
 
   begun(): void {
     this.#beganUs = this.#simulation.queue.nowUs;
+    this.#cluster.health.begin(this.#scenario, this.#cluster.isReady());
     this.#clients.begin();
     for (const operation of this.#scenario.operations) {
       this.#simulation.schedule(operation.atMs * 1000, operation.kind, () =>
@@ -197,6 +202,7 @@ class ServiceSubject implements Subject {
       case 'join':
       case 'stop':
         if (operation.kind === 'stop' && isProxy(operation.node)) {
+          this.#cluster.health.disturb();
           this.#proxies.stop(operation.node, operation.restartMs);
         } else {
           this.#cluster.perform({ ...operation, thinkMs: 0 });

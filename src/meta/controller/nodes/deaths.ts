@@ -1,6 +1,7 @@
 /** Writes down which nodes are dead: all that are found so at once, in one commit. */
 import {
   isProxy,
+  LOST_PROXY,
   METADATA_KEYS,
   roleOf,
   type NodeId,
@@ -30,14 +31,15 @@ export class DeathLoop implements ControllerLoop {
     );
     if (dead.length === 0) return NO_STEP;
     const change = new Change(state, wallMs);
-    for (const { record, heardAgoMs } of dead) {
+    for (const { record, heardAgoMs, hasLeft: hasShutDown } of dead) {
       const key = METADATA_KEYS.node(record.id);
       const subject = `node ${record.name}`;
       if (isProxy(record)) {
         // It has nothing that it could come back with, and another may take its place for good.
         change.restsOn(key);
         change.delete(key);
-        change.event({ operation: 'node.remove', subject, words: 'a proxy that has stopped' });
+        const words = hasShutDown ? 'a proxy that has stopped' : LOST_PROXY;
+        change.event({ operation: 'node.remove', subject, words });
         continue;
       }
       if (hasLeft(state, record.id)) {

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { nodeIdOfName, replicaSet } from '../../../cluster/index.ts';
 import { statusSchema, type ClusterStatus } from '../../../meta/admin/views.ts';
 import { readMetaMetrics } from '../../../meta/metrics.ts';
-import { NODES, ScriptedCluster, type Client } from './test-support.ts';
+import { META_PEERS, NODES, ScriptedCluster, type Client } from './test-support.ts';
 
 const KEY = 'k';
 
@@ -130,6 +130,19 @@ test('a proxy names the node that it cannot reach, and the requests that fail', 
   ]);
   heal();
   untilHealthy(cluster);
+});
+
+test('a proxy that is cut off from everything is not forgotten at once', () => {
+  const cluster = new ScriptedCluster();
+  const heal = cluster.cutOff('x1', [...META_PEERS, ...NODES]);
+  cluster.run(10_000);
+  expect(statusOf(cluster).problems).toEqual([expect.stringMatching(/stopped reporting.*: x1/)]);
+  heal();
+  untilHealthy(cluster);
+  const proxy = cluster.process('x1');
+  cluster.simulation.step(proxy, 'test', () => cluster.nodes.get('x1')?.stop(() => proxy.kill()));
+  cluster.until(() => statusOf(cluster).proxies === undefined);
+  expect(statusOf(cluster).health).toBe('healthy');
 });
 
 test('a node names the link on which published messages are lost', () => {
