@@ -11,7 +11,7 @@
 import { parseArgs } from 'node:util';
 import { median } from '../src/load/index.ts';
 import { CacheNode, NODE_SETTINGS } from '../src/node/index.ts';
-import { MemoryNetwork } from '../src/node/rehearsal/memory-network.ts';
+import { MemoryNetwork } from '../src/node/warm-up/memory-network.ts';
 import { encodeRequest } from '../src/resp/index.ts';
 import { OutputBuffer, type Connection, type Timer, type Timers } from '../src/runtime/index.ts';
 import { createRuntime } from '../src/runtime/node/index.ts';

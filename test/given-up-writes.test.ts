@@ -3,7 +3,7 @@
  * node has given up would so come to its primary after later ones.
  */
 import { describe, expect, test } from 'vitest';
-import { Carrier } from '../src/node/client-compat/carrier.ts';
+import { Forwarder } from '../src/node/client-compat/forwarder.ts';
 import { Link } from '../src/proxy/link.ts';
 import { CHANGES, NOBODY } from '../src/proxy/request.ts';
 import { encodeRequest } from '../src/resp/index.ts';
@@ -44,10 +44,10 @@ const proxy: Sender = (runtime, sinceBusyUs, onGivenUp) => {
   };
 };
 
-const carrier: Sender = (runtime, sinceBusyUs, onGivenUp) => {
-  const carrying = new Carrier(runtime, WAY, ['PING'], sinceBusyUs, onGivenUp);
+const forwarder: Sender = (runtime, sinceBusyUs, onGivenUp) => {
+  const forwarding = new Forwarder(runtime, WAY, ['PING'], sinceBusyUs, onGivenUp);
   return (value) =>
-    carrying.carry(
+    forwarding.forward(
       (out) => encodeRequest(out, ['SET', 'key', value]),
       () => {},
     );
@@ -99,7 +99,7 @@ function writeIntoCut(sender: Sender, cutMs: number, sinceBusyUs = Infinity) {
 
 describe.each([
   ['a proxy', proxy],
-  ['a node that carries it on', carrier],
+  ['a node that carries it on', forwarder],
 ])('a write that %s has sent into a cut', (_, sender) => {
   test('arrives when the cut heals in time', () => {
     expect(writeIntoCut(sender, 500)).toEqual({ arrived: ['before', 'within'], isGivenUp: false });

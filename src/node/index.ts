@@ -27,7 +27,7 @@ export {
   type MetaLinkOptions,
   type RoutingRules,
 } from './cluster/index.ts';
-export { CARRY } from './client-compat/carriers.ts';
+export { CARRY } from './client-compat/forwarders.ts';
 export {
   CARRY_AGAIN,
   CARRY_DETACH,
@@ -62,6 +62,6 @@ export {
   type WarmRestartRules,
 } from './persistence/index.ts';
 export type { ProcessFacts } from './process-facts.ts';
-export { Rehearsal, type MakeNode } from './rehearsal/rehearsal.ts';
+export { WarmUp, type MakeNode } from './warm-up/warm-up.ts';
 export { NODE_SETTINGS, type NodeSettings } from './settings.ts';
 export { WITNESS_RULES, type WitnessRules } from './witness/index.ts';

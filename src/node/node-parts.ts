@@ -7,7 +7,7 @@ import type { CommandTable } from './command/command-table.ts';
 import type { CommandSpec } from './command/command.ts';
 import type { Databases } from './command/numbered-databases.ts';
 import type { LongCommands } from './command/long-commands.ts';
-import type { Steps } from './command/steps.ts';
+import type { AtomicExecution } from './command/atomic-execution.ts';
 import type { NodeOptions } from './config.ts';
 import type { BlockedClients } from './connection/blocked-clients.ts';
 import type { ClientMemory } from './connection/client-memory.ts';
@@ -30,7 +30,7 @@ import type { ProcessFacts } from './process-facts.ts';
 import type { FunctionLibraries } from './scripts/function-libraries.ts';
 import type { Scripts } from './scripts/scripts.ts';
 import type { NodeSettings } from './settings.ts';
-import type { LeaseDesk } from './watching/lease-desk.ts';
+import type { FillCoordinator } from './watching/fill-coordinator.ts';
 import type { PubSub } from './watching/pub-sub.ts';
 import type { Tracking } from './watching/tracking.ts';
 import type { WaitingClients } from './watching/waiting-clients.ts';
@@ -72,7 +72,7 @@ export interface NodeParts {
     | undefined;
 
   readonly table: CommandTable;
-  readonly steps: Steps;
+  readonly atomic: AtomicExecution;
   readonly longCommands: LongCommands;
   readonly scripts: Scripts;
   readonly functions: FunctionLibraries;
@@ -88,7 +88,7 @@ export interface NodeParts {
   readonly watches: Watches;
   readonly waiting: WaitingClients;
   readonly pubSub: PubSub;
-  readonly desk: LeaseDesk;
+  readonly fills: FillCoordinator;
 
   readonly stats: NodeStats;
   readonly slowLog: SlowLog;

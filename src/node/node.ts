@@ -26,7 +26,7 @@ import {
   failureOf,
   LongCommands,
   resolve,
-  Steps,
+  AtomicExecution,
   type Command,
   type QueuedRequest,
   WrongTypeError,
@@ -68,7 +68,7 @@ import { slotIn } from './slots.ts';
 import { NODE_SETTINGS, requestLimits, type NodeSettings } from './settings.ts';
 import {
   KeyObservers,
-  LeaseDesk,
+  FillCoordinator,
   PubSub,
   Tracking,
   WaitingClients,
@@ -109,10 +109,10 @@ export class CacheNode implements NodeParts {
     () => this.settings.latencyThresholdMs,
   );
   readonly tracking: Tracking;
-  readonly desk: LeaseDesk;
+  readonly fills: FillCoordinator;
   readonly waiting: WaitingClients;
   readonly longCommands = new LongCommands(this);
-  readonly steps = new Steps(this);
+  readonly atomic = new AtomicExecution(this);
   readonly watches = new Watches(this);
   readonly pubSub = new PubSub(this);
   readonly observers = new KeyObservers(this);
@@ -204,7 +204,7 @@ export class CacheNode implements NodeParts {
     this.defaultDomain = this.engine.addDomain(DEFAULT_DOMAIN, this.settings.policy);
     this.databases = new Databases(this);
     this.turn = new Turn(this.engine, this.defaultDomain, runtime);
-    this.desk = new LeaseDesk(runtime, this.turn);
+    this.fills = new FillCoordinator(runtime, this.turn);
     this.waiting = new WaitingClients(this);
     if (options.cluster !== undefined && sizes !== undefined) {
       sizes.watch(this.engine.arena);
@@ -285,11 +285,11 @@ export class CacheNode implements NodeParts {
     this.requestLimits = requestLimits(settings);
     for (const { reader } of this.sessions.values()) reader.request.setLimits(this.requestLimits);
     this.slowLog.shorten(settings.slowlogLength);
-    this.observers.look();
+    this.observers.update();
     this.hotKeys.settingsChanged();
     this.clientMemory.checkInput();
     this.clientMemory.checkUnread();
-    this.lookTimed();
+    this.updateTiming();
     if (this.engine.memoryBytes !== settings.memoryBytes) {
       this.engine.setMemoryBytes(settings.memoryBytes);
     }
@@ -301,7 +301,7 @@ export class CacheNode implements NodeParts {
   }
 
   /** Recomputes whether every call must be timed. */
-  lookTimed(): void {
+  updateTiming(): void {
     const { latencyThresholdMs, slowlogUs } = this.settings;
     this.#timesAll =
       latencyThresholdMs > 0 ||
@@ -312,7 +312,7 @@ export class CacheNode implements NodeParts {
 
   /** Assigns a new client to its tenant. Returns an error if it is rejected. */
   admit(session: Session): string | undefined {
-    return this.cluster?.entrance.opened(session);
+    return this.cluster?.auth.opened(session);
   }
 
   /** Releases all state held for a disconnected client. */
@@ -320,7 +320,7 @@ export class CacheNode implements NodeParts {
     this.tracking.disable(session);
     this.pubSub.leave(session);
     this.traces.forget(session);
-    this.desk.forget(session);
+    this.fills.forget(session);
     this.monitors.remove(session);
     session.endTransaction();
     this.cluster?.closed(session);
@@ -427,7 +427,7 @@ export class CacheNode implements NodeParts {
     const durationUs = endUs - startUs;
     this.turn.timed(startUs, endUs);
     endTrace?.(call, durationUs);
-    if (this.monitors.isUsed) this.monitors.carriedOut(call, command);
+    if (this.monitors.isUsed) this.monitors.executed(call, command);
     // A command that takes several turns is recorded when it ends, with its total time.
     if (call.session.blocked !== undefined) return;
     this.took(command, durationUs, () => describeRequest(call));
@@ -475,7 +475,7 @@ export class CacheNode implements NodeParts {
   needsSecret(): boolean {
     return this.cluster === undefined
       ? this.settings.secret !== ''
-      : this.cluster.entrance.needsSecret();
+      : this.cluster.auth.needsSecret();
   }
 
   isOpenToAll(): boolean {
@@ -514,7 +514,7 @@ export class CacheNode implements NodeParts {
       this.#logins.tried(session.connection.remote.host, user, isRight, () => answer(problem));
     };
     if (this.cluster !== undefined) {
-      this.cluster.entrance.authenticate(session, user, secret, done);
+      this.cluster.auth.authenticate(session, user, secret, done);
     } else if (user === DEFAULT_TENANT && this.isSecret(secret)) {
       session.setAuthenticated(true);
       done(undefined);
@@ -552,7 +552,7 @@ export class CacheNode implements NodeParts {
       this.cluster.changed(domain, bytes, start, end, slot, ref, writer, ranges);
       this.engine.collections.store.journal.out.clear();
     }
-    this.desk.changed(domain, bytes, start, end);
+    this.fills.changed(domain, bytes, start, end);
     if (this.waiting.isUsed) this.waiting.changed(domain, bytes, start, end, ref !== 0);
     if (this.observers.isUsed) {
       this.observers.changed(domain, bytes, start, end, ref, writer, this.#call);
@@ -578,10 +578,10 @@ export class CacheNode implements NodeParts {
     this.stats.sample(this.runtime.clock.monotonicUs(), this.sessions.size, this.engine.usedBytes);
     const { out } = this;
     if (++this.#rounds % OUTPUT_ROUNDS === 0 && out.bytes.length > 16 * OUTPUT_BYTES) out.release();
-    this.pause.look();
-    this.#idleClients.look();
-    this.desk.leases.sweep(this.desk.nowMs);
-    if (this.waiting.isUsed) this.waiting.look();
+    this.pause.tick();
+    this.#idleClients.tick();
+    this.fills.leases.sweep(this.fills.nowMs);
+    if (this.waiting.isUsed) this.waiting.tick();
     // An expiry or eviction can unblock a client too.
     if (this.waiting.hasReady && this.#call !== undefined) this.waiting.serve(this.#call);
     this.hotKeys.tick();

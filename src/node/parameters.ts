@@ -127,7 +127,7 @@ const secret: Parameter = {
   name: 'requirepass',
   read: (node) => node.settings.secret,
   write: (settings, value, node) => {
-    if (node.cluster?.entrance.hasTenantSecret() && value !== settings.secret) {
+    if (node.cluster?.auth.hasTenantSecret() && value !== settings.secret) {
       return "the tenant 'default' has a secret of its own: cachectl tenant rotate-secret default";
     }
     settings.secret = value;

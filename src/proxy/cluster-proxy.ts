@@ -232,7 +232,7 @@ export class ClusterProxy implements Front {
     command.calls++;
     session.lastCommand = command.fullName;
     session.timed?.replied(command);
-    if (this.#node.monitors.isUsed) this.#node.monitors.carriedOut(call, command);
+    if (this.#node.monitors.isUsed) this.#node.monitors.executed(call, command);
     if (handling === 'key') {
       const slot = call.slotOf(command.keysOf(call).first);
       if (command.fullName === 'move') this.#nears.wroteInAnyDatabase(slot, call.nowMs, session);

@@ -94,7 +94,7 @@ export function handlingOf(command: Command): Handling {
   if (spec.flags.includes('blocking')) return 'own';
   if (fullName.startsWith('function|')) return 'functions';
   if (spec.group === 'cluster') return 'no-cluster';
-  if (command.isHeard && !command.isWrite) return 'publish';
+  if (command.writesOrPublishes && !command.isWrite) return 'publish';
   if (isOfChannels) return 'here';
   if (command.isScript) return 'script';
   const policies = spec.tips ?? [];

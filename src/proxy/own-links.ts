@@ -227,7 +227,7 @@ export class OwnLinks implements LinkOwner {
   }
 
   /** Sends the transaction of a client that watches keys; then the connection is free. */
-  exec({ session, request, replies, taker, number }: LongRequest, leavesNothing: boolean): void {
+  exec({ session, request, replies, taker, number }: LongRequest, isStateless: boolean): void {
     const own = this.#bySession.get(session);
     invariant(own?.link !== undefined, 'a client that watches keys has a connection');
     const { link } = own;
@@ -236,7 +236,7 @@ export class OwnLinks implements LinkOwner {
       taker,
       number,
       onAnswered: (isRefused) =>
-        this.#release(link, !isRefused && leavesNothing && this.#isAsOpened(own)),
+        this.#release(link, !isRefused && isStateless && this.#isAsOpened(own)),
       // The keys that it watches may have changed.
       onRefused: () => {
         const out = new OutputBuffer(16);

@@ -20,7 +20,7 @@ export interface TransactionPlan {
   /** From `MULTI` to `EXEC`. */
   readonly request: Uint8Array;
   /** Whether it may go by a connection that clients share. */
-  readonly leavesNothing: boolean;
+  readonly isStateless: boolean;
   readonly scripts: readonly Script[];
   readonly trackedKeys: readonly Uint8Array[];
   readonly publications: readonly Publication[];
@@ -32,9 +32,9 @@ export interface TransactionPlan {
 export function connectionCommandIn(transaction: Transaction): string | undefined {
   for (let index = 0; index < transaction.count && !transaction.isOnKeys; index++) {
     transaction.seek(index);
-    const { fullName, leavesNothing, hasKeys, isOfChannels } = transaction.command;
+    const { fullName, isStateless, hasKeys, isOfChannels } = transaction.command;
     // Nothing blocks in a transaction, and `EXEC` ends all watches.
-    const isHarmless = leavesNothing || (hasKeys && !isOfChannels) || fullName === 'unwatch';
+    const isHarmless = isStateless || (hasKeys && !isOfChannels) || fullName === 'unwatch';
     if (!isHarmless && fullName !== 'select') return fullName;
   }
   return undefined;
@@ -73,7 +73,7 @@ export function planOf(
       scripts.push(...known.neededFor(session, request, command));
     } else if (command.fullName === 'select') {
       selections.push({ index, database: Number(request.text(1)) });
-    } else if (command.isHeard && !command.isWrite) {
+    } else if (command.writesOrPublishes && !command.isWrite) {
       const channel = request.bytes.slice(request.starts[1], request.ends[1]);
       publications.push({ index, isOfShard: command.isOfChannels, channel });
     }
@@ -82,7 +82,7 @@ export function planOf(
   const leaves = selections.some(({ database }) => database !== session.database);
   return {
     ...{ request: out.view(), scripts, trackedKeys: tracked.flat(), publications },
-    leavesNothing: !leaves && !asksForLease,
+    isStateless: !leaves && !asksForLease,
     selections: leaves ? selections : [],
   };
 }

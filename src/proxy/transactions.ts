@@ -135,7 +135,7 @@ export class Transactions {
     }
     ownLinks.unwatch(session);
     session.endTransaction();
-    node.steps.recycle(transaction);
+    node.atomic.recycle(transaction);
     return false;
   }
 
@@ -147,13 +147,13 @@ export class Transactions {
     const isTracked = session.isTracking && node.tracking.remembers(session);
     const plan = planOf(session, transaction, scripts, isTracked);
     const isWatching = ownLinks.of(session) !== undefined;
-    const isShared = !isWatching && plan.leavesNothing;
+    const isShared = !isWatching && plan.isStateless;
     const refusal = isShared ? space.refusalOf(shard, nowUs) : undefined;
     if (refusal !== undefined) {
       call.fail(refusal);
       return;
     }
-    const isRead = !transaction.isHeard;
+    const isRead = !transaction.writesOrPublishes;
     if (!isRead && nears.isUsed) nears.wroteInAnyDatabase(slot, call.nowMs, session);
     const number = session.expectReply(!isShared, transaction.bytes);
     session.askedSpace = space.id;
@@ -166,7 +166,7 @@ export class Transactions {
     const { request } = plan;
     const replies = transaction.count + 2;
     const long = { session, slot, request, replies, isRead, mayBlock: false, taker, number };
-    if (isWatching) ownLinks.exec(long, plan.leavesNothing);
+    if (isWatching) ownLinks.exec(long, plan.isStateless);
     else if (!isShared) ownLinks.askOnce(long);
     else
       space.submit({

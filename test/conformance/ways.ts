@@ -19,7 +19,7 @@ const ABORTED = '-EXECABORT Transaction discarded because of: ';
 export function canSend({ command }: Example, route: Route, form: Form): boolean {
   if (form === 'script')
     return !command.isNotForScripts && !(command.isOnAllKeys && command.isWrite);
-  if (route === 'forwarded' && !(command.hasKeys && command.leavesNothing)) return false;
+  if (route === 'forwarded' && !(command.hasKeys && command.isStateless)) return false;
   return form === 'plain' || (!command.isAtOnce && command.notInTransaction === undefined);
 }
 

@@ -14,7 +14,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { Call } from '../command/call.ts';
 import type { Command } from '../command/command.ts';
 import { replyTooLong } from '../command/errors.ts';
-import type { Steps } from '../command/steps.ts';
+import type { AtomicExecution } from '../command/atomic-execution.ts';
 import type { Pause } from '../connection/pause.ts';
 import type { Front } from '../front.ts';
 import type { Tracking } from '../watching/tracking.ts';
@@ -24,10 +24,10 @@ import type { Way } from './ways.ts';
 export interface AdmissionHost {
   readonly pause: Pick<Pause, 'isOn' | 'blocks'>;
   readonly tracking: Pick<Tracking, 'remember'>;
-  readonly steps: Pick<Steps, 'exceeded' | 'memory'>;
+  readonly atomic: Pick<AtomicExecution, 'exceeded' | 'memory'>;
   readonly clientMemory: { readonly replyBytesMax: number };
   /** Undefined on a standalone node. */
-  readonly cluster: Pick<Cluster, 'entrance' | 'router' | 'limits'> | undefined;
+  readonly cluster: Pick<Cluster, 'auth' | 'router' | 'limits'> | undefined;
   /** Undefined unless the node is a proxy. */
   readonly front: Front | undefined;
 }
@@ -42,31 +42,32 @@ export class Admission {
   /** Whether this node executes the command now, or queues it after `MULTI`. */
   admit(call: Call, command: Command, way: Way): boolean {
     const { session } = call;
-    const { cluster, front, pause, steps } = this.#node;
+    const { cluster, front, pause, atomic } = this.#node;
     if (!session.isFree) {
       if (!isIdentified(call, command)) return false;
-      if (cluster?.entrance.hasPlace(call, command) === false) return false;
+      if (cluster?.auth.hasPlace(call, command) === false) return false;
       if (!isPermitted(call, command, way)) return false;
       if (!fitsSubscriber(call, command, way)) return false;
     }
     if (command.isAdmin && !mayAdminister(call, command, way)) return false;
     const { namespace } = session;
     if (cluster === undefined || namespace === undefined) {
-      if (pause.isOn && !way.isInStep && pause.blocks(call, command)) return false;
-      if (command.changesKeys && !steps.memory.admits(call, command)) return false;
+      if (pause.isOn && !way.isAtomic && pause.blocks(call, command)) return false;
+      if (command.changesKeys && !atomic.memory.admits(call, command)) return false;
       return true;
     }
     const { limits, router } = cluster;
     const { tenant, rules } = namespace;
     const isGuarded = rules !== undefined;
     if (isGuarded && way.isNew && !limits.allowsTraffic(call, command, rules)) return false;
-    if (pause.isOn && !way.isInStep && pause.blocks(call, command)) return false;
+    if (pause.isOn && !way.isAtomic && pause.blocks(call, command)) return false;
     if (way.isRouted && !(front?.isTurnOf(call, command) ?? router.isHere(call, command)))
       return false;
     if (isGuarded && !limits.allowsRequest(call, command, rules, way)) return false;
-    const mayRefuse = !way.isInStep || steps.memory.isUndecided;
-    if (tenant.isCareful && mayRefuse && !limits.hasReplicas(call, command, tenant)) return false;
-    if (command.changesKeys && !steps.memory.admits(call, command)) return false;
+    const mayRefuse = !way.isAtomic || atomic.memory.isUndecided;
+    if (tenant.hasDurabilityRules && mayRefuse && !limits.hasReplicas(call, command, tenant))
+      return false;
+    if (command.changesKeys && !atomic.memory.admits(call, command)) return false;
     if (way.isCharged && command.isOperation) {
       if (tenant.isLimited && !limits.isWithinQuota(call, command, tenant)) return false;
       limits.charge(call, command, tenant);
@@ -92,7 +93,7 @@ export class Admission {
     const { replyBytesMax } = this.#node.clientMemory;
     if (bytes <= replyBytesMax) return;
     call.out.length = replyStart;
-    call.fail((this.#node.steps.exceeded = replyTooLong(bytes, replyBytesMax)));
+    call.fail((this.#node.atomic.exceeded = replyTooLong(bytes, replyBytesMax)));
   }
 }
 

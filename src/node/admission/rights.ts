@@ -9,17 +9,19 @@ import { reject } from './refuse.ts';
 import type { Way } from './ways.ts';
 
 export function isIdentified(call: Call, command: Command): boolean {
-  const { authenticated, whyKeptOut, whyNotYet } = call.session;
+  const { authenticated, deniedError, notReadyError } = call.session;
   if (!authenticated && command.needsAuth) {
-    return reject(call, command, whyKeptOut ?? 'NOAUTH Authentication required.');
+    return reject(call, command, deniedError ?? 'NOAUTH Authentication required.');
   }
-  return whyNotYet === undefined || command.isOfConnection || reject(call, command, whyNotYet);
+  return (
+    notReadyError === undefined || command.isOfConnection || reject(call, command, notReadyError)
+  );
 }
 
 /** The ACL rules of the client's user. */
 export function isPermitted(call: Call, command: Command, way: Way): boolean {
   const denial = call.session.user?.access?.denialOf(call, command);
-  if (denial === undefined || (!way.isInStep && isProxysOwn(call.session, command))) return true;
+  if (denial === undefined || (!way.isAtomic && isProxysOwn(call.session, command))) return true;
   return deny(call, command, way, denial);
 }
 
@@ -33,7 +35,7 @@ export function mayAdminister(call: Call, command: Command, way: Way): boolean {
 /** A subscriber that speaks RESP2 could not tell other replies from messages. */
 export function fitsSubscriber(call: Call, command: Command, way: Way): boolean {
   const { authenticated, isBoundToSubscribe } = call.session;
-  if (!authenticated || !isBoundToSubscribe || way.isInStep) return true;
+  if (!authenticated || !isBoundToSubscribe || way.isAtomic) return true;
   if (command.spec.isForSubscribers === true) return true;
   const allowed = 'only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed';
   const text = `ERR Can't execute '${command.fullName}': ${allowed} in this context`;

@@ -16,7 +16,7 @@ export interface Way {
   /** Whether it is routed: it may be redirected, forwarded or blocked until its shard is served. */
   readonly isRouted: boolean;
   /** Whether it is a part of a transaction or script that is running, and so cannot wait. */
-  readonly isInStep: boolean;
+  readonly isAtomic: boolean;
   /** Whether guardrails have seen it before. */
   readonly wasGuarded: boolean;
   /** Whether guardrails check it again, because the data or the rules may have changed since. */
@@ -29,7 +29,7 @@ const direct: Way = {
   context: 'toplevel',
   isNew: true,
   isRouted: true,
-  isInStep: false,
+  isAtomic: false,
   wasGuarded: false,
   isRechecked: true,
   isCharged: true,
@@ -37,7 +37,7 @@ const direct: Way = {
 const retried: Way = { ...direct, isNew: false };
 const resumed: Way = { ...retried, wasGuarded: true, isCharged: false };
 const woken: Way = { ...resumed, isRouted: false };
-const transaction: Way = { ...woken, context: 'multi', isInStep: true };
+const transaction: Way = { ...woken, context: 'multi', isAtomic: true };
 const committed: Way = { ...transaction, isRechecked: false };
 const script: Way = { ...transaction, context: 'lua', wasGuarded: false };
 

@@ -2,7 +2,7 @@
  * Tracks the shards that planned switchovers have just taken from this node or will give it. Pure.
  *
  * Most clients follow a redirection transparently, but report it as an error within a pipeline. So
- * for a while such requests are forwarded to the new primary (`carrier.ts`).
+ * for a while such requests are forwarded to the new primary (`forwarder.ts`).
  *
  * A pipelining client is redirected later, when one of its requests arrives alone and no shard has
  * moved for a few seconds. For ioredis see `ioredis.ts`.
@@ -19,7 +19,7 @@ import { TIMING, type NodeId, type ShardId, type ShardMap } from '../../cluster/
 /** After this long without a switchover, the series is assumed to be over. */
 const CALM_US = 5_000_000;
 /** How long to forward after the last switchover. Busy clients send a lone request sooner. */
-const CARRIED_US = 30_000_000;
+const FORWARDED_US = 30_000_000;
 /** A node that was asked to catch up on a shard is its primary within this time, or never. */
 const COMING_US = TIMING.failoverMs * 1000;
 
@@ -40,7 +40,7 @@ export class Handovers {
 
   /** Nothing is forwarded after a failover: clients have already seen worse than a redirection. */
   mapChanged(before: ShardMap, map: ShardMap, nowUs: number): void {
-    if (nowUs >= this.#lastUs + CARRIED_US) this.#shards.clear();
+    if (nowUs >= this.#lastUs + FORWARDED_US) this.#shards.clear();
     for (const { id, primary, epoch, handedOver } of map.shards) {
       const known = before.shards.at(id);
       if (known?.epoch !== epoch) this.#comingUntilUs.delete(id);
@@ -66,7 +66,7 @@ export class Handovers {
   }
 
   isRecent(shard: ShardId, nowUs: number): boolean {
-    return nowUs < this.#lastUs + CARRIED_US && this.#shards.has(shard);
+    return nowUs < this.#lastUs + FORWARDED_US && this.#shards.has(shard);
   }
 
   /** Whether a client that does not pipeline should be redirected for this shard now. */

@@ -4,13 +4,13 @@
  *
  * | Workaround | Files | Needed by |
  * | --- | --- | --- |
- * | Forward pipelined requests after a planned switch | `handovers.ts`, `carriers.ts`, `carrier.ts` | ioredis 6.0, node-redis 5.12 and 6.3: `MOVED` in a pipeline reaches the caller |
+ * | Forward pipelined requests after a planned switch | `handovers.ts`, `forwarders.ts`, `forwarder.ts` | ioredis 6.0, node-redis 5.12 and 6.3: `MOVED` in a pipeline reaches the caller |
  * | Keep a departed node in `CLUSTER SLOTS` | `departed-nodes.ts` | ioredis 6.0, node-redis 5.12 and 6.3: they close its connection with requests in flight |
  * | Omit departed nodes | `glide.ts` | valkey-glide 2.5: it needs equal answers from most nodes |
  * | Never redirect a single slot | `ioredis.ts` | ioredis 6.0 with automatic pipelining |
  * | Give each primary a replica in `CLUSTER NODES` | `masters.ts` | clients that read only that list |
  * | Wait for clients before shutdown | `last-clients.ts` | all |
  */
-export { Carriers } from './carriers.ts';
+export { Forwarders } from './forwarders.ts';
 export { DepartedNodes } from './departed-nodes.ts';
 export { LastClients } from './last-clients.ts';

@@ -24,24 +24,24 @@ interface ClientsHost {
 
 export class LastClients {
   readonly #host: ClientsHost;
-  readonly #carriers: { part(): void; sendAway(): void };
+  readonly #forwarders: { part(): void; sendAway(): void };
   readonly #sinceUs: number;
 
   /** @param sinceUs when the shutdown began: clients redirected earlier may have come back */
-  constructor(host: ClientsHost, carriers: { part(): void; sendAway(): void }, sinceUs: number) {
+  constructor(host: ClientsHost, forwarders: { part(): void; sendAway(): void }, sinceUs: number) {
     this.#host = host;
-    this.#carriers = carriers;
+    this.#forwarders = forwarders;
     this.#sinceUs = sinceUs;
   }
 
   /** Call once all shards have moved, so that a single redirection teaches a client the new map. */
   redirect(): void {
-    this.#carriers.part();
+    this.#forwarders.part();
   }
 
   /** Stops forwarding. Most clients follow a redirection within a pipeline too. */
   sendAway(): void {
-    this.#carriers.sendAway();
+    this.#forwarders.sendAway();
   }
 
   haveLeft(): boolean {

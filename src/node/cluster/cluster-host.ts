@@ -18,7 +18,7 @@ import type { WaitingTenant } from '../tenants/shedding.ts';
 import type { WorkingNode } from '../reports/work-reports.ts';
 
 /** For who a connection is of. */
-export interface EntranceNode {
+export interface AuthNode {
   readonly settings: Pick<NodeSettings, 'secret'>;
   /** The wall clock at the batch under way. */
   readonly nowMs: number;
@@ -41,7 +41,7 @@ export interface ReplicatingNode {
   keyInvalidated(domain: Domain, bytes: Uint8Array, start: number, end: number): void;
 }
 
-export interface ClusterHost extends EntranceNode, ReplicatingNode {
+export interface ClusterHost extends AuthNode, ReplicatingNode {
   readonly turn: ReplicatingNode['turn'] & {
     readonly isSkipped: boolean;
     skip(): void;
@@ -69,7 +69,7 @@ export interface ClusterHost extends EntranceNode, ReplicatingNode {
   readonly requestTimes: RequestTimes;
   readonly slowLog: WorkingNode['slowLog'];
   readonly stats: WorkingNode['stats'] & MeasuredNode['stats'];
-  readonly steps: { readonly interruptions: Interruptions };
+  readonly atomic: { readonly interruptions: Interruptions };
   readonly scripts: {
     find(
       session: Session,
@@ -80,13 +80,13 @@ export interface ClusterHost extends EntranceNode, ReplicatingNode {
   };
   readonly functions: Pick<FunctionLibraries, 'report' | 'take'>;
   readonly table: { withContainers(): Command[] };
-  readonly clients: EntranceNode['clients'] & {
+  readonly clients: AuthNode['clients'] & {
     accept(connection: Connection, endpoint: Pick<Session, 'isToReplica'>): void;
   };
-  readonly tracking: EntranceNode['tracking'] & {
+  readonly tracking: AuthNode['tracking'] & {
     forgetAll(isMeant: (session: Session) => boolean): void;
   };
-  readonly pubSub: EntranceNode['pubSub'] & {
+  readonly pubSub: AuthNode['pubSub'] & {
     endShardChannels(isServed: (slot: number, session: Session) => boolean): void;
   };
   readonly hotKeys: ReportedHotKeys & { readonly workload: WorkloadSample };

@@ -29,10 +29,10 @@ import { type Ranges, Replication } from '../replication/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { SessionOutput } from '../connection/session-output.ts';
 import { Guardrails } from '../guardrails/index.ts';
-import { Carriers, DepartedNodes, LastClients } from '../client-compat/index.ts';
+import { Forwarders, DepartedNodes, LastClients } from '../client-compat/index.ts';
 import { DataPath, HeartbeatReport, HotKeyReports, RegularReports } from '../reports/index.ts';
 import type { NodeReport } from '../reports/index.ts';
-import { Entrance, Secrets, Shedding, TenantLimits, Tenants } from '../tenants/index.ts';
+import { Auth, Secrets, Shedding, TenantLimits, Tenants } from '../tenants/index.ts';
 import { BusyNodes } from './busy-nodes.ts';
 import { BusyNotice } from './busy-notice.ts';
 import { Promises, Witness, WITNESS_RULES } from '../witness/index.ts';
@@ -79,7 +79,7 @@ export class Cluster implements MetaLinkHandler {
   readonly departed = new DepartedNodes();
   readonly copies = new WholeCopies();
   readonly users: Users;
-  readonly entrance: Entrance;
+  readonly auth: Auth;
   readonly publications: Publications;
   readonly guardrails: Guardrails;
   readonly busyNodes: BusyNodes;
@@ -95,7 +95,7 @@ export class Cluster implements MetaLinkHandler {
   readonly #freezes = new Freezes();
   readonly #busyNotice = new BusyNotice();
   readonly #earshot: Earshot;
-  readonly #carriers: Carriers;
+  readonly #forwarders: Forwarders;
   bootId: string | undefined;
   readonly #heldBack: HeldBack;
   readonly #doubtful: DoubtfulReplies;
@@ -140,7 +140,7 @@ export class Cluster implements MetaLinkHandler {
     this.states = new ReplicatedShards(this.replication, () => this.clockUs());
     this.durability = new Durability(this.replication, this.#runtime.timers, () => this.nowUs);
     this.users = new Users(node);
-    this.entrance = new Entrance({
+    this.auth = new Auth({
       ...{ node, tenants: this.tenants, entry: options.entry },
       secrets: new Secrets(this.#runtime),
       users: this.users,
@@ -162,7 +162,7 @@ export class Cluster implements MetaLinkHandler {
     this.#replicaEndpoint = new ReplicaEndpoint(this.#runtime, (connection) =>
       node.clients.accept(connection, { isToReplica: true }),
     );
-    this.#carriers = new Carriers(this.#runtime, this, node.scripts);
+    this.#forwarders = new Forwarders(this.#runtime, this, node.scripts);
     this.publications = new Publications(this.#runtime, this);
     this.#regularReports = new RegularReports(this, node, this.clockUs());
     this.#earshot = new Earshot({
@@ -173,7 +173,7 @@ export class Cluster implements MetaLinkHandler {
       staleMsMax: options.replicaLagMsMax,
     });
     this.router = new Router(this, {
-      carriers: this.#carriers,
+      forwarders: this.#forwarders,
       heldBack: this.#heldBack,
       staleMs: (shard, role) => this.#earshot.staleMs(shard, role, this.nowUs),
     });
@@ -276,7 +276,7 @@ export class Cluster implements MetaLinkHandler {
       timers: this.#runtime.timers,
       routing: this.routing,
       link: this.link,
-      clients: new LastClients(this.#node, this.#carriers, this.clockUs()),
+      clients: new LastClients(this.#node, this.#forwarders, this.clockUs()),
       // Only a leader can hand shards over.
       isOpen: this.isOpenNow() && this.hasLeader(),
       isMissed: () =>
@@ -293,7 +293,7 @@ export class Cluster implements MetaLinkHandler {
     this.#witness.stop();
     this.#promises?.close();
     this.#node.front?.close();
-    this.#carriers.close();
+    this.#forwarders.close();
     this.publications.close();
     const end = (): void => this.#replicaEndpoint.stop(() => this.replication.stop(done));
     if (this.link === undefined) end();
@@ -354,7 +354,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   /** A transaction or script is still running at `nowUs` of the monotonic clock, and may take `limitMs`. */
-  stepContinues(nowUs: number, limitMs: number): void {
+  atomicContinues(nowUs: number, limitMs: number): void {
     if (this.#busyNotice.takeIfDue(nowUs)) this.link?.reports.tellBusy(limitMs);
   }
 
@@ -366,8 +366,8 @@ export class Cluster implements MetaLinkHandler {
   }
 
   /** What a transaction or a script has changed is in the streams, and `writer` waits for it. */
-  endStep(writer: Session): void {
-    for (const held of this.replication.writer.endStep()) writer.noteWrite(held);
+  endAtomic(writer: Session): void {
+    for (const held of this.replication.writer.endAtomic()) writer.noteWrite(held);
   }
 
   leaseDueMs(nowUs = this.clockUs()): number {
@@ -401,7 +401,7 @@ export class Cluster implements MetaLinkHandler {
 
   closed(session: Session): void {
     this.#doubtful.forget(session);
-    this.entrance.leave(session);
+    this.auth.leave(session);
   }
 
   /** To be called about ten times a second. */
@@ -443,7 +443,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onTold(): void {
-    this.entrance.usersLearnt();
+    this.auth.usersLearnt();
   }
 
   onLeased(): void {
@@ -463,7 +463,7 @@ export class Cluster implements MetaLinkHandler {
     this.routing.apply(map, nodes);
     const nowUs = this.#runtime.clock.monotonicUs();
     this.departed.mapChanged(mapBefore, this.routing, nowUs);
-    this.#carriers.mapChanged(mapBefore, map, nowUs);
+    this.#forwarders.mapChanged(mapBefore, map, nowUs);
     if (this.#node.front === undefined) {
       this.#node.pubSub.endShardChannels((slot, session) => this.routing.shows(slot, session));
     }
@@ -489,12 +489,12 @@ export class Cluster implements MetaLinkHandler {
     const gone = this.tenants.apply(push, this.#runtime.clock.monotonicUs());
     this.guardrails.tenantsChanged(this.clockUs());
     this.#node.settings.policy = this.tenants.default.tenant.record.policy;
-    if (gone.length > 0) this.entrance.endNamespaces(new Set(gone));
+    if (gone.length > 0) this.auth.endNamespaces(new Set(gone));
     if (push.oneShard !== undefined) this.replication.namespacesChanged();
     const isFirst = !this.hasTenants;
     this.hasTenants = true;
-    if (isFirst) this.entrance.tenantsLearnt();
-    this.entrance.keepOut();
+    if (isFirst) this.auth.tenantsLearnt();
+    this.auth.keepOut();
     if (isFirst) this.#node.front?.mapChanged();
     if (isFirst) this.#node.warnIfOpen('one: cachectl tenant rotate-secret default');
   }
@@ -516,7 +516,7 @@ export class Cluster implements MetaLinkHandler {
 
   onAccess(push: Push<'access'>): void {
     this.users.take(push);
-    this.entrance.usersLearnt();
+    this.auth.usersLearnt();
   }
 
   onGuardrails(push: Push<'guardrails'>): void {
@@ -545,7 +545,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onSeal(push: Push<'seal'>, answer: ReportPositions): void {
-    if (push.upTo !== undefined) this.#carriers.expect(push.shards, this.clockUs());
+    if (push.upTo !== undefined) this.#forwarders.expect(push.shards, this.clockUs());
     this.states.seal(push, answer);
   }
 

@@ -3,7 +3,7 @@
  * and each client is told those of its own kind.
  *
  * A node that lacks a port of a client's kind, as while a cluster goes over to TLS, stands at the address
- * of the node that is asked, which passes requests on to it: see `client-compat/carriers.ts`.
+ * of the node that is asked, which passes requests on to it: see `client-compat/forwarders.ts`.
  */
 import type { MapNode, NodeId, SecurePort } from '../../cluster/index.ts';
 import type { Address, Security } from '../../runtime/index.ts';

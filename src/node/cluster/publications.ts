@@ -2,7 +2,7 @@
  * Passes on what is published at this node: to all others, or to those of the shard. Each tells its own
  * subscribers.
  *
- * A message goes on the connection that a node has for requests to another (`client-compat/carrier.ts`), once and in
+ * A message goes on the connection that a node has for requests to another (`client-compat/forwarder.ts`), once and in
  * order. Who cannot be reached does not get it, and for one that takes too long messages are dropped
  * rather than kept: Pub/Sub promises no more. A node of an earlier release refuses the connection or
  * the command, and has no subscribers.
@@ -12,8 +12,8 @@ import { encodeRequest } from '../../resp/index.ts';
 import { OutputBuffer, type Runtime } from '../../runtime/index.ts';
 import { slotOfChannel } from '../slots.ts';
 import type { ChannelKind } from '../watching/subscriptions.ts';
-import { Carrier } from '../client-compat/carrier.ts';
-import { CARRY } from '../client-compat/carriers.ts';
+import { Forwarder } from '../client-compat/forwarder.ts';
+import { CARRY } from '../client-compat/forwarders.ts';
 import type { DataPath } from '../reports/data-path.ts';
 import type { Tenants } from '../tenants/index.ts';
 import type { BusyNodes } from './busy-nodes.ts';
@@ -34,7 +34,7 @@ const MESSAGES_MAX = 50_000;
 const RETRY_US = 1_000_000;
 
 interface Line {
-  readonly carrier: Carrier;
+  readonly forwarder: Forwarder;
   messages: number;
   bytes: number;
 }
@@ -90,7 +90,7 @@ export class Publications {
   }
 
   close(): void {
-    for (const { carrier } of [...this.#lines.values()]) carrier.end();
+    for (const { forwarder } of [...this.#lines.values()]) forwarder.end();
   }
 
   /** Those that have a copy of the channel's slot, and proxies, whose clients may subscribe to it. */
@@ -119,7 +119,7 @@ export class Publications {
     }
     line.messages++;
     line.bytes += length;
-    line.carrier.carry(
+    line.forwarder.forward(
       (out) => out.append(request),
       (carried) => {
         line.messages--;
@@ -143,14 +143,14 @@ export class Publications {
         this.#lines.delete(bootId);
       };
       const greeting = [CARRY, bootId, '0', '2'];
-      const carrier = new Carrier(
+      const forwarder = new Forwarder(
         this.#runtime,
         this.#routing.endpoints.wayTo(node),
         greeting,
         () => this.#host.busyNodes.sinceBusyUs(node.id),
         end,
       );
-      line = { carrier, messages: 0, bytes: 0 };
+      line = { forwarder, messages: 0, bytes: 0 };
       this.#lines.set(bootId, line);
     }
     return line;

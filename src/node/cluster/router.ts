@@ -6,7 +6,7 @@
  */
 import type { ShardId } from '../../cluster/index.ts';
 import { refuse } from '../admission/refuse.ts';
-import type { Carriers } from '../client-compat/index.ts';
+import type { Forwarders } from '../client-compat/index.ts';
 import type { Call } from '../command/call.ts';
 import type { Command } from '../command/command.ts';
 import type { DataPath } from '../reports/data-path.ts';
@@ -27,7 +27,7 @@ export interface RouterHost {
 }
 
 export interface RouterParts {
-  readonly carriers: Carriers;
+  readonly forwarders: Forwarders;
   readonly heldBack: HeldBack;
   readonly staleMs: ServingConditions['staleMs'];
 }
@@ -35,14 +35,14 @@ export interface RouterParts {
 export class Router {
   readonly #host: RouterHost;
   readonly #routing: Routing;
-  readonly #carriers: Carriers;
+  readonly #forwarders: Forwarders;
   readonly #heldBack: HeldBack;
   readonly #staleMs: ServingConditions['staleMs'];
 
-  constructor(host: RouterHost, { carriers, heldBack, staleMs }: RouterParts) {
+  constructor(host: RouterHost, { forwarders, heldBack, staleMs }: RouterParts) {
     this.#host = host;
     this.#routing = host.routing;
-    this.#carriers = carriers;
+    this.#forwarders = forwarders;
     this.#heldBack = heldBack;
     this.#staleMs = staleMs;
   }
@@ -74,7 +74,7 @@ export class Router {
     call.slot = slot;
     session.keyRequests++;
     // What it left behind would affect the other clients of a forwarding connection.
-    if (!command.leavesNothing && session.origin.kind === 'node') {
+    if (!command.isStateless && session.origin.kind === 'node') {
       return redirect(call, command, routing.redirection(slot, session.isSecure));
     }
     if (!command.hasOneKey && !sharesSlot(call, command, slot)) {
@@ -87,7 +87,7 @@ export class Router {
     // A queued script is redirected with its transaction, at `EXEC`.
     if (command.isScript && session.transaction !== undefined) return true;
     const shard = shardBySlot[slot];
-    const isHere = this.#isServed(call, shard) || this.#carriers.mayQueue(call, command, slot);
+    const isHere = this.#isServed(call, shard) || this.#forwarders.mayQueue(call, command, slot);
     if (!isHere && !this.#servesOtherwise(call, command, slot, false)) return false;
     routing.operations[shard]++;
     return true;
@@ -133,8 +133,8 @@ export class Router {
         return false;
       case 'refuse': {
         const redirection = redirectionFor(call, command, verdict.text);
-        if (this.#carriers.takeOver(call, command, { slot, redirection, isWhole })) return false;
-        const coming = this.#carriers.comingShard(call, slot);
+        if (this.#forwarders.takeOver(call, command, { slot, redirection, isWhole })) return false;
+        const coming = this.#forwarders.comingShard(call, slot);
         const isKept = coming !== undefined && this.#heldBack.add(call, command, coming, !isOpen);
         if (isKept) return false;
         if (verdict.text.startsWith('CLUSTERDOWN')) this.#countDown(call);

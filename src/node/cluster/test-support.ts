@@ -29,7 +29,7 @@ import {
 } from '../../cluster/index.ts';
 import type { RpcOutcome, RpcSession } from '../../rpc/index.ts';
 import type { Address, Runtime } from '../../runtime/index.ts';
-import { TableLeader } from '../rehearsal/table-leader.ts';
+import { TableLeader } from '../warm-up/table-leader.ts';
 
 /** A meta leader that does as a test tells it. */
 export class TestLeader extends TableLeader {

@@ -34,7 +34,7 @@ export interface CallHost {
   /** The reply buffer of the current batch. */
   readonly out: OutputBuffer;
   readonly settings: Pick<NodeSettings, 'keyBytesMax' | 'valueBytesMax'>;
-  readonly desk: {
+  readonly fills: {
     changed(domain: Domain, bytes: Uint8Array, start: number, end: number): void;
   };
   readonly observers: { alsoDone(call: Call, index: number, event: string): void };
@@ -226,7 +226,7 @@ export class Call extends Arguments {
 
   /** Reports the deletion of a missing key, which still invalidates a fill in progress. */
   missed(index: number): void {
-    this.#node.desk.changed(this.domain, this.bytes, this.starts[index], this.ends[index]);
+    this.#node.fills.changed(this.domain, this.bytes, this.starts[index], this.ends[index]);
   }
 
   /** Reports a new value or expiry time of the key in this argument. `ref` is 0 for a deletion. */

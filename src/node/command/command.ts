@@ -65,7 +65,7 @@ export interface CommandSpec<Node = never> extends KeySpec {
    * Whether it leaves no state on its connection: no subscription, watched key or blocked client.
    * Only such commands may be forwarded over a shared connection, so each must opt in.
    */
-  readonly leavesNothing?: boolean;
+  readonly isStateless?: boolean;
   /** What the guardrail `max-scan` counts. Absent: nothing. */
   readonly scans?: Scans<Call>;
   /** For the guardrail `max-value-size`, where the values are encoded in one argument. */
@@ -97,7 +97,7 @@ export class Command {
   readonly isRead: boolean;
   readonly isTracked: boolean;
   /** Whether its effects are visible beyond this node: it writes or publishes. */
-  readonly isHeard: boolean;
+  readonly writesOrPublishes: boolean;
   /** Whether it leaves its keys unchanged, even if only a primary may execute it. */
   readonly isLookup: boolean;
   /** Whether it changes keys by itself, unlike a script. */
@@ -129,7 +129,7 @@ export class Command {
   readonly isAtOnce: boolean;
   readonly isNotForScripts: boolean;
   readonly notInTransaction: string | undefined;
-  readonly leavesNothing: boolean;
+  readonly isStateless: boolean;
   /** Whether it has a handler and no subcommands. */
   readonly isPlain: boolean;
   calls = 0;
@@ -169,7 +169,7 @@ export class Command {
     this.isAtOnce = spec.isAtOnce ?? false;
     this.isNotForScripts = spec.flags.includes('noscript');
     this.notInTransaction = spec.notInTransaction;
-    this.leavesNothing = spec.leavesNothing ?? false;
+    this.isStateless = spec.isStateless ?? false;
     this.#keys = new RequestKeys(spec);
     this.hasKeys = this.#keys.areDeclared;
     this.hasOneKey = this.#keys.isSingle;
@@ -178,7 +178,7 @@ export class Command {
     this.isOnAllKeys = !this.hasKeys && touchesData;
     this.isOfChannels = this.#keys.areChannels;
     const isPublishing = spec.name === 'publish' || spec.name === 'spublish';
-    this.isHeard = this.isWrite || isPublishing;
+    this.writesOrPublishes = this.isWrite || isPublishing;
     this.isOperation = touchesData || isPublishing || spec.name === 'ping' || spec.name === 'echo';
     this.isPlain = spec.run !== undefined && spec.subcommands === undefined;
     this.subcommands = new Map(subcommands.map((command) => [command.spec.name, command]));

@@ -9,7 +9,7 @@
  * memory and time limits. Commands on large collections do the opposite: they run incrementally on
  * a snapshot, and other clients are served between their steps.
  *
- * Start with `command.ts` and `call.ts`; then `steps.ts` for atomic execution.
+ * Start with `command.ts` and `call.ts`; then `atomic-execution.ts` for atomic execution.
  */
 export { Call } from './call.ts';
 export { commandOf, type Command } from './command.ts';
@@ -20,6 +20,6 @@ export { failureOf } from './failure.ts';
 export { LongCommands } from './long-commands.ts';
 export { resolve } from './refusal.ts';
 export type { RequestArguments } from './request.ts';
-export { Steps } from './steps.ts';
+export { AtomicExecution } from './atomic-execution.ts';
 export { WrongTypeError } from './wrong-type.ts';
 export type { QueuedRequest } from './transaction.ts';

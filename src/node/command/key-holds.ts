@@ -36,9 +36,9 @@ export class KeyHolds {
    *
    * @param command undefined for the client's whole transaction
    */
-  holds(call: Call, isHeard: boolean, command: Command | undefined): boolean {
+  holds(call: Call, writesOrPublishes: boolean, command: Command | undefined): boolean {
     const { session } = call;
-    if (!this.isUsed || !isHeard || this.#keys.has(session)) return false;
+    if (!this.isUsed || !writesOrPublishes || this.#keys.has(session)) return false;
     const { transaction } = session;
     return transaction === undefined
       ? command !== undefined && this.#isAnyHeld(call, command)
@@ -68,7 +68,7 @@ export class KeyHolds {
       call.ends = transaction.ends;
       call.count = transaction.argumentCount;
       const { command } = transaction;
-      isHeld = command.isHeard && this.#isAnyHeld(call, command);
+      isHeld = command.writesOrPublishes && this.#isAnyHeld(call, command);
     }
     call.bytes = bytes;
     call.starts = starts;

@@ -14,7 +14,7 @@ import type { Call } from './call.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { Command } from './command.ts';
 import { failureOf } from './failure.ts';
-import type { Steps } from './steps.ts';
+import type { AtomicExecution } from './atomic-execution.ts';
 import { StoresInSteps } from './store-in-steps.ts';
 import type { Session } from '../connection/session.ts';
 import type { SlowRequest } from '../monitoring/slow-log.ts';
@@ -36,7 +36,7 @@ export interface LongCommand {
 /** What long commands need of the node. */
 export interface LongCommandsHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'log'>;
-  readonly steps: Pick<Steps, 'budget' | 'exceeded' | 'isUnderWay' | 'stopped'>;
+  readonly atomic: Pick<AtomicExecution, 'budget' | 'exceeded' | 'isRunning' | 'stopped'>;
   readonly turn: { readonly isPressed: boolean };
   beginBatch(): void;
   countError(text: string): void;
@@ -85,14 +85,14 @@ export class LongCommands {
   start(call: Call, work: LongCommand): void {
     const { clock } = this.#node.runtime;
     const startUs = clock.monotonicUs();
-    const { steps } = this.#node;
+    const { atomic } = this.#node;
     let isWorkDone = work.step();
-    while (!isWorkDone && steps.isUnderWay) {
-      const limit = steps.budget.exceeded(call.command?.isWrite);
+    while (!isWorkDone && atomic.isRunning) {
+      const limit = atomic.budget.exceeded(call.command?.isWrite);
       if (limit !== undefined) {
         work.end?.();
-        steps.stopped(call, 'time');
-        steps.exceeded = work.failure = `ERR the command was stopped after ${limit}`;
+        atomic.stopped(call, 'time');
+        atomic.exceeded = work.failure = `ERR the command was stopped after ${limit}`;
       }
       isWorkDone = limit !== undefined || work.step();
     }

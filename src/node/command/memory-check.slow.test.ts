@@ -117,7 +117,7 @@ test('on a full node the flag alone decides, and before the first write', async 
       else expect(reply, name).not.toMatch(/^-[A-Z]/m);
     }
   }
-  expect(full.node.steps.interruptions.all).toEqual([]);
+  expect(full.node.atomic.interruptions.all).toEqual([]);
 });
 
 describe('on a full node', () => {
@@ -190,7 +190,7 @@ describe('on a full node', () => {
     const endless = "for i = 1, 1e9 do redis.call('SET', i, ('x'):rep(1000)) end";
     expect(await full.ask('EVAL', endless, '0')).toMatch(/^-OOM /);
     expect(full.node.engine.usedBytes).toBeLessThan(5.25 * MIB);
-    expect(full.node.steps.interruptions.all).toEqual([
+    expect(full.node.atomic.interruptions.all).toEqual([
       { tenant: 'default', cause: 'memory', count: 1 },
     ]);
   });

@@ -39,7 +39,7 @@ test('a script is stopped by script-timeout only before its first write', () => 
   expect(world.last(evalOf(`redis.call('DEL', KEYS[1]) ${spin(300)}`))).toContain('100 ms');
   expect(world.last(evalOf(`${WRITE} ${spin(300)} ${WRITE}`))).toBe(':1\r\n');
   expect(world.last(['GET', 'key'])).toBe('$1\r\n2\r\n');
-  expect(world.cacheNode.steps.interruptions.all).toEqual([]);
+  expect(world.cacheNode.atomic.interruptions.all).toEqual([]);
 });
 
 describe.each([
@@ -92,7 +92,7 @@ test('a script that has written may exceed script-memory, up to a reported limit
   expect(await run(`${WRITE} ${keep(30)}`)).toBe(':1\r\n');
   expect(await run(keep(30))).toContain('too much memory');
   expect(await run(`${WRITE} ${keep(80)}`)).toContain('too much memory');
-  expect(own.node.steps.interruptions.all).toEqual([
+  expect(own.node.atomic.interruptions.all).toEqual([
     { tenant: 'default', cause: 'script-memory', count: 1 },
   ]);
 });

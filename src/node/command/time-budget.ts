@@ -20,7 +20,7 @@ export interface TimeBudgetHost {
   /** Counts changes of keys. */
   readonly changes: number;
   /** Undefined: the node is standalone. */
-  readonly cluster?: { stepContinues(nowUs: number, limitMs: number): void } | undefined;
+  readonly cluster?: { atomicContinues(nowUs: number, limitMs: number): void } | undefined;
 }
 
 export class TimeBudget {
@@ -66,7 +66,7 @@ export class TimeBudget {
     const isHard = (isWriting || this.hasWritten) && scriptHardMsMax > scriptMsMax;
     const limitMs = isHard ? scriptHardMsMax : scriptMsMax;
     if (!this.hasTaken(limitMs)) {
-      this.#node.cluster?.stepContinues(this.checkedAtUs, Math.max(scriptMsMax, scriptHardMsMax));
+      this.#node.cluster?.atomicContinues(this.checkedAtUs, Math.max(scriptMsMax, scriptHardMsMax));
       return undefined;
     }
     return `${limitMs} ms (${isHard ? 'script-hard-timeout' : 'script-timeout'})`;

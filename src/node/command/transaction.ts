@@ -50,9 +50,9 @@ export class Transaction implements QueuedRequest {
   /** A representative command for routing: a write if there is one, else one with keys. */
   typical: Command | undefined;
   /** Whether any of its commands writes or publishes. */
-  isHeard = false;
+  writesOrPublishes = false;
   /** Whether all its commands are stateless; see `CommandSpec`. */
-  leavesNothing = true;
+  isStateless = true;
   /** The same, but also allowing blocking commands, which do not block in a transaction. */
   isOnKeys = true;
   /** Whether any of its commands is refused when memory is full. */
@@ -152,10 +152,10 @@ export class Transaction implements QueuedRequest {
 
   #note(command: Command, slot: number): void {
     this.hasOperations ||= command.isOperation;
-    this.isHeard ||= command.isHeard;
+    this.writesOrPublishes ||= command.writesOrPublishes;
     this.deniesOom ||= command.deniesOom;
-    this.leavesNothing &&= command.leavesNothing;
-    this.isOnKeys &&= command.leavesNothing || command.spec.flags.includes('blocking');
+    this.isStateless &&= command.isStateless;
+    this.isOnKeys &&= command.isStateless || command.spec.flags.includes('blocking');
     if (slot !== NO_SLOT) {
       if (this.commonSlot === NO_SLOT) this.commonSlot = slot;
       else if (this.commonSlot !== slot) this.isAcrossSlots = true;
@@ -184,10 +184,10 @@ export class Transaction implements QueuedRequest {
 
   /** Resets it, but keeps its buffers. */
   clear(): void {
-    this.isBroken = this.isAcrossSlots = this.isHeard = this.deniesOom = false;
+    this.isBroken = this.isAcrossSlots = this.writesOrPublishes = this.deniesOom = false;
     this.hasOperations = false;
     this.growthBytes = this.growthBytesMax = 0;
-    this.leavesNothing = true;
+    this.isStateless = true;
     this.isOnKeys = true;
     this.commonSlot = NO_SLOT;
     this.#lastWrite = -1;

@@ -59,7 +59,7 @@ export class WorkInSteps implements LongCommand {
   }
 
   step(): boolean {
-    const { engine, steps } = this.#node;
+    const { engine, atomic } = this.#node;
     const { collections } = engine;
     const { snapshots } = collections.store;
     if (this.#snapshot !== undefined) snapshots.enter(this.#snapshot);
@@ -71,7 +71,7 @@ export class WorkInSteps implements LongCommand {
       if (isDone) this.#releaseSnapshot();
     }
     if (this.failure !== undefined) this.end();
-    if (!isDone && !steps.isUnderWay && this.#snapshot === undefined) {
+    if (!isDone && !atomic.isRunning && this.#snapshot === undefined) {
       this.isLong = true;
       this.#snapshot = snapshots.take(this.#collections.map(({ ref }) => ref));
       collections.giveAway(this.#collections);
@@ -81,7 +81,7 @@ export class WorkInSteps implements LongCommand {
 
   /** Ends the current step at the next yield. */
   giveWay(): void {
-    this.#hasEnough = !this.#node.steps.isUnderWay && !this.isAtOnce;
+    this.#hasEnough = !this.#node.atomic.isRunning && !this.isAtOnce;
   }
 
   /**
@@ -123,10 +123,10 @@ export class WorkInSteps implements LongCommand {
   #runStep(): boolean {
     // Small inputs finish in the first piece, which costs no more than reading the clock.
     if (this.#doPiece()) return true;
-    const { runtime, steps } = this.#node;
+    const { runtime, atomic } = this.#node;
     const startUs = runtime.clock.monotonicUs();
-    const isTimed = this.isAtOnce && !steps.isUnderWay;
-    if (isTimed) steps.budget.begin();
+    const isTimed = this.isAtOnce && !atomic.isRunning;
+    if (isTimed) atomic.budget.begin();
     let tookUs = 0;
     for (let pieces = 1; !this.#hasEnough; pieces++) {
       if (isTimed && this.isAtOnce) this.failure = this.#excessOfTime();
@@ -151,16 +151,16 @@ export class WorkInSteps implements LongCommand {
     const { replyBytesMax } = this.#node.clientMemory;
     const { bytes } = this.#reply;
     if (bytes > replyBytesMax) {
-      return (this.#node.steps.exceeded = replyTooLong(bytes, replyBytesMax, isWhole));
+      return (this.#node.atomic.exceeded = replyTooLong(bytes, replyBytesMax, isWhole));
     }
     if ((this.#snapshot?.bytes ?? 0) <= replyBytesMax) return undefined;
     return 'ERR the value changed too much while it was being read: request less data at a time';
   }
 
   #excessOfTime(): string | undefined {
-    const { cluster, settings, steps } = this.#node;
+    const { cluster, settings, atomic } = this.#node;
     const limitMs = cluster === undefined ? settings.scriptHardMsMax : AT_ONCE_MS_MAX;
-    if (!steps.budget.hasTaken(limitMs)) return undefined;
+    if (!atomic.budget.hasTaken(limitMs)) return undefined;
     return `ERR the command would block other clients for more than ${limitMs} ms: use it on less data`;
   }
 }

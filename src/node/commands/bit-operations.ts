@@ -132,7 +132,7 @@ export const BIT_OPERATION_COMMANDS: readonly NodeCommand[] = [
       { first: 2, last: 2, step: 1, access: 'OW update' },
       { first: 3, last: -1, step: 1, access: 'RO access' },
     ],
-    leavesNothing: true,
+    isStateless: true,
     group: 'bitmap',
     summary: 'Combines the bits of values, and stores the result; returns its length.',
     since: '2.6.0',

@@ -9,7 +9,7 @@ import {
 } from '../../resp/index.ts';
 import type { OutputBuffer } from '../../runtime/index.ts';
 import type { Call } from '../command/call.ts';
-import { CARRY } from '../client-compat/carriers.ts';
+import { CARRY } from '../client-compat/forwarders.ts';
 import { CARRY_AGAIN } from '../cluster/proxied.ts';
 import { isGlide } from '../client-compat/glide.ts';
 import { isIoredis } from '../client-compat/ioredis.ts';
@@ -395,7 +395,7 @@ function carry(call: Call, node: NodeParts): void {
     user: hasUser ? Buffer.from(call.copy(userAt + 1)).toString() : undefined,
   };
   const space = Number(call.text(2));
-  if (cluster?.entrance.admitNode(session, call.text(1), space, caller) !== true) {
+  if (cluster?.auth.admitNode(session, call.text(1), space, caller) !== true) {
     call.fail('NOPERM only nodes of this cluster may run this command');
     return;
   }

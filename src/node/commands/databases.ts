@@ -87,7 +87,7 @@ function swapdb(call: Call, node: NodeParts): void {
   }
   node.changes++;
   for (const domain of domains) {
-    node.desk.flushed(domain);
+    node.fills.flushed(domain);
     node.watches.replaced(domain);
   }
   node.waiting.followSessions();
@@ -111,7 +111,7 @@ export const DATABASE_COMMANDS: readonly NodeCommand[] = [
     arity: 3,
     flags: ['write', 'fast'],
     keys: [{ first: 1, last: 1, step: 1, access: 'RW access update' }],
-    leavesNothing: true,
+    isStateless: true,
     group: 'generic',
     summary: 'Moves a key, with its TTL, to another database that does not have it.',
     since: '1.0.0',

@@ -144,7 +144,7 @@ function restoring(name: string, flags: NodeCommand['flags'], since: string): No
     flags: ['write', 'denyoom', ...flags],
     keys: [{ ...first, access: 'OW update' }],
     longestValueOf,
-    leavesNothing: true,
+    isStateless: true,
     categories: ['keyspace', 'dangerous'],
     group: 'generic',
     summary:
@@ -165,7 +165,7 @@ export const DUMP_COMMANDS: readonly NodeCommand[] = [
     arity: 2,
     flags: ['readonly'],
     keys: [{ ...first, access: 'RO access' }],
-    leavesNothing: true,
+    isStateless: true,
     tips: ['nondeterministic_output'],
     group: 'generic',
     summary: 'Returns a value in the format of Redis, for RESTORE.',

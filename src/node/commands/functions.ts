@@ -211,7 +211,7 @@ const common = {
   since: '7.0.0',
   complexity: 'O(N) with N the size of the libraries',
 } as const;
-const reading = subcommandsWith({ ...common, flags: ['noscript'], leavesNothing: true });
+const reading = subcommandsWith({ ...common, flags: ['noscript'], isStateless: true });
 const changing = subcommandsWith({
   ...common,
   flags: ['write', 'noscript'],

@@ -105,7 +105,7 @@ function hello(call: Call, node: NodeParts): void {
     finish(call.out);
   } else {
     call.fail(
-      session.whyKeptOut ??
+      session.deniedError ??
         'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO ' +
           '<proto> AUTH <user> <pass> option can be used to authenticate the client and select ' +
           'the RESP protocol version at the same time',
@@ -201,7 +201,7 @@ function reset(call: Call, node: NodeParts): void {
   if (session.replyMode !== 'skip-this') session.replyMode = 'on';
   session.hasGivenSecret = false;
   if (node.cluster === undefined) session.setAuthenticated(!node.needsSecret());
-  else node.cluster.entrance.reset(session);
+  else node.cluster.auth.reset(session);
   writeSimpleString(call.out, 'RESET');
 }
 

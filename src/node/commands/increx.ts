@@ -282,7 +282,7 @@ export const INCREX_COMMANDS: readonly NodeCommand[] = [
     arity: -2,
     flags: ['write', 'denyoom', 'fast'],
     keys: [{ first: 1, last: 1, step: 1, access: 'RW access update' }],
-    leavesNothing: true,
+    isStateless: true,
     group: 'string',
     summary:
       'Increments a number within limits and sets its TTL; returns the new value and the applied increment.',

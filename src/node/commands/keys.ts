@@ -177,8 +177,8 @@ function flush(call: Call, node: NodeParts, domains: readonly Domain[]): void {
     call.fail(ERRORS.syntax);
     return;
   }
-  const { cluster, desk, longCommands, tracking, watches } = node;
-  for (const domain of domains) desk.flushed(domain);
+  const { cluster, fills, longCommands, tracking, watches } = node;
+  for (const domain of domains) fills.flushed(domain);
   if (cluster !== undefined) {
     longCommands.start(call, new ServedKeysRemoval(call, node, cluster, domains));
     return;
@@ -287,7 +287,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     arity: -2,
     flags: ['write'],
     keys: [{ ...all, access: 'RM delete' }],
-    leavesNothing: true,
+    isStateless: true,
     tips: sumOfShards,
     group,
     summary: 'Removes keys; returns how many existed.',
@@ -302,7 +302,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     arity: -2,
     flags: ['write', 'fast'],
     keys: [{ ...all, access: 'RM delete' }],
-    leavesNothing: true,
+    isStateless: true,
     tips: sumOfShards,
     group,
     summary: 'Removes keys, like DEL; returns how many existed.',
@@ -317,7 +317,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     arity: -2,
     flags: ['readonly', 'fast'],
     keys: [{ ...all, access: 'RO' }],
-    leavesNothing: true,
+    isStateless: true,
     tips: sumOfShards,
     group,
     summary: 'Returns how many of the keys exist; one that is named twice counts twice.',
@@ -331,7 +331,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     arity: -2,
     flags: ['readonly', 'fast'],
     keys: [{ ...all, access: 'RO' }],
-    leavesNothing: true,
+    isStateless: true,
     tips: sumOfShards,
     group,
     summary: 'Marks keys as used now; returns how many of them exist.',
@@ -345,7 +345,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [{ ...first, access: 'RO' }],
-    leavesNothing: true,
+    isStateless: true,
     group,
     summary: 'Returns the type of a key, or none if it does not exist.',
     since: '1.0.0',
@@ -361,7 +361,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
       { ...first, access: 'RW access delete' },
       { first: 2, last: 2, step: 1, access: 'OW update' },
     ],
-    leavesNothing: true,
+    isStateless: true,
     group,
     summary: 'Renames a key, overwriting the destination.',
     since: '1.0.0',
@@ -377,7 +377,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
       { ...first, access: 'RW access delete' },
       { first: 2, last: 2, step: 1, access: 'OW insert' },
     ],
-    leavesNothing: true,
+    isStateless: true,
     group,
     summary: 'Renames a key if no key has the new name.',
     since: '1.0.0',
@@ -393,7 +393,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
       { ...first, access: 'RO access' },
       { first: 2, last: 2, step: 1, access: 'OW update' },
     ],
-    leavesNothing: true,
+    isStateless: true,
     group,
     summary: 'Copies a key, with its TTL, to another key.',
     since: '6.2.0',
@@ -403,7 +403,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
   },
   {
     name: 'randomkey',
-    leavesNothing: true,
+    isStateless: true,
     arity: 1,
     flags: ['readonly'],
     tips: ['request_policy:all_shards', 'nondeterministic_output'],
@@ -416,7 +416,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
   },
   {
     name: 'dbsize',
-    leavesNothing: true,
+    isStateless: true,
     arity: 1,
     flags: ['readonly', 'fast'],
     tips: ['request_policy:all_shards', 'response_policy:agg_sum'],

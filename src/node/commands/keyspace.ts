@@ -240,7 +240,7 @@ export const KEYSPACE_COMMANDS: readonly NodeCommand[] = [
   {
     name: 'keys',
     scans: 'keyspace',
-    leavesNothing: true,
+    isStateless: true,
     arity: 2,
     flags: ['readonly'],
     categories: ['keyspace', 'dangerous'],

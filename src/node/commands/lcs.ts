@@ -115,7 +115,7 @@ export const LCS_COMMANDS: readonly NodeCommand[] = [
     arity: -3,
     flags: ['readonly'],
     keys: [{ first: 1, last: 2, step: 1, access: 'RO access' }],
-    leavesNothing: true,
+    isStateless: true,
     group: 'string',
     summary: 'Returns the longest subsequence that two values have in common.',
     since: '7.0.0',

@@ -61,9 +61,9 @@ function get(call: Call, node: NodeParts): void {
     answer(call, 'hit', ref, ttlMs, undefined);
     return;
   }
-  const { desk } = node;
-  const { leases, nowMs } = desk;
-  const name = desk.nameOf(call, 1);
+  const { fills } = node;
+  const { leases, nowMs } = fills;
+  const name = fills.nameOf(call, 1);
   const epoch = epochOf(call, node);
   const known = leases.stateOf(name, epoch, nowMs);
   if (options.for === 0) {
@@ -71,7 +71,7 @@ function get(call: Call, node: NodeParts): void {
     else if (known?.isNegative === true) answerNegative(call, known);
     else answer(call, 'miss', 0, known?.leftMs ?? 0, undefined);
   } else if (known === undefined) {
-    const token = desk.newToken();
+    const token = fills.newToken();
     // A shared connection closing does not mean that the loading client is gone.
     const holder = call.session.origin.isShared ? undefined : call.session;
     leases.grant(name, token, epoch, nowMs + options.for, holder);
@@ -81,7 +81,11 @@ function get(call: Call, node: NodeParts): void {
     answer(call, 'stale', ref, ttlMs, undefined);
   } else if (known.isNegative) {
     answerNegative(call, known);
-  } else if (options.wait === 0 || node.steps.isUnderWay || !desk.block(call, name, options.wait)) {
+  } else if (
+    options.wait === 0 ||
+    node.atomic.isRunning ||
+    !fills.block(call, name, options.wait)
+  ) {
     if (call.version === 3) leases.wait(name, call.session);
     answer(call, 'miss-wait', 0, known.leftMs, undefined);
   }
@@ -141,7 +145,7 @@ function set(call: Call, node: NodeParts): void {
     writeEncoded(call.out, REPLIES.one);
   } else {
     // The value was rejected. Release the lease so that other clients stop waiting.
-    node.desk.leases.end(node.desk.nameOf(call, 1));
+    node.fills.leases.end(node.fills.nameOf(call, 1));
   }
 }
 
@@ -152,29 +156,34 @@ function isWithinRules(call: Call): boolean {
 }
 
 function negate(call: Call, node: NodeParts, durationMs: number): void {
-  const { desk } = node;
+  const { fills } = node;
   const ref = call.find(1);
   if (ref !== 0) call.remove(1, ref);
   const note = call.length(3) === 0 ? undefined : call.copy(3);
-  desk.leases.negate(desk.nameOf(call, 1), epochOf(call, node), desk.nowMs + durationMs, note);
+  fills.leases.negate(fills.nameOf(call, 1), epochOf(call, node), fills.nowMs + durationMs, note);
 }
 
 function drop(call: Call, node: NodeParts): void {
-  const { desk } = node;
+  const { fills } = node;
   const isHeld = isHolder(call, node);
-  if (isHeld) desk.leases.end(desk.nameOf(call, 1));
+  if (isHeld) fills.leases.end(fills.nameOf(call, 1));
   writeEncoded(call.out, isHeld ? REPLIES.one : REPLIES.zero);
 }
 
 function clear(call: Call, node: NodeParts): void {
-  node.desk.clear(call, 1);
+  node.fills.clear(call, 1);
   call.ok();
 }
 
 /** Whether the token (argument 2) holds the lease on the key (argument 1). */
 function isHolder(call: Call, node: NodeParts): boolean {
-  const { desk } = node;
-  return desk.leases.isHeldBy(desk.nameOf(call, 1), call.text(2), epochOf(call, node), desk.nowMs);
+  const { fills } = node;
+  return fills.leases.isHeldBy(
+    fills.nameOf(call, 1),
+    call.text(2),
+    epochOf(call, node),
+    fills.nowMs,
+  );
 }
 
 /** The epoch at which the key's shard got its primary. */
@@ -207,7 +216,7 @@ export const LEASE_COMMANDS: readonly NodeCommand[] = [
     arity: -4,
     flags: ['write', 'denyoom', 'fast'],
     keys: [{ ...first, access: 'OW update' }],
-    leavesNothing: true,
+    isStateless: true,
     group,
     summary:
       'Stores a loaded value, unless the key was written or deleted since the token was issued.',
@@ -222,7 +231,7 @@ export const LEASE_COMMANDS: readonly NodeCommand[] = [
     arity: 3,
     flags: ['write', 'fast'],
     keys: [{ ...first, access: 'RW' }],
-    leavesNothing: true,
+    isStateless: true,
     group,
     summary: 'Releases a fill lease, so that another client can load the key.',
     complexity: 'O(1)',

@@ -122,7 +122,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     arity: -3,
     flags: ['readonly'],
     keys: [{ first: 2, last: 2, step: 1, access: 'RO' }],
-    leavesNothing: true,
+    isStateless: true,
     group,
     summary: 'Returns the bytes of memory that a key takes, value and index included.',
     since: '4.0.0',

@@ -4,7 +4,7 @@ import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 function monitor(call: Call, node: NodeParts): void {
   const { session } = call;
-  if (node.steps.isUnderWay) {
+  if (node.atomic.isRunning) {
     call.fail("ERR MONITOR isn't allowed for DENY BLOCKING client");
     return;
   }

@@ -56,7 +56,7 @@ function tellChange(
     session.push((pushes) => writeChange(pushes, session, kind, isBegun, name));
     return;
   }
-  if (!node.steps.isUnderWay) session.writePushes();
+  if (!node.atomic.isRunning) session.writePushes();
   writeChange(out, session, kind, isBegun, name);
 }
 
@@ -227,7 +227,7 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     name: 'publish',
     arity: 3,
     flags: ['pubsub', 'loading', 'stale', 'fast'],
-    leavesNothing: true,
+    isStateless: true,
     group,
     summary:
       'Publishes a message to the subscribers at all nodes. Returns how many are at this node.',
@@ -241,7 +241,7 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     arity: 3,
     flags: ['pubsub', 'loading', 'stale', 'fast'],
     keys: [{ first: 1, last: 1, step: 1, access: 'not_key' }],
-    leavesNothing: true,
+    isStateless: true,
     group,
     summary:
       'Publishes a message to a shard channel. Returns how many subscribers are at this node.',

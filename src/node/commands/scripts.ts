@@ -93,7 +93,7 @@ export function scriptCommand(
 ): NodeCommand {
   const mayWrite = !name.endsWith('_ro');
   return {
-    ...{ name, arity: -3, group, summary, since, maySlow: true, leavesNothing: true },
+    ...{ name, arity: -3, group, summary, since, maySlow: true, isStateless: true },
     flags: mayWrite ? flags : ['readonly', ...flags],
     counted: { at: 2, access: mayWrite ? 'RW access update' : 'RO access' },
     complexity: 'Depends on the script.',

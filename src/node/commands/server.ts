@@ -97,7 +97,7 @@ function awaitReplicas(call: Call, node: NodeParts, count: number, timeoutMs: nu
   const once = (replicas: number): void => onceWith((out) => writeInteger(out, replicas));
   const { durability } = node.cluster ?? {};
   // Transactions and scripts cannot block, so they get the current count.
-  const wanted = node.steps.isUnderWay || node.scripts.isRunning ? 0 : count;
+  const wanted = node.atomic.isRunning || node.scripts.isRunning ? 0 : count;
   const writes = session.origin.isShared ? durability?.endsOfAll() : undefined;
   const ends = writes ?? session.noted.ends;
   if (durability !== undefined) durability.wait(ends, wanted, timeoutMs, once);
@@ -191,7 +191,7 @@ export const SERVER_COMMANDS: readonly NodeCommand[] = [
     arity: 1,
     flags: ['loading', 'stale', 'fast'],
     tips: ['nondeterministic_output'],
-    leavesNothing: true,
+    isStateless: true,
     group,
     summary: 'Returns the time of the node.',
     since: '2.6.0',

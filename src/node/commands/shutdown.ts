@@ -32,7 +32,7 @@ function shutdown(call: Call, node: NodeParts): void {
 /** Pauses clients only. The node keeps running, so that it is not failed over. */
 function sleep(call: Call, node: NodeParts): void {
   const { session } = call;
-  if (node.steps.isUnderWay) {
+  if (node.atomic.isRunning) {
     call.fail(ERRORS.notInTransaction);
     return;
   }

@@ -14,7 +14,7 @@ function multi(call: Call, node: NodeParts): void {
     call.fail('ERR MULTI calls can not be nested');
     return;
   }
-  session.transaction = node.steps.newTransaction();
+  session.transaction = node.atomic.newTransaction();
   call.ok();
 }
 
@@ -48,9 +48,9 @@ function exec(call: Call, node: NodeParts): void {
   } else if (hasChanged) {
     writeNullArray(call.out, call.version);
   } else {
-    node.steps.carryOut(call, transaction);
+    node.atomic.execute(call, transaction);
   }
-  node.steps.recycle(transaction);
+  node.atomic.recycle(transaction);
 }
 
 /** Whether the transaction can run here now. If not, it has been rejected or the client blocked. */
@@ -67,7 +67,9 @@ function mayBegin(call: Call, node: NodeParts, transaction: Transaction): boolea
   }
   if (!router.isTransactionHere(call, typical, commonSlot)) return false;
   const tenant = call.session.namespace?.tenant;
-  return tenant?.isCareful !== true || limits.hasReplicasAt(call, typical, tenant, commonSlot);
+  return (
+    tenant?.hasDurabilityRules !== true || limits.hasReplicasAt(call, typical, tenant, commonSlot)
+  );
 }
 
 function isInOneShard(transaction: Transaction, shardBySlot: Int16Array): boolean {

@@ -25,7 +25,7 @@ export interface ClientsHost extends SessionHost {
   readonly cluster: SessionHost['cluster'] &
     (
       | {
-          readonly entrance: { releasePlace(session: Session): void };
+          readonly auth: { releasePlace(session: Session): void };
           readonly dataPath: Pick<DataPath, 'refused'>;
         }
       | undefined
@@ -89,7 +89,7 @@ export class Clients {
    */
   lingers(session: Session): void {
     this.#lingering.add(session);
-    this.#node.cluster?.entrance.releasePlace(session);
+    this.#node.cluster?.auth.releasePlace(session);
   }
 
   /** Cleans up after a closed connection. */

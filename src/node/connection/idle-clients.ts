@@ -37,7 +37,7 @@ export class IdleClients {
   }
 
   /** Call periodically. */
-  look(): void {
+  tick(): void {
     this.#followClock();
     const node = this.#node;
     const { idleTimeoutMs, requestTimeoutMs, outputTimeoutMs } = node.settings;

@@ -49,17 +49,17 @@ export class Pause {
   #reasonFor(call: Call, command: Command): 'pause' | 'key-lock' | undefined {
     const { fullName } = command;
     const executed = fullName === 'exec' ? call.session.transaction : undefined;
-    const { isHeard } = executed?.isBroken === false ? executed : command;
+    const { writesOrPublishes } = executed?.isBroken === false ? executed : command;
     const isPaused = this.#node.nowMs < this.#untilMs && fullName !== 'client|unpause';
-    if (isPaused && (this.#isForAll || isHeard)) return 'pause';
+    if (isPaused && (this.#isForAll || writesOrPublishes)) return 'pause';
     const { holds } = this.#node.longCommands.stores;
-    return holds.holds(call, isHeard, executed === undefined ? command : undefined)
+    return holds.holds(call, writesOrPublishes, executed === undefined ? command : undefined)
       ? 'key-lock'
       : undefined;
   }
 
   /** Call periodically: ends the pause when its time is up. */
-  look(): void {
+  tick(): void {
     if (this.#isForClients() && this.#node.nowMs >= this.#untilMs) this.end();
   }
 

@@ -131,7 +131,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
   /** Whether reads are to be remembered for invalidation; kept by `Tracking`. */
   isTracking = false;
   /** Whether it gets invalidations, in any mode; kept by `Tracking`. */
-  isToldOfChanges = false;
+  getsInvalidations = false;
   /** Closes once the replies so far are sent. */
   closeAfterReply = false;
   /**
@@ -146,9 +146,9 @@ export class Session extends SessionOutput implements ConnectionHandler {
   /** Undefined: it has no subscriptions. Only `PubSub` changes this. */
   subscriptions: Subscriptions<Session> | undefined;
   /** The error for all its commands, if authenticating would not help. */
-  whyKeptOut: string | undefined;
+  deniedError: string | undefined;
   /** The error for commands other than connection setup, while the node is starting. */
-  whyNotYet: string | undefined;
+  notReadyError: string | undefined;
   /** The ACL user that it logged in as; undefined: the tenant itself, with all permissions. */
   user: KnownUser | undefined;
   /** Whether it may send any command: see `standingChanged`. */
@@ -217,8 +217,8 @@ export class Session extends SessionOutput implements ConnectionHandler {
 
   /** Recomputes `isFree`. Call it after any of its inputs changes. */
   standingChanged(): void {
-    const { authenticated, user, whyNotYet } = this;
-    const isLetIn = authenticated && whyNotYet === undefined && this.hasPlace;
+    const { authenticated, user, notReadyError } = this;
+    const isLetIn = authenticated && notReadyError === undefined && this.hasPlace;
     this.isFree = isLetIn && !this.isBoundToSubscribe && user?.access === undefined;
   }
 
@@ -228,7 +228,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
     this.#node.stats.inputBytes += end - start;
     this.#bytesUncharged += end - start;
     const { turn } = this.#node;
-    if (this.#isGathered) turn.carryOut();
+    if (this.#isGathered) turn.executeGathered();
     const isWaiting = this.#isWaiting();
     if (!isWaiting) this.timed = this.#node.requestTimes.read(this.timed);
     if (!isWaiting && turn.gather(this, bytes, start, end)) this.#isGathered = true;
@@ -265,7 +265,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
   }
 
   onEnd(): void {
-    if (this.#isGathered) this.#node.turn.carryOut();
+    if (this.#isGathered) this.#node.turn.executeGathered();
     // A client that has left must not take the element that it was waiting for.
     if (this.blocked?.reason === 'key') this.leave();
     else this.whenEnded?.();
@@ -295,7 +295,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
 
   onClose(error: SystemError | undefined): void {
     if (this.closed) return;
-    if (this.#isGathered) this.#node.turn.carryOut();
+    if (this.#isGathered) this.#node.turn.executeGathered();
     this.closed = true;
     this.#unblock();
     this.sendParked();

@@ -119,7 +119,7 @@ export class Turn implements RequestScout {
       if (this.#sharedTurns > 0) this.isOver = true;
       return false;
     }
-    if (this.#filled + length > GATHERED_BYTES_MAX) this.carryOut();
+    if (this.#filled + length > GATHERED_BYTES_MAX) this.executeGathered();
     const from = this.#filled;
     copyBytes(bytes, start, this.#bytes, from, length);
     this.#filled = from + length;
@@ -136,7 +136,7 @@ export class Turn implements RequestScout {
   }
 
   /** Executes the gathered input, if any. */
-  carryOut(): void {
+  executeGathered(): void {
     if (this.#isRunning || this.#filled === 0) return;
     const sessions = this.#sessions;
     this.forget();
@@ -258,7 +258,7 @@ export class Turn implements RequestScout {
     this.#begin();
     const served = this.#served.length;
     for (let left = this.#unserved.length; left > 0; left--) this.#unserved.take()?.takeTurn();
-    this.carryOut();
+    this.executeGathered();
     this.#sendReplies();
     if (served > 0) {
       for (let left = served; left > 0; left--) this.#served.take()?.takeTurn();

@@ -137,7 +137,8 @@ export const NODE_METRICS: readonly Row[] = [
   counter(
     'interrupted_transactions_total',
     'Transactions and scripts that a hard limit or a guardrail stopped after they had written.',
-    ({ node }) => node.steps.interruptions.all.map(({ count, ...labels }) => sample(count, labels)),
+    ({ node }) =>
+      node.atomic.interruptions.all.map(({ count, ...labels }) => sample(count, labels)),
     ['tenant', 'cause'],
   ),
   counter('expirations_total', 'Keys that expired.', ofTenants('expired'), BY_TENANT),

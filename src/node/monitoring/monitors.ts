@@ -28,7 +28,7 @@ export interface MonitorsHost {
   readonly runtime: Pick<Runtime, 'clock'>;
   readonly scripts: { readonly isRunning: boolean };
   /** Called when a monitor is added or removed. */
-  lookTimed(): void;
+  updateTiming(): void;
 }
 
 export class Monitors {
@@ -49,16 +49,16 @@ export class Monitors {
 
   add(session: Session): void {
     this.#sessions.add(session);
-    this.#node.lookTimed();
+    this.#node.updateTiming();
   }
 
   /** Call when the client has disconnected or was reset. */
   remove(session: Session): void {
-    if (this.#sessions.delete(session)) this.#node.lookTimed();
+    if (this.#sessions.delete(session)) this.#node.updateTiming();
   }
 
   /** Call when a command has been executed or started. */
-  carriedOut(call: Call, { spec: { name, flags } }: Command): void {
+  executed(call: Call, { spec: { name, flags } }: Command): void {
     if (flags.includes('admin') || flags.includes('skip_monitor')) return;
     // The `EXEC` was blocked, and will run again.
     if (name === 'exec' && call.session.transaction !== undefined) return;

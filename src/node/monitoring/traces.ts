@@ -30,7 +30,7 @@ export interface TracesHost {
       }
     | undefined;
   /** Called when `isExpecting` may have changed. */
-  lookTimed(): void;
+  updateTiming(): void;
 }
 
 export class Traces {
@@ -52,12 +52,12 @@ export class Traces {
   expect(session: Session, parent: TraceContext): boolean {
     if (this.sink === undefined || !parent.isSampled) return false;
     this.#expected.set(session, parent);
-    this.#node.lookTimed();
+    this.#node.updateTiming();
     return true;
   }
 
   forget(session: Session): void {
-    if (this.#expected.delete(session)) this.#node.lookTimed();
+    if (this.#expected.delete(session)) this.#node.updateTiming();
   }
 
   /**

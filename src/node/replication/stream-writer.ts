@@ -15,7 +15,7 @@ import {
 import type { HeldShard } from './held-shard.ts';
 import type { ReplicationOptions, ReplicationRules } from './replication.ts';
 import type { SourceLink } from './source-link.ts';
-import { StepEffects, type ChangedKey } from './step-effects.ts';
+import { AtomicEffects, type ChangedKey } from './atomic-effects.ts';
 import type { Ranges } from './string-patches.ts';
 
 /**
@@ -35,8 +35,8 @@ export class StreamWriter {
   #gatheredBytes = 0;
   #willHurry = false;
   /** Effects of the running transaction or script. */
-  #step: StepEffects | undefined;
-  readonly #stepEffects: StepEffects;
+  #block: AtomicEffects | undefined;
+  readonly #atomicEffects: AtomicEffects;
 
   constructor(
     options: ReplicationOptions,
@@ -46,26 +46,26 @@ export class StreamWriter {
     this.#options = options;
     this.#rules = rules;
     this.#sources = sources;
-    this.#stepEffects = new StepEffects(options.spaces);
+    this.#atomicEffects = new AtomicEffects(options.spaces);
   }
 
   /** Collects the following changes, to be written as one block at the end. */
-  beginStep(): void {
-    invariant(this.#step === undefined, 'transactions or scripts are nested');
-    this.#step = this.#stepEffects;
+  beginAtomic(): void {
+    invariant(this.#block === undefined, 'transactions or scripts are nested');
+    this.#block = this.#atomicEffects;
   }
 
   /** @returns the shards whose streams now end after the block */
-  endStep(): readonly HeldShard[] {
-    const step = this.#step;
-    this.#step = undefined;
+  endAtomic(): readonly HeldShard[] {
+    const block = this.#block;
+    this.#block = undefined;
     const written: HeldShard[] = [];
     const report = (held: HeldShard, { domain, key, isCollection, edits }: ChangedKey): void => {
       if (!isCollection) return;
       held.hasEdits = true;
       this.#reportEdits(held, domain, key.bytes, 0, key.length, edits);
     };
-    step?.end(report, (held, effects) => {
+    block?.end(report, (held, effects) => {
       const { backlog } = held;
       this.#noteGrowth(held);
       if (effects !== undefined && held.isWatched) {
@@ -94,7 +94,7 @@ export class StreamWriter {
     const edits = isCollection ? engine.collections.store.journal.out : undefined;
     const ranges =
       written && hasFeature(this.featureVersion, 'stringPatches') ? written : undefined;
-    if (this.#step !== undefined) this.#step.note(held, domain, bytes, start, end, edits, ranges);
+    if (this.#block !== undefined) this.#block.note(held, domain, bytes, start, end, edits, ranges);
     else if (ref === 0) this.removed(held, domain, bytes, start, end - start);
     else if (edits !== undefined) this.#streamEdits(held, domain, ref, edits);
     else if (ranges !== undefined) this.#streamPatch(held, domain, ref, ranges);
@@ -104,8 +104,8 @@ export class StreamWriter {
   removed(held: HeldShard, domain: Domain, bytes: Uint8Array, start: number, length: number): void {
     if (!this.#rules.streamsRemoval(held)) return;
     // An eviction must not overtake the earlier changes of a transaction or script.
-    if (this.#step?.hasChanged(held) === true) {
-      this.#step.note(held, domain, bytes, start, start + length, undefined);
+    if (this.#block?.hasChanged(held) === true) {
+      this.#block.note(held, domain, bytes, start, start + length, undefined);
       return;
     }
     const effectBytes = bytesOfDel(length);

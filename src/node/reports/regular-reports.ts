@@ -24,7 +24,7 @@ export interface ReportSources {
 
 export interface ReportedNode extends WorkingNode {
   readonly requestTimes: RequestTimes;
-  readonly steps: { readonly interruptions: Interruptions };
+  readonly atomic: { readonly interruptions: Interruptions };
   readonly hotKeys: { readonly workload: WorkloadSample };
   readonly engine: { readonly memoryBytes: number };
 }
@@ -57,7 +57,7 @@ export class RegularReports {
       report(new RecentTimes(node.requestTimes, nowUs), (to, times) => to.tellRequestTimes(times)),
       report(new WorkReports(node, sources), (to, work) => to.tellWork(work)),
       report(losses, (to, lost) => to.tellLosses(lost.losses, lost.taken)),
-      report(node.steps.interruptions, (to, it) => to.tellInterruptions(it.news, it.taken)),
+      report(node.atomic.interruptions, (to, it) => to.tellInterruptions(it.news, it.taken)),
       report(new Curves(all, () => node.engine.memoryBytes), (to, curves) => to.tellCurves(curves)),
       report(new Refusals(all), (to, refusals) => to.tellRefusals(refusals)),
       report(workloads, (to, sampled) => to.tellWorkloads(sampled)),

@@ -8,7 +8,7 @@ import type { Command } from '../command/command.ts';
 import { ERRORS } from '../command/errors.ts';
 import type { Databases } from '../command/numbered-databases.ts';
 import { shownText, subcommandOf } from '../command/refusal.ts';
-import type { Steps } from '../command/steps.ts';
+import type { AtomicExecution } from '../command/atomic-execution.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { FoundFunction } from './function-libraries.ts';
 import type { ScriptHost } from './redis-library.ts';
@@ -43,7 +43,7 @@ export interface ScriptsHost {
   readonly settings: Pick<NodeSettings, 'scriptBytesMax' | 'scriptMsMax'>;
   readonly table: Pick<CommandTable, 'byName' | 'find'>;
   readonly scripts: { isRunning: boolean };
-  readonly steps: Steps;
+  readonly atomic: AtomicExecution;
   readonly databases: Pick<Databases, 'of'>;
   /** Undefined: the node is standalone. */
   readonly cluster:
@@ -78,23 +78,23 @@ export class NodeHost implements ScriptHost {
   }
 
   get memoryBytesMax(): number {
-    const { settings, steps } = this.#node;
-    const factor = this.#isTimed && steps.budget.hasWritten ? MEMORY_AFTER_WRITE : 1;
+    const { settings, atomic } = this.#node;
+    const factor = this.#isTimed && atomic.budget.hasWritten ? MEMORY_AFTER_WRITE : 1;
     return Math.min(MACHINE_BYTES_MAX, settings.scriptBytesMax * factor);
   }
 
   /** Starts a script's time budget. In a transaction it shares the transaction's. */
   begin(): void {
-    const { steps } = this.#node;
-    if (!steps.isUnderWay) steps.beginBudget();
+    const { atomic } = this.#node;
+    if (!atomic.isRunning) atomic.beginBudget();
     this.#isTimed = true;
     this.#looks = 0;
   }
 
   outOfMemory(call: Call): void {
-    const { steps } = this.#node;
-    steps.exceeded = TOO_MUCH_MEMORY;
-    steps.stopped(call, 'script-memory');
+    const { atomic } = this.#node;
+    atomic.exceeded = TOO_MUCH_MEMORY;
+    atomic.stopped(call, 'script-memory');
   }
 
   /** Atomically calls the function on the stack, between the error handler and its arguments. */
@@ -103,8 +103,8 @@ export class NodeHost implements ScriptHost {
     { script, mayWrite, slot }: ScriptCall,
     lua: LuaMachine,
   ): 'returned' | 'failed' | 'refused' {
-    const { steps } = this.#node;
-    const { memory } = steps;
+    const { atomic } = this.#node;
+    const { memory } = atomic;
     const { onFull } = script.heading;
     const { command, bytes, starts, ends, count, slot: slotBefore, session } = call;
     const { out, version } = call;
@@ -115,9 +115,9 @@ export class NodeHost implements ScriptHost {
     this.#slot = slot;
     this.#wasRefused = false;
     this.respVersion = 2;
-    const isPart = steps.isUnderWay;
+    const isPart = atomic.isRunning;
     if (!isPart) {
-      steps.begin();
+      atomic.begin();
       memory.beginScript(call);
     }
     memory.allowsOom = onFull === 'allow';
@@ -126,13 +126,13 @@ export class NodeHost implements ScriptHost {
       const needsRoom = mayWrite && onFull === 'refuse' && (slot !== undefined || this.#ownsKeys());
       if (needsRoom && !memory.admitsDeclaredScript(call)) return 'refused';
       if (lua.call(lua.top - 2, 1, 1)) return 'returned';
-      if (this.#wasRefused) steps.cutShort();
+      if (this.#wasRefused) atomic.cutShort();
       return 'failed';
     } finally {
       memory.allowsOom = false;
-      if (steps.isOutOfMemory) steps.stopped(call, 'memory');
+      if (atomic.isOutOfMemory) atomic.stopped(call, 'memory');
       this.#node.scripts.isRunning = false;
-      if (!isPart) steps.end(call);
+      if (!isPart) atomic.end(call);
       this.#call = undefined;
       this.#out.clear();
       this.request.clear();
@@ -159,7 +159,7 @@ export class NodeHost implements ScriptHost {
   /** Aborts a script that has exceeded its time limit, or that loops while the clock is frozen. */
   look(): void {
     if (!this.#isTimed) return;
-    const { budget } = this.#node.steps;
+    const { budget } = this.#node.atomic;
     const { checkedAtUs } = budget;
     const limit = budget.exceeded();
     this.#looks = budget.checkedAtUs === checkedAtUs ? this.#looks + 1 : 0;
@@ -199,7 +199,7 @@ export class NodeHost implements ScriptHost {
     call.out = scratch;
     call.version = this.respVersion;
     const refusal = this.#admit(call, this.request);
-    if (refusal === undefined) this.#wasRefused = this.#node.steps.perform(call, this.request);
+    if (refusal === undefined) this.#wasRefused = this.#node.atomic.perform(call, this.request);
     else if (refusal === OTHER_SLOT) call.failCrossSlot(refusal, this.#commandName);
     else call.fail(refusal);
     call.out = out;
@@ -224,7 +224,7 @@ export class NodeHost implements ScriptHost {
       return 'ERR Wrong number of args calling Redis command from script';
     }
     if (command.isNotForScripts) return 'ERR This Redis command is not allowed from script';
-    if (command.isHeard && !this.#mayWrite) {
+    if (command.writesOrPublishes && !this.#mayWrite) {
       return 'ERR Write commands are not allowed from read-only scripts.';
     }
     request.command = command;

@@ -219,7 +219,7 @@ export class Scripts {
     } catch (error) {
       if (machine !== undefined) this.#drop(machine);
       if (error instanceof RangeError) machine?.host.outOfMemory(call);
-      if (error instanceof ScriptEnded) this.#node.steps.stopped(call, 'time');
+      if (error instanceof ScriptEnded) this.#node.atomic.stopped(call, 'time');
       out.length = replyStart;
       call.failAsScript(this.#wordsOf(error));
       return undefined;

@@ -49,10 +49,10 @@ export class TenantLimits {
     if (requests === undefined) return true;
     if (way.wasGuarded) return !way.isRechecked || requests.stillAllows(call, command);
     // A proxy has no data, and does not see the commands of a script.
-    const wasSeen = call.session.origin.isPrechecked && !way.isInStep;
+    const wasSeen = call.session.origin.isPrechecked && !way.isAtomic;
     if (!wasSeen) return requests.allows(call, command);
     // It sends a blocked command again when the shard moves, long after it checked it.
-    const mayBeOld = !command.leavesNothing && command.spec.flags.includes('blocking');
+    const mayBeOld = !command.isStateless && command.spec.flags.includes('blocking');
     return (!mayBeOld || requests.stillAllows(call, command)) && requests.allowsScan(call, command);
   }
 

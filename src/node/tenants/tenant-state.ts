@@ -60,7 +60,7 @@ export class TenantState {
   /** Whether any of what it asks for is limited: all else is skipped while nothing is. */
   isLimited = false;
   /** Whether its writes ask more of replication than to be passed on. */
-  isCareful = false;
+  hasDurabilityRules = false;
   /** Operations carried out, and those refused. */
   operations = 0;
   refused = 0;
@@ -234,7 +234,8 @@ export class TenantState {
       maxMemoryBytes === undefined ? Infinity : (this.#memoryShares?.memoryBytes ?? maxMemoryBytes);
     for (const namespace of this.namespaces.values()) this.limitNamespace(namespace);
     const { ack, maxUnreplicated: bound } = this.record;
-    this.isCareful = ack !== 'primary' || bound.ms !== undefined || bound.bytes !== undefined;
+    this.hasDurabilityRules =
+      ack !== 'primary' || bound.ms !== undefined || bound.bytes !== undefined;
     this.#lookLimited();
   }
 

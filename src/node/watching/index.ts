@@ -11,7 +11,7 @@
  * Start with `key-observers.ts`, then `tracking.ts` or `waiting-clients.ts`.
  */
 export { KeyObservers } from './key-observers.ts';
-export { LeaseDesk } from './lease-desk.ts';
+export { FillCoordinator } from './fill-coordinator.ts';
 export { PubSub } from './pub-sub.ts';
 export { Tracking } from './tracking.ts';
 export { WaitingClients } from './waiting-clients.ts';

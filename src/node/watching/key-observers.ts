@@ -26,7 +26,7 @@ export class KeyObservers {
   }
 
   /** Recomputes `isUsed`. Call it when an observer is added or removed. */
-  look(): void {
+  update(): void {
     const { watches, tracking } = this.#node;
     this.#hasEvents = this.#events.isUsed;
     this.isUsed = watches.isUsed || tracking.isUsed || this.#hasEvents;

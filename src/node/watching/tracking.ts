@@ -37,7 +37,7 @@ export interface TrackingHost {
   readonly settings: Pick<NodeSettings, 'trackingKeysMax'>;
   readonly sessions: ReadonlyMap<number, Session>;
   readonly front: Pick<Front, 'redirects'> | undefined;
-  readonly observers: { look(): void };
+  readonly observers: { update(): void };
   readonly databases: { namespaceOf(domain: Domain): Session['namespace'] };
   readonly turn: { afterReplies(callback: () => void): void };
 }
@@ -104,9 +104,9 @@ export class Tracking {
     if (mode.broadcast) this.#broadcasters++;
     else if (!this.#readers.has(session)) this.#readers.set(session, this.#table.join(session));
     this.isUsed = true;
-    this.#node.observers.look();
+    this.#node.observers.update();
     session.isTracking = !mode.broadcast;
-    session.isToldOfChanges = true;
+    session.getsInvalidations = true;
   }
 
   disable(session: Session): void {
@@ -120,11 +120,11 @@ export class Tracking {
     if (reader !== undefined) this.#table.leave(reader);
     this.#readers.delete(session);
     session.isTracking = false;
-    session.isToldOfChanges = false;
+    session.getsInvalidations = false;
     this.isUsed = this.#modes.size > 0;
     if (this.#readers.size === 0) this.#table.clear();
     else this.tidy();
-    this.#node.observers.look();
+    this.#node.observers.update();
   }
 
   #forget(mode: TrackingMode | undefined): void {

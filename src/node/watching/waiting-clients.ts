@@ -35,7 +35,7 @@ export interface Wanted {
   /** Writes the timeout reply. */
   readonly giveUp: (out: OutputBuffer) => void;
   /** Whether the deletion of a key also wakes it. */
-  readonly hearsOfRemoval?: boolean;
+  readonly wakesOnRemoval?: boolean;
   /** The request to retry or redirect, if it differs from the one that the client sent. */
   readonly request?: RequestArguments;
 }
@@ -83,7 +83,7 @@ export class WaitingClients {
   /** The number of keys with blocked clients, and of those whose deletion wakes a client. */
   get keyCounts(): { readonly all: number; readonly wokenByRemoval: number } {
     const waiting = [...this.#byKey.values()];
-    const woken = waiting.filter((them) => [...them].some((it) => it.hearsOfRemoval === true));
+    const woken = waiting.filter((them) => [...them].some((it) => it.wakesOnRemoval === true));
     return { all: waiting.length, wokenByRemoval: woken.length };
   }
 
@@ -116,7 +116,7 @@ export class WaitingClients {
 
   #add(waiting: Waiting): void {
     this.#bySession.set(waiting.session, waiting);
-    if (waiting.hearsOfRemoval === true) this.#removalWaiters++;
+    if (waiting.wakesOnRemoval === true) this.#removalWaiters++;
     for (const name of waiting.names) {
       const others = this.#byKey.get(name);
       if (others === undefined) this.#byKey.set(name, new Set([waiting]));
@@ -150,7 +150,7 @@ export class WaitingClients {
   /** Marks the keys of a flushed domain as ready for clients that deletions wake. */
   flushed(domain: Domain): void {
     for (const waiting of this.#bySession.values()) {
-      if (waiting.domain !== domain || waiting.hearsOfRemoval !== true) continue;
+      if (waiting.domain !== domain || waiting.wakesOnRemoval !== true) continue;
       for (const name of waiting.names) this.#ready.add(name);
       this.hasReady = true;
     }
@@ -186,7 +186,7 @@ export class WaitingClients {
   }
 
   /** Redirects the clients whose keys have moved to another node. */
-  look(): void {
+  tick(): void {
     const { cluster } = this.#node;
     if (cluster === undefined) return;
     for (const waiting of [...this.#bySession.values()]) {
@@ -196,7 +196,7 @@ export class WaitingClients {
 
   #forget(waiting: Waiting): void {
     this.#bySession.delete(waiting.session);
-    if (waiting.hearsOfRemoval === true) this.#removalWaiters--;
+    if (waiting.wakesOnRemoval === true) this.#removalWaiters--;
     for (const name of waiting.names) {
       const others = this.#byKey.get(name);
       others?.delete(waiting);

@@ -9,7 +9,7 @@ const WATCH_BYTES = 200;
 
 export interface WatchesHost {
   readonly engine: Pick<Engine, 'find' | 'hash'>;
-  readonly observers: { look(): void };
+  readonly observers: { update(): void };
   /** Undefined: the node is standalone. */
   readonly cluster:
     | { readonly routing: { readonly map: ShardMap; readonly shardBySlot: Int16Array } }
@@ -52,7 +52,7 @@ export class Watches {
     const others = this.#byHash.get(hash);
     if (others === undefined) this.#byHash.set(hash, new Set([watch]));
     else others.add(watch);
-    this.#node.observers.look();
+    this.#node.observers.update();
   }
 
   /** Marks the watchers of the key in `bytes[start, end)`, which was changed or deleted. */
@@ -103,7 +103,7 @@ export class Watches {
       if (others?.size === 0) this.#byHash.delete(hash);
     }
     session.watched = undefined;
-    this.#node.observers.look();
+    this.#node.observers.update();
   }
 
   #hashOf(bytes: Uint8Array, start: number, end: number): number {

@@ -86,14 +86,14 @@ test('keys that lie in one Buffer are told apart, and may be overwritten before 
   const { engine, domain, replication, process } = world.running('a');
   const bytes = Buffer.from(world.keysOf(0, 4).join(' '));
   world.simulation.step(process, 'write together', () => {
-    replication.writer.beginStep();
+    replication.writer.beginAtomic();
     for (const { 0: key, index: start } of String(bytes).matchAll(/\S+/g)) {
       const end = start + key.length;
       const ref = engine.set(domain, bytes, start, key.length, bytes, start, key.length, 0);
       replication.changed(domain, bytes, start, end, slotOfKey(bytes, start, end), ref);
     }
     bytes.fill(0);
-    replication.writer.endStep();
+    replication.writer.endAtomic();
   });
   world.run(100);
   expect(world.difference()).toBeUndefined();

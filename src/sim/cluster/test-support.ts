@@ -356,9 +356,9 @@ export class TestWorld {
     const node = this.node(primary);
     if (node?.process.status !== 'running') return;
     this.simulation.step(node.process, 'write together', () => {
-      node.replication?.writer.beginStep();
+      node.replication?.writer.beginAtomic();
       for (const key of keys) this.#set(node, key, value, 0);
-      node.replication?.writer.endStep();
+      node.replication?.writer.endAtomic();
     });
   }
 

@@ -3,7 +3,7 @@ import {
   CacheNode,
   NODE_SETTINGS,
   NodeMetrics,
-  Rehearsal,
+  WarmUp,
   type MakeFront,
   type MakeNode,
   type NodeOptions,
@@ -119,10 +119,10 @@ export async function runNode(
     runtime.log.write('warn', message, { hint: 'ulimit -n' });
   }
   // Let go at its end: its nodes have memory of their own.
-  let rehearsal: Rehearsal | undefined;
+  let warmUp: WarmUp | undefined;
   if (options.cluster !== undefined && makeFront === undefined) {
     const makeNode: MakeNode = (...given) => new CacheNode(...given);
-    rehearsal = new Rehearsal(runtime, makeNode, () => (rehearsal = undefined));
+    warmUp = new WarmUp(runtime, makeNode, () => (warmUp = undefined));
   }
   let closed: Promise<void> | undefined;
   return {
@@ -130,7 +130,7 @@ export async function runNode(
     failed: failure.promise,
     dismissed: dismissal.promise,
     stop: async () => {
-      rehearsal?.stop();
+      warmUp?.stop();
       await (closed ??= new Promise<void>((resolve) => node.stop(resolve)));
       if (warmRestart === undefined || !isSaveDue) return;
       await finished((done) => warmRestart.save(done));

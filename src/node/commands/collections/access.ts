@@ -193,12 +193,12 @@ function checkType(call: Call, ref: number, { type }: Collection): void {
 }
 
 /** Replicates the writes of `run` as one atomic unit. */
-export function together(call: Call, { steps }: NodeParts, run: () => boolean): boolean {
-  if (steps.isUnderWay) return run();
-  steps.begin();
+export function together(call: Call, { atomic }: NodeParts, run: () => boolean): boolean {
+  if (atomic.isRunning) return run();
+  atomic.begin();
   try {
     return run();
   } finally {
-    steps.end(call);
+    atomic.end(call);
   }
 }

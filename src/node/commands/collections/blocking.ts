@@ -45,7 +45,7 @@ interface Blocking {
 function takeOrWait(call: Call, node: NodeParts, blocking: Blocking): void {
   if (blocking.take(call)) return;
   const { version } = call;
-  if (node.steps.isUnderWay) writeNullArray(call.out, version);
+  if (node.atomic.isRunning) writeNullArray(call.out, version);
   else node.waiting.wait(call, { ...blocking, giveUp: (out) => writeNullArray(out, version) });
 }
 

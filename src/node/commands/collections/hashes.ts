@@ -144,12 +144,12 @@ function hdel(call: Call): void {
   writeInteger(call.out, removed);
 }
 
-type Row = Omit<NodeCommand, 'group' | 'keys' | 'leavesNothing'> & { readonly access: string };
+type Row = Omit<NodeCommand, 'group' | 'keys' | 'isStateless'> & { readonly access: string };
 
 /** A command with one key, which is a hash. */
 export function ofHash({ access, ...rest }: Row): NodeCommand {
   const keys = [{ first: 1, last: 1, step: 1, access }];
-  return { ...rest, keys, leavesNothing: true, group: 'hash' };
+  return { ...rest, keys, isStateless: true, group: 'hash' };
 }
 
 const EACH = 'O(N) with N fields';

@@ -352,12 +352,12 @@ function lpos(call: Call): void {
   }
 }
 
-type Row = Omit<NodeCommand, 'group' | 'keys' | 'leavesNothing'> & { readonly access: string };
+type Row = Omit<NodeCommand, 'group' | 'keys' | 'isStateless'> & { readonly access: string };
 
 /** A command with one key, which is a list. */
 function ofList({ access, ...rest }: Row): NodeCommand {
   const keys = [{ first: 1, last: 1, step: 1, access }];
-  return { ...rest, keys, leavesNothing: true, group: 'list' };
+  return { ...rest, keys, isStateless: true, group: 'list' };
 }
 
 const EACH = 'O(N) with N elements given';

@@ -114,14 +114,14 @@ function replyPicks<Of extends Collection>(
     pickDistinct(random, collection, count, () => write(call.out, collection));
     return;
   }
-  const { steps } = node;
-  if (steps.isUnderWay && picked > PICKS_A_STEP_MAX) {
-    steps.exceeded = `ERR a reply in a transaction is limited to ${PICKS_A_STEP_MAX} elements`;
-    call.fail(steps.exceeded);
+  const { atomic } = node;
+  if (atomic.isRunning && picked > PICKS_A_STEP_MAX) {
+    atomic.exceeded = `ERR a reply in a transaction is limited to ${PICKS_A_STEP_MAX} elements`;
+    call.fail(atomic.exceeded);
     return;
   }
   // Many picks are streamed to the client, so their total size does not matter.
-  const isLimited = steps.isUnderWay || picked <= PICKS_A_PART;
+  const isLimited = atomic.isRunning || picked <= PICKS_A_PART;
   if (isLimited && !fitsReply(call, node, expectedBytes)) return;
   if (picked > PICKS_A_PART || (picked > 1 && expectedBytes > PART_BYTES)) {
     node.longCommands.start(

@@ -13,11 +13,11 @@ const FRAMING_BYTES_MAX = 48;
 const FRAMING_BYTES_MIN = 6;
 
 /** Whether a reply of at least `bytes` may be built; otherwise it replies with an error. */
-export function fitsReply(call: Call, { clientMemory, steps }: NodeParts, bytes: number): boolean {
+export function fitsReply(call: Call, { clientMemory, atomic }: NodeParts, bytes: number): boolean {
   const { replyBytesMax } = clientMemory;
   if (bytes <= replyBytesMax) return true;
-  steps.exceeded = replyTooLong(Math.ceil(bytes), replyBytesMax, false);
-  call.fail(steps.exceeded);
+  atomic.exceeded = replyTooLong(Math.ceil(bytes), replyBytesMax, false);
+  call.fail(atomic.exceeded);
   return false;
 }
 

@@ -100,12 +100,12 @@ function moveMember(call: Call, node: NodeParts): boolean {
   return true;
 }
 
-type Row = Omit<NodeCommand, 'group' | 'keys' | 'leavesNothing'> & { readonly access: string };
+type Row = Omit<NodeCommand, 'group' | 'keys' | 'isStateless'> & { readonly access: string };
 
 /** A command with one key, which is a set. */
 export function ofSet({ access, ...rest }: Row): NodeCommand {
   const keys = [{ first: 1, last: 1, step: 1, access }];
-  return { ...rest, keys, leavesNothing: true, group: 'set' };
+  return { ...rest, keys, isStateless: true, group: 'set' };
 }
 
 const EACH = 'O(N) with N members';
@@ -190,7 +190,7 @@ export const SET_COMMANDS: readonly NodeCommand[] = [
       { first: 1, last: 1, step: 1, access: 'RW access delete' },
       { first: 2, last: 2, step: 1, access: 'RW insert' },
     ],
-    leavesNothing: true,
+    isStateless: true,
     group: 'set',
     summary: 'Moves a member from one set to another.',
     since: '1.0.0',

@@ -338,7 +338,7 @@ export const SORT_COMMANDS: readonly NodeCommand[] = [
     flags: ['write', 'denyoom', 'movablekeys'],
     keys: [{ first: 1, last: 1, step: 1, access: 'RO access' }],
     destinationOf: destinationOfSort,
-    leavesNothing: true,
+    isStateless: true,
     group: 'generic',
     categories: ['set', 'sortedset', 'list', 'dangerous'],
     summary:
@@ -355,7 +355,7 @@ export const SORT_COMMANDS: readonly NodeCommand[] = [
     arity: -2,
     flags: ['readonly', 'movablekeys'],
     keys: [{ first: 1, last: 1, step: 1, access: 'RO access' }],
-    leavesNothing: true,
+    isStateless: true,
     group: 'generic',
     categories: ['set', 'sortedset', 'list', 'dangerous'],
     summary: 'Returns the elements of a list, a set or a sorted set in order.',

@@ -166,7 +166,7 @@ export const SORTED_SET_POP_COMMANDS: readonly NodeCommand[] = [
     arity: -4,
     flags: ['write', 'movablekeys'],
     keys: [{ first: 2, last: 2, step: 1, countAt: 1, access: 'RW access delete' }],
-    leavesNothing: true,
+    isStateless: true,
     group: 'sorted-set',
     summary: 'Removes and returns members from the first non-empty sorted set.',
     since: '7.0.0',

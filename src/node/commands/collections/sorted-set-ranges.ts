@@ -352,7 +352,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly NodeCommand[] = [
       { first: 1, last: 1, step: 1, access: 'OW update' },
       { first: 2, last: 2, step: 1, access: 'RO access' },
     ],
-    leavesNothing: true,
+    isStateless: true,
     group: 'sorted-set',
     summary: 'Stores the members of a range as a sorted set.',
     since: '6.2.0',

@@ -166,12 +166,12 @@ function rank(call: Call, isReverse: boolean): void {
   if (hasScore) writeDouble(call.out, score, call.version);
 }
 
-type Row = Omit<NodeCommand, 'group' | 'keys' | 'leavesNothing'> & { readonly access: string };
+type Row = Omit<NodeCommand, 'group' | 'keys' | 'isStateless'> & { readonly access: string };
 
 /** A command with one key, which is a sorted set. */
 export function ofSortedSet({ access, ...rest }: Row): NodeCommand {
   const keys = [{ first: 1, last: 1, step: 1, access }];
-  return { ...rest, keys, leavesNothing: true, group: 'sorted-set' };
+  return { ...rest, keys, isStateless: true, group: 'sorted-set' };
 }
 
 const ONE = 'O(log(N)) with N members in the set';

@@ -34,7 +34,7 @@ const REBUILD_ROOM = 1.5;
  * Otherwise it is done in place: a removal must work when memory is full.
  */
 export function canRebuild(call: Call, node: NodeParts, { bytes }: Collection): boolean {
-  if (node.steps.isUnderWay || node.waiting.isServing) return false;
+  if (node.atomic.isRunning || node.waiting.isServing) return false;
   const hasBegun = node.longCommands.stores.isStoring(call.session);
   return hasBegun || call.engine.allocator.canHold(call.domain, bytes * REBUILD_ROOM);
 }
@@ -72,7 +72,7 @@ const COPIED_AT_ONCE_BYTES = 256 * 1024;
 export function copyInSteps(call: Call, node: NodeParts, ref: number): boolean {
   const { arena, collections } = call.engine;
   const isLarge = arena.isCollection(ref) && arena.partBytes(ref) > COPIED_AT_ONCE_BYTES;
-  if (!isLarge || node.steps.isUnderWay) return false;
+  if (!isLarge || node.atomic.isRunning) return false;
   const collection = collections.of(collections.typeOf(ref));
   collection.open(ref);
   storeWhole(call, node, {
@@ -128,7 +128,7 @@ function isToBeTold({ engine, domain, slot }: Call, node: NodeParts, ref: number
   const { arena } = engine;
   if (arena.partBytes(ref) <= TOLD_BYTES || arena.domain(ref) !== domain.number) return false;
   // A follower in a full sync may not have the source yet, and only learns the end state of a step.
-  const held = node.steps.isUnderWay ? node.cluster?.replication.ofSlot(slot) : undefined;
+  const held = node.atomic.isRunning ? node.cluster?.replication.ofSlot(slot) : undefined;
   return [...(held?.followers.values() ?? [])].every(({ isCaughtUp }) => isCaughtUp);
 }
 

@@ -90,7 +90,7 @@ function geodist(call: Call): void {
   else writeDistance(call.out, metersBetween(one, other) / unitMeters);
 }
 
-const common = { group: 'geo', since: '3.2.0', leavesNothing: true } as const;
+const common = { group: 'geo', since: '3.2.0', isStateless: true } as const;
 const first = { first: 1, last: 1, step: 1 };
 const reading = {
   ...common,

@@ -182,7 +182,7 @@ function pfmerge(call: Call, node: NodeParts): void {
   if (storeDraft(call)) call.ok();
 }
 
-const common = { group: 'hyperloglog', since: '2.8.9', leavesNothing: true } as const;
+const common = { group: 'hyperloglog', since: '2.8.9', isStateless: true } as const;
 const first = { first: 1, last: 1, step: 1 };
 
 export const HYPERLOGLOG_COMMANDS: readonly NodeCommand[] = [

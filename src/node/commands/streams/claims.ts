@@ -232,8 +232,8 @@ function xautoclaim(call: Call, node: NodeParts): void {
     return;
   }
   const consumer = consumerOf(call, 1, edit, call.copy(3));
-  const { budget, isUnderWay } = node.steps;
-  const isTimed = node.cluster !== undefined && !isUnderWay;
+  const { budget, isRunning } = node.atomic;
+  const isTimed = node.cluster !== undefined && !isRunning;
   if (isTimed) budget.begin();
   const isLate = (): boolean => isTimed && budget.hasTaken(AUTO_MS_MAX);
   const limits = { ...options, isLate };

@@ -204,12 +204,12 @@ function refusalOfId(stream: Stream, { id, added }: SetId): string | undefined {
   return 'The entries_added specified in XSETID is smaller than the target stream length';
 }
 
-type Row = Omit<NodeCommand, 'group' | 'keys' | 'leavesNothing'> & { readonly access: string };
+type Row = Omit<NodeCommand, 'group' | 'keys' | 'isStateless'> & { readonly access: string };
 
 /** A command with one key, which is a stream. */
 export function ofStream({ access, ...rest }: Row): NodeCommand {
   const keys = [{ first: 1, last: 1, step: 1, access }];
-  return { ...rest, keys, leavesNothing: true, group: 'stream' };
+  return { ...rest, keys, isStateless: true, group: 'stream' };
 }
 
 const REMOVED = 'O(N) with N entries removed';

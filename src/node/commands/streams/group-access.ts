@@ -63,7 +63,7 @@ export function failNoGroup(call: Call, key: number, group: number, more = ''): 
  * an error reply. Transactions and scripts have their own time limits.
  */
 export function hasFewIds(call: Call, node: NodeParts, count: number, countMax: number): boolean {
-  if (count <= countMax || node.cluster === undefined || node.steps.isUnderWay) return true;
+  if (count <= countMax || node.cluster === undefined || node.atomic.isRunning) return true;
   call.fail(`ERR ${count} ids exceed the limit of ${countMax} for one command in a cluster`);
   return false;
 }

@@ -245,7 +245,7 @@ function xreadgroup(call: Call, node: NodeParts): void {
   if (read(call, node, options, false)) return;
   const { version } = call;
   const { blockMs, first, end } = options;
-  if (blockMs === undefined || node.steps.isUnderWay) {
+  if (blockMs === undefined || node.atomic.isRunning) {
     writeNullArray(call.out, version);
     return;
   }
@@ -254,7 +254,7 @@ function xreadgroup(call: Call, node: NodeParts): void {
     take: (its) => read(its, node, options, true),
     giveUp: (out) => writeNullArray(out, version),
     // Deleting the stream deletes the group, which must unblock the client.
-    hearsOfRemoval: true,
+    wakesOnRemoval: true,
   });
 }
 

@@ -177,9 +177,9 @@ const SUBCOMMAND = subcommandsWith({
   complexity: 'O(log(N)) with N entries that are pending',
 });
 
-const keyWith = (access: string): Pick<NodeCommand, 'keys' | 'leavesNothing'> => ({
+const keyWith = (access: string): Pick<NodeCommand, 'keys' | 'isStateless'> => ({
   keys: [{ first: KEY, last: KEY, step: 1, access }],
-  leavesNothing: true,
+  isStateless: true,
 });
 
 export const GROUP_COMMANDS: readonly NodeCommand[] = [

@@ -266,7 +266,7 @@ const SUBCOMMAND = subcommandsWith({
   group: 'stream',
   flags: ['readonly'],
   keys: [{ first: KEY, last: KEY, step: 1, access: 'RO access' }],
-  leavesNothing: true,
+  isStateless: true,
   complexity: 'O(N) with N items returned',
 });
 

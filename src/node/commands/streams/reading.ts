@@ -150,7 +150,7 @@ function xread(call: Call, node: NodeParts): void {
   if (options === undefined || ids === undefined || readAfter(call, node, options, ids)) return;
   const { version } = call;
   const { blockMs, first, end } = options;
-  if (blockMs === undefined || node.steps.isUnderWay) {
+  if (blockMs === undefined || node.atomic.isRunning) {
     writeNullArray(call.out, version);
     return;
   }

@@ -2,7 +2,7 @@
  * Forwards requests to other nodes for clients that would report a redirection as an error.
  *
  * All clients of a namespace share one connection to each node. So only stateless commands
- * (`leavesNothing`), and whole transactions of them, are forwarded.
+ * (`isStateless`), and whole transactions of them, are forwarded.
  */
 import { asShardId, type MapNode, type ShardId, type ShardMap } from '../../cluster/index.ts';
 import {
@@ -20,7 +20,7 @@ import type { Command } from '../command/command.ts';
 import type { RequestArguments } from '../command/request.ts';
 import type { Session } from '../connection/session.ts';
 import type { Transaction } from '../command/transaction.ts';
-import { Carrier, type Carried } from './carrier.ts';
+import { Forwarder, type Forwarded } from './forwarder.ts';
 import { Handovers } from './handovers.ts';
 import { isIoredis } from './ioredis.ts';
 import type { BusyNodes } from '../cluster/busy-nodes.ts';
@@ -53,14 +53,14 @@ interface KnownScripts {
   ): { readonly body: Uint8Array } | undefined;
 }
 
-interface CarriedRequest extends RequestArguments {
+interface ForwardedRequest extends RequestArguments {
   readonly command: Command;
 }
 
 /** `EVALSHA` and `EVALSHA_RO`. */
 const BY_DIGEST = 'evalsha';
 
-export interface CarrierHost {
+export interface ForwarderHost {
   /** The monotonic time of the current batch. */
   readonly nowUs: number;
   readonly routing: Routing;
@@ -70,17 +70,17 @@ export interface CarrierHost {
   readonly limits: Pick<TenantLimits, 'allowsRequest' | 'isWithinQuota' | 'charge'>;
 }
 
-export class Carriers {
+export class Forwarders {
   readonly #runtime: Pick<Runtime, 'network' | 'timers'>;
-  readonly #host: CarrierHost;
+  readonly #host: ForwarderHost;
   readonly #scripts: KnownScripts;
   readonly #handovers: Handovers;
-  readonly #byContext = new Map<string, Carrier>();
+  readonly #byContext = new Map<string, Forwarder>();
   #isSendingAway = false;
 
   constructor(
     runtime: Pick<Runtime, 'network' | 'timers'>,
-    host: CarrierHost,
+    host: ForwarderHost,
     scripts: KnownScripts,
   ) {
     this.#runtime = runtime;
@@ -123,9 +123,9 @@ export class Carriers {
    * Whether a command is queued although its slot has moved. The transaction is then forwarded as a
    * whole at `EXEC`, or else refused as a whole.
    */
-  mayQueue({ session }: Call, { leavesNothing, isAtOnce }: Command, slot: number): boolean {
+  mayQueue({ session }: Call, { isStateless, isAtOnce }: Command, slot: number): boolean {
     const isQueued = session.transaction !== undefined && !isAtOnce && !this.#isSendingAway;
-    return isQueued && leavesNothing && this.#successorOf(session, slot) !== undefined;
+    return isQueued && isStateless && this.#successorOf(session, slot) !== undefined;
   }
 
   /** Forwards or answers the request. If it returns false, the caller redirects the client. */
@@ -148,7 +148,7 @@ export class Carriers {
     if (successor === undefined) return false;
     if (transaction !== undefined)
       return isWhole && this.#takeTransaction(call, transaction, successor, redirection);
-    if (!command.leavesNothing) return false;
+    if (!command.isStateless) return false;
     if (session.isAlone && !this.#isUnreached(session, slot) && this.#mayLearn(session, slot)) {
       if (!session.sendsPipelines || !isIoredis(session)) return false;
       if (this.#host.nowUs >= session.sentForMapUs + MAP_AGAIN_US) {
@@ -159,7 +159,7 @@ export class Carriers {
     }
     if (!this.#isAllowed(call, command) || !this.#pays(call, command)) return true;
     const { bytes: argumentBytes, starts, ends, count: argumentCount } = call;
-    this.#carry(call, successor, redirection, 1, (out) =>
+    this.#forward(call, successor, redirection, 1, (out) =>
       this.#writeRequest(out, call.session, {
         command,
         argumentBytes,
@@ -201,9 +201,9 @@ export class Carriers {
     successor: MapNode,
     redirection: string,
   ): boolean {
-    if (!transaction.leavesNothing) return false;
+    if (!transaction.isStateless) return false;
     if (call.session.watched === undefined) {
-      this.#carry(call, successor, redirection, transaction.count + 2, (out) => {
+      this.#forward(call, successor, redirection, transaction.count + 2, (out) => {
         encodeRequest(out, ['MULTI']);
         for (let index = 0; index < transaction.count; index++) {
           transaction.seek(index);
@@ -226,7 +226,7 @@ export class Carriers {
     const isRecent = this.#handovers.isRecent(shard.id, nowUs);
     if (!isRecent && !this.#isUnreached(session, slot)) return undefined;
     // A tracking client must read from the node that sends its invalidations.
-    if (session.isToReplica || session.isToldOfChanges) return undefined;
+    if (session.isToReplica || session.getsInvalidations) return undefined;
     // A request is forwarded once at most, and a proxy has the map itself.
     if (session.origin.isShared) return undefined;
     return routing.nodes.get(shard.primary);
@@ -244,14 +244,14 @@ export class Carriers {
    *
    * @param write appends `requests` requests
    */
-  #carry(
+  #forward(
     { session, version }: Call,
     successor: MapNode,
     redirection: string,
     requests: number,
     write: (out: OutputBuffer) => void,
   ): void {
-    const carrier = this.#carrierTo(
+    const forwarder = this.#forwarderTo(
       successor,
       this.#host.tenants.numberOf(session.domain),
       version,
@@ -259,30 +259,30 @@ export class Carriers {
     );
     /** The error that aborted a transaction, which the reply to `EXEC` does not repeat. */
     let refusal: Uint8Array | undefined;
-    const onQueued = (carried: Carried): void => {
-      if (carried instanceof Uint8Array && isError(carried)) refusal ??= carried;
+    const onQueued = (outcome: Forwarded): void => {
+      if (outcome instanceof Uint8Array && isError(outcome)) refusal ??= outcome;
     };
-    for (let before = 1; before < requests; before++) carrier.carry(() => {}, onQueued);
+    for (let before = 1; before < requests; before++) forwarder.forward(() => {}, onQueued);
     const { dataPath } = this.#host;
     dataPath.awaits('forwarding', successor.id, session.namespace?.tenant);
-    const note = (carried: Carried): void => {
-      if (carried instanceof Uint8Array) dataPath.answered('forwarding', successor.id);
+    const note = (outcome: Forwarded): void => {
+      if (outcome instanceof Uint8Array) dataPath.answered('forwarding', successor.id);
     };
     if (session.replyMode !== 'on') {
-      carrier.carry(write, note);
+      forwarder.forward(write, note);
       return;
     }
     session.awaitReply((done) => {
-      carrier.carry(write, (carried) => {
-        note(carried);
-        if (carried === 'unsent') done(errorOf(redirection));
-        else done(carried === 'unknown' ? undefined : (refusal ?? carried));
+      forwarder.forward(write, (outcome) => {
+        note(outcome);
+        if (outcome === 'unsent') done(errorOf(redirection));
+        else done(outcome === 'unknown' ? undefined : (refusal ?? outcome));
       });
     });
   }
 
   /** Sends `EVALSHA` as `EVAL`, since the other node may not have the script. */
-  #writeRequest(out: OutputBuffer, session: Session, request: CarriedRequest): void {
+  #writeRequest(out: OutputBuffer, session: Session, request: ForwardedRequest): void {
     const { command, argumentBytes, starts, ends, argumentCount } = request;
     const body = command.fullName.startsWith(BY_DIGEST)
       ? this.#scripts.find(session, argumentBytes, starts[1], ends[1])?.body
@@ -300,18 +300,23 @@ export class Carriers {
   }
 
   close(): void {
-    for (const carrier of [...this.#byContext.values()]) carrier.end();
+    for (const forwarder of [...this.#byContext.values()]) forwarder.end();
   }
 
   /** @param user the ACL user, checked there too: a script's commands are not known here */
-  #carrierTo(node: MapNode, namespace: number, version: number, user: string | undefined): Carrier {
+  #forwarderTo(
+    node: MapNode,
+    namespace: number,
+    version: number,
+    user: string | undefined,
+  ): Forwarder {
     const { bootId } = node;
     const context = `${bootId} ${namespace} ${version} ${user ?? ''}`;
-    let carrier = this.#byContext.get(context);
-    if (carrier === undefined) {
+    let forwarder = this.#byContext.get(context);
+    if (forwarder === undefined) {
       const greeting = [CARRY, bootId, String(namespace), String(version)];
       if (user !== undefined) greeting.push('USER', user);
-      carrier = new Carrier(
+      forwarder = new Forwarder(
         this.#runtime,
         this.#host.routing.endpoints.wayTo(node),
         greeting,
@@ -320,9 +325,9 @@ export class Carriers {
           this.#byContext.delete(context);
         },
       );
-      this.#byContext.set(context, carrier);
+      this.#byContext.set(context, forwarder);
     }
-    return carrier;
+    return forwarder;
   }
 }
 

@@ -8,15 +8,15 @@ import type { Command } from '../command/command.ts';
 import { ERRORS } from '../command/errors.ts';
 import { ORIGINS, type Origin } from '../connection/origin.ts';
 import type { Session } from '../connection/session.ts';
-import type { EntranceNode } from '../cluster/cluster-host.ts';
+import type { AuthNode } from '../cluster/cluster-host.ts';
 import { placeOfSpace } from './database-numbers.ts';
 import { ConnectionWaits } from './connection-waits.ts';
 import { EarlyLogins } from './early-logins.ts';
 import type { Secrets } from './secrets.ts';
 import type { NamespaceState, Tenants } from './tenants.ts';
 
-export interface EntranceHost {
-  readonly node: EntranceNode;
+export interface AuthHost {
+  readonly node: AuthNode;
   readonly tenants: Tenants;
   readonly secrets: Secrets;
   readonly users: Users;
@@ -54,12 +54,12 @@ interface Who {
   readonly known: KnownUser | undefined;
 }
 
-export class Entrance {
-  readonly #host: EntranceHost;
+export class Auth {
+  readonly #host: AuthHost;
   readonly #early: EarlyLogins;
   readonly #waits: ConnectionWaits;
 
-  constructor(host: EntranceHost) {
+  constructor(host: AuthHost) {
     this.#host = host;
     this.#early = new EarlyLogins(host.timers);
     this.#waits = new ConnectionWaits(host.timers, () => host.nowUs());
@@ -87,7 +87,7 @@ export class Entrance {
     this.leave(session);
     session.database = place.database;
     this.#place(session, namespace);
-    session.whyNotYet = undefined;
+    session.notReadyError = undefined;
     session.origin = origin;
     // Its clients are counted where they are connected.
     session.hasPlace = true;
@@ -160,10 +160,10 @@ export class Entrance {
 
   /** As one that has given no secret. */
   #begin(session: Session): void {
-    const why = this.#isKeptOut(session) ? this.#whyKeptOut : undefined;
-    session.whyNotYet = why === NOT_KNOWN ? why : this.#whyNowhere;
-    session.whyKeptOut = why === NOT_KNOWN ? undefined : why;
-    session.setAuthenticated(!this.needsSecret() && session.whyKeptOut === undefined);
+    const why = this.#isKeptOut(session) ? this.#deniedError : undefined;
+    session.notReadyError = why === NOT_KNOWN ? why : this.#whyNowhere;
+    session.deniedError = why === NOT_KNOWN ? undefined : why;
+    session.setAuthenticated(!this.needsSecret() && session.deniedError === undefined);
     if (session.authenticated) this.#takePlace(session);
   }
 
@@ -174,7 +174,7 @@ export class Entrance {
     return !isLoopback(remote.host) && remote.host !== local.host;
   }
 
-  get #whyKeptOut(): string {
+  get #deniedError(): string {
     return this.#host.users.isGuarded ? KEPT_OUT : NOT_KNOWN;
   }
 
@@ -183,7 +183,7 @@ export class Entrance {
     for (const session of this.#host.node.sessions.values()) {
       const isStranger = this.#isFirst(session.namespace) && !session.hasGivenSecret;
       if (!isStranger || session.origin.isShared) continue;
-      const wasKeptOut = session.whyKeptOut !== undefined || session.whyNotYet !== undefined;
+      const wasKeptOut = session.deniedError !== undefined || session.notReadyError !== undefined;
       const isElsewhere = session.namespace !== this.#first || this.#whyNowhere !== undefined;
       if (!wasKeptOut && !isElsewhere && !this.#isKeptOut(session)) continue;
       if (session.namespace !== this.#first) {
@@ -191,7 +191,7 @@ export class Entrance {
         if (!this.#place(session, this.#first)) session.destroy();
       }
       this.#begin(session);
-      if (session.whyKeptOut !== undefined) this.#logOut(session);
+      if (session.deniedError !== undefined) this.#logOut(session);
     }
   }
 
@@ -267,7 +267,7 @@ export class Entrance {
     if (hashes === undefined) {
       const isOfDefault = namespace.tenant === this.#host.tenants.default.tenant;
       if (isOfDefault && known === undefined && this.#isKeptOut(session)) {
-        done(this.#whyKeptOut);
+        done(this.#deniedError);
         return;
       }
       const isRight = !isOfDefault || known !== undefined || this.#host.node.isSecret(secret);
@@ -351,7 +351,7 @@ export class Entrance {
     if (refusal !== undefined) return refusal;
     session.hasArrived = true;
     this.#become(session, known);
-    session.whyKeptOut = session.whyNotYet = undefined;
+    session.deniedError = session.notReadyError = undefined;
     session.setAuthenticated(true);
     session.hasGivenSecret = true;
     this.#host.node.rightsChanged(session);

@@ -13,7 +13,7 @@ import type { Turn } from '../connection/turn.ts';
 /** How long a disconnected client's keys stay reserved: it may reconnect and store them. */
 const ABANDONED_MS = 400;
 
-export class LeaseDesk {
+export class FillCoordinator {
   readonly leases: FillLeases<Session>;
   readonly #runtime: Runtime;
 

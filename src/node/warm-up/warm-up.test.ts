@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import type { Runtime } from '../../runtime/index.ts';
 import { CALM_NETWORK, Simulation } from '../../sim/index.ts';
 import { CacheNode } from '../node.ts';
-import { Rehearsal, type MakeNode } from './rehearsal.ts';
+import { WarmUp, type MakeNode } from './warm-up.ts';
 
 const makeNode: MakeNode = (...given) => new CacheNode(...given);
 
 /** A process that does nothing else. */
-function rehearsing(): { simulation: Simulation; rehearsal: Rehearsal; isOver: () => boolean } {
+function warmingUp(): { simulation: Simulation; warmUp: WarmUp; isOver: () => boolean } {
   const simulation = new Simulation({ seed: 1, network: CALM_NETWORK });
-  let rehearsal: Rehearsal | undefined;
+  let warmUp: WarmUp | undefined;
   let isOver = false;
   const begin = (runtime: Runtime): void => {
     // Nothing of the process's own network is to be used.
@@ -17,7 +17,7 @@ function rehearsing(): { simulation: Simulation; rehearsal: Rehearsal; isOver: (
       listen: () => expect.unreachable(),
       connect: () => expect.unreachable(),
     };
-    rehearsal = new Rehearsal({ ...runtime, network }, makeNode, () => (isOver = true));
+    warmUp = new WarmUp({ ...runtime, network }, makeNode, () => (isOver = true));
   };
   const process = simulation.addProcess({
     name: 'node',
@@ -29,14 +29,14 @@ function rehearsing(): { simulation: Simulation; rehearsal: Rehearsal; isOver: (
   });
   process.start();
   simulation.queue.runUntil(1000);
-  if (rehearsal === undefined) throw new Error('the process has not started');
-  return { simulation, rehearsal, isOver: () => isOver };
+  if (warmUp === undefined) throw new Error('the process has not started');
+  return { simulation, warmUp, isOver: () => isOver };
 }
 
 test('shards change hands six times under load, and nothing goes on afterwards', () => {
-  const { simulation, rehearsal, isOver } = rehearsing();
+  const { simulation, warmUp, isOver } = warmingUp();
   simulation.queue.runUntil(5_000_000);
-  expect(rehearsal.rounds).toBe(6);
+  expect(warmUp.rounds).toBe(6);
   expect(isOver()).toBe(true);
   // What is left of its nodes has no timer that calls for another.
   simulation.queue.runUntil(20_000_000);
@@ -47,10 +47,10 @@ test('shards change hands six times under load, and nothing goes on afterwards',
 
 test('is stopped at any moment', () => {
   for (const atMs of [0, 15, 40, 150, 300, 500, 700]) {
-    const { simulation, rehearsal, isOver } = rehearsing();
+    const { simulation, warmUp, isOver } = warmingUp();
     simulation.queue.runUntil(1000 + atMs * 1000);
-    rehearsal.stop();
-    rehearsal.stop();
+    warmUp.stop();
+    warmUp.stop();
     simulation.queue.runUntil(10_000_000);
     expect(isOver()).toBe(true);
   }

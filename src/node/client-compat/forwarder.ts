@@ -19,12 +19,12 @@ import {
 } from '../../runtime/index.ts';
 
 /** A reply, or why there is none: the request was never sent, or its outcome is unknown. */
-export type Carried = Uint8Array | 'unsent' | 'unknown';
+export type Forwarded = Uint8Array | 'unsent' | 'unknown';
 
 /** Longer than a moving shard can block a client. */
 const SILENCE_MS = 2 * TIMING.failoverMs + 1000;
 
-export class Carrier {
+export class Forwarder {
   readonly #runtime: Pick<Runtime, 'network' | 'timers'>;
   readonly #sinceBusyUs: () => number;
   readonly #onEnd: () => void;
@@ -32,7 +32,7 @@ export class Carrier {
   readonly #skimmer = new ReplySkimmer();
   /** The beginning of an incomplete reply. */
   readonly #begun = new OutputBuffer(1024);
-  readonly #waiting: Array<(carried: Carried) => void> = [];
+  readonly #waiting: Array<(outcome: Forwarded) => void> = [];
   #attempt: ConnectAttempt | undefined;
   #connection: Connection | undefined;
   #hasGreeted = false;
@@ -66,7 +66,7 @@ export class Carrier {
   }
 
   /** @param write appends the request */
-  carry(write: (out: OutputBuffer) => void, done: (carried: Carried) => void): void {
+  forward(write: (out: OutputBuffer) => void, done: (outcome: Forwarded) => void): void {
     // Idle time does not count as silence.
     if (this.#waiting.length === 0) this.#hasActivity = true;
     write(this.#out);

@@ -59,7 +59,7 @@ const TICKS_MAX = 1000;
 const FACTS: ProcessFacts = { pid: 0, residentBytes: 0, userCpuUs: 0, systemCpuUs: 0, version: '' };
 
 /** The interface of the participating nodes. */
-export interface RehearsingNode {
+export interface WarmUpNode {
   readonly address: { readonly host: string; readonly port: number };
   start(done: Started): void;
   stop(done: () => void): void;
@@ -69,18 +69,18 @@ export type MakeNode = (
   runtime: Runtime,
   options: NodeOptions,
   processFacts: () => ProcessFacts,
-) => RehearsingNode;
+) => WarmUpNode;
 
 /** Called at each tick; returns whether the stage is complete. */
 type Stage = () => boolean;
 
-export class Rehearsal {
+export class WarmUp {
   readonly #runtime: Runtime;
   readonly #makeNode: MakeNode;
   readonly #leader: TableLeader;
   readonly #onEnd: () => void;
   readonly #out = new OutputBuffer();
-  #nodes: readonly RehearsingNode[] = [];
+  #nodes: readonly WarmUpNode[] = [];
   #clients: Connection[] = [];
   /** The remaining stages of this round. */
   #stages: Stage[] = [];
@@ -164,7 +164,7 @@ export class Rehearsal {
     return true;
   }
 
-  #nodeOf(name: string, leader: Address): RehearsingNode {
+  #nodeOf(name: string, leader: Address): WarmUpNode {
     const cluster = {
       meta: [leader],
       name,

@@ -37,7 +37,7 @@ interface ChangedShard {
 }
 
 /** The limit for one transaction or script: a follower would reject a larger frame. */
-const STEP_BYTES_MAX = REPLICATED_VALUE_BYTES_MAX;
+const BLOCK_BYTES_MAX = REPLICATED_VALUE_BYTES_MAX;
 /** A string with more written ranges is sent whole. */
 const RANGES_MAX = 65_536;
 const EDITS_BYTES = 256;
@@ -48,7 +48,7 @@ const EFFECTS_BYTES_KEPT = 256 * 1024;
 const SPARE_KEYS_MAX = 64;
 const SPARE_SHARDS_MAX = 2;
 
-export class StepEffects {
+export class AtomicEffects {
   readonly #changed = new Map<HeldShard, ChangedShard>();
   readonly #spaces: KeySpaces;
   readonly #spareKeys: ChangedKey[] = [];
@@ -123,7 +123,7 @@ export class StepEffects {
           report(held, changed);
           this.#write(effects, changed);
         }
-        write(held, effects.length > STEP_BYTES_MAX ? undefined : effects);
+        write(held, effects.length > BLOCK_BYTES_MAX ? undefined : effects);
       }
     } finally {
       for (const shard of this.#changed.values()) this.#recycle(shard);
@@ -197,7 +197,7 @@ export class StepEffects {
 
   /** Appends the key's current state, and clears its edits. */
   #write(effects: OutputBuffer, { domain, key, isCollection, edits, ranges }: ChangedKey): void {
-    if (effects.length > STEP_BYTES_MAX) return;
+    if (effects.length > BLOCK_BYTES_MAX) return;
     const { engine } = this.#spaces;
     const ref = engine.findCopy(domain, key.bytes, 0, key.length);
     const namespace = this.#spaces.numberOf(domain);

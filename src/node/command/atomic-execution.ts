@@ -18,7 +18,7 @@ import { MemoryCheck, type MemoryCheckHost } from './memory-check.ts';
 import { TimeBudget, type TimeBudgetHost } from './time-budget.ts';
 import { Transaction, type QueuedRequest } from './transaction.ts';
 
-export type StepsHost = MemoryCheckHost &
+export type AtomicExecutionHost = MemoryCheckHost &
   TimeBudgetHost & {
     readonly runtime: Pick<Runtime, 'log'>;
     readonly clientMemory: { readonly replyBytesMax: number };
@@ -26,8 +26,8 @@ export type StepsHost = MemoryCheckHost &
     /** Undefined: the node is standalone. */
     readonly cluster:
       | {
-          readonly replication: { readonly writer: { beginStep(): void } };
-          endStep(writer: Session): void;
+          readonly replication: { readonly writer: { beginAtomic(): void } };
+          endAtomic(writer: Session): void;
         }
       | undefined;
     /** Executes a queued request. */
@@ -40,10 +40,10 @@ type Outcome = 'answered' | 'too long' | { readonly refusal: string };
 const SPARE_MAX = 64;
 const SPARE_BYTES_MAX = 16 * 1024;
 
-export class Steps {
-  readonly #node: StepsHost;
+export class AtomicExecution {
+  readonly #node: AtomicExecutionHost;
   /** Whether a transaction or script is running. Its commands can neither block nor yield. */
-  isUnderWay = false;
+  isRunning = false;
   readonly memory: MemoryCheck;
   readonly budget: TimeBudget;
   readonly interruptions = new Interruptions();
@@ -55,7 +55,7 @@ export class Steps {
   #isCutShort = false;
   readonly #spare: Transaction[] = [];
 
-  constructor(node: StepsHost) {
+  constructor(node: AtomicExecutionHost) {
     this.#node = node;
     this.memory = new MemoryCheck(node);
     this.budget = new TimeBudget(node);
@@ -70,17 +70,17 @@ export class Steps {
 
   /** Makes everything that runs until `end` atomic. */
   begin(): void {
-    this.isUnderWay = true;
+    this.isRunning = true;
     this.#isCutShort = false;
     this.#headroomFailures = this.#node.engine.allocator.headroomFailures;
-    this.#node.cluster?.replication.writer.beginStep();
+    this.#node.cluster?.replication.writer.beginAtomic();
   }
 
   end(call: Call): void {
     if (this.#isCutShort) this.stopped(call, 'guardrail');
-    this.isUnderWay = false;
+    this.isRunning = false;
     this.memory.end();
-    this.#node.cluster?.endStep(call.session);
+    this.#node.cluster?.endAtomic(call.session);
   }
 
   /** Executes one of its commands, and returns whether a guardrail refused it. */
@@ -114,7 +114,7 @@ export class Steps {
    * Executes a transaction and replies. If its replies exceed the client's output limit after it
    * has written, it still runs to its end, and the client is disconnected.
    */
-  carryOut(call: Call, transaction: Transaction): void {
+  execute(call: Call, transaction: Transaction): void {
     if (!this.memory.admitsTransaction(call, transaction)) {
       call.refusedForMemory();
       call.fail(abortedBy(ERRORS.noRoom));
@@ -166,10 +166,10 @@ export class Steps {
       if (overrun === undefined) {
         transaction.seek(index);
         this.perform(call, transaction);
-        const { isHeard, isWrite, isOperation, leavesNothing, spec } = transaction.command;
+        const { writesOrPublishes, isWrite, isOperation, isStateless, spec } = transaction.command;
         if (call.failed) this.memory.partFailed();
-        else if (isHeard && !isWrite) budget.noteEffect();
-        isDiscardable &&= (isOperation || leavesNothing) && spec.group !== 'pubsub';
+        else if (writesOrPublishes && !isWrite) budget.noteEffect();
+        isDiscardable &&= (isOperation || isStateless) && spec.group !== 'pubsub';
       } else {
         this.stopped(call, 'time');
         call.fail(overrun);
