@@ -33,6 +33,7 @@ export async function copyToServer(
       await target.check();
       stop.throwIfAborted();
     }
+    await target.checkWritten(source);
     if (pass > 1) tally.expired = expired;
     slots = changed();
     if (slots === undefined) return;

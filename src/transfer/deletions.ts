@@ -97,7 +97,7 @@ export class Deletions {
   async settle(missing: readonly Key[], sinceMs: number): Promise<readonly Key[]> {
     const { source, feed } = this.#parts;
     // Without a complete feed, a deletion can be as old as the last scan.
-    this.#recent.sample(feed.isComplete ? this.#nowMs : 0);
+    this.#recent.advance(feed.isComplete ? this.#nowMs : 0);
     const keys = await this.#needingProof(missing);
     if (keys.length === 0) return [];
     await this.#checkSource();

@@ -27,7 +27,8 @@ interface Window {
   readonly startMs: number;
   /** `Tally.updates` at its start. */
   readonly updates: number;
-  keysMax: number;
+  /** The source's count at its start. A burst of keys that comes and goes is no loss. */
+  readonly keys: number;
   deleted: number;
 }
 
@@ -46,12 +47,11 @@ export class RecentLoss {
     this.#current = this.#open(0);
   }
 
-  /** Takes the source's latest count. */
-  sample(nowMs: number): void {
+  /** Starts a new window, if it is time. */
+  advance(nowMs: number): void {
     if (nowMs - this.#current.startMs >= WINDOW_MS) {
       [this.#previous, this.#current] = [this.#current, this.#open(nowMs)];
     }
-    this.#current.keysMax = Math.max(this.#current.keysMax, totalOf(this.#source.keys));
   }
 
   add(deleted: number): void {
@@ -63,7 +63,7 @@ export class RecentLoss {
     const [source, previous, current] = [this.#source, this.#previous, this.#current];
     const { keys, updates } = this.#tally;
     const deleted = previous.deleted + current.deleted;
-    const keysMax = Math.max(previous.keysMax, current.keysMax);
+    const keysMax = Math.max(previous.keys, current.keys);
     const shrinkage = keysMax - totalOf(source.keys);
     if (!source.selection.hasPatterns)
       return { had: keysMax, lost: Math.min(deleted + count, shrinkage) };
@@ -77,7 +77,7 @@ export class RecentLoss {
     return {
       startMs,
       updates: this.#tally.updates,
-      keysMax: totalOf(this.#source.keys),
+      keys: totalOf(this.#source.keys),
       deleted: 0,
     };
   }

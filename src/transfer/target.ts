@@ -9,6 +9,8 @@ import {
   requireCounts,
   scan,
   sumOf,
+  totalOf,
+  wipesIn,
   type Info,
   type Server,
 } from './servers/index.ts';
@@ -21,6 +23,8 @@ export class Target {
   readonly server: Server;
   /** Whether it has evicted keys since it was opened. */
   hasEvicted = false;
+  /** Flushes since the last `checkWritten`, of any database or tenant. */
+  #wipes = 0;
   /** `Tally.deleted` at the last `check`. */
   #deleted = 0;
   #infos: ReadonlyMap<string, Info> = new Map();
@@ -60,6 +64,7 @@ export class Target {
     const before = this.#infos;
     await server.probe();
     this.#infos = await readInfos(server);
+    this.#wipes += wipesIn(before, this.#infos);
     if (this.#hasLostKeys(before)) this.noteLoss();
     if (growthOf(before, this.#infos, 'evicted_keys') === 0) return;
     server.budget.shrink();
@@ -74,11 +79,18 @@ export class Target {
     });
   }
 
+  /** Notices a flush that later writes have hidden from `check`. */
+  async checkWritten(source: Source): Promise<void> {
+    if (this.#wipes === 0 || this.hasEvicted) return;
+    this.#wipes = 0;
+    if (totalOf(await this.countSelected(source)) < this.#tally.keys) this.noteLoss();
+  }
+
   /** Has all slots copied again. */
   noteLoss(): void {
     this.server.changes.noteAll();
     this.#tally.warnings.add(
-      `${this.server.name} had fewer keys than expected, so all were copied again`,
+      `${this.server.name} had fewer keys than expected, so all were compared or copied again`,
     );
   }
 

@@ -19,6 +19,7 @@ export {
   sumOf,
   totalOf,
   volatileKeys,
+  wipesIn,
 } from './info.ts';
 export { librariesOf, libraryName, loadLibrary } from './libraries.ts';
 export { itemsOf, Link, type Request } from './link.ts';

@@ -65,7 +65,7 @@ async function readOnce(server: Server): Promise<Map<string, Info>> {
 /**
  * The keyspace section, made from `DBSIZE`.
  *
- * @param isProbablyEmpty whether it is enough that the server answers at all
+ * @param isProbablyEmpty whether it is enough that the server answers `DBSIZE` at all
  */
 async function countKeys(server: Server, name: string, isProbablyEmpty: boolean): Promise<Info> {
   const fields = new Map<string, string>();
@@ -73,14 +73,15 @@ async function countKeys(server: Server, name: string, isProbablyEmpty: boolean)
   if (node === undefined) return fields;
   for (const database of server.endpoint.databases?.keys() ?? indexesBelow(DATABASES_MAX)) {
     const reply = await server.ask(node, database, ['DBSIZE']).catch((error: unknown) => {
-      // It has refused SELECT, so there are no more databases.
-      if (database > 0 && error instanceof CachectlError) return undefined;
+      const isBeyondLast = /refuses database \d+: ERR/.test(String(error));
+      if (isBeyondLast) return undefined;
       throw error;
     });
-    if (reply instanceof ReplyError && reply.code === LOST)
+    if (reply instanceof ReplyError && reply.code === LOST) {
       return (await readOnce(server)).get(name) ?? fields;
+    }
     if (reply instanceof ReplyError) return fields.set(UNCOUNTED, reply.text);
-    if (typeof reply !== 'number' || isProbablyEmpty) break;
+    if (typeof reply !== 'number' || (isProbablyEmpty && reply === 0)) break;
     if (reply > 0) fields.set(`db${database}`, `keys=${reply}`);
   }
   return fields;
@@ -145,4 +146,12 @@ export function growthOf(
     growth += Math.max(0, sumOf([info], field) - sumOf([before.get(node) ?? info], field));
   }
   return growth;
+}
+
+/** The calls of commands that empty or replace a database. cachectl counts those of all tenants. */
+export function wipesIn(before: ReadonlyMap<string, Info>, now: ReadonlyMap<string, Info>): number {
+  return ['flushall', 'flushdb', 'swapdb'].reduce(
+    (sum, command) => sum + growthOf(before, now, `cmdstat_${command}`),
+    0,
+  );
 }

@@ -22,6 +22,7 @@ import {
   scan,
   sumOf,
   totalOf,
+  wipesIn,
   type Info,
   type Server,
   type SlotSet,
@@ -29,7 +30,7 @@ import {
 import { NO_DATABASE, type Tally } from '../tally.ts';
 import { Coverage } from './coverage.ts';
 import { awaitReplica, HEARTBEAT_MS_MAX, isReplica, staleReplica } from './replica-lag.ts';
-import { guardSource, lostPrimaryIn, wipesIn, type Observation } from './source-guard.ts';
+import { guardSource, lostPrimaryIn, type Observation } from './source-guard.ts';
 
 const PAGES_IN_FLIGHT = 4;
 const PAGE_KEYS = 1000;
@@ -305,7 +306,7 @@ export class ServerSource implements Source {
       else this.#suspectAll('a flush');
       return;
     }
-    if (!server.isCachectl && !server.failsOver && !isReplica(infos[0])) {
+    if (!server.isCachectl && !server.isCluster && (wipes > 0 || !isReplica(infos[0]))) {
       // A database that was flushed has at most as many keys as were written since.
       await this.#feed?.sync();
       const written = this.#changes - changesAtInvalidation;

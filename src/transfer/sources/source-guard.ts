@@ -40,14 +40,6 @@ export function lostPrimaryIn({ before, now }: Observation): string | undefined 
   return lost?.[0];
 }
 
-/** The calls of commands that empty or replace a database. cachectl counts those of all tenants. */
-export function wipesIn(before: Infos, now: Infos): number {
-  return ['flushall', 'flushdb', 'swapdb'].reduce(
-    (sum, command) => sum + growthOf(before, now, `cmdstat_${command}`),
-    0,
-  );
-}
-
 /** A promoted replica keeps the replication ID of its former primary, and the offset where it took over. */
 function continues(successor: Info, old: Info): boolean {
   const [id, offset] = [old.get('master_replid'), Number(old.get('master_repl_offset'))];

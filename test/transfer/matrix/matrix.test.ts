@@ -10,6 +10,8 @@
  * with Redis 6.2 need the path of its `redis-server` in `CACHECTL_TEST_REDIS_62`.
  */
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
 import { describe, expect, test } from 'vitest';
 import { until } from '../../conformance/until.ts';
 import { IS_CAMPAIGN } from '../../support/effort.ts';
@@ -107,16 +109,22 @@ async function fill(store: Store, databases: readonly number[], withPages: boole
 const differing = (expected: Contents, found: Contents): string[] =>
   [...expected].filter(([name, value]) => found.get(name) !== value).map(([name]) => name);
 
+/** A connection that receives every command which the server executes. */
+async function monitorOf(port: number): Promise<Socket> {
+  const socket = connect(port, '127.0.0.1').on('error', () => {});
+  socket.write('MONITOR\r\n');
+  await once(socket, 'data', { signal: AbortSignal.timeout(60_000) });
+  return socket;
+}
+
 /** Runs the transfer. The event happens while it is suspended: in its scan, or once it is in sync. */
 async function transfer(cell: Cell, deployment: Deployment, happen: () => Promise<void>) {
   await using stack = new AsyncDisposableStack();
   const { read, redis, command, variables } = deployment;
   const waitsForSync = cell.mode === 'live' && rankOf(cell, 'moment') % 3 !== 0;
-  const monitors = waitsForSync
-    ? []
-    : await Promise.all(read.ports.map((port) => read.client(port).monitor()));
+  const monitors = await Promise.all((waitsForSync ? [] : read.ports).map(monitorOf));
   const unmonitor = (): void => {
-    for (const monitor of monitors.splice(0)) monitor.disconnect();
+    for (const monitor of monitors.splice(0)) monitor.destroy();
   };
   stack.defer(unmonitor);
   const url = await RESTRICTIONS[cell.restriction](deployment, stack);
@@ -129,8 +137,8 @@ async function transfer(cell: Cell, deployment: Deployment, happen: () => Promis
   let [words, isScanning] = ['', false];
   running.process.stderr?.on('data', (chunk) => (words += String(chunk)));
   for (const monitor of monitors) {
-    monitor.on('monitor', (_, [name]: string[]) => {
-      if (name !== 'SCAN' || isScanning) return;
+    monitor.on('data', (chunk) => {
+      if (!chunk.includes('"SCAN"') || isScanning) return;
       isScanning = running.process.kill('SIGSTOP');
       unmonitor();
     });
@@ -189,7 +197,7 @@ async function runCell(cell: Cell): Promise<void> {
     !left.has(name) && !found.has(name) && !deleted.has(name);
   expect([...copied.keys()].filter(isGone), text).toEqual([]);
 
-  if (isRefused(cell))
+  if (isRefused(cell) && event.isHarmless)
     expect([exit, text]).toEqual([1, expect.stringContaining('nothing was changed')]);
   else if (isPlanted) expect(exit, text).not.toBe(0);
   else if (event.isHarmless && mode !== 'verify') expect(exit, text).toBe(0);
@@ -199,7 +207,7 @@ async function runCell(cell: Cell): Promise<void> {
   }
   if (mode === 'live') {
     expect([differing(left, found), found.size], text).toEqual([[], left.size]);
-  } else if (cell.event !== 'a flush of the target') {
+  } else if (cell.event !== 'a flush of the target' || copied.size < atStart.size) {
     // A single pass is no snapshot, and may have been past the keys that the event has changed.
     const unchanged = new Map([...left].filter(([name, value]) => atStart.get(name) === value));
     expect(differing(unchanged, found), text).toEqual([]);
