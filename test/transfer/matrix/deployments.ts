@@ -186,6 +186,8 @@ const cacheNode: Start = async (stack, program) => {
 /** Without replicas, so that the shards of a node that crashes restart empty. */
 const cacheCluster: Start = async (stack, program) => {
   const cluster = stack.use(await ClusterProcesses.start({ nodes: 3, replicas: 0 }));
+  // Other cells run at the same time, and must not make a node miss its lease.
+  await cluster.ask('meta.set-lease', { leaseMs: 3000 });
   const deployment = await exportOf(stack, program, (await cluster.startProxy()).port);
   const read = stack.use(new Store(cluster.nodes.map(({ port }) => port)));
   return {
