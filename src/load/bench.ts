@@ -62,7 +62,7 @@ export function threadsByDefault(): number {
  */
 export async function runBench(
   plan: BenchPlan,
-  say: (words: string) => void,
+  report: (message: string) => void,
   interrupted: Promise<never> = new Promise(() => {}),
 ): Promise<readonly ServerResult[]> {
   const facts: ServerFacts[] = [];
@@ -71,25 +71,25 @@ export async function runBench(
   const full = { ...plan, workload };
   const fleet = await Fleet.open(full);
   try {
-    return await Promise.race([measureAll(fleet, full, facts, say), interrupted]);
+    return await Promise.race([measureAll(fleet, full, facts, report), interrupted]);
   } finally {
     await fleet.close();
-    await clearOthers(full, say);
+    await clearOthers(full, report);
   }
 }
 
-async function clearOthers(plan: BenchPlan, say: (words: string) => void): Promise<void> {
+async function clearOthers(plan: BenchPlan, report: (message: string) => void): Promise<void> {
   const targets = plan.targets.slice(1);
   if (targets.length === 0) return;
   const { keyCount, keyPrefix } = plan.workload;
   const names = targets.map(({ address: { host, port } }) => `${host}:${port}`).join(', ');
-  say(`Deleting ${keyCount} keys of ${names}`);
+  report(`Deleting ${keyCount} keys of ${names}`);
   try {
     await using fleet = await Fleet.open({ ...plan, targets });
     for (const index of targets.keys()) refuseEmpty(names, await fleet.clear(index));
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    say(`Keys named ${keyPrefix}… are left in ${names}: ${reason}`);
+    report(`Keys named ${keyPrefix}… are left in ${names}: ${reason}`);
   }
 }
 
@@ -97,7 +97,7 @@ async function measureAll(
   fleet: Fleet,
   plan: BenchPlan,
   facts: readonly ServerFacts[],
-  say: (words: string) => void,
+  report: (message: string) => void,
 ): Promise<readonly ServerResult[]> {
   const servers = plan.targets.map((target, index) => ({
     index,
@@ -109,11 +109,11 @@ async function measureAll(
   }));
   for (const { index, name } of servers) {
     if (plan.isFilledFirst) {
-      say(`Filling ${plan.workload.keyCount} keys of ${name}`);
+      report(`Filling ${plan.workload.keyCount} keys of ${name}`);
       refuseEmpty(name, await fleet.fill(index));
     }
     if (plan.warmUpMs > 0) {
-      say(`Warming up ${name}`);
+      report(`Warming up ${name}`);
       const { ratePerSecond } = plan;
       const durationMs = plan.warmUpMs;
       await fleet.load(index, { round: 0, requests: Infinity, durationMs, ratePerSecond });
@@ -122,7 +122,7 @@ async function measureAll(
   for (let round = 1; round <= plan.rounds; round++) {
     const order = round % 2 === 1 ? servers : servers.toReversed();
     for (const server of order) {
-      say(`Round ${round} of ${plan.rounds}: ${server.name}`);
+      report(`Round ${round} of ${plan.rounds}: ${server.name}`);
       const { tally, result } = await measure(fleet, server.index, server.facts, plan, round);
       server.rounds.push(result);
       addSerial(server.tally, tally);
@@ -150,9 +150,9 @@ function keyPrefixFor(facts: readonly ServerFacts[], workload: Workload): string
       if (!isServed(slotOfKey(tag, 0, tag.length))) continue;
       const needed = keyBytesMin(workload.keyCount) + KEY_PREFIX.length;
       if (workload.keyBytes.min >= needed) return `{${first}${second}}`;
-      const words = `keys of ${workload.keyBytes.min} bytes are too short for the hash tag`;
+      const message = `keys of ${workload.keyBytes.min} bytes are too short for the hash tag`;
       const hint = `Use --key-size ${needed} or more, or fewer --keys.`;
-      throw new CachectlError('ERR_CACHECTL_VALUE', `${words} that a cluster node requires`, {
+      throw new CachectlError('ERR_CACHECTL_VALUE', `${message} that a cluster node requires`, {
         hint,
       });
     }

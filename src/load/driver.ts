@@ -190,7 +190,7 @@ export class Driver implements LaneOwner {
         this.#pumpLater(run, -lateUs);
         return;
       }
-      const lane = this.#laneWithRoom(pipeline);
+      const lane = this.#nextFreeLane(pipeline);
       // All pipelines are full. The next reply calls this again.
       if (lane === undefined) return;
       const due = Math.floor(lateUs / intervalUs) + 1;
@@ -214,7 +214,7 @@ export class Driver implements LaneOwner {
   }
 
   /** Round-robin, so that all connections share the load. */
-  #laneWithRoom(pipeline: number): Lane | undefined {
+  #nextFreeLane(pipeline: number): Lane | undefined {
     const lanes = this.#lanes;
     for (let tried = 0; tried < lanes.length; tried++) {
       const lane = lanes[this.#nextLane];

@@ -121,7 +121,10 @@ export class Fleet implements AsyncDisposable {
     const [report] = (await once(worker, 'message')) as [Report];
     if (report.kind !== 'failed') return report;
     const { host, port } = this.#plan.targets[report.target].address;
-    throw new CachectlError('ERR_CACHECTL_CONNECT', `cannot load ${host}:${port}: ${report.words}`);
+    throw new CachectlError(
+      'ERR_CACHECTL_CONNECT',
+      `cannot load ${host}:${port}: ${report.message}`,
+    );
   }
 }
 

@@ -37,5 +37,5 @@ interface LoadTask {
 
 export type Report =
   | { readonly kind: 'opened' }
-  | { readonly kind: 'failed'; readonly target: number; readonly words: string }
+  | { readonly kind: 'failed'; readonly target: number; readonly message: string }
   | { readonly kind: 'done'; readonly tally: Tally };

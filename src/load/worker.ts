@@ -25,7 +25,7 @@ async function openAll(): Promise<Report> {
     const driver = new Driver(await runtimeFor(target), target, shape);
     drivers.push(driver);
     const error = await new Promise<Error | undefined>((resolve) => driver.open(resolve));
-    if (error !== undefined) return { kind: 'failed', target: at, words: error.message };
+    if (error !== undefined) return { kind: 'failed', target: at, message: error.message };
   }
   return { kind: 'opened' };
 }

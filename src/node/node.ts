@@ -90,7 +90,7 @@ const LARGE_REQUEST_BYTES = 32 * 1024;
 
 /** How long clients get at shutdown to read their pending replies. */
 const DRAIN_MS = 5000;
-const DRAIN_LOOK_MS = 10;
+const DRAIN_POLL_MS = 10;
 
 export class CacheNode implements NodeParts {
   readonly runtime: Runtime;
@@ -251,7 +251,7 @@ export class CacheNode implements NodeParts {
     this.#ports.close(() => (isListening = false));
     const { clock, timers } = this.runtime;
     const deadlineUs = clock.monotonicUs() + DRAIN_MS * 1000;
-    const look = (): void => {
+    const poll = (): void => {
       if (this.sessions.size === 0 && !isListening) {
         this.scripts.flush();
         done();
@@ -260,9 +260,9 @@ export class CacheNode implements NodeParts {
       if (clock.monotonicUs() >= deadlineUs) {
         for (const session of this.sessions.values()) session.destroy();
       }
-      timers.after(DRAIN_LOOK_MS, look);
+      timers.after(DRAIN_POLL_MS, poll);
     };
-    look();
+    poll();
   }
 
   /** The listening address, with the actual port if 0 was requested. */
@@ -335,11 +335,11 @@ export class CacheNode implements NodeParts {
   /** Reads the clock, once for all requests of a batch and all batches of a turn. */
   beginBatch(): void {
     this.turn.beginBatch();
-    const isGoingOn = this.turn.hasReplies;
-    if (isGoingOn && this.cluster === undefined) return;
+    const isSameTurn = this.turn.hasReplies;
+    if (isSameTurn && this.cluster === undefined) return;
     const wallUs = this.runtime.clock.wallUs();
     if (this.cluster !== undefined) this.cluster.beginBatch(wallUs);
-    if (isGoingOn) return;
+    if (isSameTurn) return;
     this.nowMs = Math.floor(wallUs / 1000);
     this.engine.nowMs = this.nowMs;
   }
@@ -392,14 +392,14 @@ export class CacheNode implements NodeParts {
       command.maySlow ||
       (command.calls & TIMED_CALLS_MASK) === 0 ||
       call.ends[call.count - 1] - call.starts[0] > LARGE_REQUEST_BYTES;
-    const isLookedAt = command.hasKeys && !command.isScript && --this.hotKeys.untilLook === 0;
-    if (isLookedAt) this.hotKeys.begin();
+    const isSampled = command.hasKeys && !command.isScript && --this.hotKeys.untilLook === 0;
+    if (isSampled) this.hotKeys.begin();
     const replyStart = call.out.length;
     if (isTimed) this.#runTimed(call, command, run);
     else this.#attempt(call, run);
     // Counted afterwards, because the command may have reset the counters.
     command.calls++;
-    if (isLookedAt) this.hotKeys.end(call, command);
+    if (isSampled) this.hotKeys.end(call, command);
     this.admission.complete(call, command, replyStart);
   }
 

@@ -83,25 +83,25 @@ function doctor(call: Call): void {
 }
 
 function diagnosis(report: MemoryReport, call: Call): string {
-  const words: string[] = [];
+  const findings: string[] = [];
   if (
     report.fragmentation > FRAGMENTATION_HIGH &&
     report.usedBytes - report.liveBytes > FRAGMENTATION_BYTES_MIN
   ) {
-    words.push(
+    findings.push(
       `Fragmentation is ${report.fragmentation.toFixed(2)}: many keys were removed recently. The cleaner ` +
         'releases memory while the node is idle.',
     );
   }
   if (report.usedBytes > report.limitBytes * FULL_SHARE) {
     const { policyName, evicted } = call.domain;
-    words.push(
+    findings.push(
       policyName === 'noeviction'
         ? 'Memory is nearly full and the policy is noeviction: writes are about to be refused.'
         : `Memory is full, so the policy '${policyName}' evicts; ${evicted} keys so far.`,
     );
   }
-  return words.length === 0 ? 'No memory problems were found.' : words.join('\n');
+  return findings.length === 0 ? 'No memory problems were found.' : findings.join('\n');
 }
 
 const PURGE_TURNS_MAX = 256;

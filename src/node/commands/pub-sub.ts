@@ -27,7 +27,7 @@ function subscribe(call: Call, node: NodeParts, kind: ChannelKind): void {
   for (let index = 1; index < call.count; index++) {
     const name = call.text(index);
     node.pubSub.subscribe(call.session, kind, name);
-    tellChange(call, node, kind, true, name);
+    confirmChange(call, node, kind, true, name);
   }
 }
 
@@ -39,13 +39,13 @@ function unsubscribe(call: Call, node: NodeParts, kind: ChannelKind): void {
       : [...(session.subscriptions?.names[kind] ?? [])];
   for (const name of names) {
     node.pubSub.unsubscribe(session, kind, name);
-    tellChange(call, node, kind, false, name);
+    confirmChange(call, node, kind, false, name);
   }
-  if (names.length === 0) tellChange(call, node, kind, false, undefined);
+  if (names.length === 0) confirmChange(call, node, kind, false, undefined);
 }
 
 /** Confirms a subscription change, even to a client that has turned replies off. */
-function tellChange(
+function confirmChange(
   { session, out }: Call,
   node: NodeParts,
   kind: ChannelKind,
@@ -102,8 +102,8 @@ function deliver(call: Call, node: NodeParts): void {
     return;
   }
   const kind = call.is(2, 'shard') ? 'shardChannel' : 'channel';
-  const told = node.pubSub.tell(Number(call.text(1)), kind, call.copy(3), call.copy(4));
-  writeInteger(call.out, told);
+  const receivers = node.pubSub.tell(Number(call.text(1)), kind, call.copy(3), call.copy(4));
+  writeInteger(call.out, receivers);
 }
 
 const flags = ['pubsub', 'noscript', 'loading', 'stale'] as const;

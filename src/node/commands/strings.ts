@@ -46,7 +46,7 @@ function setWith(call: Call, node: NodeParts, options: ValueOptions, deadlineMs:
   const { condition } = options;
   const old = options.repliesOld ? call.string(call.read(1)) : call.find(1);
   const isMet =
-    condition === undefined ? !isKeptFrom(options, old !== 0) : holds(call, old, condition);
+    condition === undefined ? !isPrevented(options, old !== 0) : holds(call, old, condition);
   if (isMet === undefined || (options.repliesOld && !fitsValue(call, node, old))) return;
   const replyStart = call.out.length;
   if (options.repliesOld) replyValueOrNull(call, old);
@@ -62,7 +62,7 @@ function setWith(call: Call, node: NodeParts, options: ValueOptions, deadlineMs:
 }
 
 /** Whether `NX` or `XX` prevents the write. */
-function isKeptFrom(options: ValueOptions, isThere: boolean): boolean {
+function isPrevented(options: ValueOptions, isThere: boolean): boolean {
   return options.onlyIfMissing ? isThere : options.onlyIfPresent && !isThere;
 }
 

@@ -18,7 +18,7 @@ import { COMMAND_GROUPS } from '../command/groups.ts';
 import { healthOf } from '../health.ts';
 import type { LatencyHistogram } from '../monitoring/latency-histogram.ts';
 import type { NodeParts } from '../node-parts.ts';
-import { countsAlone, TenantMetrics, type TenantCounts } from './tenant-counts.ts';
+import { standaloneCounts, TenantMetrics, type TenantCounts } from './tenant-counts.ts';
 
 export const SHARDS_SHOWN = 1000;
 const GUARDRAILS_SHOWN = 1000;
@@ -360,7 +360,7 @@ export class NodeMetrics {
     const node = this.#node;
     const tenants =
       node.cluster === undefined
-        ? new Map([[DEFAULT_TENANT, countsAlone(node)]])
+        ? new Map([[DEFAULT_TENANT, standaloneCounts(node)]])
         : yield* this.#tenants.read([...node.cluster.tenants.all()]);
     const memory = node.engine.report();
     yield undefined;

@@ -114,7 +114,7 @@ function countsOf(tenant: TenantState): TenantCounts {
 }
 
 /** A standalone node's counts, all attributed to one tenant. */
-export function countsAlone({
+export function standaloneCounts({
   databases,
   table,
   stats,

@@ -27,7 +27,7 @@ export interface ScriptCall {
 }
 
 /** Stops a script after this many checks without the clock advancing, as in the simulator. */
-const LOOKS_MAX = 100_000;
+const FROZEN_CHECKS_MAX = 100_000;
 /** A script that has written may use this multiple of `script-memory`, up to Lua's limit. */
 const MEMORY_AFTER_WRITE = 4;
 const MACHINE_BYTES_MAX = 2048 * 1024 * 1024;
@@ -71,7 +71,7 @@ export class NodeHost implements ScriptHost {
   /** False until the first script, so that setting up the machine is not timed. */
   #isTimed = false;
   /** Time checks since the clock last advanced. */
-  #looks = 0;
+  #frozenChecks = 0;
 
   constructor(node: ScriptsHost) {
     this.#node = node;
@@ -88,7 +88,7 @@ export class NodeHost implements ScriptHost {
     const { atomic } = this.#node;
     if (!atomic.isRunning) atomic.beginBudget();
     this.#isTimed = true;
-    this.#looks = 0;
+    this.#frozenChecks = 0;
   }
 
   outOfMemory(call: Call): void {
@@ -123,8 +123,9 @@ export class NodeHost implements ScriptHost {
     memory.allowsOom = onFull === 'allow';
     this.#node.scripts.isRunning = true;
     try {
-      const needsRoom = mayWrite && onFull === 'refuse' && (slot !== undefined || this.#ownsKeys());
-      if (needsRoom && !memory.admitsDeclaredScript(call)) return 'refused';
+      const needsMemory =
+        mayWrite && onFull === 'refuse' && (slot !== undefined || this.#ownsKeys());
+      if (needsMemory && !memory.admitsDeclaredScript(call)) return 'refused';
       if (lua.call(lua.top - 2, 1, 1)) return 'returned';
       if (this.#wasRefused) atomic.cutShort();
       return 'failed';
@@ -157,13 +158,13 @@ export class NodeHost implements ScriptHost {
   }
 
   /** Aborts a script that has exceeded its time limit, or that loops while the clock is frozen. */
-  look(): void {
+  checkTime(): void {
     if (!this.#isTimed) return;
     const { budget } = this.#node.atomic;
     const { checkedAtUs } = budget;
     const limit = budget.exceeded();
-    this.#looks = budget.checkedAtUs === checkedAtUs ? this.#looks + 1 : 0;
-    if (limit === undefined && this.#looks <= LOOKS_MAX) return;
+    this.#frozenChecks = budget.checkedAtUs === checkedAtUs ? this.#frozenChecks + 1 : 0;
+    if (limit === undefined && this.#frozenChecks <= FROZEN_CHECKS_MAX) return;
     const shown = limit ?? `${this.#node.settings.scriptMsMax} ms (script-timeout)`;
     throw new ScriptEnded(`ERR the script took longer than ${shown} and was stopped`);
   }
@@ -186,8 +187,8 @@ export class NodeHost implements ScriptHost {
     return call.session.user?.access?.denialOf(call, command) === undefined;
   }
 
-  log(level: number, words: string): void {
-    this.#node.runtime.log.write(LOG_LEVELS[level], words);
+  log(level: number, message: string): void {
+    this.#node.runtime.log.write(LOG_LEVELS[level], message);
   }
 
   command(): Uint8Array {
@@ -205,7 +206,7 @@ export class NodeHost implements ScriptHost {
     call.out = out;
     call.version = version;
     // A single command can be slow, such as one that scans all keys.
-    this.look();
+    this.checkTime();
     return scratch.bytes;
   }
 

@@ -11,7 +11,7 @@ export interface ScriptHost {
   readonly request: ScriptRequest;
   /** Executes `request`. The reply is valid until the next call. */
   command(): Uint8Array;
-  log(level: number, words: string): void;
+  log(level: number, message: string): void;
   /** Whether the ACL allows `request`; undefined for an unknown command. */
   mayRun(): boolean | undefined;
   /** Monotonic time in seconds. */

@@ -21,7 +21,7 @@ export class ScriptRequest implements QueuedRequest {
   }
 
   get command(): Command {
-    invariant(this.#command !== undefined, 'a command is found before it is carried out');
+    invariant(this.#command !== undefined, 'the request has no command yet');
     return this.#command;
   }
 

@@ -221,12 +221,12 @@ export class Scripts {
       if (error instanceof RangeError) machine?.host.outOfMemory(call);
       if (error instanceof ScriptEnded) this.#node.atomic.stopped(call, 'time');
       out.length = replyStart;
-      call.failAsScript(this.#wordsOf(error));
+      call.failAsScript(this.#messageOf(error));
       return undefined;
     }
   }
 
-  #wordsOf(error: unknown): string {
+  #messageOf(error: unknown): string {
     if (error instanceof ScriptEnded) return error.message;
     if (error instanceof RangeError) {
       return 'ERR the script is nested too deeply or uses too much memory';
@@ -270,7 +270,7 @@ export class Scripts {
         return host.memoryBytesMax;
       },
       spareMemory: this.#spare.take(host.memoryBytesMax),
-      onSteps: () => host.look(),
+      onSteps: () => host.checkTime(),
     };
     let redis: LuaLibrary = {};
     const sandbox = new Sandbox(limits, (lua) => ({
@@ -361,7 +361,7 @@ function problemOf({ lua }: Sandbox, script: string): string {
     return text;
   };
   if (lua.isSpent) return TOO_MUCH_MEMORY;
-  const [words, source, line] = ['err', 'source', 'line'].map(fieldOf);
+  const [reason, source, line] = ['err', 'source', 'line'].map(fieldOf);
   const place = source === '' || line === '' ? '' : ` script: ${script}, on ${source}:${line}.`;
-  return `${words === '' ? 'ERR unknown error' : words}${place}`;
+  return `${reason === '' ? 'ERR unknown error' : reason}${place}`;
 }

@@ -35,8 +35,8 @@ export class MetricsText {
   begin({ name, type, help }: Omit<TextMetric, 'samples'>): void {
     const isTotal = type === 'counter' && name.endsWith(TOTAL);
     const family = this.#isOpen && isTotal ? name.slice(0, -TOTAL.length) : name;
-    const words = help.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
-    this.#text += `# HELP ${family} ${words}\n# TYPE ${family} ${type}\n`;
+    const escapedHelp = help.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
+    this.#text += `# HELP ${family} ${escapedHelp}\n# TYPE ${family} ${type}\n`;
     this.#series = this.#isOpen && type === 'counter' && !isTotal ? `${name}${TOTAL}` : name;
   }
 

@@ -72,27 +72,31 @@ async function answer(
   served: ServedNode | undefined,
 ): Promise<void> {
   const [path] = (request.url ?? '').split('?');
-  const say = (status: number, text: string, headers: Readonly<Record<string, string>> = {}) => {
+  const respond = (
+    status: number,
+    text: string,
+    headers: Readonly<Record<string, string>> = {},
+  ) => {
     response.writeHead(status, { ...PLAIN, ...headers }).end(text);
   };
   if (request.method !== 'GET' && request.method !== 'HEAD') {
-    say(405, `method ${request.method} is not allowed\n`, { allow: 'GET, HEAD' });
+    respond(405, `method ${request.method} is not allowed\n`, { allow: 'GET, HEAD' });
   } else if (path === '/healthz') {
-    say(200, 'ok\n');
+    respond(200, 'ok\n');
   } else if (served === undefined) {
-    say(503, 'the node is starting, or loading its saved data\n');
+    respond(503, 'the node is starting, or loading its saved data\n');
   } else if (READINESS_PATHS.includes(path)) {
-    say(...readiness(path, served.source));
+    respond(...readiness(path, served.source));
   } else if (path !== '/metrics') {
-    say(404, `there are /metrics, /healthz, ${READINESS_PATHS.join(', ')}\n`);
+    respond(404, `there are /metrics, /healthz, ${READINESS_PATHS.join(', ')}\n`);
   } else if (!mayRead(request, served.metrics)) {
     const message = served.metrics.isGuarded
       ? "send the token as 'Authorization: Bearer TOKEN'"
       : 'without CACHECTL_METRICS_TOKEN, metrics are served only to local clients';
-    say(401, `${message}\n`, { 'www-authenticate': 'Bearer' });
+    respond(401, `${message}\n`, { 'www-authenticate': 'Bearer' });
   } else {
     const { contentType, text } = await served.metrics.answer(request.headers.accept);
-    say(200, text, { 'content-type': contentType });
+    respond(200, text, { 'content-type': contentType });
   }
 }
 

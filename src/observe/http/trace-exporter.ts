@@ -51,7 +51,7 @@ export class TraceExporter implements TraceSink {
   spansLost = 0;
   readonly #provider: TracerProvider;
   readonly #place: Readonly<Record<string, string | number>>;
-  #underWay = 0;
+  #inFlight = 0;
 
   constructor({ url, address, name, version }: TraceExporterOptions) {
     this.#place = { 'server.address': address.host, 'server.port': address.port };
@@ -76,7 +76,7 @@ export class TraceExporter implements TraceSink {
   }
 
   record(traced: TracedCommand): void {
-    if (this.#underWay >= SPANS_MAX) {
+    if (this.#inFlight >= SPANS_MAX) {
       this.spansLost++;
       return;
     }
@@ -92,7 +92,7 @@ export class TraceExporter implements TraceSink {
       context,
     );
     if (traced.isFailed) span.setStatus({ code: SpanStatusCode.ERROR });
-    this.#underWay++;
+    this.#inFlight++;
     span.end(at(startUs + durationUs));
     if (replicatedUs === undefined) return;
     const inside = trace.setSpan(context, span);
@@ -101,7 +101,7 @@ export class TraceExporter implements TraceSink {
       { startTime: at(startUs + durationUs) },
       inside,
     );
-    this.#underWay++;
+    this.#inFlight++;
     replicate.end(at(startUs + Math.max(durationUs, replicatedUs)));
   }
 
@@ -119,7 +119,7 @@ export class TraceExporter implements TraceSink {
     return {
       export: (spans: ReadableSpan[], done) => {
         exporter.export(spans, (result) => {
-          this.#underWay -= spans.length;
+          this.#inFlight -= spans.length;
           if (result.error === undefined) this.spansSent += spans.length;
           else this.spansLost += spans.length;
           done(result);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Coalescing, type Heard } from './coalescing.ts';
+import { Coalescing, type CoalescedConnection } from './coalescing.ts';
 
 const REST_MS = 0.05;
 /** It has to be busy for so long before it rests. */
@@ -25,10 +25,10 @@ class ClosedLoop {
       this.nowMs += durationMs;
     },
   });
-  readonly #clients: Heard[];
+  readonly #clients: CoalescedConnection[];
 
   constructor(clients: number) {
-    this.#clients = Array.from({ length: clients }, () => ({ heardIn: 0 }));
+    this.#clients = Array.from({ length: clients }, () => ({ lastReadWindow: 0 }));
     this.coalescing.restMsMax = REST_MS;
   }
 
@@ -39,7 +39,7 @@ class ClosedLoop {
         const client = this.#clients.shift();
         if (client === undefined) break;
         this.#clients.push(client);
-        this.coalescing.heard(client, bytes);
+        this.coalescing.noteRead(client, bytes);
       }
       this.nowMs += turnMs;
       this.idleMs += turnMs * (1 - busy);

@@ -56,11 +56,11 @@ const TURN_READS_ENOUGH = 24;
 /** This much input indicates pipelining, which already amortizes the cost of a turn. */
 const TURN_BYTES_ENOUGH = 4096;
 /** After this many consecutive rests that gain nothing, resting stops until the next window. */
-const VAIN_RESTS_MAX = 4;
+const USELESS_RESTS_MAX = 4;
 
 /** Per-connection state of `Coalescing`: the last window in which it was read. */
-export interface Heard {
-  heardIn: number;
+export interface CoalescedConnection {
+  lastReadWindow: number;
 }
 
 export interface EventLoop {
@@ -83,7 +83,7 @@ export class Coalescing {
   #turnBytes = 0;
   /** A turn with this many reads needs no rest. */
   #turnReadsEnough = 0;
-  #vainRests = 0;
+  #uselessRests = 0;
   #window = 1;
   #windowBeganMs = 0;
   #windowReads = 0;
@@ -95,15 +95,15 @@ export class Coalescing {
   }
 
   /** Records a read from a connection. */
-  heard(connection: Heard, bytes: number): void {
+  noteRead(connection: CoalescedConnection, bytes: number): void {
     if (this.restMsMax === 0) return;
     this.#turnReads++;
     this.#turnBytes += bytes;
-    if (connection.heardIn !== this.#window) {
-      connection.heardIn = this.#window;
+    if (connection.lastReadWindow !== this.#window) {
+      connection.lastReadWindow = this.#window;
       this.#windowConnections++;
     }
-    if (++this.#windowReads === WINDOW_READS) this.#look();
+    if (++this.#windowReads === WINDOW_READS) this.#endWindow();
   }
 
   /** Called once this turn's requests are served and their replies sent. */
@@ -114,15 +114,15 @@ export class Coalescing {
     this.#turnReads = 0;
     this.#turnBytes = 0;
     if (!this.#isResting || isFull) return;
-    this.#vainRests = reads > 1 ? 0 : this.#vainRests + 1;
-    if (this.#vainRests > VAIN_RESTS_MAX) {
+    this.#uselessRests = reads > 1 ? 0 : this.#uselessRests + 1;
+    if (this.#uselessRests > USELESS_RESTS_MAX) {
       this.#isResting = false;
       return;
     }
     this.#loop.rest(this.restMsMax);
   }
 
-  #look(): void {
+  #endWindow(): void {
     const nowMs = this.#loop.nowMs();
     const idleMs = this.#loop.idleMs();
     const restMs = this.restMsMax + TIMER_SLACK_MS;
@@ -135,7 +135,7 @@ export class Coalescing {
     this.#isResting = this.#isToRest(window, restMs);
     // With half of the clients served in one turn, the other half keep the client side busy.
     this.#turnReadsEnough = Math.min(TURN_READS_ENOUGH, window.connections / 2);
-    this.#vainRests = 0;
+    this.#uselessRests = 0;
     this.#window++;
     this.#windowBeganMs = nowMs;
     this.#windowReads = 0;

@@ -17,7 +17,7 @@ import {
   type OutputBuffer,
   type Secured,
 } from '../ports.ts';
-import { coalescing, type Heard } from './coalescing.ts';
+import { coalescing, type CoalescedConnection } from './coalescing.ts';
 import {
   createWriteRequest,
   handleOf,
@@ -67,9 +67,9 @@ const noHandler: ConnectionHandler = {
   onClose() {},
 };
 
-export class HandleConnection implements Connection, Heard {
+export class HandleConnection implements Connection, CoalescedConnection {
   /** See `Coalescing`. */
-  heardIn = 0;
+  lastReadWindow = 0;
   readonly local: Address;
   readonly remote: Address;
   readonly secured: Secured | undefined;
@@ -253,7 +253,7 @@ export class HandleConnection implements Connection, Heard {
 
   #take(bytes: Uint8Array, result: number): void {
     if (result > 0) {
-      coalescing.heard(this, result);
+      coalescing.noteRead(this, result);
       if (!this.#closing) this.#deliver(bytes, result);
     } else if (result < 0) {
       this.#onReadEnd(result);

@@ -9,8 +9,8 @@ export const crypto: Crypto = {
         done(error === null ? undefined : new SystemError('EIO', error.message), key);
       });
     } catch (cause) {
-      const words = cause instanceof Error ? cause.message : 'bad cost';
-      setImmediate(() => done(new SystemError('EINVAL', words), new Uint8Array(0)));
+      const message = cause instanceof Error ? cause.message : 'bad cost';
+      setImmediate(() => done(new SystemError('EINVAL', message), new Uint8Array(0)));
     }
   },
 };

@@ -51,7 +51,7 @@ export class CuttableNetwork implements Network {
     for (const connection of this.#connections) connection.release();
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const action of waiting) this.#onceWhole(action);
+    for (const action of waiting) this.#whenHealed(action);
   }
 
   listen(address: Address, handler: ListenHandler, security?: Security): void {
@@ -62,7 +62,7 @@ export class CuttableNetwork implements Network {
     const cuttable: ListenHandler = {
       onListening: (listener) => handler.onListening(listener),
       onConnection: (connection) =>
-        this.#onceWhole(() => handler.onConnection(this.#cuttable(connection))),
+        this.#whenHealed(() => handler.onConnection(this.#cuttable(connection))),
       onError: (error) => handler.onError(error),
     };
     this.#network.listen(address, cuttable, security);
@@ -78,11 +78,11 @@ export class CuttableNetwork implements Network {
     const onError = (error: SystemError): void => {
       if (!isCancelled) handler.onError(error);
     };
-    this.#onceWhole(() => {
+    this.#whenHealed(() => {
       if (isCancelled) return;
       const whenWhole: ConnectHandler = {
-        onConnect: (connection) => this.#onceWhole(() => onConnect(connection)),
-        onError: (error) => this.#onceWhole(() => onError(error)),
+        onConnect: (connection) => this.#whenHealed(() => onConnect(connection)),
+        onError: (error) => this.#whenHealed(() => onError(error)),
       };
       attempt = this.#network.connect(address, whenWhole, security);
     });
@@ -93,7 +93,7 @@ export class CuttableNetwork implements Network {
     return { cancel };
   }
 
-  #onceWhole(action: () => void): void {
+  #whenHealed(action: () => void): void {
     if (this.#isCut) this.#waiting.push(action);
     else action();
   }
@@ -207,7 +207,7 @@ class CuttableConnection implements Connection {
     this.#end = 'destroy';
     this.#outgoing.clear();
     // The owner sees the close at once; the peer sees it after healing.
-    setImmediate(() => this.#tell(undefined));
+    setImmediate(() => this.#reportClose(undefined));
   }
 
   reset(): void {
@@ -217,10 +217,10 @@ class CuttableConnection implements Connection {
 
   #onClose(error: SystemError | undefined): void {
     this.#onGone();
-    this.#tell(error);
+    this.#reportClose(error);
   }
 
-  #tell(error: SystemError | undefined): void {
+  #reportClose(error: SystemError | undefined): void {
     const handler = this.#handler;
     this.#handler = undefined;
     handler?.onClose(error);

@@ -43,7 +43,7 @@ class NodeDisk implements Disk {
   }
 
   read(path: string, offset: number, length: number, done: Done<Uint8Array>): void {
-    invariant(isCount(offset) && isCount(length), 'offset and length are counts of bytes');
+    invariant(isCount(offset) && isCount(length), 'the offset or length is not a byte count');
     const full = this.#resolve(path, done);
     if (full === undefined) return;
     fs.open(full, 'r', (openError, fd) => {
@@ -170,7 +170,7 @@ class NodeAppendFile implements AppendFile {
   }
 
   truncate(length: number, done: Done): void {
-    invariant(isCount(length), 'the length is a count of bytes');
+    invariant(isCount(length), 'the length is not a byte count');
     this.#enqueue('truncate', done, (finish) => fs.ftruncate(this.#fd, length, finish));
   }
 
@@ -315,8 +315,8 @@ function reasonOf(cause: unknown): string {
 }
 
 function codeOnly(code: 'EISDIR' | 'EBADF'): Error {
-  const words = { EISDIR: 'it is a directory', EBADF: 'the file has been closed' };
-  return Object.assign(new Error(words[code]), { code });
+  const text = { EISDIR: 'it is a directory', EBADF: 'the file has been closed' };
+  return Object.assign(new Error(text[code]), { code });
 }
 
 const SQLITE_BUSY = 5;
@@ -325,8 +325,8 @@ const SQLITE_CANTOPEN = 14;
 function lockError(cause: unknown, path: string): SystemError {
   if (cause instanceof TypeError) {
     // A service's Node may be older than ours.
-    const words = `cannot lock ${path}: Node ${process.version} has no node:sqlite; 22.13 has`;
-    return new SystemError('ENOTSUP', words);
+    const text = `cannot lock ${path}: Node ${process.version} has no node:sqlite; 22.13 has`;
+    return new SystemError('ENOTSUP', text);
   }
   const result = cause instanceof Error && 'errcode' in cause ? cause.errcode : undefined;
   if (result === SQLITE_BUSY) {

@@ -5,12 +5,12 @@
  */
 
 /** The exit is forced after this long, in case a failed command left handles open. */
-const PATIENCE_MS = 1000;
+const FORCED_EXIT_MS = 1000;
 
 /** Exits with `code` as soon as the event loop is empty. */
 export function endWith(code: number): void {
   process.exitCode = code;
   // The IPC channel to the parent would keep the process alive.
   if (process.connected) process.disconnect?.();
-  setTimeout(() => process.exit(code), PATIENCE_MS).unref();
+  setTimeout(() => process.exit(code), FORCED_EXIT_MS).unref();
 }

@@ -9,8 +9,8 @@ import { openConnections } from './connection.ts';
 
 const MB = 1_000_000;
 const YOUNG_SPACE = 'new_space';
-const YOUNG_LOOK_MS = 100;
-const LOOK_MS = 1000;
+const YOUNG_TICK_MS = 100;
+const TICK_MS = 1000;
 /** The young generation stops growing at this size. */
 const YOUNG_BYTES_ENOUGH = 6 * MB;
 const GARBAGE_BYTES_MIN = 12 * MB;
@@ -85,10 +85,10 @@ export class GarbageWatch {
 
 /** Call once all code is loaded. Also overrides the start-up settings of `bin/cachectl.js`. */
 export function keepHeapSmall(): void {
-  setInterval(limitYoungSpace, YOUNG_LOOK_MS).unref();
+  setInterval(limitYoungSpace, YOUNG_TICK_MS).unref();
   const watch = new GarbageWatch();
   let before = performance.eventLoopUtilization();
-  const look = (): HeapState => {
+  const sample = (): HeapState => {
     const now = performance.eventLoopUtilization();
     const { utilization, active, idle } = performance.eventLoopUtilization(now, before);
     before = now;
@@ -98,14 +98,14 @@ export function keepHeapSmall(): void {
       bytesUsed: old.reduce((sum, { space_used_size }) => sum + space_used_size, 0),
       connections: openConnections.count,
       workShare: utilization,
-      heldMs: Math.min(active, active + idle - LOOK_MS),
+      heldMs: Math.min(active, active + idle - TICK_MS),
     };
   };
   setInterval(() => {
-    if (!watch.isTime(look())) return;
+    if (!watch.isTime(sample())) return;
     collectGarbage();
-    watch.collected(look());
-  }, LOOK_MS).unref();
+    watch.collected(sample());
+  }, TICK_MS).unref();
 }
 
 function limitYoungSpace(): void {

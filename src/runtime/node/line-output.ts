@@ -12,7 +12,7 @@ const UNREAD_BYTES_MAX = 1024 * 1024;
 const RETRY_MS = 1000;
 
 /** Streams that already have an error listener. Several logs may share one. */
-const heard = new WeakSet<Writable>();
+const guarded = new WeakSet<Writable>();
 
 export class LineOutput {
   readonly #stream: Writable;
@@ -25,8 +25,8 @@ export class LineOutput {
   constructor(stream: Writable, describeLoss: (lines: number, reason: string) => string) {
     this.#stream = stream;
     this.#describeLoss = describeLoss;
-    if (heard.has(stream)) return;
-    heard.add(stream);
+    if (guarded.has(stream)) return;
+    guarded.add(stream);
     // Each write's callback handles its error. Without a listener it would also crash the process.
     stream.on('error', () => {});
   }
@@ -50,18 +50,18 @@ export class LineOutput {
   #retryLater(): void {
     if (this.#willRetry) return;
     this.#willRetry = true;
-    setTimeout(() => this.#tellLoss(), RETRY_MS).unref();
+    setTimeout(() => this.#reportLoss(), RETRY_MS).unref();
   }
 
-  #tellLoss(): void {
+  #reportLoss(): void {
     this.#willRetry = false;
     if (this.#isClogged()) {
       this.#retryLater();
       return;
     }
-    const told = this.#lost;
-    this.#stream.write(this.#describeLoss(told, this.#reason), (error) => {
-      if (!error) this.#lost -= told;
+    const reported = this.#lost;
+    this.#stream.write(this.#describeLoss(reported, this.#reason), (error) => {
+      if (!error) this.#lost -= reported;
       if (this.#lost > 0) this.#retryLater();
     });
   }

@@ -10,7 +10,7 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 
 /** The interval at which the OOM kill count is refreshed. */
-const LOOK_MS = 10_000;
+const REFRESH_MS = 10_000;
 
 export type Death = 'killed' | 'out-of-memory';
 
@@ -52,7 +52,7 @@ export async function beginRun(path: string, vmstat = '/proc/vmstat'): Promise<R
     if (now === kills) return;
     kills = now;
     void write();
-  }, LOOK_MS).unref();
+  }, REFRESH_MS).unref();
   return {
     death,
     end: async () => {

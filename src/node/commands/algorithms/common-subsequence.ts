@@ -33,7 +33,7 @@ export class CommonSubsequence {
   readonly #directionsPerRow: number;
   readonly #row: Uint32Array;
   #i = 0;
-  #isWayBack = false;
+  #isBacktracking = false;
   #backI: number;
   #backJ: number;
   #left = 0;
@@ -67,7 +67,7 @@ export class CommonSubsequence {
       pairs += this.#b.length + 1;
       if (pairs >= PAIRS_A_STEP) return false;
     }
-    return this.#directions === undefined || this.#goBack(this.#directions);
+    return this.#directions === undefined || this.#backtrack(this.#directions);
   }
 
   #fillRow(i: number): void {
@@ -100,9 +100,9 @@ export class CommonSubsequence {
     if (directions !== undefined) directions[position] = bits;
   }
 
-  #goBack(directions: Uint8Array): boolean {
-    if (!this.#isWayBack) {
-      this.#isWayBack = true;
+  #backtrack(directions: Uint8Array): boolean {
+    if (!this.#isBacktracking) {
+      this.#isBacktracking = true;
       this.#left = this.length;
       this.result = new Uint8Array(this.#left);
     }

@@ -70,7 +70,7 @@ export function parseSyntax(syntax: string): SyntaxArgument[] {
   const words = syntax.match(/[[\]<>|]|[^\s[\]<>|]+/g) ?? [];
   const reader = new Reader(words);
   const parsed = reader.readAlternatives();
-  invariant(reader.isAtEnd, `brackets in a syntax are in pairs: ${syntax}`);
+  invariant(reader.isAtEnd, `unbalanced brackets in a syntax: ${syntax}`);
   return parsed;
 }
 

@@ -53,7 +53,7 @@ export function editOpened(
 ): boolean {
   const { arena } = call.engine;
   const { freed } = arena;
-  if (!hasRoom(call, index, elementBytes)) return false;
+  if (!reserveElements(call, index, elementBytes)) return false;
   if (arena.freed === freed) {
     collection.editOpen(call.domain);
     return true;
@@ -80,7 +80,7 @@ export function edit(
 ): boolean {
   const { arena } = call.engine;
   const { freed } = arena;
-  if (!hasRoom(call, index, elementBytes)) return false;
+  if (!reserveElements(call, index, elementBytes)) return false;
   if (isOpen && arena.freed === freed) {
     collection.editOpen(call.domain);
     return true;
@@ -95,7 +95,7 @@ export function edit(
  * @param elementBytes their total size
  * @param elements their number; by default, the argument count as an upper bound
  */
-export function hasRoom(
+export function reserveElements(
   call: Call,
   index: number,
   elementBytes: number,
@@ -110,7 +110,7 @@ export function hasRoom(
 
 /** Checks that `edit` will succeed, before a move removes its source. False after an error. */
 export function mayEdit(call: Call, node: NodeParts, index: number, elementBytes: number): boolean {
-  if (!hasRoom(call, index, elementBytes + call.length(index))) return false;
+  if (!reserveElements(call, index, elementBytes + call.length(index))) return false;
   return use(call, index) !== 0 || mayCreate(call, node);
 }
 

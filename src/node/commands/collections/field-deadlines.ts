@@ -3,7 +3,7 @@ import { writeArrayHeader, writeInteger } from '../../../resp/index.ts';
 import type { Call } from '../../command/call.ts';
 import type { NodeCommand } from '../../node-parts.ts';
 import type { DeadlineUnit } from '../options/deadline.ts';
-import { editExisting, finish, hasRoom, leave, open, openToWrite } from './access.ts';
+import { editExisting, finish, reserveElements, leave, open, openToWrite } from './access.ts';
 import { fieldDeadline, fieldsFrom } from './field-options.ts';
 import { ofHash } from './hashes.ts';
 
@@ -43,7 +43,7 @@ function hexpire(call: Call, unit: DeadlineUnit): void {
   const condition = CONDITIONS.find((word) => call.is(3, word));
   const wordAt = condition === undefined ? 3 : 4;
   const first = fieldsFrom(call, wordAt, 'ERR Parameter `numFields` should be greater than 0');
-  if (first === 0 || !hasRoom(call, 1, (call.count - first) * DEADLINE_BYTES)) return;
+  if (first === 0 || !reserveElements(call, 1, (call.count - first) * DEADLINE_BYTES)) return;
   writeArrayHeader(call.out, call.count - first);
   const isThere = editExisting(call, 1, hash);
   let changed = 0;

@@ -6,7 +6,15 @@ import type { Call } from '../../command/call.ts';
 import { INT32_MAX, parseInteger } from '../../command/numbers.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { isUnit } from '../options/value-options.ts';
-import { bytesFrom, edit, editExisting, finish, hasRoom, leave, openToWrite } from './access.ts';
+import {
+  bytesFrom,
+  edit,
+  editExisting,
+  finish,
+  reserveElements,
+  leave,
+  openToWrite,
+} from './access.ts';
 import { giveTime } from './field-deadlines.ts';
 import { fieldDeadline, fieldsFrom } from './field-options.ts';
 import { ofHash } from './hashes.ts';
@@ -62,7 +70,7 @@ function hgetex(call: Call, node: NodeParts): void {
   const first = fieldsFrom(call, 2 + (unit === undefined ? 0 : 2) + (isPersisting ? 1 : 0));
   if (first === 0 || (wasThere && !fitsValues(call, node, hash, first))) return;
   const count = call.count - first;
-  if (unit !== undefined && !hasRoom(call, 1, count * DEADLINE_BYTES)) return;
+  if (unit !== undefined && !reserveElements(call, 1, count * DEADLINE_BYTES)) return;
   writeArrayHeader(call.out, count);
   const isThere = editExisting(call, 1, hash);
   let changed = 0;

@@ -16,7 +16,7 @@ import {
   formatExtended,
   parseExtended,
 } from '../algorithms/extended-precision.ts';
-import { edit, finish, hasRoom, openToWrite } from './access.ts';
+import { edit, finish, reserveElements, openToWrite } from './access.ts';
 import { ofHash } from './hashes.ts';
 
 /** The maximum length of a number as text. */
@@ -57,7 +57,7 @@ function addLarge(call: Call, node: NodeParts): void {
     call.fail(ERRORS.notInteger);
     return;
   }
-  if (!hasRoom(call, 1, NUMBER_BYTES + call.length(2))) return;
+  if (!reserveElements(call, 1, NUMBER_BYTES + call.length(2))) return;
   const { hash } = call.engine.collections;
   let value: bigint | undefined = 0n;
   let deadlineMs = 0;
@@ -90,7 +90,7 @@ function hincrbyfloat(call: Call, node: NodeParts): void {
     call.fail('ERR value is NaN or Infinity');
     return;
   }
-  if (!hasRoom(call, 1, NUMBER_BYTES + call.length(2))) return;
+  if (!reserveElements(call, 1, NUMBER_BYTES + call.length(2))) return;
   const { hash } = call.engine.collections;
   let value: typeof increment | undefined = EXTENDED_ZERO;
   let deadlineMs = 0;

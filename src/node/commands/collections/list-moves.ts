@@ -11,7 +11,7 @@ import {
   editExisting,
   editOpened,
   finish,
-  hasRoom,
+  reserveElements,
   openToWrite,
   together,
 } from './access.ts';
@@ -66,7 +66,7 @@ function turn(call: Call, list: List, from: End, to: End): boolean {
 function move(call: Call, node: NodeParts, from: End, to: End): boolean {
   const { list } = call.engine.collections;
   openToWrite(call, 2, list);
-  if (!hasRoom(call, 2, moved.length)) return false;
+  if (!reserveElements(call, 2, moved.length)) return false;
   return together(call, node, () => {
     if (!editExisting(call, 2, list) && !create(call, node, 2, list)) return false;
     insertAt(list, to);

@@ -11,7 +11,7 @@ import {
   edit,
   editExisting,
   finish,
-  hasRoom,
+  reserveElements,
   leave,
   open,
   openToWrite,
@@ -137,7 +137,7 @@ function lindex(call: Call): void {
 
 function lset(call: Call): void {
   const { list } = call.engine.collections;
-  if (!hasRoom(call, 1, call.length(3))) return;
+  if (!reserveElements(call, 1, call.length(3))) return;
   if (!openToWrite(call, 1, list)) {
     call.fail(ERRORS.noSuchKey);
     return;
@@ -177,24 +177,24 @@ function matches(
   list: List,
   by: 1 | -1,
   countMax: number,
-  looksMax = Infinity,
+  comparisonsMax = Infinity,
 ): number[] {
   const found: number[] = [];
   const { count } = list;
   if (by === -1) {
     let rank = count - 1;
-    const look = (): void => {
+    const compare = (): void => {
       if (found.length < countMax && isArgument(call, index, list)) found.push(rank);
       rank--;
     };
-    for (let left = Math.min(count, looksMax); left > 0 && found.length < countMax;) {
-      list.walk(rank, Math.min(left, SEARCHED_TOGETHER), -1, look);
+    for (let left = Math.min(count, comparisonsMax); left > 0 && found.length < countMax;) {
+      list.walk(rank, Math.min(left, SEARCHED_TOGETHER), -1, compare);
       left -= SEARCHED_TOGETHER;
     }
     return found;
   }
   let rank = 0;
-  for (list.begin(); found.length < countMax && rank < looksMax && list.next(); rank++) {
+  for (list.begin(); found.length < countMax && rank < comparisonsMax && list.next(); rank++) {
     if (isArgument(call, index, list)) found.push(rank);
   }
   return found;
@@ -271,7 +271,7 @@ function linsert(call: Call): void {
     call.fail(ERRORS.syntax);
     return;
   }
-  if (!hasRoom(call, 1, call.length(4))) return;
+  if (!reserveElements(call, 1, call.length(4))) return;
   const { list } = call.engine.collections;
   if (!openToWrite(call, 1, list)) {
     writeInteger(call.out, 0);
@@ -293,7 +293,7 @@ interface Search {
   rank: number;
   /** 0 for all matches; undefined for a single match, returned without an array. */
   count: number | undefined;
-  looks: number;
+  maxLength: number;
 }
 
 const RANK_ZERO =
@@ -311,7 +311,7 @@ function parseRank(call: Call, index: number): number {
 
 /** Undefined after an error reply. */
 function parseSearch(call: Call): Search | undefined {
-  const search: Search = { rank: 1, count: undefined, looks: 0 };
+  const search: Search = { rank: 1, count: undefined, maxLength: 0 };
   for (let at = 3; at < call.count; at += 2) {
     const hasValue = at + 1 < call.count;
     if (hasValue && call.is(at, 'rank')) {
@@ -321,8 +321,8 @@ function parseSearch(call: Call): Search | undefined {
       search.count = countIn(call, at + 1, 0, "ERR COUNT can't be negative");
       if (Number.isNaN(search.count)) return undefined;
     } else if (hasValue && call.is(at, 'maxlen')) {
-      search.looks = countIn(call, at + 1, 0, "ERR MAXLEN can't be negative");
-      if (Number.isNaN(search.looks)) return undefined;
+      search.maxLength = countIn(call, at + 1, 0, "ERR MAXLEN can't be negative");
+      if (Number.isNaN(search.maxLength)) return undefined;
     } else {
       call.fail(ERRORS.syntax);
       return undefined;
@@ -334,13 +334,13 @@ function parseSearch(call: Call): Search | undefined {
 function lpos(call: Call): void {
   const search = parseSearch(call);
   if (search === undefined) return;
-  const { rank, count, looks } = search;
+  const { rank, count, maxLength } = search;
   const { list } = call.engine.collections;
   const isThere = open(call, 1, list);
   const passed = Math.abs(rank) - 1;
   const wanted = passed + (count === undefined ? 1 : count || Infinity);
   const by = rank < 0 ? -1 : 1;
-  const found = isThere ? matches(call, 2, list, by, wanted, looks || Infinity) : [];
+  const found = isThere ? matches(call, 2, list, by, wanted, maxLength || Infinity) : [];
   const places = found.slice(passed);
   if (count !== undefined) {
     writeArrayHeader(call.out, places.length);

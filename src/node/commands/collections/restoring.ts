@@ -15,7 +15,7 @@ import type { Maker } from '../../command/maker.ts';
 import { parseInteger } from '../../command/numbers.ts';
 import type { Work } from '../../command/work-in-steps.ts';
 import type { NodeParts } from '../../node-parts.ts';
-import { create, hasRoom } from './access.ts';
+import { create, reserveElements } from './access.ts';
 import { putScored } from './scored-members.ts';
 import { doubleOf } from './scores.ts';
 import { stored, storeWhole } from './whole.ts';
@@ -87,7 +87,7 @@ function restoreSmall(call: Call, node: NodeParts, deadlineMs: number): boolean 
   if (type !== 'list' && run.hasEqualNames()) return false;
   const { collections } = call.engine;
   const collection = collections.of(typeOf(type));
-  if (hasRoom(call, 1, run.contentBytes, run.count) && create(call, node, 1, collection)) {
+  if (reserveElements(call, 1, run.contentBytes, run.count) && create(call, node, 1, collection)) {
     collections.putAll(collection, run);
     stored(call, 1, collection, deadlineMs);
     call.ok();

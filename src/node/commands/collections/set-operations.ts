@@ -48,11 +48,11 @@ function* combine(operation: Operation, sets: Sets, visit: (set: FieldTable) => 
         : isNew(there);
   let isEnough = false;
   for (const set of operation === 'union' ? there : there.slice(0, 1)) {
-    const look = (): boolean => {
+    const visitWanted = (): boolean => {
       isEnough = isWanted(set) && !visit(set);
       return !isEnough;
     };
-    yield* eachOf(set, look, operation === 'union' ? 1 : there.length);
+    yield* eachOf(set, visitWanted, operation === 'union' ? 1 : there.length);
     if (isEnough) return;
     if (there.length > SETS_SEARCHED) yield;
   }

@@ -7,7 +7,7 @@ import {
   edit,
   editExisting,
   finish,
-  hasRoom,
+  reserveElements,
   mayEdit,
   leave,
   lengthsFrom,
@@ -74,7 +74,7 @@ function smembers(call: Call, node: NodeParts): void {
 /** The destination's type is checked only if the source exists. */
 function smove(call: Call, node: NodeParts): void {
   const { set } = call.engine.collections;
-  if (!hasRoom(call, 2, call.length(3))) return;
+  if (!reserveElements(call, 2, call.length(3))) return;
   if (!openToWrite(call, 1, set)) {
     writeEncoded(call.out, REPLIES.zero);
     return;

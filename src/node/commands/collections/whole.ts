@@ -19,15 +19,15 @@ import { removeOld, type Plan } from '../../command/store-in-steps.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { DumpWriter, type CollectionName } from '../../../rdb/index.ts';
 import { writeStreamDump } from '../streams/dump-writing.ts';
-import { create, hasRoom, mayCreate } from './access.ts';
+import { create, reserveElements, mayCreate } from './access.ts';
 import { putScored } from './scored-members.ts';
 import { eachOf } from './walks.ts';
 
 const LINE_END = Buffer.from('\r\n');
 /** Memory for a collection's record, plus the cleaner's needs. */
-const ROOM_BYTES = 256;
+const RECORD_BYTES = 256;
 /** Free memory for a second version of a collection, as a multiple of its size. */
-const REBUILD_ROOM = 1.5;
+const REBUILD_MEMORY_FACTOR = 1.5;
 
 /**
  * Whether a large removal can be done in steps, by building what remains as a new collection.
@@ -36,7 +36,7 @@ const REBUILD_ROOM = 1.5;
 export function canRebuild(call: Call, node: NodeParts, { bytes }: Collection): boolean {
   if (node.atomic.isRunning || node.waiting.isServing) return false;
   const hasBegun = node.longCommands.stores.isStoring(call.session);
-  return hasBegun || call.engine.allocator.canHold(call.domain, bytes * REBUILD_ROOM);
+  return hasBegun || call.engine.allocator.canHold(call.domain, bytes * REBUILD_MEMORY_FACTOR);
 }
 
 /** Stores what the plan makes, at once or in steps, and replies. */
@@ -54,7 +54,7 @@ function storeAtOnce(call: Call, node: NodeParts, plan: Plan, maker: Maker): boo
   }
   const collection = collections.of(type);
   const isMade =
-    hasRoom(call, key, maker.bytes, maker.elements) && create(call, node, key, collection);
+    reserveElements(call, key, maker.bytes, maker.elements) && create(call, node, key, collection);
   if (!isMade) return false;
   const { out } = maker.journal;
   collections.fill(collection, out.bytes, out.length);
@@ -113,7 +113,7 @@ export function copyCollection(call: Call, node: NodeParts, ref: number, to: num
   const { count } = collection;
   const deadlineMs = engine.arena.deadline(ref);
   // From here on the source record may be moved or evicted.
-  if (!hasRoom(call, to, journal.out.length, count) || !create(call, node, to, collection))
+  if (!reserveElements(call, to, journal.out.length, count) || !create(call, node, to, collection))
     return false;
   collections.fill(collection, journal.out.bytes, journal.out.length);
   stored(call, to, collection, deadlineMs);
@@ -121,12 +121,12 @@ export function copyCollection(call: Call, node: NodeParts, ref: number, to: num
 }
 
 /** Above this size, a rename or copy is replicated as the source's name, not its contents. */
-const TOLD_BYTES = 64 * 1024;
+const BY_NAME_BYTES = 64 * 1024;
 
 /** Whether a rename or copy can be replicated by name: only a large one within a database. */
-function isToBeTold({ engine, domain, slot }: Call, node: NodeParts, ref: number): boolean {
+function canReplicateByName({ engine, domain, slot }: Call, node: NodeParts, ref: number): boolean {
   const { arena } = engine;
-  if (arena.partBytes(ref) <= TOLD_BYTES || arena.domain(ref) !== domain.number) return false;
+  if (arena.partBytes(ref) <= BY_NAME_BYTES || arena.domain(ref) !== domain.number) return false;
   // A follower in a full sync may not have the source yet, and only learns the end state of a step.
   const held = node.atomic.isRunning ? node.cluster?.replication.ofSlot(slot) : undefined;
   return [...(held?.followers.values() ?? [])].every(({ isCaughtUp }) => isCaughtUp);
@@ -138,7 +138,10 @@ function copyParts(call: Call, node: NodeParts, ref: number): boolean {
   const { collections } = engine;
   // Touch it so that other keys are evicted first.
   engine.touch(domain, ref);
-  if (!hasRoom(call, 2, engine.arena.partBytes(ref) + ROOM_BYTES) || !mayCreate(call, node)) {
+  if (
+    !reserveElements(call, 2, engine.arena.partBytes(ref) + RECORD_BYTES) ||
+    !mayCreate(call, node)
+  ) {
     return false;
   }
   // Freeing memory may have moved or evicted the source.
@@ -148,9 +151,9 @@ function copyParts(call: Call, node: NodeParts, ref: number): boolean {
     return false;
   }
   const { journal } = collections.store;
-  const isTold = isToBeTold(call, node, from);
+  const isByName = canReplicateByName(call, node, from);
   const copy = collections.copy(domain, from, bytes, starts[2], call.length(2));
-  if (isTold) journal.becomes(EDIT.same, bytes, starts[1], call.length(1));
+  if (isByName) journal.becomes(EDIT.same, bytes, starts[1], call.length(1));
   else if (journal.isOn) collections.describe(copy, journal);
   call.changed(2, copy);
   return true;
@@ -162,15 +165,15 @@ export function renameCollection(call: Call, node: NodeParts): boolean {
   const { collections } = engine;
   if (!call.fitsLimits(2, 0) || !mayCreate(call, node)) return false;
   // Freeing memory may have moved or evicted the source.
-  const from = engine.reserve(domain, call.length(2), ROOM_BYTES) ? call.find(1) : 0;
+  const from = engine.reserve(domain, call.length(2), RECORD_BYTES) ? call.find(1) : 0;
   if (from === 0) {
     call.fail(ERRORS.noRoom);
     return false;
   }
   const { journal } = collections.store;
-  const isTold = isToBeTold(call, node, from);
+  const isByName = canReplicateByName(call, node, from);
   const to = collections.rename(domain, from, bytes, starts[2], call.length(2));
-  if (isTold) journal.becomes(EDIT.take, bytes, starts[1], call.length(1));
+  if (isByName) journal.becomes(EDIT.take, bytes, starts[1], call.length(1));
   else if (journal.isOn) collections.describe(to, journal);
   call.changed(2, to);
   return true;

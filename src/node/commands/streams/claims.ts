@@ -20,7 +20,7 @@ import {
   failNoGroup,
   finishGroup,
   hasFewIds,
-  hasRoomForRows,
+  reserveRows,
   openGroup,
 } from './group-access.ts';
 import { boundIn, idIn, parseId, writeId } from './ids.ts';
@@ -28,13 +28,13 @@ import { entryBytes, writeEntry } from './replies.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
 
 /** `XAUTOCLAIM` examines at most this many times COUNT entries. */
-const LOOKS = 10;
+const ATTEMPTS_FACTOR = 10;
 /** Redis's limit, above which its array of ids would overflow. */
 const COUNT_MAX = 2 ** 59 - 1;
 
 /** In a cluster `XAUTOCLAIM` returns its cursor after this much CPU time, whatever its COUNT. */
 const AUTO_MS_MAX = 100;
-const LOOKS_UNTIMED = 256;
+const ATTEMPTS_UNTIMED = 256;
 /** Claiming this many entries takes about as long as a node in a cluster may be busy. */
 const CLAIMED_MAX = 10_000;
 const NO_COUNT = 'ERR COUNT must be > 0';
@@ -124,7 +124,7 @@ function xclaim(call: Call, node: NodeParts): void {
   if (options === undefined) return;
   if (!hasFewIds(call, node, options.ids.length, CLAIMED_MAX)) return;
   if (!options.isOnlyIds && !fitsEntries(call, node, options.ids)) return;
-  if (!hasRoomForRows(call, 1, 3, options.ids.length)) return;
+  if (!reserveRows(call, 1, 3, options.ids.length)) return;
   const edit = editGroup(call, 1, 2);
   if (edit === undefined) {
     failNoGroup(call, 1, 2);
@@ -205,9 +205,9 @@ function fitsClaimable(
   const { stream } = call.engine.collections;
   const { replyBytesMax } = node.clientMemory;
   if (stream.bytes <= replyBytesMax) return true;
-  let [bytes, looks, taken] = [0, 0, 0];
+  let [bytes, attempts, taken] = [0, 0, 0];
   for (const pending of pendingFrom(stream, group, first)) {
-    if (looks++ === count * LOOKS || taken === count || bytes > replyBytesMax) break;
+    if (attempts++ === count * ATTEMPTS_FACTOR || taken === count || bytes > replyBytesMax) break;
     const isThere = find(call, pending.id);
     if (isThere && isTooYoung(call, pending, idleMs)) continue;
     taken++;
@@ -224,7 +224,7 @@ function xautoclaim(call: Call, node: NodeParts): void {
   const found = openGroup(call, 1, 2);
   if (found !== undefined) {
     if (!options.isOnlyIds && !fitsClaimable(call, node, found, first, idleMs, options)) return;
-    if (!hasRoomForRows(call, 1, 3, Math.min(options.count, found.pending))) return;
+    if (!reserveRows(call, 1, 3, Math.min(options.count, found.pending))) return;
   }
   const edit = found && editGroup(call, 1, 2);
   if (edit === undefined) {
@@ -268,11 +268,12 @@ function claimFrom(
 ): AutoClaimed {
   const claimed: Uint8Array[] = [];
   const removed: Uint8Array[] = [];
-  let looks = 0;
+  let attempts = 0;
   for (const pending of pendingFrom(call.engine.collections.stream, edit.group, first)) {
     const { id, times } = pending;
-    const isDone = looks++ === count * LOOKS || claimed.length + removed.length === count;
-    if (isDone || (looks > LOOKS_UNTIMED && isLate())) {
+    const isDone =
+      attempts++ === count * ATTEMPTS_FACTOR || claimed.length + removed.length === count;
+    if (isDone || (attempts > ATTEMPTS_UNTIMED && isLate())) {
       return { claimed, removed, next: id };
     }
     if (!find(call, id)) {

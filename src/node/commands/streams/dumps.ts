@@ -4,7 +4,7 @@ import type { Call } from '../../command/call.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import type { DumpedGroup, DumpedStream } from '../../../rdb/index.ts';
 import { OutputBuffer } from '../../../runtime/index.ts';
-import { create, hasRoom } from '../collections/access.ts';
+import { create, reserveElements } from '../collections/access.ts';
 import { BLOCK_BYTES } from './access.ts';
 import { entriesUpTo, firstIdOf } from './read-counters.ts';
 
@@ -21,7 +21,7 @@ export function restoreStream(
   deadlineMs: number,
 ): boolean {
   const { stream } = call.engine.collections;
-  if (!hasRoom(call, 1, bytesOf(dumped)) || !create(call, node, 1, stream)) return false;
+  if (!reserveElements(call, 1, bytesOf(dumped)) || !create(call, node, 1, stream)) return false;
   for (const { id, content } of dumped.entries) {
     joined.length = 0;
     const starts: number[] = [];

@@ -38,9 +38,9 @@ function nextId({ id, has }: WantedId, lastId: Uint8Array, nowMs: number): Uint8
   }
   const isBehind = compareIds(id, 0, lastId, 0) <= 0;
   // Continue from the last id if the clock is behind it, or if `5-*` names its millisecond.
-  const goesOn =
+  const continuesLast =
     has === 'nothing' ? isBehind : has === 'milliseconds' && distance(id, 0, lastId, 0) === 0;
-  if (!goesOn) return isBehind ? undefined : id;
+  if (!continuesLast) return isBehind ? undefined : id;
   copyId(lastId, 0, id);
   increment(id);
   const isCounted = has === 'nothing' || halfAt(id, NUMBER_AT) !== 0;

@@ -2,7 +2,7 @@
 import { findGroup, GroupEdit, type Consumer, type Group } from '../../../engine/index.ts';
 import { copyBytes } from '../../../runtime/index.ts';
 import type { Call } from '../../command/call.ts';
-import { editExisting, hasRoom, open } from '../collections/access.ts';
+import { editExisting, reserveElements, open } from '../collections/access.ts';
 import type { NodeParts } from '../../node-parts.ts';
 
 /** Memory for a pending entry or a consumer, excluding its name. */
@@ -22,8 +22,8 @@ export function openGroup(call: Call, key: number, group: number): Group | undef
 }
 
 /** Reserves memory for a consumer and `rows` pending entries. False after an error reply. */
-export function hasRoomForRows(call: Call, key: number, consumer: number, rows: number): boolean {
-  return hasRoom(call, key, (rows + 1) * (ROW_BYTES + call.length(consumer)));
+export function reserveRows(call: Call, key: number, consumer: number, rows: number): boolean {
+  return reserveElements(call, key, (rows + 1) * (ROW_BYTES + call.length(consumer)));
 }
 
 /** Starts an edit of a group, which `finishGroup` ends. Undefined if it does not exist. */

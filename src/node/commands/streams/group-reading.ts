@@ -17,11 +17,11 @@ import {
   editGroup,
   failNoGroup,
   finishGroup,
-  hasRoomForRows,
+  reserveRows,
   nameIn,
   openGroup,
 } from './group-access.ts';
-import { idIn, roomForIds, writeId } from './ids.ts';
+import { idIn, idBuffer, writeId } from './ids.ts';
 import { advanceGroup } from './read-counters.ts';
 import { parseRead, type ReadOptions } from './read-options.ts';
 import { writeStreamName, writeStreamsHeader } from './reading.ts';
@@ -34,10 +34,10 @@ const NO_LAST =
   'just return an empty result set.';
 
 /** Entries delivered per stream and call, whatever COUNT, so that other clients do not stall. */
-const GIVEN_MAX = 1000;
+const DELIVERED_MAX = 1000;
 
 /** The limit for all streams of a call together. Each may still deliver one entry. */
-const GIVEN_IN_ALL_MAX = 10_000;
+const DELIVERED_TOTAL_MAX = 10_000;
 const IN_READING = ' in XREADGROUP with GROUP option';
 
 /** A request for one stream: new entries, or the consumer's pending entries after an id. */
@@ -64,7 +64,7 @@ function wantedOf(call: Call, { first, end, group, count }: ReadOptions): Wanted
     }
     if (call.is(at, '>')) {
       const before = stream.entriesBefore(found.lastId, true);
-      const entries = Math.min(count, stream.count - before, GIVEN_MAX);
+      const entries = Math.min(count, stream.count - before, DELIVERED_MAX);
       wanted.push({ key, after: undefined, isThere: entries > 0, first: before, entries });
       continue;
     }
@@ -84,7 +84,7 @@ function read(call: Call, node: NodeParts, options: ReadOptions, isWaiting: bool
   if (found === 0 && isWaiting) return false;
   if (!fitsWanted(call, node, options, wanted)) return true;
   const entries = wanted.reduce((sum, { entries: given }) => sum + given, wanted.length);
-  if (!hasRoomForRows(call, options.first, options.consumer, entries)) return true;
+  if (!reserveRows(call, options.first, options.consumer, entries)) return true;
   const replyStart = call.out.length;
   if (found > 0) writeStreamsHeader(call.out, call.version, found);
   for (const each of wanted) {
@@ -109,13 +109,13 @@ function readOne(
     writeStreamName(call.out, call.version, call.bytes, call.starts[key], call.ends[key]);
   if (after !== undefined) replyHistory(call, edit, consumer, after, options.count);
   else if (isThere)
-    giveOut(call, edit, consumer, options, key === options.first ? first : undefined);
+    deliverNew(call, edit, consumer, options, key === options.first ? first : undefined);
   finishGroup(call, key, edit);
   return true;
 }
 
 /** @param known the first entry's rank; unknown for later keys, which may repeat a stream */
-function giveOut(
+function deliverNew(
   call: Call,
   edit: GroupEdit,
   consumer: Consumer,
@@ -125,10 +125,10 @@ function giveOut(
   const { stream } = call.engine.collections;
   const { group } = edit;
   const first = known ?? stream.entriesBefore(group.lastId, true);
-  const given = Math.min(count, stream.count - first, GIVEN_MAX);
+  const given = Math.min(count, stream.count - first, DELIVERED_MAX);
   writeArrayHeader(call.out, given);
   if (given === 0) return;
-  const ids = roomForIds(given);
+  const ids = idBuffer(given);
   stream.seek(first);
   for (let index = 0; index < given; index++) {
     if (index > 0) stream.next();
@@ -184,7 +184,7 @@ function pendingAfter(
   const found: Pending[] = [];
   const first = newId();
   first.set(after);
-  const most = Math.min(countMax, GIVEN_MAX);
+  const most = Math.min(countMax, DELIVERED_MAX);
   if (!increment(first) || most === 0) return found;
   for (const each of ownedFrom(engine.collections.stream, group, name, first)) {
     if (found.push(each) === most) break;
@@ -239,7 +239,7 @@ function repeatedBytes(call: Call, { first, end }: ReadOptions): number {
 function xreadgroup(call: Call, node: NodeParts): void {
   const options = parseRead(call, node, true);
   if (options === undefined) return;
-  const share = Math.ceil(GIVEN_IN_ALL_MAX / (options.end - options.first));
+  const share = Math.ceil(DELIVERED_TOTAL_MAX / (options.end - options.first));
   options.count = Math.min(options.count, share);
   if (!fitsReply(call, node, repeatedBytes(call, options))) return;
   if (read(call, node, options, false)) return;

@@ -3,14 +3,14 @@ import { findGroup, GroupEdit, newId, UNKNOWN, type Stream } from '../../../engi
 import { writeInteger } from '../../../resp/index.ts';
 import type { Call } from '../../command/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
-import { create, editExisting, hasRoom, openToWrite } from '../collections/access.ts';
+import { create, editExisting, reserveElements, openToWrite } from '../collections/access.ts';
 import { container, subcommandsWith } from '../container.ts';
-import { editGroup, finishGroup, hasRoomForRows } from './group-access.ts';
+import { editGroup, finishGroup, reserveRows } from './group-access.ts';
 import { boundIn, idIn } from './ids.ts';
 
 const KEY = 2;
 const NAME = 3;
-const ROOM_BYTES = 256;
+const GROUP_BYTES = 256;
 /** Arguments of `XGROUP CREATE`, the name included. */
 const COUNT_MAX = 8;
 
@@ -19,7 +19,7 @@ const NO_KEY =
   'the MKSTREAM option to create an empty stream automatically.';
 
 /** Rejects more arguments than all options together need. False after an error reply. */
-function hasRoomForOptions(call: Call): boolean {
+function checkOptionCount(call: Call): boolean {
   if (call.count <= COUNT_MAX) return true;
   call.failSubcommand();
   return false;
@@ -83,14 +83,14 @@ function createGroup(call: Call, node: NodeParts): void {
     call.fail(NO_KEY);
     return;
   }
-  const id = hasRoomForOptions(call) ? idOf(call, isThere ? stream : undefined, false) : undefined;
+  const id = checkOptionCount(call) ? idOf(call, isThere ? stream : undefined, false) : undefined;
   if (id === undefined) return;
   const name = call.copy(NAME);
   if (isThere && findGroup(stream, name) !== undefined) {
     call.fail('BUSYGROUP Consumer Group name already exists');
     return;
   }
-  if (!hasRoom(call, KEY, name.length + ROOM_BYTES)) return;
+  if (!reserveElements(call, KEY, name.length + GROUP_BYTES)) return;
   const isEdited = editExisting(call, KEY, stream);
   if (!isEdited && !create(call, node, KEY, stream)) return;
   GroupEdit.make(stream, name, id, options.entriesRead);
@@ -111,7 +111,7 @@ function setGroupId(call: Call): void {
     failNoGroup(call);
     return;
   }
-  const id = hasRoomForOptions(call) ? idOf(call, stream, true) : undefined;
+  const id = checkOptionCount(call) ? idOf(call, stream, true) : undefined;
   const edit = id && editGroup(call, KEY, NAME);
   if (id === undefined || edit === undefined) return;
   edit.group.lastId.set(id);
@@ -151,7 +151,7 @@ function withConsumer(call: Call, change: (edit: GroupEdit) => number): void {
 }
 
 function createConsumer(call: Call): void {
-  if (!hasRoomForRows(call, KEY, 4, 0)) return;
+  if (!reserveRows(call, KEY, 4, 0)) return;
   withConsumer(call, (edit) => {
     const name = call.copy(4);
     if (edit.consumer(name) !== undefined) return 0;

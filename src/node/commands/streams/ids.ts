@@ -151,7 +151,7 @@ const manyIds = new OutputBuffer(1024, 64 * 1024);
 const parsed = newId();
 
 /** A buffer for `count` ids, valid until the next call. */
-export function roomForIds(count: number): Uint8Array {
+export function idBuffer(count: number): Uint8Array {
   manyIds.clear();
   manyIds.reserve(count * ID_BYTES);
   return manyIds.bytes;
@@ -159,7 +159,7 @@ export function roomForIds(count: number): Uint8Array {
 
 /** Parses the ids from argument `first` on into `idBuffer`. Undefined after an error reply. */
 export function idsIn(call: Call, first: number): Uint8Array | undefined {
-  const ids = roomForIds(call.count - first);
+  const ids = idBuffer(call.count - first);
   for (let index = first; index < call.count; index++) {
     if (idIn(call, index, parsed) === undefined) return undefined;
     copyId(parsed, 0, ids, (index - first) * ID_BYTES);

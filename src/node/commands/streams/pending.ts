@@ -34,7 +34,7 @@ const ACKNOWLEDGED_MAX = 50_000;
 const OWN_SHARE_MIN = 1 / 64;
 const LOOKED_UP_TOGETHER = 16;
 /** Up to this many entries are examined without steps, and buffered in `few` to count them. */
-const LOOKS_AT_ONCE = 256;
+const EXAMINED_AT_ONCE = 256;
 const few = new OutputBuffer(1024, 64 * 1024);
 
 function xack(call: Call, node: NodeParts): void {
@@ -125,8 +125,8 @@ function replyListed(call: Call, node: NodeParts, group: Group, listed: Listed):
   const { stream } = call.engine.collections;
   const consumer = listed.consumer === undefined ? undefined : nameIn(call, listed.consumer);
   const isFiltered = consumer !== undefined || listed.idleMs > 0;
-  const looksMax = isFiltered ? group.pending : Math.min(group.pending, listed.count);
-  if (looksMax <= LOOKS_AT_ONCE) {
+  const examinedMax = isFiltered ? group.pending : Math.min(group.pending, listed.count);
+  if (examinedMax <= EXAMINED_AT_ONCE) {
     const count = atOnce(writeListed(few, stream, group, listed, consumer, nowMs));
     if (fitsReply(call, node, few.length)) {
       writeArrayHeader(call.out, count);
@@ -155,7 +155,7 @@ function* writeListed(
   const owned = consumer && (findConsumer(stream, group, consumer)?.pending ?? 0);
   let count = 0;
   if (consumer !== undefined && owned !== undefined && owned <= group.pending * OWN_SHARE_MIN) {
-    let looks = 0;
+    let examined = 0;
     for (const { id, deliveredMs, times } of ownedFrom(stream, group, consumer, least)) {
       if (compareIds(id, 0, most, 0) > 0) break;
       if (deliveredMs <= untilMs) {
@@ -165,7 +165,7 @@ function* writeListed(
         writeDelivery(out, nowMs - deliveredMs, times);
         if (++count === countMax) break;
       }
-      if (++looks % LOOKED_UP_TOGETHER === 0) yield;
+      if (++examined % LOOKED_UP_TOGETHER === 0) yield;
     }
     return count;
   }

@@ -16,7 +16,7 @@ type Bound =
 export interface Trim {
   readonly bound: Bound;
   /** `~`: only whole blocks are removed. */
-  readonly isRough: boolean;
+  readonly isApproximate: boolean;
   /** The most entries to remove. */
   readonly limit: number;
 }
@@ -34,7 +34,7 @@ export interface TrimOptions {
 /** Reads options from argument 2 on, up to the id of `XADD`; undefined after an error reply. */
 export function parseTrim(call: Call, isAdding: boolean): TrimOptions | undefined {
   let bound: Bound | undefined;
-  let isRough = false;
+  let isApproximate = false;
   let limit: number | undefined;
   let isOnlyExisting = false;
   let id: WantedId | undefined;
@@ -44,9 +44,9 @@ export function parseTrim(call: Call, isAdding: boolean): TrimOptions | undefine
     const isLength = hasMore && call.is(at, 'maxlen');
     if (isLength || (hasMore && call.is(at, 'minid'))) {
       if (bound !== undefined) return fail(call, BOTH);
-      isRough = call.is(at + 1, '~');
-      const hasSign = at + 2 < call.count && (isRough || call.is(at + 1, '='));
-      if (!hasSign) isRough = false;
+      isApproximate = call.is(at + 1, '~');
+      const hasSign = at + 2 < call.count && (isApproximate || call.is(at + 1, '='));
+      if (!hasSign) isApproximate = false;
       at += hasSign ? 2 : 1;
       bound = isLength ? lengthIn(call, at) : idBoundIn(call, at);
       if (bound === undefined) return undefined;
@@ -66,9 +66,9 @@ export function parseTrim(call: Call, isAdding: boolean): TrimOptions | undefine
   }
   if (limit && bound === undefined) return fail(call, LIMIT_ALONE);
   if (bound === undefined && !isAdding) return fail(call, NO_BOUND);
-  if (limit !== undefined && !isRough) return fail(call, LIMIT_EXACT);
-  limit ??= isRough ? defaultLimit(call) : 0;
-  const trim = bound && { bound, isRough, limit: limit || Infinity };
+  if (limit !== undefined && !isApproximate) return fail(call, LIMIT_EXACT);
+  limit ??= isApproximate ? defaultLimit(call) : 0;
+  const trim = bound && { bound, isApproximate, limit: limit || Infinity };
   return { trim, isOnlyExisting, id, next: at };
 }
 
@@ -94,12 +94,12 @@ function idBoundIn(call: Call, index: number): Bound | undefined {
 }
 
 /** How many of the oldest entries to remove. */
-export function surplusOf(stream: Stream, { bound, isRough, limit }: Trim): number {
+export function surplusOf(stream: Stream, { bound, isApproximate, limit }: Trim): number {
   const surplus =
     bound.by === 'length'
       ? Math.max(0, stream.count - bound.most)
       : stream.entriesBefore(bound.least);
-  if (!isRough) return surplus;
+  if (!isApproximate) return surplus;
   return stream.inWholeBlocks(surplus, limit);
 }
 

@@ -67,10 +67,10 @@ export function blocksOf(path: string): readonly Block[] {
   const blocks = [...text.matchAll(BLOCK)].map(([all, label = '']) => ({ label, text: all }));
   if (blocks.length > 0) return blocks;
   const isCut = text.includes('-----BEGIN');
-  const words = isCut
+  const message = isCut
     ? `${path} is truncated within a certificate or key`
     : `${path} has no certificate and no key: it has no line with -----BEGIN`;
-  throw new CertificateError(words, MAKE);
+  throw new CertificateError(message, MAKE);
 }
 
 function textOf(bytes: Buffer): string {
@@ -155,8 +155,8 @@ export function readCertificates(files: CertificateFiles, nowMs: number): Certif
   }
   const authorities = files.ca === undefined ? [] : certificatesOf(files.ca);
   if (files.ca !== undefined && !isIssuedBy(chain, authorities)) {
-    const words = `${files.cert} was issued by '${nameOf(chain.at(-1)?.issuer)}', which is not in ${files.ca}`;
-    throw new CertificateError(words, MAKE);
+    const message = `${files.cert} was issued by '${nameOf(chain.at(-1)?.issuer)}', which is not in ${files.ca}`;
+    throw new CertificateError(message, MAKE);
   }
   const crl = files.crl === undefined ? undefined : revocationsOf(files.crl);
   const keyText = key.export({ type: 'pkcs8', format: 'pem' });
@@ -192,8 +192,8 @@ function chainOf(
   const own = found.find((certificate) => certificate.checkPrivateKey(key));
   if (own === undefined) {
     const subject = nameOf(found[0]?.subject);
-    const words = `the key in ${files.key} does not match the certificate in ${files.cert} ('${subject}')`;
-    throw new CertificateError(words, MAKE);
+    const message = `the key in ${files.key} does not match the certificate in ${files.cert} ('${subject}')`;
+    throw new CertificateError(message, MAKE);
   }
   const chain: [X509Certificate, ...X509Certificate[]] = [own];
   for (;;) {
@@ -219,10 +219,10 @@ export function isIssuedBy(
 }
 
 function checkDates(certificate: X509Certificate, path: string, nowMs: number): void {
-  const words = dateFault(certificate, nowMs);
-  if (words === undefined) return;
+  const message = dateFault(certificate, nowMs);
+  if (message === undefined) return;
   const hint = 'Renew it with `cachectl cert renew`, or correct the clock of this machine.';
-  throw new CertificateError(`${path}: '${nameOf(certificate.subject)}' ${words}`, hint);
+  throw new CertificateError(`${path}: '${nameOf(certificate.subject)}' ${message}`, hint);
 }
 
 /** Names the current time too, since the clock may be wrong. */

@@ -51,7 +51,7 @@ export class Credentials {
     return this.#options;
   }
 
-  get knowsAuthorities(): boolean {
+  get hasCa(): boolean {
     return this.files.ca !== undefined;
   }
 

@@ -30,11 +30,11 @@ export function firstBytesOf(socket: Socket, use: (bytes: Buffer) => void): void
 }
 
 /** Sends a rejection message and closes the connection, by force if necessary. */
-export function turnAway(socket: Socket, words: string): void {
+export function rejectClient(socket: Socket, message: string): void {
   socket.on('error', () => {});
   // Discard its input, or its close would never be seen.
   socket.on('data', () => {});
   const timer = setTimeout(() => socket.destroy(), LEAVING_MS);
   socket.once('close', () => clearTimeout(timer));
-  socket.end(words);
+  socket.end(message);
 }

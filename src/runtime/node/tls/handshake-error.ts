@@ -13,11 +13,13 @@ export const NOT_TLS = 'the server does not speak TLS at this port';
 
 export function handshakeError(error: NodeJS.ErrnoException): SystemError {
   const { code = 'EIO', message } = error;
-  const words = wordsOf(code, message);
-  return words === undefined ? new SystemError(code, message) : new SystemError('EPROTO', words);
+  const explanation = explain(code, message);
+  return explanation === undefined
+    ? new SystemError(code, message)
+    : new SystemError('EPROTO', explanation);
 }
 
-function wordsOf(code: string, message: string): string | undefined {
+function explain(code: string, message: string): string | undefined {
   if (IN_PLAIN_TEXT.test(code)) return NOT_TLS;
   if (OF_UNKNOWN_AUTHORITY.test(code)) {
     return 'the server certificate was issued by an unknown CA';

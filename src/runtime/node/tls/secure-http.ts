@@ -3,7 +3,7 @@ import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { createServer } from 'node:tls';
 import type { Credentials } from './credentials.ts';
-import { firstBytesOf, isHandshake, turnAway } from './first-bytes.ts';
+import { firstBytesOf, isHandshake, rejectClient } from './first-bytes.ts';
 
 const REFUSAL =
   'HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n' +
@@ -26,7 +26,7 @@ export function serveHttps(
   server.on('connection', (socket: Socket) => {
     firstBytesOf(socket, (bytes) => {
       if (!isHandshake(bytes) && !allowsPlain) {
-        turnAway(socket, REFUSAL);
+        rejectClient(socket, REFUSAL);
         return;
       }
       socket.unshift(bytes);

@@ -29,7 +29,7 @@ import { connectionOver } from '../connection.ts';
 import { listenOn, SOCKET_OPTIONS } from '../network.ts';
 import { isMember, MEMBER_NAME } from './certificate-files.ts';
 import { notOfMember, type Credentials } from './credentials.ts';
-import { firstBytesOf, isHandshake, turnAway } from './first-bytes.ts';
+import { firstBytesOf, isHandshake, rejectClient } from './first-bytes.ts';
 import { handshakeError, isInPlainText } from './handshake-error.ts';
 import { overTcp } from './over-tcp.ts';
 
@@ -66,7 +66,7 @@ export class SecureNetwork implements Network {
     this.#plain = plain;
     this.#credentials = credentials;
     this.#options = options;
-    credentials.onRenewed(() => this.#endWithdrawn());
+    credentials.onRenewed(() => this.#closeUntrusted());
   }
 
   get tls(): TlsFacts {
@@ -82,7 +82,7 @@ export class SecureNetwork implements Network {
     const credentials = this.#credentials;
     const securely = createSecureServer({
       ...credentials.options,
-      requestCert: credentials.knowsAuthorities,
+      requestCert: credentials.hasCa,
       rejectUnauthorized: false,
       handshakeTimeout: HANDSHAKE_MS,
       allowHalfOpen: true,
@@ -153,8 +153,8 @@ export class SecureNetwork implements Network {
       }
       socket.on('error', () => {});
       socket.destroy();
-      const words = fault ?? 'the connection was closed while connecting';
-      handler.onError(new SystemError(fault === undefined ? 'ECONNRESET' : 'EPROTO', words));
+      const message = fault ?? 'the connection was closed while connecting';
+      handler.onError(new SystemError(fault === undefined ? 'ECONNRESET' : 'EPROTO', message));
     });
     return {
       cancel: () => {
@@ -181,10 +181,10 @@ export class SecureNetwork implements Network {
   }
 
   #onSecure(socket: TLSSocket, handler: ListenHandler, security: Security): void {
-    const caller = this.#judge(socket, security);
+    const caller = this.#verifyClient(socket, security);
     if (typeof caller === 'string') {
       this.#refused(socket, caller);
-      turnAway(socket, `-ERR ${caller}\r\n`);
+      rejectClient(socket, `-ERR ${caller}\r\n`);
       return;
     }
     const connection = this.#over(socket, caller);
@@ -192,7 +192,7 @@ export class SecureNetwork implements Network {
   }
 
   /** Returns the client's identity, or the reason to reject it. */
-  #judge(socket: TLSSocket, security: Security): Secured | string {
+  #verifyClient(socket: TLSSocket, security: Security): Secured | string {
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) {
       if (security !== 'members') return { isMember: false };
@@ -215,7 +215,7 @@ export class SecureNetwork implements Network {
       return;
     }
     this.#refused(socket, 'it does not speak TLS');
-    turnAway(socket, '-ERR this port speaks TLS\r\n');
+    rejectClient(socket, '-ERR this port speaks TLS\r\n');
   }
 
   #refused(socket: Socket, reason: string): void {
@@ -232,7 +232,7 @@ export class SecureNetwork implements Network {
   }
 
   /** Closes connections whose certificate is revoked or whose CA is no longer trusted. */
-  #endWithdrawn(): void {
+  #closeUntrusted(): void {
     for (const [socket, certificate] of this.#certified) {
       if (!this.#credentials.accepts(certificate)) socket.destroy();
     }
