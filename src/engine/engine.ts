@@ -56,7 +56,7 @@ export class Engine {
   readonly arena: Arena;
   readonly hash: KeyHash;
   /** Must be reset before the buffer that holds its keys is overwritten. */
-  readonly foreseen: PrefetchedKeys;
+  readonly prefetched: PrefetchedKeys;
   readonly #slabs: Slabs;
   readonly tables: TableMemory;
   readonly readyMemory: ReadyMemory;
@@ -92,7 +92,7 @@ export class Engine {
     this.#slabs = new Slabs(segmentBytesFor(options.memoryBytes), spaceFor(options.memoryBytes));
     this.tables = new TableMemory(this.#slabs);
     this.arena = new Arena(this.#slabs);
-    this.foreseen = new PrefetchedKeys(this.arena, this.hash);
+    this.prefetched = new PrefetchedKeys(this.arena, this.hash);
     this.#policies = new DomainPolicies(this, this.#domains, options);
     this.#cleaner = new Cleaner(this.arena, (ref) => this.#relocate(ref));
     this.sweep = new ExpirySweep(this.arena, (ref) => this.#expire(this.#domainOf(ref), ref));
@@ -200,19 +200,19 @@ export class Engine {
   /** The key's record, or 0. Does not count as an access. */
   find(domain: Domain, bytes: Uint8Array, start: number, length: number): number {
     if (length > KEY_LENGTH_MAX) return 0;
-    const hash = this.foreseen.hashOf(bytes, start, length);
+    const hash = this.prefetched.hashOf(bytes, start, length);
     return this.#findLive(domain, hash, bytes, start, length);
   }
 
   /** The key's record even if expired, or 0. For replicas, where the primary decides expiry. */
   findCopy(domain: Domain, bytes: Uint8Array, start: number, length: number): number {
-    const hash = this.foreseen.hashOf(bytes, start, length);
+    const hash = this.prefetched.hashOf(bytes, start, length);
     return domain.index.find(hash, bytes, start, length, domain.number) | 0;
   }
 
   /** The key's record, or 0. Counts as an access, and as a hit or a miss. */
   read(domain: Domain, bytes: Uint8Array, start: number, length: number): number {
-    const hash = this.foreseen.hashOf(bytes, start, length);
+    const hash = this.prefetched.hashOf(bytes, start, length);
     const ref = length > KEY_LENGTH_MAX ? 0 : this.#findLive(domain, hash, bytes, start, length);
     if (ref === 0) {
       domain.misses++;
@@ -235,7 +235,7 @@ export class Engine {
 
   /** The key's record, or 0, for a write. Counts as an access, but not as a hit or a miss. */
   use(domain: Domain, bytes: Uint8Array, start: number, length: number): number {
-    const hash = this.foreseen.hashOf(bytes, start, length);
+    const hash = this.prefetched.hashOf(bytes, start, length);
     const ref = this.#findLive(domain, hash, bytes, start, length, true);
     if (ref !== 0) domain.policy.accessed(ref, hash);
     return ref;
@@ -263,7 +263,7 @@ export class Engine {
     deadlineMs: number,
   ): number {
     const arena = this.arena;
-    const hash = this.foreseen.hashOf(keyBytes, keyStart, keyLength);
+    const hash = this.prefetched.hashOf(keyBytes, keyStart, keyLength);
     let ref = this.#findLive(domain, hash, keyBytes, keyStart, keyLength, true);
     const lengthBefore = ref === 0 ? -1 : arena.overwrite(ref, valueBytes, valueStart, valueLength);
     if (lengthBefore === -1) {
@@ -294,7 +294,7 @@ export class Engine {
     keyLength: number,
     valueLength: number,
   ): number {
-    const hash = this.foreseen.hashOf(keyBytes, keyStart, keyLength);
+    const hash = this.prefetched.hashOf(keyBytes, keyStart, keyLength);
     const before = this.#findLive(domain, hash, keyBytes, keyStart, keyLength, true);
     const lengthBefore = before === 0 ? 0 : this.arena.valueLength(before);
     const stored = storedLength(this.arena, before, valueLength);
@@ -370,7 +370,7 @@ export class Engine {
    * memory is reclaimed by `maintain`, or earlier on demand.
    */
   flush(domain: Domain): void {
-    this.foreseen.forget();
+    this.prefetched.forget();
     this.#policyChanges.settle(domain);
     if (this.#records !== undefined) this.#records.cleared(domain);
     const { snapshots } = this.collections.store;
@@ -436,7 +436,7 @@ export class Engine {
     length: number,
     isToWrite = false,
   ): number {
-    let ref = this.foreseen.recordIn(domain);
+    let ref = this.prefetched.recordIn(domain);
     // The compiler cannot know that a ref is below 2^31. Without `| 0` it uses a double.
     if (ref === 0) ref = domain.index.find(hash, bytes, start, length, domain.number) | 0;
     return ref > 0 && this.#isLive(domain, ref, isToWrite) ? ref : 0;

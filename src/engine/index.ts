@@ -16,7 +16,7 @@
  * Start with `engine.ts`, then `arena.ts` (the record layout) and `allocator.ts`.
  */
 export {
-  beginsAnew,
+  replacesWhole,
   compareIds,
   consumersOf,
   copyId,
@@ -73,7 +73,7 @@ export type {
 } from './engine-options.ts';
 export { Arena } from './arena.ts';
 export { Engine } from './engine.ts';
-export { FORESEEN_MAX } from './prefetched-keys.ts';
+export { PREFETCHED_MAX } from './prefetched-keys.ts';
 export { fitsInPlace, PATCHED_BYTES_MIN } from './string-records.ts';
 export { DOMAIN_MAX, KEY_LENGTH_MAX, VALUE_LENGTH_MAX } from './record-sizes.ts';
 export { isOutdated, markOutdated, markRenewed } from './outdated-copies.ts';

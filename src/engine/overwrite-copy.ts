@@ -17,7 +17,7 @@ export function overwriteCopy(
   length: number,
   deadlineMs: number,
 ): boolean {
-  const ref = engine.foreseen.recordAt(place);
+  const ref = engine.prefetched.recordAt(place);
   if (ref === 0) return false;
   const lengthBefore = engine.arena.overwrite(ref, value, start, length);
   if (lengthBefore === -1) return false;

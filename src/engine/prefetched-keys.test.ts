@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Engine } from './engine.ts';
-import { FORESEEN_MAX } from './prefetched-keys.ts';
+import { PREFETCHED_MAX } from './prefetched-keys.ts';
 
 const engine = new Engine({
   memoryBytes: 1024 ** 2,
@@ -11,24 +11,24 @@ const { hash } = engine;
 const domain = engine.addDomain(0, 'lru');
 const range = fc.tuple(fc.nat(63), fc.nat(20));
 
-function foreseenIn(bytes: Uint8Array, ranges: ReadonlyArray<readonly [number, number]>) {
-  const { foreseen } = engine;
-  foreseen.begin(bytes);
-  for (const [start, length] of ranges) foreseen.add(domain, start, length);
-  return foreseen;
+function prefetchedIn(bytes: Uint8Array, ranges: ReadonlyArray<readonly [number, number]>) {
+  const { prefetched } = engine;
+  prefetched.begin(bytes);
+  for (const [start, length] of ranges) prefetched.add(domain, start, length);
+  return prefetched;
 }
 
-describe('foreseen keys', () => {
+describe('prefetched keys', () => {
   it('have the hash that they have, in whatever order they are asked for', () => {
     fc.assert(
       fc.property(
         fc.uint8Array({ minLength: 84, maxLength: 84 }),
-        fc.array(range, { maxLength: FORESEEN_MAX }),
+        fc.array(range, { maxLength: PREFETCHED_MAX }),
         fc.array(range, { maxLength: 80 }),
         (bytes, told, asked) => {
-          const foreseen = foreseenIn(bytes, told);
+          const prefetched = prefetchedIn(bytes, told);
           for (const [start, length] of [...told, ...asked, ...told]) {
-            expect(foreseen.hashOf(bytes, start, length)).toBe(hash.of(bytes, start, length));
+            expect(prefetched.hashOf(bytes, start, length)).toBe(hash.of(bytes, start, length));
           }
         },
       ),
@@ -50,7 +50,7 @@ describe('foreseen keys', () => {
     });
     // A client may change its tenant in between: then it is asked elsewhere than it was told.
     const told = fc.array(fc.record({ key, asked: fc.constantFrom(undefined, 0, 1), change }), {
-      maxLength: FORESEEN_MAX,
+      maxLength: PREFETCHED_MAX,
     });
     fc.assert(
       fc.property(fc.array(key, { maxLength: 20 }), told, (first, then) => {
@@ -63,10 +63,10 @@ describe('foreseen keys', () => {
         };
         for (const space of spaces) engine.flush(space);
         for (const of of first) set(of, 8);
-        const { foreseen } = engine;
-        foreseen.begin(bytes);
-        for (const { key: of } of then) foreseen.add(spaces[of.space], of.start, of.length);
-        foreseen.lookUp();
+        const { prefetched } = engine;
+        prefetched.begin(bytes);
+        for (const { key: of } of then) prefetched.add(spaces[of.space], of.start, of.length);
+        prefetched.lookUp();
         for (const { key: toldOf, asked, change: made } of then) {
           const of = { ...toldOf, space: asked ?? toldOf.space };
           const found = engine.find(spaces[of.space], bytes, of.start, of.length);
@@ -94,21 +94,21 @@ describe('foreseen keys', () => {
   it('have no records before they are looked up, though others had', () => {
     const bytes = Uint8Array.from([1, 1, 1, 2, 2, 2]);
     engine.set(domain, bytes, 0, 3, bytes, 0, 3, 0);
-    const { foreseen } = engine;
-    foreseenIn(bytes, [[0, 3]]).lookUp();
+    const { prefetched } = engine;
+    prefetchedIn(bytes, [[0, 3]]).lookUp();
     expect(engine.find(domain, bytes, 0, 3)).not.toBe(0);
-    foreseen.begin(bytes);
-    foreseen.add(domain, 3, 3);
+    prefetched.begin(bytes);
+    prefetched.add(domain, 3, 3);
     expect(engine.find(domain, bytes, 3, 3)).toBe(0);
   });
 
   it('are those of their bytes alone, and until they are forgotten', () => {
     const bytes = Uint8Array.from({ length: 64 }, (_, index) => index);
     const others = bytes.map((byte) => byte ^ 1);
-    const foreseen = foreseenIn(bytes, [[8, 16]]);
-    expect(foreseen.hashOf(others, 8, 16)).toBe(hash.of(others, 8, 16));
-    foreseen.forget();
+    const prefetched = prefetchedIn(bytes, [[8, 16]]);
+    expect(prefetched.hashOf(others, 8, 16)).toBe(hash.of(others, 8, 16));
+    prefetched.forget();
     bytes.set(others);
-    expect(foreseen.hashOf(bytes, 8, 16)).toBe(hash.of(bytes, 8, 16));
+    expect(prefetched.hashOf(bytes, 8, 16)).toBe(hash.of(bytes, 8, 16));
   });
 });

@@ -12,7 +12,7 @@ import { keyTag, type SoughtKeys } from './key-search.ts';
 import { KEY_LENGTH_MAX } from './record-sizes.ts';
 
 /** Larger batches overlap more cache misses, as long as they fit in a core's cache. */
-export const FORESEEN_MAX = 64;
+export const PREFETCHED_MAX = 64;
 const ABSENT = -1;
 
 export class PrefetchedKeys {
@@ -20,15 +20,15 @@ export class PrefetchedKeys {
   readonly #hash: KeyHash;
   #bytes: Uint8Array | undefined;
   #count = 0;
-  readonly #lengths = new Int32Array(FORESEEN_MAX);
-  readonly #hashes = new Int32Array(FORESEEN_MAX);
+  readonly #lengths = new Int32Array(PREFETCHED_MAX);
+  readonly #hashes = new Int32Array(PREFETCHED_MAX);
   readonly #domains: Domain[] = [];
   readonly #keys: SoughtKeys = {
-    starts: new Int32Array(FORESEEN_MAX),
-    tags: new Int32Array(FORESEEN_MAX),
-    records: new Int32Array(FORESEEN_MAX),
-    left: new Int32Array(FORESEEN_MAX),
-    candidates: new Int32Array(FORESEEN_MAX),
+    starts: new Int32Array(PREFETCHED_MAX),
+    tags: new Int32Array(PREFETCHED_MAX),
+    records: new Int32Array(PREFETCHED_MAX),
+    left: new Int32Array(PREFETCHED_MAX),
+    candidates: new Int32Array(PREFETCHED_MAX),
   };
   /** `Arena.freed` at the time of the lookup; -1 before it. */
   #freedBefore = -1;
@@ -48,7 +48,7 @@ export class PrefetchedKeys {
     this.#bytes = bytes;
   }
 
-  /** Adds a key of the current buffer, at most `FORESEEN_MAX` times. Positions start at 0. */
+  /** Adds a key of the current buffer, at most `PREFETCHED_MAX` times. Positions start at 0. */
   add(domain: Domain, start: number, length: number): void {
     if (this.#bytes === undefined || length > KEY_LENGTH_MAX) return;
     const at = this.#count;

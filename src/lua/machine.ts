@@ -372,7 +372,7 @@ export class LuaMachine {
   }
 
   /** Raises an error if a string of this size could never fit, before it is built. */
-  checkRoom(bytes: number): void {
+  checkMemory(bytes: number): void {
     if (bytes > this.#limits.memoryBytesMax) this.fail('not enough memory');
   }
 
@@ -400,7 +400,7 @@ export class LuaMachine {
   }
 
   /** Ensures stack space for `slots` more values; false if the stack would overflow. */
-  hasRoom(slots: number): boolean {
+  checkStack(slots: number): boolean {
     const isThere = this.slotOf(-1) + slots * SLOT_BYTES < this.heap.stackEndOf(this.#state);
     if (isThere && this.top + slots <= STACK_SLOTS_MAX) return true;
     return this.#lua.lua_checkstack(this.#state, slots) === 1;

@@ -75,7 +75,7 @@ export class Link implements ConnectionHandler {
   readonly #sent: SentRequests;
   readonly #onPush: ((push: Uint8Array) => void) | undefined;
   readonly #sinceBusyUs: () => number;
-  #skimmer = new ReplySkimmer({ tellsPushes: true });
+  #skimmer = new ReplySkimmer({ reportsPushes: true });
   #connection: Connection | undefined;
   /** The beginning of a reply whose end has not come. */
   readonly #begun = OutputBuffer.borrowing(1024, 4096);
@@ -290,7 +290,7 @@ export class Link implements ConnectionHandler {
         this.clientId = typeof clientId === 'number' ? clientId : undefined;
         this.replies = replies.length;
         this.#connection = connection;
-        this.#skimmer = new ReplySkimmer({ tellsPushes: true });
+        this.#skimmer = new ReplySkimmer({ reportsPushes: true });
         this.#heardUs = this.#runtime.clock.monotonicUs();
         connection.start(this);
         this.flush();

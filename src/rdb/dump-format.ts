@@ -155,14 +155,14 @@ export class DumpWriter extends RdbWriter {
     this.#version = type === 'timed hash' ? FORMAT_VERSION_TIMED : FORMAT_VERSION;
   }
 
-  /** Checksums the output so far, so that the caller may consume it until `goOn`. */
+  /** Checksums the output so far, so that the caller may consume it until `resume`. */
   pause(): void {
     const out = this.#out;
     this.#sum = crc64(out.bytes, this.#from, out.length, this.#sum);
     this.bytes += out.length - this.#from;
   }
 
-  goOn(): void {
+  resume(): void {
     this.#from = this.#out.length;
   }
 

@@ -54,9 +54,9 @@ export class ReplySkimmer {
   #topHasBegun = false;
   readonly #reportsPushes: boolean;
 
-  /** @param tellsPushes whether `next` reports push messages instead of skipping them */
-  constructor({ tellsPushes = false } = {}) {
-    this.#reportsPushes = tellsPushes;
+  /** @param reportsPushes whether `next` reports push messages instead of skipping them */
+  constructor({ reportsPushes = false } = {}) {
+    this.#reportsPushes = reportsPushes;
   }
 
   /** After `next` returned true: whether it found a push message. */

@@ -27,7 +27,7 @@ export type { List } from './list.ts';
 export { SortedSet } from './sorted-set.ts';
 export type { CollectionLimits } from './limits.ts';
 export {
-  beginsAnew,
+  replacesWhole,
   EDIT,
   elementsIn,
   frontierAfter,

@@ -161,7 +161,7 @@ export class Journal {
 }
 
 /** Whether the journal starts with `BEGIN`, and so replaces the whole collection. */
-export function beginsAnew({ bytes, length }: OutputBuffer): boolean {
+export function replacesWhole({ bytes, length }: OutputBuffer): boolean {
   return length > 0 && bytes[0] === EDIT.begin;
 }
 

@@ -42,7 +42,7 @@ export function chunkFunctions(lua: LuaMachine): Readonly<Record<string, LuaFunc
           return problem();
         }
         lua.step(piece.length);
-        lua.checkRoom(program.length + piece.length);
+        lua.checkMemory(program.length + piece.length);
         program.append(piece);
         lua.top = -2;
       }

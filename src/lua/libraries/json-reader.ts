@@ -108,7 +108,7 @@ export class JsonReader {
   }
 
   #deeper(depth: number): number {
-    if (depth < this.#depthMax && this.#lua.hasRoom(SLOTS_A_TABLE)) return depth + 1;
+    if (depth < this.#depthMax && this.#lua.checkStack(SLOTS_A_TABLE)) return depth + 1;
     const place = this.#at - this.#start;
     const message = `Found too many nested data structures (${depth + 1}) at character ${place}`;
     return this.#lua.failHere(message);
@@ -118,7 +118,7 @@ export class JsonReader {
   #batchSize(): number {
     const lua = this.#lua;
     const isSafe = this.#depthMax <= BATCHING.depthMax && lua.top < BATCHING.slotsMax;
-    return isSafe && lua.hasRoom(2 * BATCH_MAX + SLOTS_A_TABLE) ? BATCH_MAX : 0;
+    return isSafe && lua.checkStack(2 * BATCH_MAX + SLOTS_A_TABLE) ? BATCH_MAX : 0;
   }
 
   #pushObject(depth: number): void {

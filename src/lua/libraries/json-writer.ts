@@ -72,7 +72,7 @@ export class JsonWriter {
   #reserve(count: number): Uint8Array {
     const out = this.#out;
     if (out.length + count > out.bytes.length) {
-      this.#lua.checkRoom(out.length);
+      this.#lua.checkMemory(out.length);
       out.reserve(count);
     }
     return out.bytes;

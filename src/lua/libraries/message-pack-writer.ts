@@ -52,7 +52,7 @@ export class PackWriter {
   #code(code: number, bytes = 0): number {
     const out = this.#out;
     if (out.length + SCALAR_BYTES_MAX > out.bytes.length) {
-      this.#lua.checkRoom(out.length);
+      this.#lua.checkMemory(out.length);
       out.reserve(SCALAR_BYTES_MAX);
     }
     out.bytes[out.length] = code;
@@ -72,7 +72,7 @@ export class PackWriter {
     const start = heap.startOf(string);
     const length = heap.lengthOf(string);
     this.#lua.step(length);
-    this.#lua.checkRoom(this.#out.length + length);
+    this.#lua.checkMemory(this.#out.length + length);
     if (length < 32) this.#code(0xa0 | length);
     else if (length <= 0xff) this.#sized(0xd9, 1, length);
     else if (length <= 0xffff) this.#sized(0xda, 2, length);

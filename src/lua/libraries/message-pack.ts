@@ -114,7 +114,7 @@ class PackReader {
 
   #pushTable(items: number, isArray: boolean): void {
     const lua = this.#lua;
-    if (!lua.hasRoom(FIELDS_ON_STACK))
+    if (!lua.checkStack(FIELDS_ON_STACK))
       lua.failHere('stack overflow (in function mp_decode_to_lua_array)');
     lua.newTable();
     for (let at = 1; at <= items; at++) {
@@ -145,7 +145,7 @@ export function messagePackLibrary(
     reader.end = start + lua.heap.lengthOf(string);
     lua.top = 1;
     for (let values = 0; reader.at < reader.end && values < limit; values++) {
-      if (!lua.hasRoom(1)) lua.failHere(TOO_MANY);
+      if (!lua.checkStack(1)) lua.failHere(TOO_MANY);
       reader.push();
     }
     return reader.at < reader.end ? reader.at - start : -1;

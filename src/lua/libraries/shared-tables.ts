@@ -44,8 +44,7 @@ export class SharedTables {
   /** Wraps the functions that bypass metatables. The globals table must be on top. */
   guardFunctions(): void {
     const lua = this.#lua;
-    for (const name of ['next', 'rawget'])
-      lua.prepend(name, () => this.lookThrough(1), FIRST_IS_PLAIN);
+    for (const name of ['next', 'rawget']) lua.prepend(name, () => this.unwrap(1), FIRST_IS_PLAIN);
     lua.getField(-1, 'next');
     const next = lua.keep();
     lua.wrap(
@@ -65,19 +64,19 @@ export class SharedTables {
       () => {
         const type = lua.typeOf(2);
         this.#protect(type === LUA_TYPE.nil || type === LUA_TYPE.table);
-        this.lookThrough(2);
+        this.unwrap(2);
       },
       BOTH_ARE_PLAIN,
     );
     lua.wrap('getmetatable', (original) => {
-      this.lookThrough(1);
+      this.unwrap(1);
       const results = original();
       const standIn = this.#standIns.get(lua.identity(-1));
       if (standIn !== undefined) lua.pushKept(standIn);
       return results;
     });
     lua.getField(-1, 'table');
-    lua.prepend('foreach', () => this.lookThrough(1));
+    lua.prepend('foreach', () => this.unwrap(1));
     lua.prepend(
       'insert',
       (count) => {
@@ -89,7 +88,7 @@ export class SharedTables {
   }
 
   /** Replaces a stand-in on the stack with its real table, for a read-only function. */
-  lookThrough(index: number): void {
+  unwrap(index: number): void {
     const contents = this.#contents.get(this.#lua.identity(index));
     if (contents === undefined) return;
     this.#lua.pushKept(contents);

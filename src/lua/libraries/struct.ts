@@ -160,7 +160,7 @@ class Structs {
         const length = size === 0 ? text.length : size;
         if (text.length < length) lua.badArgument(argument, 'string too short');
         lua.step(length);
-        lua.checkRoom(out.length + length);
+        lua.checkMemory(out.length + length);
         out.append(text, 0, length);
         if (option === 's') out.append(new Uint8Array(1));
       }
@@ -182,7 +182,7 @@ class Structs {
     for (let item = format.next(at); item !== undefined; item = format.next(at)) {
       at += item.padding;
       this.#checkData(data.bytes, at, item.size);
-      if (!lua.hasRoom(2)) lua.failHere('stack overflow (too many results)');
+      if (!lua.checkStack(2)) lua.failHere('stack overflow (too many results)');
       at += this.#read(data.bytes, at, item);
     }
     lua.pushNumber(at + 1);

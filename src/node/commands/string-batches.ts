@@ -1,5 +1,5 @@
 /** `MGET`, `MSET` and their variants. */
-import { Arena, FORESEEN_MAX } from '../../engine/index.ts';
+import { Arena, PREFETCHED_MAX } from '../../engine/index.ts';
 import { REPLIES, writeArrayHeader, writeEncoded } from '../../resp/index.ts';
 import type { Call } from '../command/call.ts';
 import { deadlineFrom } from './options/deadline.ts';
@@ -25,20 +25,20 @@ function mget(call: Call, node: NodeParts): void {
   try {
     replyValues(call, node, true);
   } finally {
-    engine.foreseen.forget();
+    engine.prefetched.forget();
   }
 }
 
 /** Prefetches one batch of keys, starting at argument `from`. */
-function foresee(
-  { engine: { foreseen }, domain, bytes, starts, ends, count }: Call,
+function prefetch(
+  { engine: { prefetched }, domain, bytes, starts, ends, count }: Call,
   from: number,
 ): void {
-  foreseen.begin(bytes);
-  for (let i = from; i < Math.min(count, from + FORESEEN_MAX); i++) {
-    foreseen.add(domain, starts[i], ends[i] - starts[i]);
+  prefetched.begin(bytes);
+  for (let i = from; i < Math.min(count, from + PREFETCHED_MAX); i++) {
+    prefetched.add(domain, starts[i], ends[i] - starts[i]);
   }
-  foreseen.lookUp();
+  prefetched.lookUp();
 }
 
 function replyValues(call: Call, node: NodeParts, isTogether: boolean): void {
@@ -47,7 +47,7 @@ function replyValues(call: Call, node: NodeParts, isTogether: boolean): void {
   let isShort = true;
   writeArrayHeader(out, count - 1);
   for (let i = 1; i < count; i++) {
-    if (isTogether && i % FORESEEN_MAX === 1) foresee(call, i);
+    if (isTogether && i % PREFETCHED_MAX === 1) prefetch(call, i);
     const ref = call.read(i);
     if (ref === 0 || call.engine.arena.isCollection(ref)) call.null();
     else replyValue(call, ref);

@@ -11,7 +11,7 @@
  *
  * While several tenants are active, turns are short and scheduled fairly: see `tenant-turns.ts`.
  */
-import { FORESEEN_MAX, type Domain, type Engine } from '../../engine/index.ts';
+import { PREFETCHED_MAX, type Domain, type Engine } from '../../engine/index.ts';
 import { RequestSkimmer, type RequestScout } from '../../resp/index.ts';
 import { copyBytes, Queue, withView, type Runtime } from '../../runtime/index.ts';
 import type { Session } from './session.ts';
@@ -56,7 +56,7 @@ export class Turn implements RequestScout {
   #isEnding = false;
   #willEnd = false;
   /** Requests that were prefetched and not yet executed. */
-  #foreseen = 0;
+  #prefetched = 0;
   /** The domain of the client whose requests are being prefetched. */
   #domain: Domain;
   readonly #parked = new Queue<SessionOutput>();
@@ -145,9 +145,9 @@ export class Turn implements RequestScout {
     for (let session = sessions.take(); session !== undefined; session = sessions.take()) {
       const end = this.#ends.take() ?? start;
       this.#pieceEnd = end;
-      if (this.#foreseen === 0 && this.#engine.isLarge) {
+      if (this.#prefetched === 0 && this.#engine.isLarge) {
         this.#domain = session.domain;
-        this.#foreseen = this.scout(this.#bytes, start, end);
+        this.#prefetched = this.scout(this.#bytes, start, end);
       }
       if (this.#sharedTurns === 0) session.takeGathered(this.#bytes, start, end);
       else this.#takeShared(session, start, end);
@@ -176,11 +176,11 @@ export class Turn implements RequestScout {
 
   /** Call before each request. Prefetches the keys of the following ones, if not done yet. */
   requestCame({ domain, reader }: Session): void {
-    if (this.#foreseen > 0) {
-      this.#foreseen--;
+    if (this.#prefetched > 0) {
+      this.#prefetched--;
     } else if (this.#engine.isLarge) {
       this.#domain = domain;
-      this.#foreseen = reader.lookAhead(this);
+      this.#prefetched = reader.lookAhead(this);
     }
   }
 
@@ -241,8 +241,8 @@ export class Turn implements RequestScout {
   }
 
   forget(): void {
-    this.#foreseen = 0;
-    this.#engine.foreseen.forget();
+    this.#prefetched = 0;
+    this.#engine.prefetched.forget();
   }
 
   #endSoon(): void {
@@ -318,20 +318,20 @@ export class Turn implements RequestScout {
    * lookup.
    */
   scout(bytes: Uint8Array, start: number, end: number): number {
-    const { foreseen } = this.#engine;
-    foreseen.begin(bytes);
-    let seen = this.#skim(bytes, start, end, this.#domain, FORESEEN_MAX);
+    const { prefetched } = this.#engine;
+    prefetched.begin(bytes);
+    let seen = this.#skim(bytes, start, end, this.#domain, PREFETCHED_MAX);
     if (bytes === this.#bytes) {
       let from = this.#pieceEnd;
-      for (let at = 0; seen < FORESEEN_MAX; at++) {
+      for (let at = 0; seen < PREFETCHED_MAX; at++) {
         const session = this.#sessions.at(at);
         if (session === undefined) break;
         const to = this.#ends.at(at) ?? from;
-        seen += this.#skim(bytes, from, to, session.domain, FORESEEN_MAX - seen);
+        seen += this.#skim(bytes, from, to, session.domain, PREFETCHED_MAX - seen);
         from = to;
       }
     }
-    foreseen.lookUp();
+    prefetched.lookUp();
     return seen;
   }
 
@@ -343,12 +343,12 @@ export class Turn implements RequestScout {
     requestsMax: number,
   ): number {
     const skimmer = this.#skimmer;
-    const { foreseen } = this.#engine;
+    const { prefetched } = this.#engine;
     let requests = 0;
     let position = skimmer.next(bytes, start, end);
     while (position !== -1) {
       requests++;
-      if (skimmer.keyStart !== -1) foreseen.add(domain, skimmer.keyStart, skimmer.keyLength);
+      if (skimmer.keyStart !== -1) prefetched.add(domain, skimmer.keyStart, skimmer.keyLength);
       if (requests === requestsMax) break;
       position = skimmer.next(bytes, position, end);
     }

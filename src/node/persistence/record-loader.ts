@@ -4,7 +4,7 @@
  */
 import {
   EDIT,
-  FORESEEN_MAX,
+  PREFETCHED_MAX,
   IS_PARTIAL,
   KEY_LENGTH_MAX,
   type Domain,
@@ -62,7 +62,7 @@ export class RecordLoader {
     engine.isApplying = asCopies;
     try {
       for (let at = 0; at < bytes.length;) {
-        const end = this.#foresee(bytes, at);
+        const end = this.#prefetch(bytes, at);
         if (end === -1) return damaged('the file has malformed records');
         this.#storeAll(bytes, at, end);
         at = end;
@@ -73,7 +73,7 @@ export class RecordLoader {
       return damaged(`the file has a record that cannot be stored: ${String(error)}`);
     } finally {
       engine.isApplying = false;
-      engine.foreseen.forget();
+      engine.prefetched.forget();
     }
   }
 
@@ -82,20 +82,20 @@ export class RecordLoader {
    *
    * @returns where their effects end; -1 where one is malformed
    */
-  #foresee(bytes: Uint8Array, start: number): number {
+  #prefetch(bytes: Uint8Array, start: number): number {
     const effect = this.#effect;
-    const { foreseen } = this.#target.engine;
-    foreseen.begin(bytes);
+    const { prefetched } = this.#target.engine;
+    prefetched.begin(bytes);
     let at = start;
-    for (let count = 0; count < FORESEEN_MAX && at < bytes.length; count++) {
+    for (let count = 0; count < PREFETCHED_MAX && at < bytes.length; count++) {
       at = effect.next(bytes, at, bytes.length);
       const isRecord = !effect.isRemoval && !effect.isPatch && effect.keyLength <= KEY_LENGTH_MAX;
       if (at === -1 || !isRecord) return -1;
       const domain = this.#domainOf(effect.namespace);
-      if (domain !== undefined) foreseen.add(domain, effect.keyStart, effect.keyLength);
+      if (domain !== undefined) prefetched.add(domain, effect.keyStart, effect.keyLength);
     }
     // Later pieces of a collection use `findCopy`, which always searches.
-    foreseen.assumeAbsent();
+    prefetched.assumeAbsent();
     return at;
   }
 

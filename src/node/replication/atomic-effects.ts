@@ -9,7 +9,7 @@
  * One instance is reused with its buffers: allocating them would take longer than a short script.
  */
 import { REPLICATED_VALUE_BYTES_MAX } from '../../cluster/index.ts';
-import { beginsAnew, isOfOther, JournalReader, type Domain } from '../../engine/index.ts';
+import { replacesWhole, isOfOther, JournalReader, type Domain } from '../../engine/index.ts';
 import { haveSameBytes, OutputBuffer } from '../../runtime/index.ts';
 import { appendEdit, appendRecord, appendRemoval } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
@@ -95,7 +95,7 @@ export class AtomicEffects {
     }
     const isOther = edits.length > 0 && isOfOther(edits.bytes[0]);
     // A new collection makes earlier edits irrelevant.
-    if (isOther || beginsAnew(edits)) changed.edits.length = 0;
+    if (isOther || replacesWhole(edits)) changed.edits.length = 0;
     changed.edits.append(edits.bytes, 0, edits.length);
     if (!isOther) return;
     const reader = new JournalReader();

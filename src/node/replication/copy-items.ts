@@ -7,7 +7,7 @@
  */
 import type { ShardId } from '../../cluster/index.ts';
 import {
-  beginsAnew,
+  replacesWhole,
   frontierAfter,
   IS_PARTIAL,
   isOfOther,
@@ -124,7 +124,7 @@ export class CopyItems {
     for (const partial of this.#partial) {
       if (!isOf(partial, domain, bytes, start, end)) continue;
       // A new collection has replaced it, and the stream carries that one.
-      if (beginsAnew(edits)) this.#partial.splice(this.#partial.indexOf(partial), 1);
+      if (replacesWhole(edits)) this.#partial.splice(this.#partial.indexOf(partial), 1);
       else if (IS_BY_RANK.has(partial.type)) partial.cursor = frontierAfter(partial.cursor, edits);
       return;
     }

@@ -6,7 +6,7 @@ import { REPLICATED_VALUE_BYTES_MAX } from '../../cluster/index.ts';
 import {
   type Domain,
   EDIT,
-  FORESEEN_MAX,
+  PREFETCHED_MAX,
   IS_PARTIAL,
   isOfOther,
   isOutdated,
@@ -48,7 +48,7 @@ export class EffectApplier {
   /** Where the next effect begins, unless some are skipped. */
   #at = 0;
   /** The end of the effects whose keys were prefetched, and how many of those were applied. */
-  #foreseenEnd = 0;
+  #prefetchedEnd = 0;
   #place = 0;
   /** Whether the effects replace the data of an earlier full sync. */
   #isRenewing = false;
@@ -121,12 +121,12 @@ export class EffectApplier {
   #applyAll(held: HeldShard, effects: Uint8Array, start: number, end: number): void {
     const reader = this.#reader;
     // The follower may have skipped effects, which invalidates the prefetched keys.
-    if (start !== this.#at) this.#foreseenEnd = start;
+    if (start !== this.#at) this.#prefetchedEnd = start;
     let namespace: number | undefined;
     let domain: Domain | undefined;
     let at = start;
     while (at < end) {
-      if (at >= this.#foreseenEnd) this.#foresee(effects, at);
+      if (at >= this.#prefetchedEnd) this.#prefetch(effects, at);
       const next = reader.next(effects, at, end);
       invariant(next > at, 'an invalid effect is being applied');
       if (reader.namespace !== namespace) {
@@ -165,14 +165,14 @@ export class EffectApplier {
   }
 
   /** Prefetches the keys of as many effects as possible, starting at `from`. */
-  #foresee(effects: Uint8Array, from: number): void {
+  #prefetch(effects: Uint8Array, from: number): void {
     const reader = this.#reader;
-    const { foreseen } = this.#spaces.engine;
-    foreseen.begin(effects);
+    const { prefetched } = this.#spaces.engine;
+    prefetched.begin(effects);
     let namespace: number | undefined;
     let domain: Domain | undefined;
     let at = from;
-    for (let count = 0; count < FORESEEN_MAX && at < effects.length; count++) {
+    for (let count = 0; count < PREFETCHED_MAX && at < effects.length; count++) {
       const next = reader.next(effects, at, effects.length);
       if (next === -1 || reader.keyLength > KEY_LENGTH_MAX) break;
       if (reader.namespace !== namespace) {
@@ -180,12 +180,12 @@ export class EffectApplier {
         domain = this.#spaces.numbered(namespace);
       }
       if (domain === undefined) break;
-      foreseen.add(domain, reader.keyStart, reader.keyLength);
+      prefetched.add(domain, reader.keyStart, reader.keyLength);
       at = next;
     }
-    this.#foreseenEnd = at;
+    this.#prefetchedEnd = at;
     this.#place = 0;
-    foreseen.lookUp();
+    prefetched.lookUp();
   }
 
   /**

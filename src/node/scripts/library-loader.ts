@@ -95,7 +95,7 @@ export class LibraryLoader {
     const description = slots.description === undefined ? null : lua.textAt(slots.description);
     const given = slots.flags === undefined ? [] : this.#wordsIn(slots.flags);
     const flags = FLAGS.filter((flag) => given.includes(flag));
-    lua.checkRoom(registered.size * (name.length + (description?.length ?? 0)));
+    lua.checkMemory(registered.size * (name.length + (description?.length ?? 0)));
     lua.pushNil();
     lua.heap.copy(slots.callback, lua.slotOf(-1));
     registered.set(name, { name, description, flags, callback: lua.keep() });

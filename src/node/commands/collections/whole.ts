@@ -220,7 +220,7 @@ function* writeDump(
   while (walk.next().done !== true) {
     writer.pause();
     yield;
-    writer.goOn();
+    writer.resume();
   }
   writer.finish();
   writeBulkHeader(head, writer.bytes);
