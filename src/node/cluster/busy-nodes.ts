@@ -1,11 +1,11 @@
 /**
- * The nodes that are inside a long script or transaction, as the leader reports with each heartbeat reply.
- * Such a node answers nobody, so its silence must not count toward a timeout.
+ * Tracks the nodes that are inside a long script or transaction, as reported in heartbeat replies.
+ * Such a node answers no requests, so its silence must not count toward a timeout.
  */
 import type { HeartbeatAnswer, NodeId } from '../../cluster/index.ts';
 import type { Clock } from '../../runtime/index.ts';
 
-/** Longer than any timeout that asks. */
+/** Longer than any timeout that depends on this history. */
 const KEPT_US = 60_000_000;
 
 export class BusyNodes {

@@ -1,4 +1,4 @@
-/** What the cluster's part in a node needs of the others. */
+/** The interfaces that the cluster code needs from the rest of the node. */
 import type { SavedShards } from '../../cluster/index.ts';
 import type { Domain, Engine } from '../../engine/index.ts';
 import type { Address, Connection, Runtime } from '../../runtime/index.ts';
@@ -17,10 +17,10 @@ import type { MeasuredNode } from '../reports/own-measures.ts';
 import type { WaitingTenant } from '../tenants/shedding.ts';
 import type { WorkingNode } from '../reports/work-reports.ts';
 
-/** For who a connection is of. */
+/** What authentication needs from the node. */
 export interface AuthNode {
   readonly settings: Pick<NodeSettings, 'secret'>;
-  /** The wall clock at the batch under way. */
+  /** The wall clock at the current batch. */
   readonly nowMs: number;
   readonly sessions: ReadonlyMap<number, Session>;
   readonly clients: { end(session: Session, text: string): void };
@@ -32,12 +32,12 @@ export interface AuthNode {
   isSecret(given: Uint8Array): boolean;
 }
 
-/** For what the node replicates. */
+/** What replication needs from the node. */
 export interface ReplicatingNode {
   readonly engine: Engine;
   readonly turn: { afterReplies(callback: () => void): void; readonly isPressed: boolean };
   beginBatch(): void;
-  /** A key of a shard that another node is the primary of has changed. */
+  /** Called when replication has changed a key on this replica. */
   keyInvalidated(domain: Domain, bytes: Uint8Array, start: number, end: number): void;
 }
 
@@ -62,7 +62,7 @@ export interface ClusterHost extends AuthNode, ReplicatingNode {
   readonly runtime: Runtime;
   readonly blocked: BlockedClients<Session>;
   readonly options: { readonly listen: Address };
-  /** Those that the cluster's config documents name are changed by them. */
+  /** The cluster's config documents override some of these. */
   readonly settings: NodeSettings;
   readonly defaultDomain: Domain;
   readonly processFacts: () => ProcessFacts;
@@ -92,6 +92,6 @@ export interface ClusterHost extends AuthNode, ReplicatingNode {
   readonly hotKeys: ReportedHotKeys & { readonly workload: WorkloadSample };
   /** To be called after a change to `settings`. */
   settingsChanged(): void;
-  /** Says in the log where everybody may do everything. */
+  /** Logs a warning if unauthenticated clients have full access. */
   warnIfOpen(remedy: string): void;
 }

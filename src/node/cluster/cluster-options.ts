@@ -1,4 +1,4 @@
-/** How a node takes part in a cluster, and what the cluster is told of it. */
+/** A node's cluster options, and the facts that it registers with. */
 import {
   nodeIdOfName,
   type CachectlError,
@@ -16,54 +16,53 @@ import type { WitnessRules } from '../witness/index.ts';
 import type { LeaseRules } from './lease.ts';
 import type { RoutingRules } from './routing.ts';
 
-/** How a node takes part in a cluster. */
 export interface ClusterOptions {
-  /** Where the meta peers are. */
+  /** Addresses of the meta peers. */
   readonly meta: readonly Address[];
-  /** What the meta peers ask for; undefined: nothing. */
+  /** Authenticates the node to the meta peers, if they require it. */
   readonly token?: string | undefined;
-  /** Unique in the cluster: the node's id follows from it. */
+  /** Unique in the cluster. The node's id is derived from it. */
   readonly name: string;
   readonly zone: string;
   readonly weight: number;
-  /** Names the machine: copies of a shard are kept on different ones where that can be. */
+  /** Names the machine. Copies of a shard are placed on different machines if possible. */
   readonly machine: string;
   /** Where clients and other nodes reach it. */
   readonly announceHost: string;
-  /** Undefined: those at which it listens. */
+  /** Default: the ports that it listens on. */
   readonly announcePort?: number | undefined;
   readonly announceReplicationPort?: number | undefined;
-  /** Undefined: the port for clients and 10000, or less 10000 where there is no such port. */
+  /** Default: the client port plus 10000, or minus 10000 if that is out of range. */
   readonly replicationPort: number | undefined;
-  /** Where clients read the copies that it has; 0: at any free port. Absent: nowhere. */
+  /** The port for replica reads; 0: any free port. Default: none. */
   readonly replicaPort?: number | undefined;
-  /** The same by TLS. */
+  /** The TLS port for replica reads. */
   readonly tlsReplicaPort?: number | undefined;
-  /** Where clients reach it by TLS; undefined: where it listens for that. */
+  /** The TLS port announced to clients. Default: the one that it listens on. */
   readonly announceTlsPort?: number | undefined;
-  /** Whether this node shows others a certificate. */
+  /** Whether this node presents a certificate to other nodes. */
   readonly speaksTls?: boolean;
   readonly version: string;
   /** How far a replica that serves reads may be behind, in milliseconds. */
   readonly replicaLagMsMax: number;
-  /** What values of a config document make of a node's settings; problems in words. */
+  /** Converts a config document's values to node settings, with a message for each problem. */
   readonly settingsOf: (values: ConfigValues) => {
     readonly settings: Partial<NodeSettings>;
     readonly problems: readonly string[];
   };
-  /** Memory for the recent past of the node's shards, from which replicas catch up. */
+  /** Memory for the replication backlogs, from which replicas catch up. */
   readonly backlogBytesMax: number;
-  /** Index buckets that one step of a copy looks into; absent: as many as take little time. */
+  /** Index buckets scanned in one step of a full sync. Default: few enough for a short step. */
   readonly walkBuckets?: number;
-  /** Where clients begin that log in to no namespace; absent: in that of the tenant `default`. */
+  /** The namespace of clients that log in to none. Default: that of the tenant `default`. */
   readonly entry?: { readonly tenant: string; readonly name: string };
   /** At a proxy, whose batches are split by shard: `TENANT`, `TENANT/NAMESPACE`, or `*` for all. */
   readonly splitBatches?: readonly string[];
-  /** The name or the address of the node is another's, and has been for a while. */
+  /** Called when another node has held this node's name or address for a while. */
   readonly onRefused?: (error: CachectlError) => void;
-  /** `cluster stop` has ordered the node to stop. Called once; whoever runs the node is to stop it. */
+  /** Called once when `cluster stop` orders the node to stop. The caller must stop it. */
   readonly onStopOrdered?: (keepsRunning: boolean) => void;
-  /** Replaced by tests, which put mistakes in their place. */
+  /** Tests replace these to inject bugs. */
   readonly leaseRules?: LeaseRules;
   readonly witnessRules?: WitnessRules;
   readonly replicationRules?: Partial<ReplicationRules>;
@@ -72,10 +71,10 @@ export interface ClusterOptions {
 
 const BOOT_ID_BYTES = 8;
 const PORT_MAX = 65_535;
-/** How far the port of Redis' cluster bus is from the one for clients. */
+/** The offset of Redis' cluster bus port from the client port. */
 const BUS = 10_000;
 
-/** What a node says of itself that serves clients at `port`. */
+/** The registration facts of a node that serves clients at `port`. */
 export function nodeFacts(
   options: ClusterOptions,
   { port, memoryBytes }: Pick<NodeFacts, 'port' | 'memoryBytes'>,
@@ -97,14 +96,14 @@ export function nodeFacts(
   };
 }
 
-/** What says how much a node may hold. */
+/** The parts of a node that determine its capacity. */
 interface Holder {
   readonly engine: { readonly memoryBytes: number; readonly usedBytes: number };
-  /** A proxy holds nothing, and says so. */
+  /** Set for a proxy, which reports no memory. */
   readonly front: unknown;
 }
 
-/** Memory for shards, as the cluster is told of it. */
+/** Memory for shards, as reported to the leader. */
 export function memoryOf({
   engine,
   front,
@@ -114,9 +113,9 @@ export function memoryOf({
 }
 
 /**
- * What the node says of itself, as it is at the time: it may register again after that has changed.
+ * Facts with the current memory and weight, since the node may register again after they change.
  *
- * @param isEmptying without weight it is to have no copies
+ * @param isEmptying if true, the weight is 0, so the leader moves all copies away
  */
 export function factsAsTheyAre(
   known: NodeFacts,
@@ -134,7 +133,7 @@ export function factsAsTheyAre(
   };
 }
 
-/** Where others reach the node, which may be through ports that are published elsewhere. */
+/** The facts with the announced ports, which differ from the local ones under port mapping. */
 export function announced(
   { announcePort, announceReplicationPort }: ClusterOptions,
   facts: NodeFacts,
@@ -147,7 +146,7 @@ export function announced(
   };
 }
 
-/** Where clients reach the node by TLS; undefined: nowhere. */
+/** The node's TLS ports for clients, or undefined if it has none. */
 export function securePortOf(
   { announceTlsPort }: ClusterOptions,
   id: NodeId,

@@ -1,6 +1,6 @@
 /**
- * What a node is in a cluster: routes by the map that the leader pushes, serves as a primary while
- * it has a lease, and keeps to tenants and quotas. A node that stands alone has none of this.
+ * A node's cluster role: it routes by the map that the leader pushes, serves as a primary while it
+ * holds a lease, and enforces tenants and quotas. A standalone node has none of this.
  */
 import {
   isOwnBootId,
@@ -85,12 +85,12 @@ export class Cluster implements MetaLinkHandler {
   readonly busyNodes: BusyNodes;
   readonly dataPath: DataPath;
   readonly stopping: Stopping;
-  /** The cluster's clock at the batch under way. */
+  /** `clockUs()` at the start of the current batch. */
   nowUs = 0;
-  /** Whether the node may act as a primary, at the batch under way. */
+  /** Whether the node may act as a primary in the current batch. */
   isOpen = false;
   readonly #node: ClusterHost;
-  /** Its clock counts sleep as well: what the node promises rests on it. */
+  /** Its clock includes machine suspension, which the lease depends on. */
   readonly #runtime: Runtime & { readonly clock: ContinuousClock };
   readonly #freezes = new Freezes();
   readonly #busyNotice = new BusyNotice();
@@ -106,7 +106,7 @@ export class Cluster implements MetaLinkHandler {
   readonly #report: HeartbeatReport;
   readonly #replicaEndpoint: ReplicaEndpoint;
   readonly #hotKeyReports = new HotKeyReports(this);
-  /** Others are to take over what it has copies of. */
+  /** Set when a shutdown needs the leader to move all copies off this node. */
   #isEmptying = false;
   /** Undefined until the node has started. */
   link: MetaLink | undefined;
@@ -115,7 +115,7 @@ export class Cluster implements MetaLinkHandler {
   #promises: Promises | undefined;
   #hasWitnesses = false;
   featureVersion = FIRST_FEATURE_VERSION;
-  /** Whether it has learnt of the tenants. */
+  /** Whether the tenants have been received. */
   hasTenants = false;
   /** The cluster's lease length; undefined: the default. */
   leaseMs: number | undefined;
@@ -179,7 +179,7 @@ export class Cluster implements MetaLinkHandler {
     });
   }
 
-  /** The node serves clients there from now on. */
+  /** Starts listening for replication and replica reads, then joins the cluster. */
   start(ports: ClientPorts, done: Started): void {
     const { host } = this.#node.options.listen;
     const { memoryBytes } = this.#node.settings;
@@ -257,14 +257,14 @@ export class Cluster implements MetaLinkHandler {
     return (this.link?.lease.grantedMs(this.clockUs()) ?? 0) > 0;
   }
 
-  /** Shards that are frozen for a switch, which only a leader can end, while there is none. */
+  /** The number of shards frozen for a handover while there is no leader to finish it. */
   stuckShards(): number {
     if (this.hasLeader()) return 0;
     return this.routing.map.shards.filter(({ id }) => this.#freezes.frozenBy(id) !== undefined)
       .length;
   }
 
-  /** Gives its shards away first, and serves until then. */
+  /** Hands its shards over first, and serves until then. */
   stop(done: () => void): void {
     if (this.link === undefined) this.#end(done);
     else this.stopping.stop(() => this.#end(done));
@@ -300,7 +300,7 @@ export class Cluster implements MetaLinkHandler {
     else this.link.stop(end);
   }
 
-  /** What the leader is told of the node from now on. */
+  /** Adds to the details that are reported to the leader. */
   tellDetails(details: Parameters<MetaLink['tellDetails']>[0]): void {
     this.link?.tellDetails(details);
   }
@@ -310,7 +310,7 @@ export class Cluster implements MetaLinkHandler {
     return this.link?.clusterId;
   }
 
-  /** The cluster as a client sees it that has come to one of the node's two endpoints. */
+  /** The topology for a client, which depends on the port that it connected to. */
   topologyFor({ isToReplica, connection, domain }: Session): Topology {
     const { routing } = this;
     const isOpen = this.isOpen && this.stuckShards() === 0;
@@ -320,13 +320,13 @@ export class Cluster implements MetaLinkHandler {
     return { self, address: connection.local, isToReplica, map, nodes, replicas, isOpen };
   }
 
-  /** Looks at the lease, for the requests that follow: who was paused, or slept, sees it end. */
+  /** Checks the lease for the next batch, so that an expiry during a pause is noticed. */
   beginBatch(wallUs = this.#runtime.clock.wallUs()): void {
     this.nowUs = this.#runtime.clock.at(wallUs);
     this.isOpen = this.#isOpenAt(this.nowUs);
   }
 
-  /** The time by which leases, and the age of copies, are counted. */
+  /** The clock for leases and replica staleness. */
   clockUs(): number {
     return this.#runtime.clock.monotonicUs();
   }
@@ -336,7 +336,7 @@ export class Cluster implements MetaLinkHandler {
     return this.#isOpenAt(this.clockUs());
   }
 
-  /** For how long the lease is held yet. */
+  /** The remaining time of the lease. */
   leaseLeftMs(): number {
     return Math.max(0, ((this.link?.lease.untilUs ?? 0) - this.clockUs()) / 1000);
   }
@@ -346,7 +346,7 @@ export class Cluster implements MetaLinkHandler {
     return isReady && this.link?.lease.isHeld(nowUs) === true;
   }
 
-  /** A part of a transaction or a script has read or changed a key of this slot. */
+  /** Records that a command in a transaction or script has read or changed a key of this slot. */
   usedInStep(session: Session, slot: number): void {
     const held = this.replication.ofSlot(slot);
     if (held?.role !== 'primary' || session.readonlyMode || session.isToReplica) return;
@@ -358,14 +358,14 @@ export class Cluster implements MetaLinkHandler {
     if (this.#busyNotice.takeIfDue(nowUs)) this.link?.reports.tellBusy(limitMs);
   }
 
-  /** Whether replies may leave now that speak of what the session has written; else they wait. */
+  /** Checks the lease again before the session's replies are sent. If false, they are held. */
   mayTell(session: SessionOutput): boolean {
     if (this.options.leaseRules?.looksAgain() === false) return true;
     this.beginBatch();
     return session.closed || !this.#doubtful.holdsBack(session, this.isOpen);
   }
 
-  /** What a transaction or a script has changed is in the streams, and `writer` waits for it. */
+  /** Appends a transaction's or script's changes to the streams, as writes of `writer`. */
   endAtomic(writer: Session): void {
     for (const held of this.replication.writer.endAtomic()) writer.noteWrite(held);
   }
@@ -374,14 +374,14 @@ export class Cluster implements MetaLinkHandler {
     return this.link?.lease.dueMs(nowUs, localLagUs(this.#runtime.timers)) ?? 0;
   }
 
-  /** How many keys of a database are shown to a client: of its port's role, as all that it sees. */
+  /** The key count that a client sees: of primary shards, or of replicas on the replica port. */
   itemsShownTo({ isToReplica }: Pick<Session, 'isToReplica'>, domain: Domain): number {
     if (!isToReplica) return this.#sizes.itemsLed(domain);
     const copies = this.routing.map.shards.filter((it) => roleOf(it, this.self) === 'replica');
     return copies.reduce((items, { id }) => items + this.#sizes.itemsOf(domain, id), 0);
   }
 
-  /** A command of `writer` has changed a key, or removed it: then `ref` is 0. */
+  /** Called when `writer` has changed a key. `ref` is 0 if the key was removed. */
   changed(
     domain: Domain,
     bytes: Uint8Array,
@@ -412,12 +412,12 @@ export class Cluster implements MetaLinkHandler {
     this.#regularReports.tell(this.link?.reports, this.clockUs(), this.#runtime.clock.wallUs());
   }
 
-  /** Tells the leader which keys are used most: to be called about once a second. */
+  /** Reports the hot keys to the leader. To be called about once a second. */
   tellHotKeys(): void {
     this.#hotKeyReports.tell(this.#node.hotKeys, this.link?.reports);
   }
 
-  /** Has clients forget what they have read where nobody would tell them any more that it changes. */
+  /** Flushes the client-side caches whose invalidations this node can no longer guarantee. */
   #warnMisled(): void {
     const misled = this.#earshot.look(this.routing.map.shards, this.#runtime.clock.monotonicUs());
     if (misled === 'nobody' || this.options.routingRules?.warnsReaders() === false) return;
@@ -458,7 +458,7 @@ export class Cluster implements MetaLinkHandler {
     this.replication.writer.featureVersion = this.featureVersion;
     this.#promises?.mapChanged(push);
     const mapBefore = this.routing.map;
-    // What it served since the last look counts, too.
+    // //
     this.#warnMisled();
     this.routing.apply(map, nodes);
     const nowUs = this.#runtime.clock.monotonicUs();
@@ -565,7 +565,7 @@ export class Cluster implements MetaLinkHandler {
     this.#shardReady(push.shard);
   }
 
-  /** What kept a shard from being served has ended. */
+  /** Resumes serving a shard, unless it is still frozen or being cleared. */
   #shardReady(shard: ShardId): void {
     if (!this.#mayServe(shard)) return;
     this.routing.setFrozen(shard, false);

@@ -1,13 +1,13 @@
 /**
- * Replies that were about to leave when the node's lease had run out: commands had taken that long. They
- * wait until it is renewed, and so nobody else has led the shards that they speak of; or until it is known
- * that another does. Then nobody can say what became of the writes, and their client is let go.
+ * Holds replies whose commands outlasted the lease. They are sent if the lease is renewed and no
+ * other node has led their shards meanwhile. If another node has, the outcome of the writes is
+ * unknown, and the client is disconnected without a reply.
  */
 import type { Runtime, Timer } from '../../runtime/index.ts';
 import type { NotedWrites } from '../connection/noted-writes.ts';
 import type { SessionOutput } from '../connection/session-output.ts';
 
-/** By then the leader has said who serves; it may be that none can be reached. */
+/** Limits the wait when no leader can be reached. */
 const TIMEOUT_MS = 5000;
 
 export class DoubtfulReplies {
@@ -18,7 +18,7 @@ export class DoubtfulReplies {
     this.#timers = timers;
   }
 
-  /** @returns whether the session's replies wait from now on */
+  /** @returns whether the session's replies are now held */
   holdsBack(session: SessionOutput, isOpen: boolean): boolean {
     const fate = fateOf(session.noted, isOpen);
     if (fate === 'told') {

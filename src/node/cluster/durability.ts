@@ -1,9 +1,9 @@
 /**
- * How safe a write is before its client is told that it was carried out: what a tenant has chosen by
- * `ack` and `maxUnreplicated`, and what a client asks for by `WAIT`.
+ * Decides when a write may be acknowledged, according to the tenant's `ack` and `maxUnreplicated`
+ * and to a client's `WAIT`.
  *
- * A quorum is counted by the copies that a shard is to have, not by those that it has: with too few
- * of them the tenant's writes are refused, rather than acknowledged by a majority of what is left.
+ * A quorum is a majority of the configured copies, not of the existing ones. With too few copies,
+ * writes are refused rather than acknowledged by a majority of the remainder.
  */
 import {
   replicaSet,
@@ -18,14 +18,14 @@ import type { Runtime } from '../../runtime/index.ts';
 import type { HeldShard, Replication } from '../replication/index.ts';
 import type { Routing } from './routing.ts';
 
-/** For each shard that was written to, where its stream ended then. */
+/** For each shard that was written to, its stream offset after the write. */
 export type Writes = ReadonlyMap<HeldShard, number>;
 
-/** Redis' words, where `min-replicas-to-write` is not met. */
+/** Redis' error when `min-replicas-to-write` is not met. */
 const NO_REPLICAS = 'NOREPLICAS Not enough good replicas to write.';
-/** How long a new primary takes the replicas that the map names for good: they are on their way. */
+/** How long a new primary counts the map's replicas as good, while they connect. */
 const ARRIVAL_US = TIMING.failoverMs * 1000;
-/** What a node that is about to end knows of itself. */
+/** The state that `isMissed` reads. */
 interface EndingNode {
   readonly routing: Pick<Routing, 'map' | 'nodes' | 'self'>;
   readonly replication: Pick<Replication, 'held'>;
@@ -35,11 +35,11 @@ interface EndingNode {
 }
 
 /**
- * Whether a node is not to end before others have what it holds: it has the last copy of something, or
- * writes of some tenant would be refused. Not where there is nobody to take its place, or no leader that
- * could see to it.
+ * Whether a stopping node must wait until its data is copied: it has the last copy of a shard, or
+ * some tenant's writes would be refused without it. False if no node could replace it, or if there
+ * is no leader to arrange that.
  *
- * @param leasedUntilUs when its last lease ended, or ends
+ * @param leasedUntilUs the expiry of its last lease
  */
 export function isMissed(
   node: EndingNode,
@@ -54,7 +54,7 @@ export function isMissed(
   return hasLastCopy(node, sizes, others.length) || isNeeded(node, others.length);
 }
 
-/** Whether it has data of which no other node that lives has a whole copy, though copies are wanted. */
+/** Whether it leads a non-empty shard that should have replicas but has no live, synced one. */
 function hasLastCopy(
   { routing, replication, durability }: EndingNode,
   sizes: { items(shard: ShardId): number },
@@ -71,7 +71,7 @@ function hasLastCopy(
   });
 }
 
-/** Whether shards have too few other copies for what some tenant's writes wait for. */
+/** Whether one of its shards would be left with too few replicas for some tenant's writes. */
 function isNeeded({ routing, tenants, durability }: EndingNode, others: number): boolean {
   const { map, self } = routing;
   const { copiesWanted } = durability;
@@ -86,11 +86,11 @@ function isNeeded({ routing, tenants, durability }: EndingNode, others: number):
   });
 }
 
-/** After this long without an acknowledgement its outcome is unknown, and the client is let go. */
+/** After this long without an ack, the outcome is unknown and the client is disconnected. */
 const ACK_TIMEOUT_MS = 5000;
 
 export class Durability {
-  /** That a shard is to have, the primary included. */
+  /** The configured copies of each shard, including the primary. */
   copiesWanted = 1;
   readonly #replication: Replication;
   readonly #timers: Runtime['timers'];
@@ -102,7 +102,7 @@ export class Durability {
     this.#nowUs = nowUs;
   }
 
-  /** Why a write to these slots is not to be taken now; undefined where it is. */
+  /** The error for a write to these slots, or undefined if it may proceed. */
   refusal(tenant: Tenant, slots: readonly number[]): string | undefined {
     let refusal: string | undefined;
     for (const slot of slots) refusal ??= this.#refusalOf(tenant, slot);
@@ -120,12 +120,12 @@ export class Durability {
     const waitingUs = held.marks.waitingUs(held.replicatedOffset, end, this.#nowUs());
     const usedOfTime = waitingUs / ((ms ?? Infinity) * 1000);
     if (used >= 1 || usedOfTime >= 1) return NO_REPLICAS;
-    // Replicas say how far they are a few milliseconds late, if they are not asked.
+    // Replicas delay their acks by a few milliseconds unless asked.
     if (used >= 0.5 || usedOfTime >= 0.5) this.#replication.writer.hurry();
     return undefined;
   }
 
-  /** That are there, or may be any moment: a write then waits for them, rather than be refused. */
+  /** Includes replicas that are still connecting, so that a write waits instead of failing. */
   #replicasOf(held: HeldShard): number {
     const isNew = this.#nowUs() - held.leadsSinceUs < ARRIVAL_US;
     return isNew ? held.replicas.length : held.goodReplicas;
@@ -141,15 +141,12 @@ export class Durability {
     return true;
   }
 
-  /**
-   * Calls `done` once, when replicas have the writes as `ack` asks, or when it is known that they
-   * are not to be acknowledged by this node.
-   */
+  /** Calls `done` once: when enough replicas have the writes, or on a failure or timeout. */
   await(writes: Writes, ack: Ack, done: (isAcked: boolean) => void): void {
     this.#awaitCount(writes, this.replicasNeeded(ack), ACK_TIMEOUT_MS, done);
   }
 
-  /** What all clients together have written so far: those of a proxy are on one connection. */
+  /** The stream end of every primary shard, for a proxy, whose clients share one connection. */
   endsOfAll(): Writes {
     const led = [...this.#replication.shards].filter(({ role }) => role === 'primary');
     return new Map(led.map((held) => [held, held.backlog.end]));
@@ -193,7 +190,7 @@ export class Durability {
     return Number.isFinite(fewest) ? fewest : this.#mostReplicas();
   }
 
-  /** All replicas have all of a client that has written nothing. */
+  /** The `WAIT` result for a client that has written nothing. */
   #mostReplicas(): number {
     let most = 0;
     for (const held of this.#replication.shards) {

@@ -1,24 +1,23 @@
 /**
- * Whether this node still hears of all changes to what its clients have read. Pure.
+ * Detects when this node stops seeing all changes to the keys that its clients have read. Pure.
  *
- * Clients that cache on their side go on with a value until they are told that it has changed. A node
- * tells them of what it changes itself, and of what it hears as a replica. Once it hears no more, since
- * a shard has left it, its lease has run out or its copy falls behind, another node may change the key,
- * and nobody would tell them: so they are to forget what they know when that begins.
+ * A client-side cache keeps a value until it is invalidated. A node sends invalidations for its own
+ * writes and for those that it replicates. When a shard moves away, the lease expires or a replica
+ * falls behind, the node would miss changes, so its clients must flush their caches.
  */
 import { roleOf, type Epoch, type NodeId, type Shard, type ShardId } from '../../cluster/index.ts';
 
-/** What a node hears of a shard; less by less. */
+/** How completely a node sees the changes of a shard. */
 const EARSHOT = Object.freeze({
-  /** Nothing, or too late. */
+  /** Not at all, or too late. */
   none: 0,
-  /** What its primary tells, or told a moment ago. */
+  /** With a delay within the staleness limit. */
   copy: 1,
-  /** All, before anybody. */
+  /** Immediately, as the primary with a lease. */
   primary: 2,
 });
 
-/** Clients that may know old values. Readers of copies are those that have asked for them. */
+/** The clients that may have stale values. Only those that opted in read from replicas. */
 type Misled = 'all' | 'replica readers' | 'nobody';
 
 export const isAmong = (
@@ -26,23 +25,23 @@ export const isAmong = (
   client: { isToReplica: boolean; readonlyMode: boolean },
 ): boolean => misled === 'all' || client.isToReplica || client.readonlyMode;
 
-/** What bears on the answer. */
+/** The node state that `Earshot` reads. */
 export interface Hearing {
   readonly self: NodeId;
   isOpenAt(nowUs: number): boolean;
-  /** On the monotonic clock: when the lease ends, or has ended. */
+  /** The lease's expiry, on the monotonic clock. */
   leaseUntilUs(): number;
-  /** How long ago a copy last had all that its primary had. */
+  /** How long ago the replica was last in sync with its primary. */
   lagMsOf(shard: ShardId): number;
-  /** How far behind a copy may be that answers reads. */
+  /** The staleness limit for replica reads. */
   readonly staleMsMax: number;
 }
 
 export class Earshot {
   readonly #hearing: Hearing;
-  /** By shard: what it was when it was last looked at, and its epoch. */
+  /** Each shard's level and epoch at the last check. */
   #known = new Map<ShardId, { readonly earshot: number; readonly epoch: Epoch }>();
-  /** Those of the map that was looked at last, and of these the ones that the node has a part in. */
+  /** The shards of the last map checked, and those in which this node has a role. */
   #shards: readonly Shard[] = [];
   #own: readonly Shard[] = [];
 
@@ -50,11 +49,11 @@ export class Earshot {
     this.#hearing = hearing;
   }
 
-  /** To be called with each map, and soon after whatever else may change the answer. */
+  /** Returns the clients to flush. To be called with each map, and periodically. */
   look(shards: readonly Shard[], nowUs: number): Misled {
     const isOpen = this.#hearing.isOpenAt(nowUs);
     let misled: Misled = 'nobody';
-    // All others stay out of earshot until there is another map.
+    // Shards without a role here cannot change level until the map changes.
     const isSame = shards === this.#shards;
     if (!isSame) {
       const { self } = this.#hearing;
@@ -69,7 +68,7 @@ export class Earshot {
       if (before?.earshot === earshot && before.epoch === epoch) continue;
       this.#known.set(id, { earshot, epoch });
       if (before === undefined) continue;
-      // In another epoch the shard may have been another node's meanwhile.
+      // If the epoch has changed, another node may have been the primary in between.
       const wasPrimary = before.earshot === EARSHOT.primary;
       if (wasPrimary) misled = 'all';
       else if (earshot < before.earshot && misled === 'nobody') misled = 'replica readers';
@@ -84,7 +83,7 @@ export class Earshot {
     return this.staleMs(shard.id, role, nowUs) <= staleMsMax ? EARSHOT.copy : EARSHOT.none;
   }
 
-  /** A replica knows how far it is behind; a primary without lease, since when it has none. */
+  /** A replica's lag, or the time since a primary's lease expired. */
   staleMs(shard: ShardId, role: 'primary' | 'replica', nowUs: number): number {
     if (role === 'replica') return this.#hearing.lagMsOf(shard);
     return Math.max(0, (nowUs - this.#hearing.leaseUntilUs()) / 1000);

@@ -1,19 +1,19 @@
 /**
- * Where clients and other nodes reach each node. One may have a port in plain text, one for TLS, or both,
- * and each client is told those of its own kind.
+ * The addresses at which clients and other nodes reach each node. A node has a plaintext port, a
+ * TLS port or both, and each client is given the ports of its own kind.
  *
- * A node that lacks a port of a client's kind, as while a cluster goes over to TLS, stands at the address
- * of the node that is asked, which passes requests on to it: see `client-compat/forwarders.ts`.
+ * A node without such a port, as during a migration to TLS, is listed at the address of the
+ * answering node, which forwards requests to it: see `client-compat/forwarders.ts`.
  */
 import type { MapNode, NodeId, SecurePort } from '../../cluster/index.ts';
 import type { Address, Security } from '../../runtime/index.ts';
 import { replicaEndpointOf } from './replica-endpoint.ts';
 import type { TopologyNode } from './topology.ts';
 
-/** What clients of one kind are told. */
+/** The addresses for either plaintext or TLS clients. */
 export interface Endpoints {
   readonly nodes: ReadonlyMap<NodeId, TopologyNode>;
-  /** By node: where clients read from its copies. */
+  /** Each node's endpoint for replica reads. */
   readonly replicas: ReadonlyMap<NodeId, TopologyNode>;
   /** Nodes that such clients cannot reach. */
   readonly unreached: ReadonlySet<NodeId>;
@@ -21,7 +21,7 @@ export interface Endpoints {
 
 export class EndpointBook {
   readonly #self: NodeId;
-  /** Whether this node shows others a certificate. */
+  /** Whether this node presents a certificate to other nodes. */
   readonly #speaksTls: boolean;
   #own: SecurePort | undefined;
   #nodes: readonly MapNode[] = [];
@@ -39,13 +39,13 @@ export class EndpointBook {
     this.#look();
   }
 
-  /** Of this node itself, which knows before all others. */
+  /** Sets this node's TLS ports, which it knows before the leader pushes them. */
   takeOwn(port: SecurePort): void {
     this.#own = port;
     this.takePorts([...this.#ports.values()]);
   }
 
-  /** Of all nodes that are known to have any. */
+  /** Replaces the TLS ports of the other nodes. */
   takePorts(ports: readonly SecurePort[]): void {
     const all = this.#own === undefined ? ports : [...ports, this.#own];
     this.#ports = new Map(all.map((port) => [port.id, port]));
@@ -56,7 +56,7 @@ export class EndpointBook {
     return isSecure ? this.#secure : this.#plain;
   }
 
-  /** Where another node takes requests of this one, and how. */
+  /** The address and security for forwarding requests to a node. */
   wayTo({ id, host, port }: MapNode): readonly [Address, Security] {
     const secure = this.#ports.get(id)?.port;
     const isSecure = this.#speaksTls && secure !== undefined;

@@ -1,9 +1,9 @@
 /**
- * Which of its shards a primary holds back, while the leader moves them to another node. Pure.
+ * Tracks the shards that a primary blocks while the leader hands them to another node. Pure.
  *
- * Ids are revisions of the metadata store: they order the decisions of all leaders, however late
- * one arrives. A freeze ends by a thaw that is younger, or by a map in which the shard has another
- * epoch. Never by itself: only the leader knows what was decided.
+ * Ids are revisions of the metadata store, so they order the decisions of all leaders, however late
+ * one arrives. A freeze ends with a newer thaw, or with a map in which the shard has another epoch.
+ * It never times out, because only the leader knows whether the handover was committed.
  */
 import {
   roleOf,
@@ -16,14 +16,14 @@ import {
 interface ShardFreeze {
   lastFreezeId: number;
   lastThawId: number;
-  /** The epoch of the freeze in force; undefined: none is. */
+  /** The epoch of the active freeze, if any. */
   epoch: number | undefined;
 }
 
 export class Freezes {
   readonly #byShard = new Map<ShardId, ShardFreeze>();
 
-  /** Whether the freeze is in force now; a repeated one is, and is to be answered again. */
+  /** Returns whether the freeze is active. A repeated one is, and must be answered again. */
   freeze({ id, shard, epoch }: Push<'freeze'>, map: ShardMap, self: NodeId): boolean {
     const known = this.#of(shard);
     if (id < known.lastFreezeId || id <= known.lastThawId) return false;
@@ -35,8 +35,8 @@ export class Freezes {
   }
 
   /**
-   * Whether this has ended a freeze. An older freeze that arrives later is not obeyed. One that
-   * speaks of another epoch does not: by then the shard has another primary, perhaps.
+   * Returns whether a freeze has ended. An older freeze that arrives later is ignored. A thaw for
+   * another epoch ends nothing, because the shard may have another primary by then.
    */
   thaw({ id, shard, epoch }: Push<'thaw'>): boolean {
     const known = this.#of(shard);
@@ -46,7 +46,7 @@ export class Freezes {
     return ends;
   }
 
-  /** @returns the shards whose freeze has ended by this map */
+  /** @returns the shards whose freeze this map ends */
   mapChanged(map: ShardMap): ShardId[] {
     const ended: ShardId[] = [];
     for (const [shard, known] of this.#byShard) {
@@ -57,7 +57,7 @@ export class Freezes {
     return ended;
   }
 
-  /** The id of the freeze in force. */
+  /** The id of the active freeze. */
   frozenBy(shard: ShardId): number | undefined {
     const known = this.#byShard.get(shard);
     return known?.epoch === undefined ? undefined : known.lastFreezeId;

@@ -1,10 +1,10 @@
 /**
- * Clients that wait until it is known who serves: a shard is on its way to another node, or the
- * node's lease has run out and may be renewed by the next answer, as when the leader has changed.
+ * Clients that are blocked while a shard is handed over, or while an expired lease may still be
+ * renewed, as after a leader change.
  *
- * For a shard each waits for two seconds, and for as long again where the node has a lease or may get one:
- * the leader lives, and is only late. For a lease he waits as long as it may be renewed. Then he is told that
- * the cluster is down: but the shard stays held back, since only the leader knows what was decided.
+ * A client waits two seconds for a shard, and once more if the node has a lease or may get one,
+ * since the leader is then only slow. It waits for a lease as long as a renewal is expected. Then
+ * it gets `CLUSTERDOWN`, but the shard stays frozen: only the leader knows the handover's outcome.
  */
 import { TIMING, type ShardId } from '../../cluster/index.ts';
 import type { Call } from '../command/call.ts';
@@ -13,7 +13,7 @@ import type { BlockedClients } from '../connection/blocked-clients.ts';
 import type { Session } from '../connection/session.ts';
 
 interface Lease {
-  /** For how long it may be renewed yet, from its end on. */
+  /** How much longer to wait for a renewal once the lease has expired. */
   leaseDueMs(): number;
 }
 
@@ -29,9 +29,9 @@ export class HeldBack {
   }
 
   /**
-   * Blocks the client until the shard is released; false where it has waited long enough.
+   * Blocks the client until the shard is released. Returns false if its wait has timed out.
    *
-   * @param forLease whether it is the lease that is waited for
+   * @param forLease whether it waits for the lease rather than for a handover
    */
   add(call: Call, command: Command, shard: ShardId | undefined, forLease: boolean): boolean {
     const { session } = call;
@@ -45,7 +45,7 @@ export class HeldBack {
         reason: 'shard',
         request,
         timeoutMs: forLease ? this.#lease.leaseDueMs() : TIMING.failoverMs,
-        // A node that was stalled itself has not waited for so long.
+        // The node's own stalls do not count toward the wait, so check again.
         onTimeout: () => {
           if (isLast || this.#lease.leaseDueMs() === 0) session.expire('shard');
           else wait(!forLease);
@@ -58,7 +58,7 @@ export class HeldBack {
     return true;
   }
 
-  /** Resumes the clients of these shards: they may have to wait again. */
+  /** Resumes the clients of these shards. They may block again. */
   release(isReleased: (shard: ShardId) => boolean): void {
     this.#blocked.resumeAll('shard', (session) => {
       const shard = this.#shards.get(session);

@@ -1,20 +1,16 @@
 /**
- * What a node adds in a cluster; a standalone node has none of it. `cluster.ts` connects the parts, and
- * `cluster-host.ts` is what they need from the node.
+ * The cluster side of a cache node. A standalone node has none of it.
  *
- * Reading order:
- * - The right to serve: `lease.ts`, and `meta-link.ts` (the connection to the meta leader) with `push-answers.ts`,
- *   `meta-link-handler.ts` and `rejoin.ts` (after a restore).
- * - Long scripts and transactions: `busy-notice.ts` (this node's) and `busy-nodes.ts` (those of others).
- * - Routing: `routing.ts` (the table), `router.ts` (a request's way) with `key-slots.ts`.
- *   Clients see `topology.ts`, `told-slots.ts`, `endpoints.ts`,
- *   `replica-endpoint.ts` and `whole-copies.ts`.
- * - A shard that moves: `freezes.ts` and `held-back.ts` (its clients are blocked), `proxied.ts` (a proxy's
- *   requests are returned) and `stopping.ts` with `parting.ts` (graceful shutdown).
- * - Replicas: `replicated-shards.ts` with `replication-options.ts`, `shard-sizes.ts` and
- *   `memory-for-copies.ts`; `durability.ts` and `doubtful-replies.ts` decide when a reply may be sent.
- * - Notifications: `publications.ts` (Pub/Sub) and `earshot.ts` (invalidations).
- * - Configuration: `cluster-options.ts` and `pushed-settings.ts`.
+ * The node registers with the meta leader, which pushes the shard map, tenants and settings. Each
+ * heartbeat reply renews a lease, and the node acts as a primary only while it holds one. The lease
+ * is checked before each batch of requests and again before the replies are sent, so two nodes
+ * never accept writes for the same shard (docs/one-primary.md).
+ *
+ * A request is routed by its slot: served, redirected, forwarded, or blocked during a handover or a
+ * lease renewal. A write is acknowledged once it has the replicas that its tenant requires. Before
+ * a graceful shutdown, the node hands its shards over.
+ *
+ * Start with `lease.ts`, `router.ts` and `cluster.ts`, which connects the parts.
  */
 export { Cluster } from './cluster.ts';
 export type { ClusterOptions } from './cluster-options.ts';

@@ -1,4 +1,4 @@
-/** In which slots the keys of a command are, and whether one node can have all of them. */
+/** Computes the slots of a command's keys, and checks that they share a slot or shard. */
 import type { Call } from '../command/call.ts';
 import type { Command } from '../command/command.ts';
 import { slotForClients, slotOfChannel } from '../slots.ts';
@@ -31,8 +31,8 @@ export function sharesSlot(call: Call, command: Command, slot: number): boolean 
 }
 
 /**
- * A redirection as a client understands it, who remembers it for the slot that it has reckoned itself:
- * where a namespace has all keys in one slot, that is another.
+ * Rewrites a redirection to name the slot that the client computed, under which it caches the
+ * address. That differs from the real slot if the namespace keeps all keys in one slot.
  */
 export function redirectionFor(call: Call, command: Command, text: string): string {
   const { first } = command.keysOf(call);

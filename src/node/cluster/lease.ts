@@ -1,16 +1,16 @@
 /**
- * The right to act as primary, until a time on this node's own clock, which counts the time that its
- * machine slept (`ContinuousClock`). Pure.
+ * The right to act as a primary until a time on this node's clock, which includes machine
+ * suspension (`ContinuousClock`). Pure.
  *
- * Safety (docs/one-primary.md): the leader holds the node alive until *its receipt* of a heartbeat +
- * lease + margin, and the node counts from *its sending* of that heartbeat, margin taken off. The
- * sending is before the receipt, whatever the network does, and the margins cover clocks that do
- * not run at one rate: so the node stops before the leader gives its shards away.
+ * Safety (docs/one-primary.md): the leader waits for lease + margin from when it *received* a
+ * heartbeat, and the node counts lease - margin from when it *sent* that heartbeat. Sending
+ * precedes receipt whatever the network does, and the margins cover clock drift. So the node stops
+ * before the leader reassigns its shards.
  *
- * An answer that speaks of a newer map than the node has renews nothing: a node that was declared
- * dead and has come back must not serve by the map from before.
+ * A reply that refers to a newer map than the node has does not renew the lease: a node that was
+ * declared dead and has returned must not serve from its old map.
  *
- * While the leader does not answer, the promises of witnesses renew the lease (`node/witness`).
+ * While the leader does not answer, promises from witnesses renew the lease (`node/witness`).
  */
 import { busyMs, LEASE_TIMES, TIMING, type Epoch } from '../../cluster/index.ts';
 import { adaptiveTimeouts } from '../../runtime/index.ts';
@@ -18,21 +18,21 @@ import { adaptiveTimeouts } from '../../runtime/index.ts';
 export interface AnsweredHeartbeat {
   readonly sentAtUs: number;
   readonly receivedAtUs: number;
-  /** The map's epoch that the answer speaks of. */
+  /** The map epoch in the reply. */
   readonly answerEpoch: Epoch;
   /** The epoch of the map that the node routes by. */
   readonly ownEpoch: Epoch;
-  /** What a lease lasts, margin taken off. */
+  /** The lease length minus the margin. */
   readonly leaseMs: number;
 }
 
-/** What the safety rests on, so that a simulation can put a wrong rule in its place. */
+/** The rules that safety depends on. The simulator replaces them to inject bugs. */
 export interface LeaseRules {
   countsFromUs(heartbeat: AnsweredHeartbeat): number;
   renews(heartbeat: AnsweredHeartbeat): boolean;
   /** Whether the lease that ends at `untilUs` is held now. */
   isHeld(untilUs: number, nowUs: number): boolean;
-  /** Whether it is looked at again before replies leave: their commands may have taken long. */
+  /** Whether to check the lease again before sending replies, since commands may outlast it. */
   looksAgain(): boolean;
 }
 
@@ -43,33 +43,33 @@ export const LEASE_RULES: LeaseRules = Object.freeze({
   looksAgain: () => true,
 });
 
-/** A new leader stands, as a rule, before leases end; where it does not, soon after. */
+/** The base wait for a renewal. A new leader is usually elected before expiry, or soon after. */
 const DUE_MS = TIMING.leaseDueMs;
-/** A node looks at the clock with each heartbeat, so one that did not for longer was held up. */
+/** `look` runs with each heartbeat, so a longer gap means that the node was stalled. */
 const LOOKS_APART_US_MAX = 1.2 * LEASE_TIMES.heartbeatMs * 1000;
 
 export class Lease {
   readonly #rules: LeaseRules;
   #untilUs = 0;
-  /** The same, by the leader's answers alone. */
+  /** The expiry according to the leader's replies alone, without witnesses. */
   #grantedUntilUs = 0;
   #isGivenUp = false;
   #lookedAtUs = 0;
-  /** Since the last renewal. Unlike the lag, this includes a suspension of the machine. */
+  /** Whether it has stalled since the last renewal. Unlike the lag, this includes suspension. */
   #hasStalled = false;
-  /** For how long it has listened in vain since the lease ended. */
+  /** Time spent waiting for a renewal since the expiry, excluding stalls. */
   #listenedUs = 0;
 
   constructor(rules: LeaseRules = LEASE_RULES) {
     this.#rules = rules;
   }
 
-  /** The first moment at which it is no longer held; 0: it never was, or was given up. */
+  /** The expiry (exclusive), or 0 if the lease was never held or was given up. */
   get untilUs(): number {
     return this.#untilUs;
   }
 
-  /** Answers may come in any order: none shortens a lease that a later heartbeat has earned. */
+  /** Replies may arrive in any order, and never shorten the lease. */
   answered(heartbeat: AnsweredHeartbeat): void {
     if (this.#isGivenUp || !this.#rules.renews(heartbeat)) return;
     const untilUs = this.#rules.countsFromUs(heartbeat) + heartbeat.leaseMs * 1000;
@@ -91,7 +91,7 @@ export class Lease {
     return Math.max(0, (this.#grantedUntilUs - nowUs) / 1000);
   }
 
-  /** To be called with each heartbeat. */
+  /** Detects stalls and counts the time since expiry. To be called with each heartbeat. */
   look(nowUs: number): void {
     const sinceUs = nowUs - Math.max(this.#lookedAtUs, this.#untilUs);
     const wasStalled = nowUs - this.#lookedAtUs > LOOKS_APART_US_MAX;
@@ -104,21 +104,21 @@ export class Lease {
     return this.#rules.isHeld(this.#untilUs, nowUs);
   }
 
-  /** How much longer clients should wait for its renewal, once it has expired; 0: no longer. Its own stalls do not count. */
+  /** How much longer clients should wait for a renewal after expiry. Stalls do not count. */
   dueMs(nowUs: number, localLagUs: number): number {
     if (this.#untilUs === 0) return 0;
     this.look(nowUs);
     const reconnectUs = this.#hasStalled ? busyMs(LEASE_TIMES) * 1000 : 0;
     const moreUs = Math.max(reconnectUs, adaptiveTimeouts(localLagUs).nodeUs);
-    // In microseconds: in milliseconds, a rounding error could remain, too short for a timer to wait.
+    // Use microseconds: milliseconds could leave a rounding error too short for a timer.
     const leftUs = DUE_MS * 1000 + moreUs - this.#listenedUs;
     if (leftUs > 0) return leftUs / 1000;
-    // Clients have been told that the cluster is down: so it stays until there is a lease.
+    // Clients now get `CLUSTERDOWN`. Do not block them again until the lease is renewed.
     this.#listenedUs = Infinity;
     return 0;
   }
 
-  /** The node is to act as primary no more: no answer that is still under way renews anything. */
+  /** Ends the lease permanently. Replies that are still in flight cannot renew it. */
   giveUp(): void {
     this.#isGivenUp = true;
     this.#untilUs = 0;

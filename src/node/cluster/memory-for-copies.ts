@@ -1,8 +1,8 @@
-/** Until it has its first shard, a node gets the memory ready that copies will come into. */
+/** Preallocates memory for incoming full syncs until the node has its first shard. */
 import { roleOf, type NodeId, type ShardMap } from '../../cluster/index.ts';
 import type { Engine } from '../../engine/index.ts';
 
-/** The share of its memory that a node without shards makes ready. */
+/** The fraction of its memory that a node without shards preallocates. */
 const READY_SHARE = 0.25;
 
 export class MemoryForCopies {

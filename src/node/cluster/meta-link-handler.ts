@@ -1,12 +1,12 @@
-/** What `MetaLink` needs from its node, and tells it. */
+/** The callbacks from `MetaLink` to its node. */
 import type { Epoch, HeartbeatAnswer, Push, SavedShards } from '../../cluster/index.ts';
 import type { NodeReport } from '../reports/node-report.ts';
 import type { ConfirmFences, ReportPositions } from './push-answers.ts';
 
-/** Told of what is new. Pushes that are old news do not arrive here. */
+/** Outdated maps, tenants and configs are filtered out before they reach the handler. */
 export interface MetaLinkHandler {
   report(): NodeReport;
-  /** The lease is held again that had run out, or is for the first time. */
+  /** The lease was acquired for the first time, or renewed after it had expired. */
   onLeased(): void;
   /** With each heartbeat reply. */
   onBusyNodes?(busy: HeartbeatAnswer['busy']): void;
@@ -16,7 +16,7 @@ export interface MetaLinkHandler {
   onTold?(): void;
   /** A newer map, or the same with other nodes. */
   onMap(push: Push<'map'>): void;
-  /** Follows on what came before it, or is whole. */
+  /** A full set of tenants, or a delta that follows the previous push without a gap. */
   onTenants(push: Push<'tenants'>): void;
   onConfig(push: Push<'config'>): void;
   onQuotas(push: Push<'quotas'>): void;
@@ -28,7 +28,7 @@ export interface MetaLinkHandler {
   onLeaderLate?(leaseMs: number): void;
   /** The node now belongs to a restored cluster. Maps below this epoch are of the old one. */
   onRejoined?(firstEpoch: Epoch): void;
-  /** Absent: no promises are given here, so a fence holds at once. */
+  /** If absent, the node gives no promises, so fences are confirmed immediately. */
   onFence?(push: Push<'fence'>, confirm: ConfirmFences): void;
   /** What a warm restart offers with the registration. */
   saved?(): SavedShards | undefined;
@@ -37,6 +37,6 @@ export interface MetaLinkHandler {
   onFreeze(push: Push<'freeze'>, answer: ReportPositions): void;
   onThaw(push: Push<'thaw'>): void;
   onThrottle(push: Push<'throttle'>): void;
-  /** Absent: nothing is counted here. */
+  /** If absent, the node does not measure objectives. */
   onObjectives?(push: Push<'objectives'>): void;
 }

@@ -1,15 +1,15 @@
 /**
- * A node's line to the meta leader: registers, sends heartbeats, takes what is pushed.
+ * A node's connection to the meta leader: it registers, sends heartbeats and applies pushes.
  *
- * - A lease is renewed by the answer to a heartbeat, from the moment of its sending.
- * - What is pushed is applied once and never backwards: heartbeats say what the node has, and the
- *   leader repeats what they do not show.
- * - It registers with each new connection and when it is told that it is not known. A heartbeat goes
- *   first: a new leader that knows the node renews its lease at once.
- * - A node belongs to the cluster that it has registered in first, or to one restored from it (`rejoin.ts`).
- *   If any other answers at the same addresses, it logs that, keeps its data, and keeps looking for its own.
+ * - A heartbeat reply renews the lease, counted from when the heartbeat was sent.
+ * - Pushes never roll state back. Heartbeats carry the versions that the node has, and the leader
+ *   resends anything newer.
+ * - The node registers on each new connection, and when the leader does not know it. It sends a
+ *   heartbeat first, so a new leader that knows the node renews its lease immediately.
+ * - A node belongs to the first cluster that it registered in, or to one restored from it
+ *   (`rejoin.ts`). If another cluster answers, it logs that, keeps its data and keeps searching.
  *
- * It needs nothing of a cache node, so that the simulator can put it under load by itself.
+ * It does not depend on a cache node, so the simulator can load-test it alone.
  */
 import type { z } from 'zod';
 import {
@@ -51,15 +51,15 @@ import { forOlderLeader } from '../reports/node-report.ts';
 import { OwnDetails } from '../reports/own-details.ts';
 
 export interface MetaLinkOptions {
-  /** Where the meta peers are. */
+  /** Addresses of the meta peers. */
   readonly addresses: readonly Address[];
   readonly token?: string | undefined;
   readonly facts: NodeFacts;
-  /** Where clients reach the node by TLS. */
+  /** The node's TLS ports for clients. */
   readonly secure?: SecurePort | undefined;
   /**
-   * A node that was never in the cluster is refused, since its name or address is another's, and has
-   * been for as long as the other may need to be declared dead.
+   * Called when a first registration has been refused for `REFUSED_MS`, because another node holds
+   * the name or address.
    */
   readonly onRefused?: ((error: CachectlError) => void) | undefined;
   readonly leaseRules?: LeaseRules;
@@ -68,21 +68,21 @@ export interface MetaLinkOptions {
 const CONNECT_TIMEOUT_MS = 500;
 const REGISTER_TIMEOUT_MS = 2000;
 const REGISTER_RETRY_MS = 250;
-/** Many times what it takes until a node that has ended is known to have. */
+/** Many times longer than it takes to declare a stopped node dead. */
 const REFUSED_MS = 10_000;
 const REPORT_TIMEOUT_MS = 2000;
 const LEAVE_TIMEOUT_MS = 500;
 const SWITCH_TIMEOUT_MS = 10_000;
-/** News that come together are told together. */
+/** Delay of an early heartbeat, so that changes are batched. */
 const NEWS_MS = 5;
-/** Unanswered heartbeats under way; beyond, the answers would come too late to be of use. */
+/** The limit on heartbeats in flight. Replies to more would arrive too late to be useful. */
 const HEARTBEATS_MAX = 4;
 /** Errors of a leader that answers and does not know the node. */
 const UNKNOWN_CODES: ReadonlySet<string> = new Set([
   'ERR_CACHECTL_NOT_FOUND',
   'ERR_CACHECTL_CONFLICT',
 ]);
-/** Different words in the log about one trouble. */
+/** The limit on distinct log messages during one outage. */
 const SAID_MAX = 20;
 
 /** The error's message. For a refused token it names the setting of nodes, not of clients. */
@@ -99,23 +99,23 @@ export class MetaLink {
   readonly #handler: MetaLinkHandler;
   #client: RpcClient | undefined;
   #registration: RegisterAnswer | undefined;
-  /** Counts the connections: what was registered in one is not known to the next. */
+  /** Numbers the connections. A registration is valid only for its own connection. */
   #connections = 0;
-  /** The one in which a heartbeat was answered last. */
+  /** The connection of the last heartbeat reply. */
   #answeredIn = 0;
-  /** The one in which it was registered last. */
+  /** The connection of the last registration. */
   #registeredIn = 0;
-  /** The one whose leader is of an earlier release, and refuses heartbeats that tell more than it knows. */
+  /** The connection whose leader runs an earlier release and rejects newer heartbeat fields. */
   #isOlderIn = 0;
   /**
-   * Peers that did not say whose they are have registered this node in another cluster: nothing is
-   * taken of any until one has answered a registration in its own.
+   * Set when peers that did not identify their cluster have registered this node in a different
+   * one. No heartbeats or reports are sent until a registration succeeds in its own cluster.
    */
   #isWary = false;
   /** An unrelated cluster has answered. It cannot fence this node: no promises. */
   #isSuperseded = false;
   #isRegistering = false;
-  /** Since when each answer has been that the node is another. */
+  /** Since when every registration has been refused as a conflict. */
   #refusedSinceUs: number | undefined;
   #registerTimer: Timer | undefined;
   #heartbeatTimer: Timer | undefined;
@@ -124,7 +124,7 @@ export class MetaLink {
   /** The length of the last lease that was granted. */
   #leaseMs = 0;
   #mapEpoch: Epoch = asEpoch(0);
-  /** The last map that was taken: what has changed of it may follow. */
+  /** The last map applied, which is the base for `map-changes`. */
   #mapTaken: Push<'map'> | undefined;
   #tenantsRevision: Revision = asRevision(0);
   #namespaceNext = 0;
@@ -133,7 +133,7 @@ export class MetaLink {
   readonly #answers: PushAnswers;
   readonly #details: OwnDetails;
   #hasTold = false;
-  /** What was said of the trouble under way. */
+  /** Messages logged since the last heartbeat reply. */
   readonly #said = new Set<string>();
 
   constructor(runtime: Runtime, options: MetaLinkOptions, handler: MetaLinkHandler) {
@@ -167,8 +167,8 @@ export class MetaLink {
   }
 
   /**
-   * Whether a leader has heard what this node takes. By then the node has heard who may come in, unless the
-   * leader's release knows nothing of that.
+   * Whether a leader has answered `node.details`. By then the node has received the access rules,
+   * unless the leader's release does not support them.
    */
   get hasTold(): boolean {
     return this.#hasTold;
@@ -189,24 +189,24 @@ export class MetaLink {
     });
   }
 
-  /** Calls to the leader of its own cluster; undefined while it is not known whose peers answer. */
+  /** The client for calls to the leader, or undefined until the peers' cluster is verified. */
   get #ownLeader(): RpcClient | undefined {
     return this.#registration === undefined || this.#isWary ? undefined : this.#client;
   }
 
-  /** Asks for a planned switch of a shard to its best replica; the answer is whether it has begun. */
+  /** Requests a handover of a shard to its best replica. `answer` gets whether it has begun. */
   switchAway(shard: ShardId, answer: (hasBegun: boolean) => void): void {
     const leader = this.#ownLeader;
     if (leader === undefined) answer(false);
     else leader.call('shard.failover', { shard }, SWITCH_TIMEOUT_MS, ({ ok }) => answer(ok));
   }
 
-  /** What the node says of itself is another thing than when it was registered. */
+  /** Registers again with the current facts. */
   factsChanged(): void {
     if (this.#ownLeader !== undefined) this.#register();
   }
 
-  /** Gives the lease up, tells the leader so, and ends. */
+  /** Gives up the lease, notifies the leader and closes the connection. */
   stop(done: () => void): void {
     this.lease.giveUp();
     this.#rejoin.cancel();
@@ -241,7 +241,7 @@ export class MetaLink {
       return;
     }
     this.#connections++;
-    // By the answer it is known whose peers these are: another cluster is not to know this node.
+    // Registration identifies the peers' cluster. Heartbeats must not go to another cluster.
     if (this.#registration === undefined || this.#isWary) this.#register();
     else this.#beat();
   }
@@ -288,7 +288,7 @@ export class MetaLink {
         if (answer?.success !== true) this.#registerLater(outcome, connection);
         else this.#accept(answer.data, connection);
       },
-      // Whoever comes next may be of another cluster.
+      // A retry could reach the peers of another cluster.
       { isIdempotent: this.#registration === undefined },
     );
   }
@@ -298,7 +298,7 @@ export class MetaLink {
     this.#note('warn', `not registered: ${why}`);
     this.#giveUpIfTaken(outcome);
     this.#registerTimer = this.#runtime.timers.after(REGISTER_RETRY_MS, () => {
-      // Else the answer to the next heartbeat has it register.
+      // On a new connection, the next heartbeat reply triggers the registration.
       const beats = this.#registration !== undefined && !this.#isWary;
       if (!beats || connection === this.#connections) this.#register();
     });
@@ -315,7 +315,7 @@ export class MetaLink {
     if (nowUs - this.#refusedSinceUs >= REFUSED_MS * 1000) this.#options.onRefused?.(outcome.error);
   }
 
-  /** @param connection the one in which the registration was made */
+  /** @param connection the connection on which the registration was sent */
   #accept(answer: RegisterAnswer, connection: number): void {
     const { clusterId } = answer;
     this.#isWary = !this.#isOwn(clusterId);
@@ -353,12 +353,12 @@ export class MetaLink {
     );
   }
 
-  /** What the leader is told of the node from now on. */
+  /** Adds to the details that are reported to the leader. */
   tellDetails(details: Pick<NodeDetailsCall, 'httpPort' | 'savesData'>): void {
     this.#details.add(details);
   }
 
-  /** The leader is told what the last push of the topic had that this node does not know. */
+  /** Reports to the leader the parts of the topic's last push that this node ignored. */
   passOver(topic: PushTopic, words: readonly string[]): void {
     this.#details.passOver(topic, words);
   }
@@ -368,7 +368,7 @@ export class MetaLink {
     if (details === undefined) return;
     const call: NodeDetailsCall = { id: this.#options.facts.id, ...details };
     const told = (outcome: RpcOutcome): void => {
-      // Whoever refuses it does so again.
+      // Retry only after a timeout: a refusal would be repeated.
       const isLost = !outcome.ok && outcome.error.code === 'ERR_CACHECTL_TIMEOUT';
       if (isLost) this.#details.lost();
       if (isLost || this.#hasTold) return;
@@ -378,7 +378,7 @@ export class MetaLink {
     this.#ownLeader?.call('node.details', call, REPORT_TIMEOUT_MS, told, { isIdempotent: true });
   }
 
-  /** There is something that the leader waits for: it need not wait for the next heartbeat. */
+  /** Sends an early heartbeat, for a change that the leader is waiting for. */
   hasNews(): void {
     this.#newsTimer ??= this.#runtime.timers.after(NEWS_MS, () => {
       this.#newsTimer = undefined;
@@ -424,7 +424,7 @@ export class MetaLink {
     });
   }
 
-  /** What a leader is told that may be new. */
+  /** Extra fields for the first heartbeats on a connection, whose leader may be new. */
   #firstWords(): Pick<HeartbeatCall, 'nodesDigest' | 'heldUpMs'> {
     if (this.#mapTaken === undefined) return {};
     const heldUpMs = Math.round(localLagUs(this.#runtime.timers) / 1000);
@@ -545,7 +545,7 @@ export class MetaLink {
 
   #takeTenants(push: Push<'tenants'>, passedOver: readonly string[]): void {
     if (push.revision <= this.#tenantsRevision) return;
-    // What lies between is missing: the next heartbeat says so, and it comes.
+    // A delta was missed. The next heartbeat shows the gap, and the leader resends it.
     if (push.since > this.#tenantsRevision) return;
     this.#tenantsRevision = push.revision;
     this.#namespaceNext = push.namespaceNext;
@@ -580,7 +580,7 @@ export class MetaLink {
     } else this.#note('error', `invalid push of ${topic}: ${parsed.error.message}`);
   }
 
-  /** Says each thing once until a heartbeat is answered again, however often it is met. */
+  /** Logs each message at most once until the next heartbeat reply. */
   #note(level: 'info' | 'warn' | 'error', words: string): void {
     if (this.#said.has(words) || this.#said.size >= SAID_MAX) return;
     this.#said.add(words);

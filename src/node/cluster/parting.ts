@@ -1,12 +1,11 @@
 /**
- * What a node does before it ends in order. Each shard that it is the primary of goes to a replica, by
- * a planned switch, which loses nothing. Where it has the last copy of anything, or a tenant's writes wait
- * for replicas and would have too few without it, others copy what it holds first. Then it stays for a
- * moment and redirects, so that clients have gone when it does. Who sends nothing but pipelines is sent away
- * at last.
+ * A node's graceful shutdown. It hands each of its primary shards to a replica, which loses no
+ * writes. If it has the last copy of a shard, or a tenant's writes would have too few replicas
+ * without it, it waits until other nodes have copied its data. It then keeps redirecting briefly so
+ * that clients move away, and finally sends away those that use only pipelines.
  *
- * Where all nodes end together there is soon nobody to take a shard over, so it waits for a short
- * time after each that has left, and only for those shards that it had at first.
+ * If all nodes stop together, soon none can take a shard over. So it waits only briefly after each
+ * handover, and only for the shards that it had at the start.
  */
 import type { ShardId } from '../../cluster/index.ts';
 import type { Timer, Timers } from '../../runtime/index.ts';
@@ -14,16 +13,16 @@ import type { LastClients } from '../client-compat/last-clients.ts';
 import type { MetaLink } from './meta-link.ts';
 import type { Routing } from './routing.ts';
 
-/** How long to wait for the next shard to leave. All take less, but on a busy machine. */
+/** How long to wait for the next handover. All of them take less, except on a busy machine. */
 const HAND_OVER_MS = 3000;
-/** Copies take as long as their data: with the rest, less than service managers wait for a process. */
+/** Limits the copying, so that the whole shutdown fits in a service manager's stop timeout. */
 const COPY_MS = 20_000;
-/** Clients that send anything learn in it where to go. */
+/** Time for active clients to be redirected. */
 const STAY_MS = 500;
-/** The rest learn it in this, at most. */
+/** The longest wait for the remaining clients to leave. */
 const SEND_AWAY_MS = 4000;
 const LOOK_MS = 100;
-/** It has looked so often in vain whether others have what it holds. */
+/** The number of polls before it stops waiting for copies. */
 const COPY_LOOKS = COPY_MS / LOOK_MS;
 
 export interface PartingHost {
@@ -31,11 +30,11 @@ export interface PartingHost {
   readonly routing: Pick<Routing, 'self' | 'map'>;
   readonly link: Pick<MetaLink, 'switchAway'>;
   readonly clients: Pick<LastClients, 'redirect' | 'sendAway' | 'haveLeft'>;
-  /** Whether it acts as a primary: else others may have its shards already. */
+  /** Whether it can hand shards over. If not, other nodes may have them already. */
   readonly isOpen: boolean;
-  /** Whether others are to have what it holds first, and can. */
+  /** Whether other nodes must, and can, copy its data first. */
   isMissed(): boolean;
-  /** Has the leader move all copies away from this node. */
+  /** Asks the leader to move all copies off this node. */
   giveCopiesAway(): void;
 }
 
@@ -46,7 +45,7 @@ export class Parting {
   #phase: 'switching' | 'copying' | 'staying' | 'over' = 'switching';
   #timer: Timer | undefined;
 
-  /** Begins. */
+  /** Starts the handovers. */
   constructor(host: PartingHost) {
     this.#host = host;
     const { routing, link, isOpen } = host;
@@ -63,13 +62,13 @@ export class Parting {
     }
   }
 
-  /** Calls once the node may end. */
+  /** Calls back when the node may exit. */
   whenOver(callback: () => void): void {
     if (this.#phase === 'over') callback();
     else this.#waiting.push(callback);
   }
 
-  /** The whole cluster stops, so nobody will take anything over. */
+  /** Ends the wait, because the whole cluster is stopping and no node will take over. */
   cutShort(): void {
     this.#timer?.cancel();
     this.#part();
@@ -96,7 +95,7 @@ export class Parting {
     });
   }
 
-  /** @param stayMs for clients that it has served until now */
+  /** @param stayMs how long to keep redirecting clients */
   #switched(stayMs: number): void {
     if (this.#phase !== 'switching') return;
     this.#host.clients.redirect();

@@ -1,11 +1,10 @@
 /**
- * Passes on what is published at this node: to all others, or to those of the shard. Each tells its own
- * subscribers.
+ * Forwards messages published at this node to all other nodes, or to those of the shard. Each node
+ * delivers them to its own subscribers.
  *
- * A message goes on the connection that a node has for requests to another (`client-compat/forwarder.ts`), once and in
- * order. Who cannot be reached does not get it, and for one that takes too long messages are dropped
- * rather than kept: Pub/Sub promises no more. A node of an earlier release refuses the connection or
- * the command, and has no subscribers.
+ * Messages are sent over a forwarding connection (`client-compat/forwarder.ts`), in order and at
+ * most once, as Pub/Sub allows. They are dropped for a node that is unreachable or too slow. A node
+ * of an earlier release refuses the connection or the command, and has no subscribers.
  */
 import { isProxy, type MapNode, type NodeId } from '../../cluster/index.ts';
 import { encodeRequest } from '../../resp/index.ts';
@@ -20,17 +19,17 @@ import type { BusyNodes } from './busy-nodes.ts';
 import type { Routing } from './routing.ts';
 
 export interface Publication {
-  /** Its number in the cluster. */
+  /** The tenant's number in the cluster. */
   readonly tenant: number;
   readonly kind: ChannelKind;
   readonly channel: Uint8Array;
   readonly message: Uint8Array;
 }
 
-/** What may be on its way to one node. */
+/** Limits on the messages in flight to one node. */
 const BYTES_MAX = 64 * 1024 * 1024;
 const MESSAGES_MAX = 50_000;
-/** A node that could not be reached is left alone for so long. */
+/** The backoff after a failure to reach a node. */
 const RETRY_US = 1_000_000;
 
 interface Line {
@@ -50,11 +49,11 @@ export class Publications {
   readonly #host: PublishingHost;
   readonly #runtime: Runtime;
   readonly #routing: Routing;
-  /** By the other node's boot. */
+  /** By the other node's boot id. */
   readonly #lines = new Map<string, Line>();
-  /** Nodes that could not be reached, and until when they are left alone. */
+  /** Unreachable nodes, and when their backoff ends. */
   readonly #unreached = new Map<NodeId, number>();
-  /** Messages that a node did not get, since the last was reported. */
+  /** Messages lost since the last warning. */
   #lost = 0;
   /** Messages lost since the start, by the tenant's number. */
   readonly #lostOf = new Map<number, number>();
@@ -84,7 +83,7 @@ export class Publications {
     return this.#lostOf.get(tenant) ?? 0;
   }
 
-  /** The same of all tenants. */
+  /** The total for all tenants. */
   get lostSum(): number {
     return [...this.#lostOf.values()].reduce((sum, lost) => sum + lost, 0);
   }
@@ -93,7 +92,7 @@ export class Publications {
     for (const { forwarder } of [...this.#lines.values()]) forwarder.end();
   }
 
-  /** Those that have a copy of the channel's slot, and proxies, whose clients may subscribe to it. */
+  /** The nodes with a copy of the channel's slot, and all proxies, which may have subscribers. */
   #nodesOf(channel: Uint8Array): MapNode[] {
     const { map, nodes, shardBySlot } = this.#routing;
     const shard = map.shards.at(shardBySlot[slotOfChannel(channel)]);
@@ -156,7 +155,7 @@ export class Publications {
     return line;
   }
 
-  /** Says so once for all that are lost within a second. */
+  /** Counts a lost message, and logs at most one warning per second. */
   #lose(tenant: number): void {
     this.#lostOf.set(tenant, this.lostOf(tenant) + 1);
     if (this.#lost++ > 0) return;

@@ -15,7 +15,7 @@ export class PushAnswers {
   readonly #timers: Timers;
   readonly #facts: NodeFacts;
   readonly #client: () => RpcClient | undefined;
-  /** Answers of this turn of the event loop, by the id of what asks for them. */
+  /** Positions collected in this turn of the event loop, by push id. */
   readonly #positions = new Map<number, ReachedPosition[]>();
 
   constructor(timers: Timers, facts: NodeFacts, client: () => RpcClient | undefined) {
@@ -24,7 +24,7 @@ export class PushAnswers {
     this.#client = client;
   }
 
-  /** Shards are asked for one by one under one id, and answered together. */
+  /** Batches the answers for shards that were requested separately under one id. */
   to(id: number): ReportPositions {
     return (positions, error) => {
       if (error !== undefined) {

@@ -1,11 +1,11 @@
-/** What the cluster's config documents make of a node's settings. */
+/** Applies the cluster's config documents to a node's settings. */
 import type { NodeSettings } from '../settings.ts';
 
 export class PushedSettings {
-  /** What the settings were that the last document has changed. */
+  /** The original values of the settings that the last document overrode. */
   #before: Partial<NodeSettings> = {};
 
-  /** What the document before this one has set and this one leaves alone is as it was. */
+  /** Settings that the previous document set and this one omits revert to their originals. */
   replace(current: NodeSettings, settings: Partial<NodeSettings>): void {
     Object.assign(current, this.#before);
     this.#before = Object.fromEntries(

@@ -1,6 +1,6 @@
 /**
- * The port of a node where clients read the copies that it has. To them it is a node of its own, with
- * an id of its own, which is nothing but a replica: they keep one role for each address.
+ * A node's port for replica reads. Clients assume one role per address, so this port appears to
+ * them as a separate node, with its own id, that is only a replica.
  */
 import { createHash } from 'node:crypto';
 import { asNodeId, type MapNode, type NodeId } from '../../cluster/index.ts';
@@ -17,7 +17,7 @@ import type { Started } from '../config.ts';
 import type { ClusterOptions } from './cluster-options.ts';
 import type { TopologyNode } from './topology.ts';
 
-/** As clients are told of it; undefined: the node has none. */
+/** The endpoint as shown to clients, or undefined if the node has none. */
 export function replicaEndpointOf(node: MapNode): TopologyNode | undefined {
   const { id, host, httpPort: port, replicationPort, state, zone } = node;
   return port === undefined
@@ -52,7 +52,7 @@ export class ReplicaEndpoint {
     return this.#secure?.address.port;
   }
 
-  /** Where there is no port, it does not listen. */
+  /** Listens on the ports that are configured, if any. */
   listen(
     host: string,
     { replicaPort, tlsReplicaPort }: Pick<ClusterOptions, 'replicaPort' | 'tlsReplicaPort'>,

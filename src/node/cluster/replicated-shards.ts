@@ -1,7 +1,4 @@
-/**
- * The shards of a node, by replication: what the rest of the node asks about them and has done with
- * them, in the words of the leader's pushes.
- */
+/** Adapts replication to the control plane: applies the leader's pushes and reports progress. */
 import type {
   MapNode,
   NodeId,
@@ -15,7 +12,7 @@ import { asEpoch, isProxy, LAG_UNKNOWN_MS, replicaSet, roleOf } from '../../clus
 import type { Replication, StreamPosition } from '../replication/index.ts';
 import type { ReportPositions } from './push-answers.ts';
 
-/** How far a copy is, and how far behind. */
+/** A copy's stream position and lag. */
 export type ShardProgress = Pick<
   ShardReport,
   | 'epoch'
@@ -79,7 +76,7 @@ export class ReplicatedShards {
     };
   }
 
-  /** Takes nothing of these shards any more from a primary of an epoch below. */
+  /** Fences these shards: rejects replication from primaries of earlier epochs. */
   seal({ shards, epoch, upTo }: Push<'seal'>, answer: ReportPositions): void {
     const positions = this.replication.seal(shards, epoch);
     if (upTo === undefined) {
@@ -93,12 +90,12 @@ export class ReplicatedShards {
     }
   }
 
-  /** The shard is held back from now on, and stays where it is; undefined where it is not held. */
+  /** Freezes the shard and returns its final position, or undefined if it is not held. */
   freeze(shard: ShardId): ReachedPosition | undefined {
     const held = this.replication.held(shard);
     if (held === undefined) return undefined;
     held.setFrozen(true);
-    // Clients wait until the target has all of it.
+    // Clients are blocked until the target has caught up.
     this.replication.writer.hurry();
     return this.#positionOf(shard, held.position);
   }
@@ -107,7 +104,7 @@ export class ReplicatedShards {
     return { shard, epoch, offset, lagMs: this.lagMsOf(shard) };
   }
 
-  /** How long ago this node last had all that the primary had. */
+  /** How long ago this node was last in sync with the primary. */
   lagMsOf(shard: ShardId): number {
     const held = this.replication.held(shard);
     if (held?.role === 'primary') return 0;
@@ -119,7 +116,7 @@ export class ReplicatedShards {
     this.replication.thaw(shard);
   }
 
-  /** False while what is left of an earlier time is being removed. */
+  /** False while the shard's stale data is being removed. */
   isReady(shard: ShardId): boolean {
     return this.replication.held(shard)?.isClearing !== true;
   }
@@ -130,8 +127,8 @@ export class ReplicatedShards {
 }
 
 /**
- * The part of a node's memory that its own records may take, so that the copies it holds have room:
- * each shard may take what the poorest of its holders has for it.
+ * The fraction of a node's memory that its primary shards may use, leaving enough for its replicas.
+ * Each shard is limited by the holder with the least memory per shard.
  */
 export function ownShareOf(
   map: ShardMap,

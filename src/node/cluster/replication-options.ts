@@ -1,4 +1,4 @@
-/** What replication is to know and to be told of a node in a cluster. */
+/** Connects replication to the node and its cluster state. */
 import { hasFeature, isOwnBootId, type MapNode, type NodeId } from '../../cluster/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import type { ReplicationOptions } from '../replication/index.ts';
@@ -8,7 +8,7 @@ import type { ClusterOptions } from './cluster-options.ts';
 import type { ShardSizes } from './shard-sizes.ts';
 import type { Tenants } from '../tenants/tenants.ts';
 
-/** What replication is to know of the cluster. */
+/** The cluster state that replication reads. */
 interface ReplicatingCluster {
   readonly options: ClusterOptions;
   readonly self: NodeId;

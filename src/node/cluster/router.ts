@@ -73,7 +73,7 @@ export class Router {
     const { session } = call;
     call.slot = slot;
     session.keyRequests++;
-    // What it left behind would affect the other clients of a forwarding connection.
+    // Its connection state would affect the other clients of a forwarding connection.
     if (!command.isStateless && session.origin.kind === 'node') {
       return redirect(call, command, routing.redirection(slot, session.isSecure));
     }
@@ -143,7 +143,7 @@ export class Router {
     }
   }
 
-  /** Blocks the client until it is known who serves, if that may be soon. */
+  /** Blocks the client if the shard may be served soon, and otherwise answers `CLUSTERDOWN`. */
   #holdBack(call: Call, command: Command, shard: ShardId | undefined): void {
     const { isOpen, nowUs } = this.#host;
     const isHopeless = !isOpen && this.#host.leaseDueMs(nowUs) === 0;

@@ -1,8 +1,8 @@
 /**
  * Slot → shard → what this node may do with it. Pure.
  *
- * The hot path reads two typed arrays, `shardBySlot` and `duties`, and nothing else; all that is
- * not plainly this node's to serve goes through `decide`, which may allocate.
+ * The hot path reads only two typed arrays, `shardBySlot` and `duties`. Any request that this node
+ * cannot simply serve as the primary goes through `decide`, which may allocate.
  */
 import {
   EMPTY_SHARD_MAP,
@@ -17,30 +17,27 @@ import {
 import { invariant } from '../../runtime/index.ts';
 import { EndpointBook } from './endpoints.ts';
 
-/** What a node is to a shard. */
+/** A node's role for a shard. */
 export const DUTY = Object.freeze({ none: 0, primary: 1, frozen: 2, replica: 3 });
 
-/** How a client asked. */
+/** The properties of a request that affect routing. */
 export interface Access {
   readonly isWrite: boolean;
   /** The connection has sent READONLY. */
   readonly takesStale: boolean;
-  /** It came to the endpoint that is nothing but a replica. */
+  /** It arrived on the replica port. */
   readonly isToReplica: boolean;
-  /**
-   * Whether it is about channels, which a replica's subscribers hear as well, however old its copy
-   * is.
-   */
+  /** It names channels, which a replica serves however stale its data is. */
   readonly isOfChannels: boolean;
-  /** It came by TLS. */
+  /** It arrived over TLS. */
   readonly isSecure?: boolean;
 }
 
-/** What bears on the decision beside the map. */
+/** The inputs to a routing decision besides the map. */
 export interface ServingConditions {
   /** Whether the lease is held. */
   readonly isLeased: boolean;
-  /** Whether it ran out so short a time ago that the next answer may well renew it. */
+  /** Whether a renewal of the expired lease is still expected. */
   readonly isLeaseDue: boolean;
   /** How far the node's copy of a shard may be behind, in milliseconds, as far as it knows. */
   staleMs(shard: ShardId, role: 'primary' | 'replica'): number;
@@ -49,14 +46,11 @@ export interface ServingConditions {
 
 export type Verdict =
   | { readonly kind: 'serve' }
-  /**
-   * The shard is on its way to another node, or the lease is due to be renewed: until it is known
-   * who serves, the client waits.
-   */
+  /** Block the client until a handover ends or the lease is renewed. */
   | { readonly kind: 'hold'; readonly shard: ShardId }
   | { readonly kind: 'refuse'; readonly text: string };
 
-/** Redis' words. */
+/** Redis' error texts, where it has them. */
 export const CLUSTER_ERRORS = Object.freeze({
   down: 'CLUSTERDOWN The cluster is down',
   notServed: 'CLUSTERDOWN Hash slot not served',
@@ -69,11 +63,11 @@ export const CLUSTER_ERRORS = Object.freeze({
 const SERVE: Verdict = Object.freeze({ kind: 'serve' });
 const DOWN: Verdict = Object.freeze({ kind: 'refuse', text: CLUSTER_ERRORS.down });
 
-/** Replaced by tests, which put mistakes in their place. */
+/** Tests replace these to inject bugs. */
 export interface RoutingRules {
-  /** Whether a shard that is frozen is held back. */
+  /** Whether requests for a frozen shard are blocked. */
   holdsBack(shard: ShardId): boolean;
-  /** Whether clients are told to forget what they keep when nobody would tell them of its changes. */
+  /** Whether client-side caches are flushed when invalidations may be missed. */
   warnsReaders(): boolean;
 }
 
@@ -88,23 +82,23 @@ export class Routing {
   map: ShardMap = EMPTY_SHARD_MAP;
   nodes: ReadonlyMap<NodeId, MapNode> = new Map();
   readonly endpoints: EndpointBook;
-  /** 0 where there is no map: then no shard has a duty either. */
+  /** All 0 before the first map, when no shard has a duty either. */
   readonly shardBySlot = new Int16Array(SLOT_COUNT);
   /** By shard. */
   duties = new Uint8Array(1);
   /** Operations served since the start, by shard. */
   operations = new Float64Array(1);
 
-  /** @param speaksTls whether this node shows others a certificate */
+  /** @param speaksTls whether this node presents a certificate to other nodes */
   constructor(self: NodeId, rules: RoutingRules = ROUTING_RULES, speaksTls = false) {
     this.self = self;
     this.endpoints = new EndpointBook(self, speaksTls);
     this.#rules = rules;
   }
 
-  /** Takes a map. What was frozen is `freeze`d anew by the caller where it still is. */
+  /** Applies a map. The caller must call `setFrozen` again for shards that are still frozen. */
   apply(map: ShardMap, nodes: readonly MapNode[]): void {
-    invariant(map.epoch >= this.map.epoch, 'the epoch of the shard map only grows');
+    invariant(map.epoch >= this.map.epoch, 'the epoch of the shard map has decreased');
     this.map = map;
     this.nodes = new Map(nodes.map((node) => [node.id, node]));
     this.endpoints.takeNodes(nodes);
@@ -119,7 +113,7 @@ export class Routing {
     }
   }
 
-  /** The map for whom all keys are in this slot: its shard has all others, too. Below 0: as it is. */
+  /** The map for a single-slot namespace, whose shard covers all slots. Unchanged if `slot` < 0. */
   mapOfSlot(slot: number): ShardMap {
     if (slot < 0) return this.map;
     const { epoch, shards } = this.map;
@@ -135,29 +129,29 @@ export class Routing {
     else if (duty === DUTY.frozen && !isFrozen) this.duties[shard] = DUTY.primary;
   }
 
-  /** What the node is to the shard of a slot. */
+  /** The node's role for the shard of a slot. */
   dutyOf(slot: number): number {
     return this.duties[this.shardBySlot[slot]];
   }
 
-  /** Whether the node is the primary of a slot, and may be holding it back. */
+  /** Whether the node is the primary of a slot, frozen or not. */
   isPrimaryOf(slot: number): boolean {
     const duty = this.dutyOf(slot);
     return duty === DUTY.primary || duty === DUTY.frozen;
   }
 
-  /** Whether a slot belongs to what the endpoint stands for that a client has come to. */
+  /** Whether the topology assigns a slot to the endpoint that the client connected to. */
   isShownTo({ isToReplica }: Pick<Access, 'isToReplica'>, slot: number): boolean {
     return isToReplica ? this.dutyOf(slot) === DUTY.replica : this.isPrimaryOf(slot);
   }
 
-  /** Whether a client may come here for a slot, however fresh what is here may be. */
+  /** Whether a client may use this node for a slot, regardless of staleness. */
   shows(slot: number, client: Pick<Access, 'isToReplica'> & { readonly readonlyMode: boolean }) {
     if (this.dutyOf(slot) === DUTY.replica) return client.isToReplica || client.readonlyMode;
     return this.isShownTo(client, slot);
   }
 
-  /** What is to become of a command on keys of one slot. */
+  /** Decides whether to serve, block or refuse a command on one slot. */
   decide(slot: number, access: Access, conditions: ServingConditions): Verdict {
     const shard = this.map.shards.at(this.shardBySlot[slot]);
     if (shard === undefined) return DOWN;
@@ -185,7 +179,7 @@ export class Routing {
     return { kind: 'refuse', text: this.#redirectionTo(shard.primary, slot, isSecure) };
   }
 
-  /** Where a client finds the slot's primary, as it is told. */
+  /** The `MOVED` error for a slot, or `CLUSTERDOWN` if the client cannot reach its primary. */
   redirection(slot: number, isSecure: boolean): string {
     const primary = this.map.shards.at(this.shardBySlot[slot])?.primary ?? null;
     return this.#redirectionTo(primary, slot, isSecure);

@@ -1,10 +1,9 @@
 /**
- * How many records of each shard the node holds, and how large they are: exact, and kept as records
- * come and go, since the engine keeps them by key and not by slot.
+ * Exact record counts and sizes for each shard. They are updated with every change, because the
+ * engine indexes records by key and not by slot.
  *
- * Tenants' accounts are told from here which of their bytes are copies. So what a tenant has on a node
- * is what it has in the shards that the node leads, from the moment when the map says so: however long
- * it takes to go through their records.
+ * It also tells each tenant's account which bytes are replica data. So a tenant's usage on a node
+ * covers exactly the shards that the node leads, as soon as the map changes and without a scan.
  */
 import type { Epoch, NodeId, ShardMap } from '../../cluster/index.ts';
 import type { Domain, Engine, RecordObserver } from '../../engine/index.ts';
@@ -16,15 +15,15 @@ interface Sizes {
   readonly domain?: Domain;
   readonly items: Float64Array;
   readonly bytes: Float64Array;
-  /** The part of them that elements of collections take. */
+  /** The part of `bytes` used by collection elements. */
   readonly elementBytes: Float64Array;
 }
 
 export class ShardSizes implements RecordObserver {
-  /** Of all records in shards that the node does not lead. */
+  /** Bytes in shards that the node does not lead. */
   copyBytes = 0;
   #arena: Engine['arena'] | undefined;
-  /** Undefined until there is a map: before, nothing can be stored. */
+  /** Undefined before the first map, when nothing can be stored. */
   #shardBySlot: Int16Array | undefined;
   #total: Sizes = sizesFor(1);
   /** By the domain's number. */
@@ -33,21 +32,21 @@ export class ShardSizes implements RecordObserver {
   #isLed: readonly boolean[] = [];
   #epochs: readonly Epoch[] = [];
 
-  /** Where the records are that it is told of. */
+  /** Sets the arena that holds the observed records. */
   watch(arena: Engine['arena']): void {
     this.#arena = arena;
   }
 
-  /** The number of shards, and so their slots, stay the same while a cluster lives. */
+  /** The shard count and slot ranges are fixed for the life of a cluster. */
   divide(shardBySlot: Int16Array, shards: number): void {
     this.#shardBySlot = shardBySlot;
     if (this.#total.items.length < shards) this.#total = sizesFor(shards);
   }
 
   /**
-   * There is a new map. Of shards that the node does not lead it has copies, or what is left of them.
+   * Applies a new map. All data in shards that the node does not lead counts as replica data.
    *
-   * @returns whether it has been given shards: others, or its own anew after it was taken for dead
+   * @returns whether it leads a shard in a new epoch, as after a promotion or being declared dead
    */
   lead({ shards }: ShardMap, self: NodeId): boolean {
     const before = this.#isLed;
@@ -133,7 +132,7 @@ export class ShardSizes implements RecordObserver {
     const shard = this.#shardBySlot[slot];
     const total = this.#total;
     let own = this.#byDomain[domain.id];
-    // The number of a domain that was removed is another's by now.
+    // The id of a removed domain may have been reused.
     if (own?.domain !== domain) {
       own = { domain, ...sizesFor(total.items.length) };
       this.#byDomain[domain.id] = own;

@@ -1,23 +1,23 @@
 /**
- * `CLUSTER SLOTS` as it was written for the last client. Each one asks when it comes, and again after each
- * change of the map: with 10,000 shards it takes 20 ms to write, and a node may have thousands of clients.
+ * Caches the encoded `CLUSTER SLOTS` reply. Every client asks on connecting and after each map
+ * change. With 10,000 shards, encoding takes 20 ms, and a node may have thousands of clients.
  */
 import { OutputBuffer } from '../../runtime/index.ts';
 import type { Topology } from './topology.ts';
 
 interface Told {
   readonly replicas: Topology['replicas'];
-  /** By how the client wants it. */
+  /** By reply format. */
   readonly replies: Map<string, Uint8Array>;
 }
 
 /**
- * By the map, and then by the nodes: each is another object once anything of it has changed. Clients of a
- * namespace that keeps all keys in one slot have a map of their own, and leave that of all others alone.
+ * Keyed by the map and then the nodes, which are new objects after any change. Clients of a
+ * single-slot namespace have their own map, so they do not evict the shared entry.
  */
 const told = new WeakMap<Topology['map'], WeakMap<Topology['nodes'], Told>>();
 
-/** @param write called where nobody has asked for it in this form since the last change */
+/** @param write called only on a cache miss */
 export function writeOnce(
   { map, nodes, replicas }: Topology,
   form: string,

@@ -1,9 +1,9 @@
 /**
- * The whole cluster as `CLUSTER` tells it to Redis' clients.
+ * The cluster topology as the `CLUSTER` command presents it to Redis clients.
  *
- * Clients keep one role for an address, and here a node is the primary of some shards and has
- * copies of others. So its port stands for what it is the primary of, and its copies have a port and
- * an id of their own, which are nothing but a replica (`replica-endpoint.ts`).
+ * Clients assume one role per address, but a node is the primary of some shards and a replica of
+ * others. So its main port represents its primary shards, and its replicas have a separate port and
+ * id (`replica-endpoint.ts`).
  */
 import {
   asEpoch,
@@ -24,32 +24,32 @@ export interface TopologyNode {
   readonly port: number;
   readonly replicationPort: number;
   readonly state?: 'up' | 'draining' | 'down' | undefined;
-  /** Undefined for a node that stands alone. */
+  /** Undefined for a standalone node. */
   readonly zone?: string;
   /** 0 for a proxy. */
   readonly memoryBytes?: number;
 }
 
-/** As clients are told of it; undefined where nobody has given one. */
+/** The zone shown to clients, or undefined if none was configured. */
 export function shownZone(zone: string | undefined): string | undefined {
   return zone === DEFAULT_ZONE ? undefined : zone;
 }
 
 export interface Topology {
-  /** The endpoint that is asked. */
+  /** The endpoint that answers. */
   readonly self: NodeId;
   /** Where the client has reached it. */
   readonly address: Address;
   readonly isToReplica: boolean;
   readonly map: ShardMap;
   readonly nodes: ReadonlyMap<NodeId, TopologyNode>;
-  /** By node: where clients read from its copies. Some have no such place. */
+  /** The endpoint for replica reads of each node that has one. */
   readonly replicas: ReadonlyMap<NodeId, TopologyNode>;
   /** Whether this node may act as a primary. */
   readonly isOpen: boolean;
 }
 
-/** The topology of a node that stands alone. */
+/** The topology of a standalone node. */
 export function loneTopology(self: NodeId, address: Address): Topology {
   const { host, port } = address;
   const epoch = asEpoch(1);
@@ -73,12 +73,12 @@ export function loneTopology(self: NodeId, address: Address): Topology {
   };
 }
 
-/** Up to 22 more names, as ioredis compares the lists of all slots letter by letter. Others share a list. */
+/** At most 22 extra entries, as ioredis compares every slot's list as text. Then lists repeat. */
 const LISTS_MAX = 276;
 /** The same for shards without replicas, whose lists can only differ in length. */
 const LENGTHS_MAX = 64;
 
-/** Slots of one shard, and who serves them: its primary, then replicas. */
+/** Slots of one shard and their nodes: the primary, then the replicas. */
 export interface SlotRange {
   readonly shard: Shard;
   readonly first: number;
@@ -87,8 +87,8 @@ export interface SlotRange {
 }
 
 /**
- * As `CLUSTER SLOTS` has it: all slots, or none where nothing is served. Who takes its leave is named
- * for one slot more.
+ * The ranges for `CLUSTER SLOTS`: all slots, or none if no shard is served. A departed node is
+ * still listed for one slot.
  */
 export function slotRanges(topology: Topology, departed: readonly DepartedNode[]): SlotRange[] {
   let ranges = servedRanges(topology);
@@ -101,9 +101,9 @@ export function slotRanges(topology: Topology, departed: readonly DepartedNode[]
 }
 
 /**
- * The same, with a list of nodes for each shard that no other has, now or by another map: behind it the
- * last replica is named again, and the primary once among those, as the shard's number says. Shards change
- * hands as a whole, so a pipeline for keys of one list does not come apart: see `client-compat/ioredis.ts`.
+ * Gives each shard a node list that no other shard has in any map, by appending the last replica
+ * and the primary in a pattern that encodes the shard's number. Shards move as a whole, so a
+ * pipeline for the keys of one list is never split: see `client-compat/ioredis.ts`.
  */
 export function apart(ranges: readonly SlotRange[]): SlotRange[] {
   return ranges.map((range) => {
@@ -115,7 +115,7 @@ export function apart(ranges: readonly SlotRange[]): SlotRange[] {
   });
 }
 
-/** Those of no name, of one, of two and so on, each with the primary in every place and in none. */
+/** Enumerates suffixes by length, each with the primary in every position and in none. */
 function markOf(
   shard: number,
   primary: TopologyNode,
@@ -147,7 +147,7 @@ function withOneMore(
         ...range,
         first: slot,
         last: slot,
-        // The true primary must not be named behind it: it would be taken for a replica.
+        // Do not list the real primary after it: clients would treat that as a replica.
         nodes: role === 'primary' ? [node] : [primary, node, ...replicas],
       },
       { ...range, first: slot + 1 },
@@ -157,12 +157,11 @@ function withOneMore(
 }
 
 /**
- * Each shard by itself, also where its neighbour has the same nodes: what is moved to another node
- * is a shard, and some clients take a redirection to be about the whole range that they were given.
+ * One range per shard, even if its neighbour has the same nodes: shards move separately, and some
+ * clients apply a redirection to the whole range.
  *
- * A shard that nobody serves now is named with the primary of another one, which refuses for as long
- * as that lasts and redirects afterwards. Clients that find a hole fail by a mistake of their own, and
- * some never ask again.
+ * An unserved shard is listed with another shard's primary, which refuses requests meanwhile and
+ * redirects afterwards. A gap in the slots triggers bugs in clients, and some never ask again.
  */
 function servedRanges({ map, nodes, replicas }: Topology): SlotRange[] {
   const primaries = map.shards.map(({ primary }) =>
@@ -182,20 +181,20 @@ function servedRanges({ map, nodes, replicas }: Topology): SlotRange[] {
   });
 }
 
-/** A node as Redis' words have it: a master, perhaps of no slots, or the replica of one. */
+/** A node in Redis' model: a master, possibly without slots, or a replica of one master. */
 interface Line {
   readonly node: TopologyNode;
   readonly isReplica: boolean;
-  /** What it is the primary of. */
+  /** The shards that it is the primary of. */
   readonly shards: readonly Shard[];
   /** Undefined for a master, and for a replica without copies. */
   readonly master: NodeId | undefined;
 }
 
-/** There is always one for the endpoint that is asked: some clients are lost without it. */
+/** Always includes the answering endpoint, because some clients fail without it. */
 function linesOf({ self, address, isToReplica, map, nodes, replicas }: Topology): Line[] {
   const byPrimary = Map.groupBy(map.shards, ({ primary }) => primary);
-  // A client of the cluster has no use for a proxy.
+  // Cluster clients do not need proxies.
   const shown = [...nodes.values()].filter(({ memoryBytes }) => memoryBytes !== 0);
   const lines: Line[] = shown.map((node) => ({
     node,
@@ -212,7 +211,7 @@ function linesOf({ self, address, isToReplica, map, nodes, replicas }: Topology)
     const node = known ?? { id: self, ...address, replicationPort: address.port };
     lines.push({ node, isReplica: isToReplica, shards: [], master: undefined });
   }
-  // This one first, as Redis has it.
+  // List this node first.
   return lines.toSorted(
     (one, next) => Number(next.node.id === self) - Number(one.node.id === self),
   );
@@ -260,7 +259,7 @@ export function masterOf({ self, map, nodes, replicas }: Topology): TopologyNode
   return undefined;
 }
 
-/** Those that follow this master and are up. */
+/** The replica endpoints that follow this master and are not down. */
 export function followersOf({ self, map, replicas }: Topology): TopologyNode[] {
   return [...mastersOf(map.shards, (id) => replicas.has(id))]
     .map(([holder, master]) => (master === self ? replicas.get(holder) : undefined))
@@ -268,7 +267,7 @@ export function followersOf({ self, map, replicas }: Topology): TopologyNode[] {
     .filter(({ state }) => state !== 'down');
 }
 
-/** The lines of those that have copies of a master's shards; undefined: there is no such master. */
+/** The lines of the replicas of a master's shards, or undefined if the master is unknown. */
 export function replicaLines(topology: Topology, of: string): string[] | undefined {
   const { self, map, nodes, replicas } = topology;
   const master = [...nodes.keys()].find((id) => id === of);

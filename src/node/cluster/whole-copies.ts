@@ -1,6 +1,6 @@
 /**
- * Whether the shards have had all their copies again since this node has started. Until then whatever ends
- * the next node may end the last copy of one.
+ * Tracks whether all shards have been fully replicated since this node started. Until then,
+ * stopping the next node could destroy the last copy of a shard.
  */
 import { isProxy, type NodeId } from '../../cluster/index.ts';
 import type { Routing } from './routing.ts';
@@ -8,19 +8,18 @@ import type { Routing } from './routing.ts';
 export class WholeCopies {
   #haveBeen = false;
 
-  /** Stays so: what other nodes lose later is not for this one to tell. */
+  /** Stays true: later failures of other nodes are not this node's to report. */
   get haveBeen(): boolean {
     return this.#haveBeen;
   }
 
-  /** There is a new map. */
   mapChanged({ map, nodes }: Pick<Routing, 'map' | 'nodes'>, copiesWanted: number): void {
     if (this.#haveBeen) return;
     const takers = [...nodes.values()].filter(
       (node) => node.state === 'up' && node.weight > 0 && !isProxy(node),
     );
     const wanted = Math.min(copiesWanted, takers.length);
-    // One that was declared dead may never come back.
+    // A node that was declared dead may never return.
     const isThere = (node: NodeId): boolean => nodes.get(node)?.state !== 'down';
     this.#haveBeen =
       map.shards.length > 0 &&

@@ -1,10 +1,12 @@
 /**
- * Serving without a meta leader. `cluster/witnesses.ts` defines the quorums.
+ * Lease renewal without a meta leader (docs/one-primary.md).
  *
- * Reading order:
- * - `rules.ts`: what safety depends on.
- * - `witness.ts`: a node gives promises, and stops when it is fenced.
- * - `promises.ts`: a node collects promises, over the connections of `witness-link.ts`.
+ * A node whose heartbeat is unanswered asks the witnesses for promises, and a quorum of them renews
+ * its lease. Before a failover, the leader fences the node at enough witnesses to overlap every
+ * such quorum (`cluster/witnesses.ts`). A fenced witness gives the node no more promises, and
+ * confirms the fence only after its last one has expired. So the old primary stops first.
+ *
+ * Start with `witness.ts` (giving promises) and `promises.ts` (collecting them).
  */
 export { Promises } from './promises.ts';
 export { WITNESS_RULES, type WitnessRules } from './rules.ts';

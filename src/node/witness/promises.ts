@@ -15,7 +15,7 @@ export interface PromisesHost {
   onPromised(untilUs: number): void;
 }
 
-/** Each failed attempt to reach a meta peer is a reason to ask, and there are many. */
+/** Rate limit: every failed attempt to reach a meta peer triggers a request. */
 const ASKS_APART_US = 100_000;
 
 export class Promises {
@@ -27,9 +27,9 @@ export class Promises {
   /** The other witnesses that the map still lists, by boot id. */
   #others: ReadonlyMap<string, MapNode> = new Map();
   readonly #links = new Map<string, WitnessLink>();
-  /** By the witness's boot id: until when its last promise holds. */
+  /** The expiry of each witness's last promise, by boot id. */
   readonly #untilUs = new Map<string, number>();
-  /** By the time of the request, for those that may still be answered in time. */
+  /** The expiry that each unexpired request would earn, by its send time. */
   readonly #askedUntilUs = new Map<number, number>();
 
   constructor(host: PromisesHost) {
