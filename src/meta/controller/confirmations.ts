@@ -1,14 +1,14 @@
 /**
- * Has a majority confirm that this peer still leads, for many heartbeats at once: each round costs a
- * message to every peer and back, and a thousand nodes would ask for one four thousand times a second.
+ * Batches leadership confirmations for heartbeats. Each round costs a round trip to every peer, and
+ * a thousand nodes would otherwise need four thousand rounds per second.
  */
 import type { Clock, Timers } from '../../runtime/index.ts';
 
-/** From the beginning of one round to that of the next, for each node. Leases last many times as long. */
+/** Minimum interval between rounds, per node in the cluster. Far shorter than a lease. */
 const PER_NODE_US = 5;
 /**
- * So short a wait is none: on a busy machine, whatever waits for a timer waits for the processor once more, and
- * leases end meanwhile.
+ * Shorter waits are skipped: on a busy machine each timer means another wait for the CPU, during
+ * which leases can expire.
  */
 const WAIT_US_MIN = 1000;
 

@@ -1,9 +1,9 @@
 /**
- * The controller of one leadership: steps the loops, answers the nodes, tells them what is new.
+ * The controller for one leadership term: steps the loops, answers nodes and pushes updates.
  *
- * It is made when its peer leads and has all that was committed before, and stopped, for good, at
- * once when the peer leads no more. What it had under way then may still be committed: every commit
- * says what it rests on, so it does no harm.
+ * It is created once its peer leads and has applied all earlier commits, and is stopped permanently
+ * when the peer loses leadership. A commit still in flight then may succeed, which is safe because
+ * every commit is conditional on the keys that it depends on.
  */
 import type { z } from 'zod';
 import {
@@ -91,12 +91,12 @@ export interface ControllerHost {
   readonly state: ClusterState;
   /** Whether this peer still led, in the same term, after this call was made. */
   confirmLeadership(done: (leads: boolean) => void): void;
-  /** The error for those who are to ask the leader. */
+  /** The error that redirects a caller to the leader. */
   notLeading(): CachectlError;
 }
 
 export interface ControllerOptions extends LoopOptions {
-  /** Unless the cluster's settings have another lease length. */
+  /** Default durations; the cluster's settings can override the lease length. */
   readonly times: LeaseTimes;
   /** Monotonic; when the peer learned that it leads. */
   readonly electedAtUs: number;
@@ -105,7 +105,7 @@ export interface ControllerOptions extends LoopOptions {
   readonly alerts?: AlertSink | undefined;
 }
 
-/** What a node has told of itself beside its heartbeats. */
+/** A node's reports other than heartbeats. */
 export interface NodeAccount {
   /** Each of these reports is undefined unless it is recent. */
   readonly requestTimes: RequestTimesCall | undefined;
@@ -113,9 +113,9 @@ export interface NodeAccount {
   readonly workloads: WorkloadCall | undefined;
   readonly curves: CurvesCall | undefined;
   readonly refusals: RefusalsCall | undefined;
-  /** Undefined where it has told none in this session. */
+  /** Undefined if the node has sent none in this session. */
   readonly details: NodeDetailsCall | undefined;
-  /** What it is sent again and again, and does not take: topics of `PUSHES`. */
+  /** Topics of `PUSHES` that the node has not applied despite repeated pushes. */
   readonly refused: readonly string[];
 }
 
@@ -128,7 +128,7 @@ interface Slot {
 const RETRY_MS = 200;
 /** Nodes tell them every 15 seconds. */
 const REQUEST_TIMES_KEPT_MS = 35_000;
-/** Nodes tell of it every 5 seconds. */
+/** Nodes report work and workloads every 5 seconds. */
 const WORK_KEPT_MS = 15_000;
 /** Nodes tell them every 15 seconds. */
 const CURVES_KEPT_MS = 35_000;
@@ -163,7 +163,7 @@ export class Controller {
   readonly #slots: readonly Slot[];
   readonly #maps = new EncodedMaps();
   readonly #feeds = new Map<NodeId, NodeFeed>();
-  /** Nodes that were down when they were last looked at. */
+  /** Nodes that were down when the node records were last read. */
   readonly #down = new Set<NodeId>();
   #nodesSeen = -1;
   #seen = { revision: 0, epoch: 0 };
@@ -213,7 +213,7 @@ export class Controller {
     this.#look();
   }
 
-  /** The cluster as it is now. */
+  /** A current snapshot of the cluster. */
   get fleet(): Fleet {
     return this.#fleet.look(this.#nowUs());
   }
@@ -222,7 +222,7 @@ export class Controller {
     return this.#hotKeys.of(node, this.#nowUs());
   }
 
-  /** The last minutes. */
+  /** Load samples of the last few minutes. */
   get recentLoad(): readonly LoadSample[] {
     return this.#history.recent;
   }
@@ -240,7 +240,7 @@ export class Controller {
     };
   }
 
-  /** Nothing it has begun goes on, but for commits under way. */
+  /** Stops all activity. Commits in flight may still succeed. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -248,7 +248,7 @@ export class Controller {
     this.#functions.stop();
   }
 
-  /** The state has moved on. To be called with each change. */
+  /** Must be called after each change of the cluster state. */
   stateChanged(): void {
     if (this.#isStopped) return;
     const { revision, map } = this.#host.state;
@@ -261,16 +261,16 @@ export class Controller {
     this.#due();
   }
 
-  /** Tells the nodes what is new. */
+  /** Pushes pending updates to all nodes, starting with `first`. */
   #feed(first: Iterable<NodeId> = []): void {
     const { state } = this.#host;
     const nowUs = this.#nowUs();
     for (const node of first) this.#feeds.get(node)?.feed(state, nowUs);
-    // To those that have heard of it this does nothing.
+    // A no-op for nodes that are already up to date.
     for (const feed of this.#feeds.values()) feed.feed(state, nowUs);
   }
 
-  /** What a node has called; `method` is one of `NODE_METHODS`. */
+  /** Handles an RPC from a node; `method` is one of `NODE_METHODS`. */
   nodeCall(method: string, session: RpcSession, body: unknown, answer: Answer): void {
     if (method === 'node.register') this.#takeRegistration(body, answer);
     else if (method === 'node.heartbeat') this.#heartbeat(session, body, answer);
@@ -311,7 +311,10 @@ export class Controller {
     answer(result instanceof Error ? { ok: false, error: result } : { ok: true, body: result });
   }
 
-  /** With this error a running node does not register, which would be taken for a restart. */
+  /**
+   * Refuses calls during a restore. This error keeps running nodes from registering as if
+   * restarted.
+   */
   #refusesForRestore(answer: Answer): boolean {
     if (!this.#host.state.isRestoring) return false;
     const words = 'the restore is not complete; see cachectl status';
@@ -328,7 +331,8 @@ export class Controller {
       return;
     }
     this.#feedOf(session, heartbeat).heard(heartbeat);
-    // As of the receipt: a lease that is lengthened before the answer would not be waited for.
+    // Read on receipt: if the lease grew before the reply, the leader would wait too briefly for
+    // it.
     const leaseMs = this.#host.state.settings?.leaseMs;
     if (!this.#options.rules.confirmsLeadership()) {
       this.#answerHeartbeat(heartbeat, leaseMs, answer);
@@ -372,7 +376,7 @@ export class Controller {
     answer({ ok: true, body: null });
   }
 
-  /** Takes what a node reports on the connection of its heartbeats. */
+  /** Handles the reports that a node must send on its heartbeat session. */
   #takeOwn(method: string, session: RpcSession, body: unknown, answer: Answer): void {
     const nowUs = this.#nowUs();
     const take = <Call extends { readonly id: NodeId }>(
@@ -412,12 +416,12 @@ export class Controller {
   #takeDetails(call: NodeDetailsCall): void {
     const feed = this.#feeds.get(call.id);
     feed?.told(call);
-    // Before the answer: until then the node serves its own machine alone.
+    // Push before replying: until it has the access settings, the node serves only local clients.
     feed?.feed(this.#host.state, this.#nowUs());
     this.#securePorts.take(call);
   }
 
-  /** Whether the node sends its heartbeats this way, too; else that is the answer. */
+  /** Whether this is the node's heartbeat session. If not, answers the call with an error. */
   #isOfNode(id: NodeId, session: RpcSession, answer: Answer): boolean {
     const isSo = this.#feeds.get(id)?.session === session;
     if (!isSo) answer({ ok: false, error: unknownNode(id) });
@@ -437,7 +441,7 @@ export class Controller {
     leaseMs: number | undefined,
     answer: Answer,
   ): void {
-    // It may have been given up while the majority was asked.
+    // The node may have been declared dead while leadership was being confirmed.
     if (!this.#leases.isAliveAs(id, bootId)) {
       answer({ ok: false, error: unknownNode(id) });
       return;
@@ -490,7 +494,7 @@ export class Controller {
     return feed;
   }
 
-  /** Follows the records of nodes: who has begun a life, and whose memory is gone. */
+  /** Updates leases and reports for nodes that have registered, gone down or been removed. */
   #takeNodes(): void {
     const { state } = this.#host;
     if (state.changes.nodes === this.#nodesSeen) return;
@@ -532,7 +536,7 @@ export class Controller {
     this.#timer = this.#host.runtime.timers.after(waitMs, () => this.#look());
   }
 
-  /** All that happens in one turn of the event loop is one step. */
+  /** Schedules a step of all loops. Calls within one event loop turn are coalesced. */
   #due(): void {
     if (this.#isDue || this.#isStopped) return;
     this.#isDue = true;
@@ -541,7 +545,7 @@ export class Controller {
       if (this.#isStopped) return;
       let { fleet } = this;
       for (const slot of this.#slots) {
-        // A loop decides by what it compares with.
+        // A loop must decide on the same revision that its commit is conditional on.
         if (fleet.revision !== this.#host.state.revision) ({ fleet } = this);
         this.#step(slot, fleet);
       }
@@ -556,7 +560,7 @@ export class Controller {
     const time: LoopTime = { nowUs, wallMs: Math.floor(clock.wallUs() / 1000) };
     const step = slot.loop.step(fleet, time);
     for (const push of step.pushes ?? []) this.#push(push);
-    // Looked at every LOOK_MS as it is: only what is due before is worth a timer.
+    // Loops are stepped every LOOK_MS anyway, so only an earlier wake-up needs a timer.
     const { wakeAtUs } = step;
     if (wakeAtUs !== undefined && wakeAtUs < nowUs + LOOK_MS * 1000 && wakeAtUs !== slot.wakeAtUs) {
       slot.wakeAtUs = wakeAtUs;

@@ -1,6 +1,6 @@
 /**
- * Writes down how often guardrails were met, and by whom last: a record for each rule of a namespace, and an
- * event when it begins and once an hour while it goes on.
+ * Records guardrail violations and the latest offender: one record per rule and namespace, and an
+ * event when violations start and hourly while they continue.
  */
 import {
   guardrailInWords,
@@ -19,17 +19,17 @@ import {
 } from '../change/index.ts';
 import type { ClusterState, Fleet } from '../fleet/index.ts';
 
-/** Nodes tell every few seconds, each in its own time. */
+/** Batching interval. Nodes report every few seconds, unsynchronized. */
 const GATHERED_US = 5_000_000;
-/** How often the record of a rule that is met all the time is brought up to date. */
+/** How often the record of a continuously violated rule is updated. */
 const UPDATED_MS = 30_000;
-/** After a pause of this length it begins anew. */
+/** A violation after a pause this long starts a new record. */
 const OVER_MS = 3_600_000;
 const EVENT_EVERY_MS = 3_600_000;
 const KEPT_MS = 7 * 24 * 3_600_000;
-/** Records in one commit; the others follow. */
+/** Records per commit; the rest go into later commits. */
 const RECORDS_MAX = 100;
-/** Of more rules at a time, the records tell. */
+/** Events per commit. Further rules get only a record. */
 const EVENTS_MAX = 8;
 const NODES_NAMED = 5;
 
@@ -41,7 +41,7 @@ interface Met {
 
 export class GuardrailLoop implements ControllerLoop {
   readonly name = 'guardrails';
-  /** By store key: told, and not written down yet. */
+  /** Violations that were reported but not yet stored, by store key. */
   readonly #met = new Map<string, Met>();
   #lookUs = -Infinity;
 
@@ -64,7 +64,7 @@ export class GuardrailLoop implements ControllerLoop {
     const written = new Set<string>();
     for (const [key, { told, count, nodes }] of this.#met) {
       if (written.size === RECORDS_MAX) break;
-      // What was met before the rule was changed says nothing of it as it is now.
+      // Discard violations of a rule that has since been removed or changed its mode.
       if (!isInForce(state, told)) {
         this.#met.delete(key);
         continue;
@@ -106,7 +106,7 @@ export class GuardrailLoop implements ControllerLoop {
   }
 }
 
-/** Whether there is this rule in this mode, for the namespace or for its tenant. */
+/** Whether the rule applies in this mode, set on the namespace or on its tenant. */
 function isInForce(
   { guardrails, namespaces }: ClusterState,
   { tenant, namespace, rule, mode }: Pick<GuardrailHits, 'tenant' | 'namespace' | 'rule' | 'mode'>,

@@ -1,9 +1,9 @@
 /**
- * Writes down which keys are hot, as their nodes decide it, with an event for each that becomes so and
- * each that cools.
+ * Records the keys that nodes report as hot, with an event when a key becomes hot and when it
+ * cools.
  *
- * Events are few, however many keys come and go: a key is written down only where there is room in a
- * budget for both of its events. One that is not told of is hot all the same.
+ * Events are rate-limited: a key is recorded only if the budget allows both of its events. A key
+ * that is not recorded is still treated as hot.
  */
 import { METADATA_KEYS, type ToldKey, type HotKeyRecord } from '../../cluster/index.ts';
 import type { HotKeyReports, Fleet } from '../fleet/index.ts';
@@ -16,9 +16,9 @@ import {
 } from '../change/index.ts';
 
 const LOOK_US = 1_000_000;
-/** Its node may have been replaced, or the leader: both take a while to tell of it. */
+/** Allows for the gap in reports after a change of the key's node or of the leader. */
 const COOLED_US = 10_000_000;
-/** Keys that can be told of at once, and how long until another one can. */
+/** Token bucket for recorded keys: the burst size, and the time to earn one more. */
 const BUDGET = 16;
 const EARNED_US = 300_000_000;
 
@@ -29,7 +29,7 @@ interface Seen extends ToldKey {
 export class HotKeyLoop implements ControllerLoop {
   readonly name = 'hot-keys';
   readonly #reports: HotKeyReports;
-  /** By store key: when a key that is written down was last hot. */
+  /** When each recorded key was last hot, by store key. */
   readonly #hotUs = new Map<string, number>();
   #lookUs = -Infinity;
   #budget = BUDGET;
@@ -72,7 +72,7 @@ export class HotKeyLoop implements ControllerLoop {
     return { commit: change };
   }
 
-  /** A new leader takes each for hot until it can know better. */
+  /** A new leader assumes that a recorded key was hot when it first saw the record. */
   #hasCooled(key: string, isHot: boolean, nowUs: number): boolean {
     const hotUs = isHot ? nowUs : (this.#hotUs.get(key) ?? nowUs);
     this.#hotUs.set(key, hotUs);

@@ -1,10 +1,12 @@
 /**
- * What is done about the cluster, by the peer that leads.
+ * The controller: makes all automatic decisions about the cluster, on the meta leader.
  *
- * Reading order: `../rules.ts` (what keeps two primaries apart), `../fleet/` (what is known),
- * `../change/` (how a decision is written down), `controller.ts`, `confirmations.ts` (whether it
- * still leads), `loops.ts` (who decides, and in which order). Then a folder for each job: `nodes/`, `failover/`, `moves/`, `settings/`, `restore/`. `hot-keys.ts`,
- * `losses.ts`, `interruptions.ts` and `guardrails.ts` write down what nodes tell.
+ * Heartbeats and the stored metadata are combined into a snapshot (`../fleet/`). Each loop reads it
+ * and returns pushes to nodes and at most one conditional commit (`../change/`), which fails if the
+ * keys that it depends on have changed. A new leader starts with fresh loops and rebuilds their
+ * state from the store and from heartbeats.
+ *
+ * Start with `../rules.ts` (the safety rules), `controller.ts` and `loops.ts`.
  */
 export { Controller, type NodeAccount } from './controller.ts';
 export { NODE_METHODS } from './nodes/index.ts';

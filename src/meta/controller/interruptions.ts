@@ -14,15 +14,17 @@ import {
 } from '../change/index.ts';
 import type { Fleet } from '../fleet/index.ts';
 
-/** Later ones of the same tenant and cause are summed up for this long, so that they cannot flood the log. */
+/**
+ * Repeats for the same tenant and cause are aggregated for this long, to avoid flooding the log.
+ */
 const QUIET_US = 60_000_000;
-/** In one commit; the others follow. */
+/** Events per commit; the rest go into later commits. */
 const EVENTS_MAX = 8;
 
 interface Reported {
   readonly tenant: string;
   readonly cause: InterruptionCause;
-  /** Not yet in an event. */
+  /** Interruptions not yet recorded in an event. */
   count: number;
   node: NodeId;
   quietUntilUs: number;

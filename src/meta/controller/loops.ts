@@ -24,14 +24,14 @@ export interface LoopOptions {
   /** Of the longest lease that a node may hold: see `longestLease`. */
   readonly times: LeaseTimes;
   readonly rules: ControllerRules;
-  /** What the cluster is to be, where it does not exist yet. */
+  /** Settings for the cluster, if it has not been created yet. */
   readonly newCluster: NewCluster;
   /** How many nodes the first map waits for, and for how long. */
   readonly initialNodes: number;
   readonly initialNodesMs?: number | undefined;
 }
 
-/** Anew for each leadership. */
+/** Creates fresh loops for each leadership term. */
 export function makeLoops(
   options: LoopOptions,
   detailsOf: (node: NodeId) => NodeDetailsCall | undefined,

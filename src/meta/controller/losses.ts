@@ -1,7 +1,6 @@
 /**
- * Writes down what went at nodes without anybody having asked for it: a record for each kind and
- * tenant, and an event when it begins and once an hour while it goes on. So a cache that is always
- * full leaves few events, however much it evicts.
+ * Records unexpected data loss on nodes: one record per kind and tenant, and an event when the loss
+ * starts and hourly while it continues. So a cache that is always full produces few events.
  */
 import {
   LOSS_OVER_MS,
@@ -21,18 +20,18 @@ import {
 } from '../change/index.ts';
 import type { Fleet } from '../fleet/index.ts';
 
-/** Nodes tell every few seconds, each in its own time. */
+/** Batching interval. Nodes report every few seconds, unsynchronized. */
 const GATHERED_US = 5_000_000;
-/** How often the record of a loss that goes on is brought up to date. */
+/** How often the record of an ongoing loss is updated. */
 const UPDATED_MS = 60_000;
 const EVENT_EVERY_MS = 3_600_000;
 const KEPT_MS = 24 * 3_600_000;
-/** Records in one commit; the others follow. */
+/** Records per commit; the rest go into later commits. */
 const RECORDS_MAX = 100;
-/** Tenants with an event of their own at a time: of more, the records tell. */
+/** Events per commit. Further losses get only a record. */
 const EVENTS_MAX = 8;
 const NODES_NAMED = 5;
-/** A tenant that has less of its quota did not ask for anything to be evicted. */
+/** Evictions are unexpected while a tenant uses less than this fraction of its quota. */
 const NEARLY = 0.9;
 
 interface Lost {
@@ -44,7 +43,7 @@ interface Lost {
 
 export class LossLoop implements ControllerLoop {
   readonly name = 'losses';
-  /** By store key: told, and not written down yet. */
+  /** Losses that were reported but not yet stored, by store key. */
   readonly #lost = new Map<string, Lost>();
   #lookUs = -Infinity;
 
@@ -112,7 +111,7 @@ export class LossLoop implements ControllerLoop {
   }
 }
 
-/** Whether the tenant has used up what it may hold: then it has asked for old keys to give way. */
+/** Whether the tenant is at its memory quota, so that evictions are expected. */
 function isFull({ state, leaseholders }: Fleet, tenant: string): boolean {
   const limit = state.tenants.get(tenant)?.maxMemoryBytes;
   let bytes = 0;

@@ -1,16 +1,16 @@
 /**
- * Who may take the place of a shard's primary. Pure.
+ * Selects the nodes that may replace a shard's primary. Pure.
  *
- * A learner may where it is as good as a replica: one that leaves was a replica until a moment ago,
- * and may be counted still by a primary that does not know; one that has all might have joined just
- * now. Any other may hold a whole copy of long ago: better an empty shard than one in which deleted
- * values are back.
+ * Every replica is a candidate. A learner is one only if it is as good as a replica: a leaving
+ * learner was just a replica, and the primary may still count its acknowledgements; a caught-up
+ * learner was about to join. Any other learner may hold a complete but stale copy, and an empty
+ * shard is better than one in which deleted values reappear.
  */
 import { TIMING, type Epoch, type NodeId, type Shard } from '../../../cluster/index.ts';
 import type { ClusterState, Fleet } from '../../fleet/index.ts';
 import type { ControllerRules } from '../../rules.ts';
 
-/** Living or not, a replica before a learner. */
+/** The candidates, live or dead: replicas first, then learners. */
 export function candidatesFor(
   shard: Shard,
   fleet: Fleet,
@@ -30,7 +30,7 @@ export function candidatesFor(
   return [...replicas, ...learners.filter(isCandidate)];
 }
 
-/** Undefined: by no move that is known of. */
+/** The epoch in which a move last made the node a learner. Undefined if no known move did. */
 function joinedAt({ moves }: ClusterState, { id }: Shard, node: NodeId): Epoch | undefined {
   let latest: Epoch | undefined;
   for (const { shard, to, joinsAt } of moves.values()) {

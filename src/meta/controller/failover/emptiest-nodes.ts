@@ -1,15 +1,15 @@
 /**
- * Finds nodes for shards that begin empty: those with the fewest primaries. One that others reach comes
- * first, then one that holds nothing of the shard.
+ * Picks primaries for shards that restart empty. Prefers reachable nodes, then nodes with no copy
+ * of the shard, then those with the fewest primary shards.
  */
 import type { NodeId, Shard } from '../../../cluster/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
 
-/** So long the others have to find a node that has just started. */
+/** Grace period for the other nodes to connect to one that has just started. */
 const UNREACHED_MS = 2000;
 
 export class EmptiestNodes {
-  /** By node that may take shards: its primaries, and those that it was given here. */
+  /** Primary shards of each eligible node, including those assigned by `take`. */
   readonly #counts: Map<NodeId, number>;
   readonly #unreached: ReadonlySet<NodeId>;
 
@@ -25,7 +25,7 @@ export class EmptiestNodes {
     if (count !== undefined) this.#counts.set(node, count + 1);
   }
 
-  /** Undefined: there is none. */
+  /** Assigns the shard to the best node. Undefined if no node is eligible. */
   take({ replicas, learners }: Shard): NodeId | undefined {
     let found: { readonly node: NodeId; readonly rank: number } | undefined;
     for (const [node, count] of this.#counts) {

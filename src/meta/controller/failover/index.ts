@@ -1,10 +1,13 @@
 /**
- * Failover: gives the shards of a dead primary to other nodes, and records what that may have lost.
+ * Failover: reassigns the shards of a dead primary, and records what may have been lost.
  *
- * `promotion.ts` decides. It takes the best of the copies in `candidates.ts` once `proof.ts` shows that they
- * have every acknowledged write, or once the failover wait is over. Without a copy, a node from
- * `emptiest-nodes.ts` starts the shard empty. `receipt.ts` writes the receipt, `receipt-bounds.ts` completes
- * it, and `trim-receipts.ts` deletes the oldest.
+ * It starts only when the old primary can no longer serve: it has shut down, or its lease has
+ * expired and the witnesses have fenced it (docs/one-primary.md). The replicas are then fenced too,
+ * and the most up-to-date copy is promoted in a new epoch, once it provably has every write that
+ * replicas acknowledged or the failover wait is over (docs/durability.md). A shard with no copy
+ * left restarts empty. Each promotion is committed together with its receipt.
+ *
+ * Start with `promotion.ts`, then `proof.ts` and `receipt.ts`.
  */
 export { candidatesFor } from './candidates.ts';
 export { PromotionLoop } from './promotion.ts';

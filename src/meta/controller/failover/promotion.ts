@@ -45,13 +45,13 @@ import { EmptiestNodes } from './emptiest-nodes.ts';
 import { failoverWaitMs, Proofs } from './proof.ts';
 import type { Candidate, ControllerRules } from '../../rules.ts';
 
-/** After this, a decision no longer waits for answers that no guarantee depends on. */
+/** After this, only answers that a guarantee depends on are still waited for. */
 const ANSWER_US = 150_000;
 const REPEAT_SEAL_US = 500_000;
-/** How long a live node has to answer, and the least that a shard waits before it restarts empty. */
+/** How long a live node has to answer, and the minimum wait before a shard restarts empty. */
 const LOST_US = GONE_AFTER_MS * 1000;
 
-/** What is known of a shard that needs a new primary. */
+/** The failover state of a shard that needs a new primary. */
 interface Asked {
   readonly shard: Shard;
   readonly candidates: readonly NodeId[];
@@ -77,9 +77,9 @@ export class PromotionLoop implements ControllerLoop {
   readonly #rules: ControllerRules;
   #seal: Seal | undefined;
   #lastId = 0;
-  /** By this leader's clock. */
+  /** When each shard lost its primary, by this leader's clock. */
   readonly #lostSinceUs = new Map<ShardId, number>();
-  /** Since when each node has been heard, of those that are asked; from when the first shard was lost, at most. */
+  /** Since when each holder of a lost shard has been sending heartbeats, during this failover. */
   readonly #livingSinceUs = new Map<NodeId, number>();
 
   constructor(times: LeaseTimes, rules: ControllerRules) {
@@ -93,7 +93,8 @@ export class PromotionLoop implements ControllerLoop {
     keepTime(this.#lostSinceUs, new Set(lost.map(({ id }) => id)), time.nowUs);
     const asked = lost.flatMap(({ replicas, learners }) => [...replicas, ...learners]);
     const living = new Set(asked.filter((node) => !fleet.isDown(node)));
-    // A silent node is inside a long script, or will be declared dead. Its time to answer has not begun.
+    // A silent node is in a long script, or will be declared dead. Its answer timeout has not
+    // begun.
     const heard = [...living].filter(
       (node) => (fleet.heardAgoMs(node) ?? Infinity) <= heldMs(this.#times),
     );
@@ -162,7 +163,7 @@ export class PromotionLoop implements ControllerLoop {
     return promotions;
   }
 
-  /** Undefined: not yet, or there is no complete copy. */
+  /** The best complete copy. Undefined if there is none, or an answer is still awaited. */
   #bestOf(fleet: Fleet, asked: Asked, seal: Seal, nowUs: number): Promotion | undefined {
     const { shard, candidates, positions, isProven } = asked;
     const isLate = (node: NodeId): boolean => fleet.isLive(node) && !positions.has(node);
@@ -191,8 +192,8 @@ export class PromotionLoop implements ControllerLoop {
   }
 
   /**
-   * Whether a node that has not answered may have a better copy: its last heartbeat said so, or is too old
-   * to tell, or was sent during a full sync, which hides the position of the copy that it replaces.
+   * Whether a node that has not answered may have a better copy: its last heartbeat showed one, is
+   * too old to rule it out, or was sent during a full sync, which hides the old copy's position.
    */
   #isOutdone(fleet: Fleet, asked: Asked, best: Candidate, nowUs: number): boolean {
     const toldMs = heldMs(this.#times) + busyMs(this.#times);
@@ -248,7 +249,7 @@ export class PromotionLoop implements ControllerLoop {
       promotions.map(({ shard, to, isEmpty }) => ({
         id: shard.id,
         primary: to,
-        // Copies of what is given up must not be taken for copies of what begins.
+        // Copies of the abandoned data must not be mistaken for copies of the new, empty shard.
         replicas: isEmpty ? [] : shard.replicas.filter((node) => node !== to),
         learners: isEmpty ? [] : shard.learners.filter((node) => node !== to),
         ...(isEmpty ? { emptyAt } : {}),
@@ -257,7 +258,7 @@ export class PromotionLoop implements ControllerLoop {
     for (const promotion of promotions) {
       const { shard, to } = promotion;
       const { id, primary, replicas } = shard;
-      // Those that are dead, and were not asked, may be coming back at the same time.
+      // Conflict if one of these nodes changes: a dead one may be returning with a better copy.
       const nodes = [...(primary === null ? [] : [primary]), to, ...replicas];
       change.restsOn(...nodes.map((node) => METADATA_KEYS.node(node)));
       const receipt = receiptOf(
@@ -309,7 +310,7 @@ function sealPushes(fleet: Fleet, lost: readonly Shard[], { id, epoch }: Seal): 
   }));
 }
 
-/** By shard; made once for each answer, since there may be thousands of shards in it. */
+/** Each answer's positions by shard. Cached, because an answer can list thousands of shards. */
 const positions = new WeakMap<ReportCall, ReadonlyMap<ShardId, ReachedPosition>>();
 
 function positionsIn(
@@ -324,7 +325,7 @@ function positionsIn(
   return byShard;
 }
 
-/** What the living have said to the seal. */
+/** The positions that live candidates reported when they were fenced. */
 function positionsOf(
   fleet: Fleet,
   shard: Shard,

@@ -50,7 +50,7 @@ export class Proofs {
     return [...shard.replicas, ...shard.learners.filter((node) => leaving.has(node))];
   }
 
-  /** @param positionOf where a reachable node's copy is */
+  /** @param positionOf the position of a node's copy; undefined if the node is unreachable */
   isProven(shard: Shard, positionOf: (node: NodeId) => ShardPosition | undefined): boolean {
     const acknowledgers = this.acknowledgers(shard);
     const positions = acknowledgers.flatMap((node) => {
@@ -69,7 +69,7 @@ export class Proofs {
   canFailOverNow(shard: Shard): boolean {
     const fleet = this.#fleet;
     const { id, epoch } = shard;
-    // A node that this leader has not heard yet is about to answer, or to be declared dead.
+    // A node that has not reported to this leader yet will soon answer or be declared dead.
     const expected = (node: NodeId): ShardPosition | undefined =>
       fleet.isDown(node) ? undefined : (fleet.copyOf(node, id) ?? { shard: id, epoch, offset: 0 });
     const candidates = candidatesFor(shard, fleet, this.#rules);
@@ -90,7 +90,7 @@ export class Proofs {
   }
 }
 
-/** Also those that a rollout has given to some nodes only. */
+/** The tenants' ack modes, including those that a rollout has applied to only some nodes. */
 function acksInUse({ tenants, tenantRollouts }: ClusterState): ReadonlySet<Ack> {
   const acks = new Set<Ack>(['primary']);
   for (const tenant of tenants.values()) {

@@ -25,14 +25,14 @@ import type { ControllerRules } from '../../rules.ts';
 export interface Promotion {
   readonly shard: Shard;
   readonly to: NodeId;
-  /** Up to where it has all. */
+  /** The replication position of its copy. */
   readonly epoch: Epoch;
   readonly offset: number;
-  /** How long ago it last had all that the old primary had. */
+  /** Time since it was last in sync with the old primary. */
   readonly lagMs: number;
-  /** It has nothing, and no other has more. */
+  /** No copy is left, so the shard restarts empty. */
   readonly isEmpty: boolean;
-  /** It has every write that replicas have acknowledged. */
+  /** It provably has every write that replicas acknowledged. */
   readonly isProven: boolean;
 }
 
@@ -43,10 +43,10 @@ export interface ReceiptContext {
   readonly wallMs: number;
 }
 
-/** Receipts in one commit: with its shard, each takes about a kilobyte of the megabytes allowed. */
+/** Receipts per commit. With its shard record, each takes about 1 KB of the megabytes allowed. */
 export const RECEIPTS_PER_COMMIT = 2000;
 
-/** A node takes a shard of which no copy is left. */
+/** The promotion that restarts a shard empty, because no copy is left. */
 export function emptyStart(shard: Shard, to: NodeId): Promotion {
   return {
     shard,
@@ -69,7 +69,7 @@ export function receiptOf(
   const { primary } = shard;
   const report = primary === null ? undefined : lastWordsOf(fleet, primary, shard);
   const heardAgoMs = primary === null ? 0 : fleet.heardAgoMs(primary);
-  // It may have served on the promises of witnesses after the leader's lease.
+  // Witness promises may have let the old primary serve after the leader's lease expired.
   const endedAgoMs = Math.min(
     Math.max(0, (heardAgoMs ?? 0) - times.leaseMs),
     primary === null ? 0 : fleet.fences.promisedAgoMs(primary),
@@ -103,7 +103,7 @@ export function receiptOf(
   return withBound(completed, rules, undefined) ?? completed;
 }
 
-/** The receipt with the bound of its loss. Undefined: the report, if there is one, gives none. */
+/** The receipt with an upper bound on its loss. Undefined if no bound can be derived. */
 export function withBound(
   receipt: Receipt,
   rules: ControllerRules,
@@ -113,19 +113,19 @@ export function withBound(
   return bound && { ...receipt, offsetOld: receipt.offsetNew + bound.bytes, bound };
 }
 
-/** The old primary's last word on the shard, of its present epoch. */
+/** The old primary's last report on the shard, if it is from the shard's current epoch. */
 function lastWordsOf(fleet: Fleet, primary: NodeId, { id, epoch }: Shard): ShardReport | undefined {
   const report = fleet.copyOf(primary, id);
   return report?.epoch === epoch ? report : undefined;
 }
 
 /**
- * How long before the old primary's end the oldest write was that the new one may not have. That end
- * was when its last lease ran out, at the latest.
+ * The window of possibly lost writes: from the oldest write that the new primary may lack until the
+ * old primary stopped, which was at the latest when its last lease expired.
  *
- * Both have said when that was, each by its own clock, and one that has stood still says too little:
- * so the larger word counts. What has passed since that end is taken off, as the slowest clock would have
- * counted it if the leader's is the fastest.
+ * Both nodes report a lag by their own clocks, and a clock that was paused underestimates it, so
+ * the larger value is used. The time since the old primary stopped is subtracted conservatively,
+ * assuming that the leader's clock is the fastest allowed and the replica's the slowest.
  */
 function msAtRiskOf(
   promotion: Promotion,
@@ -140,17 +140,17 @@ function msAtRiskOf(
   return Math.max(0, lagMs - surelyMs, waitedMs - endedAgoMs);
 }
 
-/** Bytes that the old primary had by its last word, and the new one has not. */
+/** Bytes that the old primary had at its last report and that the new primary lacks. */
 function bytesUnheard(
   { shard, epoch, offset }: Promotion,
   report: ShardReport | undefined,
 ): number {
   if (report === undefined) return 0;
-  // Offsets of streams that have parted say nothing about each other.
+  // Offsets from different epochs are not comparable.
   return epoch === shard.epoch ? Math.max(0, report.offset - offset) : report.lagBytes;
 }
 
-/** What the old primary may have acknowledged beyond what the new one has. */
+/** Estimates the acknowledged writes that the new primary lacks. */
 function lossOf(
   promotion: Promotion,
   report: ShardReport | undefined,
@@ -163,7 +163,7 @@ function lossOf(
   const bytesEach = bytesAWriteOf(report);
   const writtenIn = (ms: number): number => Math.ceil((writesPerSecond * ms) / 1000);
   const least = writesPerSecond > 0 ? 1 : 0;
-  // The stream may have written each record many times.
+  // Offsets would overcount here: the stream may have written each record many times.
   if (isEmpty || msAtRisk === null) {
     const unseen = Math.max(least, writtenIn(unseenMs));
     return { bytesAtRisk: bytes + Math.ceil(unseen * bytesEach), writesAtRisk: items + unseen };
@@ -183,7 +183,7 @@ function lossOf(
   };
 }
 
-/** Bytes of a write. Where the primary has written nothing yet, those of a record. */
+/** Average size of a write, or of a record if the primary has not written yet. */
 function bytesAWriteOf({ bytesAWrite, bytes, items }: ShardReport): number {
   return bytesAWrite === 0 && items > 0 ? bytes / items : bytesAWrite;
 }

@@ -1,4 +1,4 @@
-/** Keeps the receipts of failovers to the last so many. */
+/** Deletes the oldest receipts once there are more than this. */
 import {
   Change,
   type ControllerLoop,
@@ -9,7 +9,7 @@ import {
 import type { Fleet } from '../../fleet/index.ts';
 
 const RECEIPTS_MAX = 10_000;
-/** Dropped at a time, so that not each receipt costs a commit. */
+/** Receipts deleted per commit, so that trimming does not cost a commit for each one. */
 const DROPPED = 1000;
 
 export class TrimLoop implements ControllerLoop {

@@ -1,7 +1,6 @@
 /**
- * Takes dead nodes out of replica sets, once they have been dead for a while: one that comes back
- * sooner goes on where it was, and saves a full copy. Not while a shard has no living primary: then any
- * copy that comes back may be the last.
+ * Removes dead nodes from replica sets after a delay, so that a node that returns sooner can resume
+ * without a full sync. Skips shards without a live primary: a returning copy may be the last one.
  */
 import { GONE_AFTER_MS, type NodeId, type ShardChange } from '../../../cluster/index.ts';
 import {
@@ -26,7 +25,7 @@ export class AbsenceLoop implements ControllerLoop {
       else wakeAtUs = Math.min(wakeAtUs ?? Infinity, awaitedUntilUs);
     }
     if (gone.size === 0) return wakeAtUs === undefined ? NO_STEP : { wakeAtUs };
-    // What a move has put there, the move takes out.
+    // A shard with an open move is cleaned up by that move.
     const moving = new Set(fleet.openMoves.map(({ shard }) => shard));
     const changes = state.map.shards.flatMap((shard): ShardChange[] => {
       const isLeft = (node: NodeId): boolean => !gone.has(node);

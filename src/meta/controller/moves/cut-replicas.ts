@@ -27,7 +27,7 @@ import type { Fleet } from '../../fleet/index.ts';
 import { FreeMemory } from './free-memory.ts';
 
 const EVERY_US = 1_000_000;
-/** Moves in one commit. */
+/** Moves per commit. */
 const MOVES_MAX = 256;
 
 export class CutReplicaLoop implements ControllerLoop {

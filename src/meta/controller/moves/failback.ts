@@ -29,9 +29,9 @@ import { FreeMemory } from './free-memory.ts';
 
 /** Longer than `GONE_AFTER_MS`, so that repair has dealt with the nodes that are still down. */
 const STABLE_US = 15_000_000;
-/** A node that leads at least this part of its share is left as it is. */
+/** A node that is primary for at least this fraction of its share gets no failback. */
 const SHARE_MIN = 0.75;
-/** Moves in one commit. The marks stay until the rest has followed. */
+/** Moves per commit. The marks stay until all moves have been started. */
 const MOVES_MAX = 256;
 
 export class FailbackLoop implements ControllerLoop {

@@ -1,4 +1,4 @@
-/** Makes the first shard map, once the nodes that are to begin with are there. */
+/** Creates the first shard map once the initial nodes have registered. */
 import { asEpoch, METADATA_KEYS, placeShards } from '../../../cluster/index.ts';
 import {
   Change,
@@ -9,7 +9,7 @@ import {
 } from '../../change/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
 
-/** How long to wait for others after the first node. Then the map is made of those that came. */
+/** How long to wait for more nodes after the first one, before placing shards on those present. */
 const WAIT_MS = 2000;
 
 export class PlacingLoop implements ControllerLoop {

@@ -1,4 +1,4 @@
-/** How much room nodes have for copies, by what they say. */
+/** Tracks how much free memory nodes have for new copies, based on their heartbeats. */
 import {
   ROOM_AFTER_MS,
   STALE_AFTER_MS,
@@ -15,12 +15,12 @@ import type { Shortage } from './shortages.ts';
 
 export class FreeMemory {
   readonly #fleet: Fleet;
-  /** Where copies have no room now, or had none a moment ago. */
+  /** Nodes that are out of memory for a copy, or recently were. */
   readonly #short = new Set<NodeId>();
-  /** What moves have taken of the memory that nodes say is free. */
+  /** Bytes of each node's reported free memory that `take` has reserved. */
   readonly #takenBytes = new Map<NodeId, number>();
 
-  /** @param short replicas that have no room now */
+  /** @param short replicas that are currently out of memory */
   constructor(fleet: Fleet, wallMs: number, short: readonly Shortage[]) {
     this.#fleet = fleet;
     for (const { node } of short) this.#short.add(node);
@@ -30,14 +30,14 @@ export class FreeMemory {
     }
   }
 
-  /** Whether others should come before it. */
+  /** Whether the node is short of memory, so that other targets are preferred. */
   isShort(node: NodeId): boolean {
     return this.#short.has(node);
   }
 
   /**
-   * Whether the move can be: its target has free memory and reaches the primary or, without a target, a
-   * complete replica remains. The memory is reserved for the move.
+   * Whether the move is feasible: its target has free memory and reaches the primary or, without a
+   * target, a complete replica remains. Reserves the memory for the move.
    */
   take({ shard: id, from, to }: PlannedMove): boolean {
     const shard = this.#fleet.state.map.shards[id];
@@ -55,8 +55,8 @@ export class FreeMemory {
   }
 
   /**
-   * Where the best node has no room any other may have the copy, of another zone if there is one. A
-   * later rebalance may do better.
+   * Finds another target when the planned one cannot take the copy, preferably in another zone. A
+   * later rebalance may improve the placement.
    */
   elsewhere(move: PlannedMove): PlannedMove | undefined {
     const { state, takers } = this.#fleet;
@@ -65,7 +65,7 @@ export class FreeMemory {
     const shard = state.map.shards[id];
     let { from, reason } = move;
     if (holders(shard).includes(to)) {
-      // It was to lead what another gives up, who then has to give it to a new one.
+      // The target was to take over from a draining primary, which now needs a new node.
       const old = shard.primary === null ? undefined : state.nodes.get(shard.primary);
       if (old === undefined || takesShards(old)) return undefined;
       [from, reason] = [old.id, 'drain'];
@@ -94,7 +94,7 @@ export class FreeMemory {
     return (primary === null ? undefined : this.#fleet.copyOf(primary, id)?.bytes) ?? 0;
   }
 
-  /** Not known of a node that has said nothing yet: it may try. */
+  /** Unlimited for a node that has not reported yet, so that it may be tried. */
   #freeBytes(node: NodeId): number {
     const heartbeat = this.#fleet.members.get(node)?.heartbeat;
     if (heartbeat === undefined) return Infinity;

@@ -1,11 +1,12 @@
 /**
- * Copies of shards come and go.
+ * Shard placement: adds, moves and removes copies of shards.
  *
- * Reading order: `move-decision.ts` (each step of a move), `moves.ts` (carries them out),
- * `joint-handover.ts` (several at a time). Who begins moves: `repair.ts`, with `absences.ts` (copies
- * that are given up), `free-memory.ts` and `shortages.ts` (who has room). `first-placement.ts` makes
- * the first map, and `failback.ts` gives shards back to nodes that return.
- * `cut-replicas.ts` replaces replicas that cannot reach their primary.
+ * A move is a record in the store, created by an admin command or by a planning loop (repair,
+ * failback, replacement of cut-off replicas). `MoveLoop` advances it one commit at a time, so a new
+ * leader can resume it. The target is in sync before the source is dropped, and a planned change of
+ * primary loses no acknowledged write.
+ *
+ * Start with `move-decision.ts` (the state machine), `moves.ts` and `repair.ts`.
  */
 export { AbsenceLoop } from './absences.ts';
 export { CutReplicaLoop } from './cut-replicas.ts';

@@ -1,38 +1,37 @@
 /**
- * When a node takes over shards that it has copied: together with the others that come to it, or that
- * leave the same node. Each time clients are held back, look at the map and find their way anew,
- * whichever shards they ask for.
+ * Batches the handovers of shards that move to the same node or leave the same node. Each handover
+ * blocks clients and makes them reload the map, whichever shards they use.
  */
 import { TOGETHER_WITHIN_MS, type Move } from '../../../cluster/index.ts';
 
 export class JointHandover {
   readonly #copiesMax: number;
-  /** Since when the target of each move has all, by the last look. */
+  /** When each move's target caught up, as of the previous tick. */
   #readyAtUs: ReadonlyMap<number, number> = new Map();
   #readyNow = new Map<number, number>();
 
-  /** @param copiesMax that a node may have under way: others are not waited for */
+  /** @param copiesMax concurrent copies per node; pending moves beyond that are not waited for */
   constructor(copiesMax: number) {
     this.#copiesMax = copiesMax;
   }
 
-  /** To be called before each look at the moves. */
+  /** Must be called before each pass over the moves. */
   lookAgain(): void {
     this.#readyAtUs = this.#readyNow;
     this.#readyNow = new Map();
   }
 
-  /** Whether the last look has found more that are ready: room for other copies, or the last ones. */
+  /** Whether the last pass found more ready moves, which may unblock copies or complete a batch. */
   get isAnyNew(): boolean {
     return this.#readyNow.size > this.#readyAtUs.size;
   }
 
-  /** Whether the target of a move that is copying has all. */
+  /** Whether the target of a copying move has caught up. */
   isReady({ id }: Move): boolean {
     return this.#readyAtUs.has(id);
   }
 
-  /** To be asked of each move whose target has all; whether it need not wait for others. */
+  /** Call for each move whose target has caught up. False while it must wait for its batch. */
   mayBegin(own: Move, moves: Iterable<Move>, nowUs: number): boolean {
     this.#readyNow.set(own.id, this.#readyAtUs.get(own.id) ?? nowUs);
     let ready = 0;
@@ -56,7 +55,7 @@ export class JointHandover {
   }
 }
 
-/** Whether two shards come to one node, or leave one. */
+/** Whether two moves have the same target or the same source. */
 export function areTogether(one: Move, other: Move): boolean {
   return one.to === other.to || (one.from !== null && one.from === other.from);
 }

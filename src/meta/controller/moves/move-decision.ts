@@ -1,21 +1,21 @@
 /**
- * One move, one step: what is to become of it now. Pure.
+ * The state machine of a move: decides its next step. Pure.
  *
- * `pending` → the target becomes a learner → `copying` → has all → joins as a replica, in place of
- * the source; or, where the primary changes, → `switching`: the target answers, the old primary
- * holds back writes, the target shows that it has all up to there, ONE commit makes it primary in a
- * new epoch. So at no point has a shard fewer copies than before, and nothing that was acknowledged
- * is left behind.
+ * From `pending`, the target becomes a learner (`copying`). Once caught up, it replaces the source
+ * as a replica. If the primary changes, the move enters `switching` instead: the target answers,
+ * the old primary blocks writes, the target confirms the final offset, and a single commit promotes
+ * it in a new epoch. So the shard never has fewer copies than before, and no acknowledged write is
+ * lost.
  *
- * The source leaves in two commits. By the first it is a learner (`dropping`): it still follows, and
- * is asked in a failover, but a primary that has this map does not count it any more. By the second
- * it goes, once the primary has shown that it has this map, and enough of the replicas all that it
- * had by then. Were it to go at once, it might take along the only copy of a write beside that of
- * the primary, which has counted it. It stays where nobody has taken its place and the shard has too
- * few copies by then: nodes may have come and gone since the move was planned.
+ * The source leaves in two commits. The first makes it a learner (`dropping`): it still replicates
+ * and is a failover candidate, but a primary with this map no longer counts its acknowledgements.
+ * The second removes it, once the primary has reported this map and enough replicas have reached
+ * the primary's offset at that time. Removing it at once could drop the only replica of an
+ * acknowledged write. The source stays if it was not replaced and the shard would be
+ * under-replicated, since nodes may have changed after the move was planned.
  *
- * What a step rests on is in the store, but for the answers to freeze and seal, which a new leader
- * asks for again: under the same id, since that is the revision at which switching began.
+ * Progress is kept in the store, except for the answers to freeze and seal. A new leader requests
+ * those again under the same id, which is the revision at which switching began.
  */
 import {
   GONE_AFTER_MS,
@@ -34,39 +34,39 @@ import {
 import type { NodePush } from '../../change/index.ts';
 import type { ControllerRules } from '../../rules.ts';
 
-/** What is known of a move's shard and its nodes. */
+/** The state of a move's shard and its nodes. */
 export interface MoveView {
   readonly shard: Shard;
-  /** Copies that each shard is to have, the primary's included. */
+  /** Desired copies per shard, including the primary. */
   readonly copies: number;
   readonly rules: ControllerRules;
-  /** Epoch of the map that a step's change will make. */
+  /** The map epoch that this step's change would create. */
   readonly nextEpoch: Epoch;
   /** Revision of the move's record, by which freezes and thaws are ordered. */
   readonly moveRevision: number;
-  /** Up or draining, by the store, and alive to this leader. */
+  /** Up or draining in the store, and alive according to this leader. */
   isLive(node: NodeId): boolean;
-  /** Down for so long that it is not waited for, or not known any more. */
+  /** Down for too long to be waited for, or removed. */
   isGone(node: NodeId): boolean;
-  /** May be given shards. */
+  /** Whether the node is eligible for new shards. */
   takesShards(node: NodeId): boolean;
-  /** How long no other node has reached it, or it has not reached the shard's primary; else 0. */
+  /** How long the node has been cut off from all others or from the shard's primary; else 0. */
   unreachedMs(node: NodeId): number;
-  /** What a node says of the copy that it has had since it joined. */
+  /** The node's report on its copy. For the target, only a report from after it joined. */
   reportOf(node: NodeId): ShardReport | undefined;
   /**
-   * Where the stream of the present primary was at latest when it counted the source last; undefined:
-   * it may count it still, as far as is known.
+   * A position of the current primary after which it no longer counted the source's
+   * acknowledgements. Undefined if it may still count them.
    */
   readonly leftAt: StreamPosition | undefined;
-  /** The answer of a node to the freeze or seal of this move's switching. */
+  /** The node's answer to this move's freeze or seal. */
   answerOf(node: NodeId): ShardPosition | undefined;
-  /** Whether the limits let it begin to copy, or to switch. */
+  /** Whether the concurrency limits allow the move to start copying, or switching. */
   mayCopy(): boolean;
   maySwitch(): boolean;
   /** How long this leader has seen it in this phase, under this revision. */
   readonly sincePhaseMs: number;
-  /** How long ago a switch of it failed last, under this leader. Undefined: none has. */
+  /** Time since the move's last failed switch under this leader. Undefined if none has failed. */
   readonly sinceFailureMs: number | undefined;
 }
 
@@ -87,13 +87,13 @@ export type MoveDecision =
       readonly isFailure?: boolean;
     };
 
-/** A switch that has not come to an end by then lets the writes go on, and is tried again. */
+/** A switch that takes longer unblocks writes and is retried later. */
 const SWITCH_MS = 1000;
 const SWITCH_AGAIN_MS = 2000;
 
 const WAIT: MoveDecision = { kind: 'wait' };
 
-/** Why a move was aborted: by this it is known that another to the same node would end so, too. */
+/** An abort reason. `FreeMemory` matches it to avoid further moves to the same node. */
 export const NO_ROOM = 'the target does not have enough free memory';
 const UNREACHED =
   'other nodes cannot reach the target at its announced address, or it cannot reach the primary';
@@ -120,7 +120,7 @@ function abort({ to }: Move, { shard }: MoveView, error: string): MoveDecision {
   return { kind: 'step', phase: 'aborted', error, ...(isLearner ? { change: { learners } } : {}) };
 }
 
-/** Whether the primary changes: it is to, or it is the one that leaves. */
+/** Whether the target becomes the primary: by request, or because the source is the primary. */
 function changesPrimary({ from, to, toPrimary }: Move, { shard }: MoveView): boolean {
   return to !== null && to !== shard.primary && (toPrimary || from === shard.primary);
 }
@@ -159,12 +159,12 @@ function join(to: NodeId, { shard, nextEpoch }: MoveView): MoveDecision {
   return { kind: 'step', phase: 'copying', change: { learners }, joinsAt: nextEpoch };
 }
 
-/** Waits for a replica that is to become the primary, unless that is in vain. */
+/** Waits for the replica that is to be promoted, or aborts if it is gone. */
 function wait(move: Move, view: MoveView): MoveDecision {
   return move.to !== null && view.isGone(move.to) ? abort(move, view, 'the target is dead') : WAIT;
 }
 
-/** Nobody could follow it. */
+/** Waits for an unreachable target, which could not replicate, and aborts after a timeout. */
 function waitToBeReached(to: NodeId, move: Move, view: MoveView): MoveDecision {
   return view.unreachedMs(to) < GONE_AFTER_MS ? WAIT : abort(move, view, UNREACHED);
 }
@@ -181,7 +181,7 @@ function copy(move: Move, view: MoveView): MoveDecision {
   if (view.isLive(to) && !view.takesShards(to)) {
     return abort(move, view, 'the target no longer accepts shards');
   }
-  // A failover has made it a member, or a restart has made it none.
+  // A failover may have made the target a member, or a restart may have removed it.
   if (replicaSet(shard).includes(to) && !changesPrimary(move, view)) {
     return { kind: 'step', phase: 'dropping' };
   }
@@ -201,7 +201,9 @@ function copy(move: Move, view: MoveView): MoveDecision {
   return leave(move, view, { replicas: [...replicas], learners });
 }
 
-/** The step that makes `change`, with the source as a learner; the last one if that has no copy. */
+/**
+ * Applies `change` and demotes the source to a learner. Ends the move if the source has no copy.
+ */
 function leave(
   { from }: Move,
   { shard, nextEpoch }: MoveView,
@@ -234,14 +236,14 @@ function carryOver(move: Move, view: MoveView): MoveDecision {
   if (to === null || !changesPrimary(move, view)) return { kind: 'step', phase: 'copying' };
   if (view.isGone(to)) return abort(move, view, 'the target died during its promotion');
   const isFollower = shard.learners.includes(to) || shard.replicas.includes(to);
-  // Writes must not be held back for a target that is not there, nor for ever.
+  // Never block writes for an absent target, or for longer than SWITCH_MS.
   if (!isFollower || !view.isLive(to) || view.sincePhaseMs >= SWITCH_MS) {
     return { kind: 'step', phase: 'copying', isFailure: true };
   }
   if (primary === null || !view.isLive(primary)) return WAIT;
   const { id, epoch } = shard;
   const reached = view.answerOf(to);
-  // A heartbeat may be a second old, and who sent it dead: no write waits for one that is not there.
+  // The target may have died since its last heartbeat, so it must answer before writes are blocked.
   if (reached === undefined) {
     const body = { id: view.moveRevision, epoch, shards: [id], upTo: [0] };
     return { kind: 'wait', pushes: [{ node: to, topic: 'seal', body }] };
@@ -292,21 +294,24 @@ function drop(move: Move, view: MoveView): MoveDecision {
       : WAIT;
   }
   if (isReplaced(view)) return { kind: 'step', phase: 'done', change: { learners: rest } };
-  // None of those that stay has what this one has, or will have it before long.
+  // Waiting is futile if every remaining replica is out of memory.
   const isInVain = replicas.every((node) => view.reportOf(node)?.isLacking === true);
   return replicas.length > 0 && isInVain
     ? back(replicas, 'no other replica has enough free memory')
     : WAIT;
 }
 
-/** Whether nobody has taken the place of a source that is of use, or may be again, and a place is free. */
+/**
+ * Whether the source is still usable, was not replaced, and the shard is short of copies without
+ * it.
+ */
 function isMissed({ from, to }: Move, { shard, copies, isGone, reportOf }: MoveView): boolean {
   if (from === null || isGone(from) || reportOf(from)?.isLacking === true) return false;
   const left = replicaSet(shard).filter((node) => !isGone(node));
   return left.length < copies && (to === null || !replicaSet(shard).includes(to));
 }
 
-/** Whether enough replicas have all that the source may have been counted for. */
+/** Whether enough replicas have every write that the source may have acknowledged. */
 function isReplaced({ shard, copies, leftAt, isGone, isLive, reportOf }: MoveView): boolean {
   if (leftAt === undefined) return false;
   const has = (node: NodeId): boolean => {

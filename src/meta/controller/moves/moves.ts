@@ -1,10 +1,10 @@
 /**
- * Carries moves out: decides each one's next step, commits all steps that are due at once, and
- * keeps nodes told of what is to be held back, let go on, and slowed down.
+ * Executes moves: decides the next step of each, commits all due steps together, and pushes
+ * freezes, thaws and throttles to nodes.
  *
- * Of one shard one move at a time is under way, the oldest first; per node only so many. What nodes
- * are told is repeated until their heartbeats show it: a shard is frozen as long as a move of it is
- * switching, and else not, whoever asked for it; a learner is there as long as a move has it copy.
+ * Each shard has one active move at a time, the oldest, and each node a limited number. Pushes are
+ * repeated until they take effect. The loop reconciles two rules: a shard is frozen only while one
+ * of its moves is switching, regardless of who froze it, and has learners only while it has a move.
  */
 import {
   LEASE_TIMES,
@@ -38,30 +38,30 @@ import {
 } from './move-decision.ts';
 import type { ControllerRules } from '../../rules.ts';
 
-/** How many moves may be under way. */
+/** Concurrency limits for moves. */
 const MOVE_LIMITS = Object.freeze({
   /**
-   * Copies that one node sends, and that one node takes. One walk over a node's records serves all
-   * copies that begin together, so many cost little more than one.
+   * Concurrent full syncs that one node sends, and receives. One scan of a node's records serves
+   * all syncs that start together, so many cost little more than one.
    */
   copiesFromNode: 64,
   copiesToNode: 64,
   /**
-   * Nodes that send copies to one node at a time. Two of them together are faster than it can take
-   * what it is sent, and what waits there delays those that it serves.
+   * Nodes that send full syncs to one node at a time. Two senders outpace the receiver, and the
+   * backlog delays its clients.
    */
   sourcesOfNode: 1,
   /**
-   * Shards of one node that are held back at a time. A client waits on its connection to the node
-   * whichever shard it is held back for: so it is better held back once for many than often for one.
+   * Shards of one node that are frozen at a time. Any frozen shard stalls a client's whole
+   * connection, so one pause for many shards is better than one for each.
    */
   switchesOfNode: 16,
   /**
-   * Copies of all nodes together while heartbeats come late: copies take processor time, too, and a node
-   * that is taken for dead costs more of it than any move.
+   * Cluster-wide limit on full syncs while heartbeats are late. Syncs use CPU, and a node that is
+   * wrongly declared dead costs more than any move.
    */
   copiesWhileLate: 4,
-  /** Moves that are over and still listed. */
+  /** Finished moves that are kept for listing. */
   overKept: 1000,
 });
 
@@ -69,14 +69,14 @@ const REPEAT_US = 200_000;
 const REPEAT_THROTTLE_US = THROTTLE_AGAIN_MS * 1000;
 const SOON_US = 4000;
 /**
- * After a node has been given the lead of shards it is not sent more for so long, and the map stays
- * as it is: clients come to it, look at the map, and have to catch up with what has waited.
+ * After a node becomes primary of shards, it gets no new copies and their sources are not dropped
+ * for this long: clients are reloading the map and working off their backlog.
  */
 const SETTLE_US = 250_000;
-/** How long a shard that could change hands, or be left, waits for others of the same nodes. */
+/** How long a shard that is ready to switch or drop waits for others on the same nodes. */
 const TOGETHER_US = 250_000;
 
-/** A heartbeat that did not come for so long is late. */
+/** A heartbeat is late after this much silence. */
 const LATE_MS = 2 * LEASE_TIMES.heartbeatMs;
 
 type Step = Extract<MoveDecision, { kind: 'step' }>;
@@ -87,15 +87,13 @@ interface Taken {
   readonly step: Step;
 }
 
-/** What this leader remembers of a move that is under way. */
+/** This leader's in-memory state for an open move. */
 interface Memory {
-  /** Revision of its record, and since when it has had that. */
+  /** The revision of the move's record, and when it was first seen. */
   revision: number;
   sinceUs: number;
   failedAtUs: number | undefined;
-  /**
-   * Position in the first heartbeat of the present primary that shows that the source counts no more.
-   */
+  /** The current primary's position in its first heartbeat that no longer counts the source. */
   leftAt: StreamPosition | undefined;
 }
 
@@ -104,9 +102,9 @@ export class MoveLoop implements ControllerLoop {
   readonly #rules: ControllerRules;
   readonly #memories = new Map<number, Memory>();
   readonly #handover = new JointHandover(MOVE_LIMITS.copiesToNode);
-  /** Until when each node has clients come to it that were sent there a moment ago. */
+  /** When each node's settling period (`SETTLE_US`) ends. */
   readonly #settlesUntilUs = new Map<NodeId, number>();
-  /** When each push was sent last, by what it says. */
+  /** When each push was last sent, keyed by its content. */
   readonly #sentAtUs = new Map<string, number>();
 
   constructor(rules: ControllerRules) {
@@ -139,7 +137,7 @@ export class MoveLoop implements ControllerLoop {
     const all = new Counts(fleet, openMoves, isReady);
     for (const move of moves) if (move.phase === 'dropping') decide(move, all);
     const ended = this.#together(steps, waiting, nowUs);
-    // What comes to its end makes room for others in the same commit.
+    // Moves that finish free their capacity for others in the same commit.
     const endedIds = new Set(
       ended.filter(({ step }) => step.phase !== 'dropping').map(({ move }) => move.id),
     );
@@ -226,10 +224,9 @@ export class MoveLoop implements ControllerLoop {
   }
 
   /**
-   * Those of the steps that need not wait for another move to come as far. Each new map has all
-   * nodes and clients look anew, and a connection waits for whatever is held back of its node: so
-   * shards that change hands, or leave, together do so in one commit, where none is much later; and
-   * they leave in the one by which the next copies begin.
+   * Filters out the steps that should wait for related moves. Each new map makes all nodes and
+   * clients reload it, and each freeze stalls connections. So related shards switch or drop in one
+   * commit, unless one is much later, and drops share the commit that starts the next copies.
    */
   #together(steps: readonly Taken[], waiting: readonly Move[], nowUs: number): Taken[] {
     return steps.filter(({ move, step }) => {
@@ -242,7 +239,7 @@ export class MoveLoop implements ControllerLoop {
     });
   }
 
-  /** Whether it was not sent a moment ago. */
+  /** Whether the push was not sent recently. If so, records it as sent. */
   #isDue(push: NodePush, nowUs: number): boolean {
     const repeatUs = push.topic === 'throttle' ? REPEAT_THROTTLE_US : REPEAT_US;
     const what = `${push.node} ${push.topic} ${JSON.stringify(push.body)}`;
@@ -253,8 +250,8 @@ export class MoveLoop implements ControllerLoop {
   }
 
   /**
-   * For every freeze in force that no move wants. Not where another is the primary by now: the old
-   * one may not know yet, and would serve beside it. The map ends its freeze.
+   * Thaws every frozen shard that no move is switching. A deposed primary is never thawed: it may
+   * not have the new map yet, and would serve alongside its successor. That map ends its freeze.
    */
   #thaws({ state, members }: Fleet, first: ReadonlyMap<ShardId, Move>, nowUs: number): NodePush[] {
     const id = state.revision;
@@ -316,7 +313,7 @@ export class MoveLoop implements ControllerLoop {
       };
       change.restsOn(key);
       change.put(key, next);
-      // Who is to join must still be what was decided by.
+      // Conflict if the target's record has changed since the decision.
       if (move.to !== null && phase !== 'aborted') change.restsOn(METADATA_KEYS.node(move.to));
       if (receipt !== undefined) {
         if (move.to !== null) this.#settlesUntilUs.set(move.to, nowUs + SETTLE_US);
@@ -344,7 +341,7 @@ export class MoveLoop implements ControllerLoop {
   }
 }
 
-/** What a node is asked under one id, of one epoch, is asked at once. */
+/** Merges the seals with the same node, id and epoch into one push. */
 function withJointSeals(pushes: readonly NodePush[]): NodePush[] {
   const joint = new Map<string, { shards: ShardId[]; upTo?: number[] }>();
   return pushes.flatMap((push): NodePush[] => {
@@ -363,7 +360,7 @@ function withJointSeals(pushes: readonly NodePush[]): NodePush[] {
   });
 }
 
-/** What is under way, by node. */
+/** Copies and switches in progress, by node. */
 class Counts {
   readonly #from = new Map<NodeId, number>();
   readonly #to = new Map<NodeId, number>();
@@ -372,14 +369,14 @@ class Counts {
   readonly #isLate: boolean;
   #copies = 0;
 
-  /** @param isReady whether what a move copies is all there: its source is free for others */
+  /** @param isReady whether a move's target has caught up, which frees its source for others */
   constructor(fleet: Fleet, active: readonly Move[], isReady: (move: Move) => boolean) {
     this.#isLate = fleet.leaseholders.some(({ heardAgoMs = 0 }) => heardAgoMs > LATE_MS);
     for (const move of active) {
       const { phase, from, to, toPrimary } = move;
       if (phase === 'copying' && to !== null && isReady(move)) count(this.#to, to);
       else if (phase !== 'pending') this.add(fleet.state.map.shards[move.shard], move);
-      // Clients are being sent to where the shard is now: that is enough at a time, for both.
+      // Clients are still being redirected to the new primary, so count the old one as its source.
       const isLeaving =
         phase === 'dropping' && toPrimary && from !== null && fleet.mayHoldLease(from);
       if (isLeaving && to !== null) this.#addSource(from, to);
@@ -424,7 +421,7 @@ function count(counts: Map<NodeId, number>, node: NodeId): void {
   counts.set(node, (counts.get(node) ?? 0) + 1);
 }
 
-/** Where the source of a move was counted last, at latest; of what was found before, if it holds. */
+/** Computes `MoveView.leftAt`. Keeps the earlier result `found` while the epoch is unchanged. */
 function leftAt(
   fleet: Fleet,
   { shard: id, leavesAt }: Move,
@@ -437,7 +434,7 @@ function leftAt(
   return { epoch, offset: report.offset };
 }
 
-/** Learners that no move has copy: of moves that were aborted. */
+/** Removes the learners of shards without an open move, which aborted moves leave behind. */
 function strayLearners(shards: readonly Shard[], first: ReadonlyMap<ShardId, Move>): ShardChange[] {
   return shards.flatMap(({ id, learners }): ShardChange[] =>
     learners.length === 0 || first.has(id) ? [] : [{ id, learners: [] }],
@@ -462,7 +459,7 @@ function eventsOf(fleet: Fleet, move: Move, step: Step): NewEvent[] {
   return events;
 }
 
-/** The oldest of those that are over. */
+/** The oldest finished moves, beyond the number kept. */
 function forgotten(moves: readonly Move[]): readonly Move[] {
   const over = moves.filter(isMoveOver).sort((a, b) => a.id - b.id);
   return over.slice(0, Math.max(0, over.length - MOVE_LIMITS.overKept));

@@ -1,10 +1,10 @@
 /**
- * Begins the moves that must be: copies that are missing after a death, or because more are wanted;
- * those of nodes that are drained; copies that are too many. A shard that is being moved is left
- * until it is done.
+ * Starts the required moves: adds copies after a death or a higher replica count, drains nodes, and
+ * drops surplus copies. A shard with an open move is skipped.
  *
- * A node that has died is awaited for a while, and keeps its place in the plan: only the moves that involve it
- * wait. So a restart copies nothing to other nodes, and one dead node delays no unrelated repair.
+ * A dead node is awaited for a while and keeps its place in the plan; only the moves that involve
+ * it wait. So a restart copies nothing to other nodes, and one dead node delays no unrelated
+ * repair.
  */
 import {
   ROOM_AFTER_MS,
@@ -28,19 +28,19 @@ import {
 import { FreeMemory } from './free-memory.ts';
 import { Shortages, type Shortage } from './shortages.ts';
 
-/** Moves in one commit; the rest follows when these are under way. */
+/** Moves per commit; the rest go into later commits. */
 const MOVES_MAX = 256;
-/** After a plan, so that moves which cannot be are not tried in a circle without rest. */
+/** Pause after each plan, so that infeasible moves are not retried in a tight loop. */
 const PAUSE_US = 1_000_000;
-/** Where the targets have no room, they are looked at again after this. */
+/** Retry interval when no target has free memory. */
 const NO_ROOM_US = ROOM_AFTER_MS * 1000;
-/** Share of its weight that a node keeps where it had no room for a copy: others come first. */
+/** Weight factor for a node that ran out of memory for a copy, so that others are preferred. */
 const SHORT_WEIGHT = 0.001;
 
 export class RepairLoop implements ControllerLoop {
   readonly name = 'repair';
   readonly #shortages = new Shortages();
-  /** The state in which there was nothing to do. */
+  /** Fingerprint of the last state that needed no repair. */
   #seen = '';
   #notBeforeUs = 0;
 
@@ -99,14 +99,14 @@ export class RepairLoop implements ControllerLoop {
   }
 }
 
-/** Dead nodes that are not given up yet. */
+/** Dead nodes that are still awaited. */
 function awaitedNodes(fleet: Fleet): ReadonlySet<NodeId> {
   return new Set([...fleet.members.keys()].filter((id) => fleet.isDown(id) && !fleet.isGone(id)));
 }
 
 /**
- * Leaves out the moves that need an awaited node, or that drop a copy in the belief that its copy is there.
- * If such a move changes the primary, the shard's other moves wait too, because they depend on it.
+ * Omits the moves that need an awaited node, or that drop a copy while counting on that node's. If
+ * such a move changes the primary, the shard's other moves wait too, because they depend on it.
  */
 function withoutAwaited(
   moves: readonly PlannedMove[],
@@ -121,7 +121,7 @@ function withoutAwaited(
   return moves.filter((move) => !held.has(move.shard) && !mustWait(move));
 }
 
-/** The map as it would be without copies for which there is no room. */
+/** The map without the replicas that are out of memory. */
 function without(map: ShardMap, short: readonly Shortage[]): ShardMap {
   if (short.length === 0) return map;
   const isShort = (id: ShardId, node: NodeId): boolean =>
@@ -133,7 +133,9 @@ function without(map: ShardMap, short: readonly Shortage[]): ShardMap {
   return { ...map, shards };
 }
 
-/** Has copies for which there is no room replaced by those that are missing without them. */
+/**
+ * Makes the planned additions replace the replicas that are out of memory, or drops surplus ones.
+ */
 function replacing(
   planned: readonly PlannedMove[],
   short: readonly Shortage[],
@@ -153,7 +155,7 @@ function replacing(
   return moves;
 }
 
-/** Whether every shard has as many copies as it can, on nodes that may have them. */
+/** Whether every shard has the desired copies, or as many as possible, all on eligible nodes. */
 function isWhole({ map, nodes }: ClusterState, copiesWanted: number): boolean {
   const takers = new Set([...nodes.values()].filter(takesShards).map(({ id }) => id));
   const copies = Math.min(copiesWanted, takers.size);

@@ -1,8 +1,8 @@
-/** Which replicas have had no room for all of their shard for a while, by the clock of this leader. */
+/** Tracks replicas that have been out of memory for a while, by this leader's clock. */
 import { ROOM_AFTER_MS, type NodeId, type ShardId } from '../../../cluster/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
 
-/** There may be room again before long: then the node copies what it lacks by itself. */
+/** A brief shortage needs no move: the replica resyncs by itself when memory is free again. */
 const SHORT_FOR_US = ROOM_AFTER_MS * 1000;
 
 export interface Shortage {
@@ -18,10 +18,10 @@ export class Shortages {
     this.#sinceUs = new Map();
     for (const [node, { heartbeat }] of members) {
       for (const { shard, isCaughtUp, isLacking } of heartbeat?.shards ?? []) {
-        // As nearly all are.
+        // The common case.
         if (isCaughtUp && isLacking !== true) continue;
         const key = `${shard} ${node}`;
-        // While it is copied anew it is not known whether there is room by now.
+        // A shortage persists during a resync, whose outcome is not known yet.
         const isShort = isLacking === true || before.has(key);
         if (!isShort || !state.map.shards[shard].replicas.includes(node)) continue;
         const sinceUs = before.get(key)?.sinceUs ?? nowUs;
@@ -30,7 +30,7 @@ export class Shortages {
     }
   }
 
-  /** Those that last. */
+  /** The shortages that have lasted for `SHORT_FOR_US`. */
   lasting(nowUs: number): readonly Shortage[] {
     return [...this.#sinceUs.values()]
       .filter(({ sinceUs }) => nowUs >= sinceUs + SHORT_FOR_US)

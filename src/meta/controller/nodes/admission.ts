@@ -1,16 +1,16 @@
 /**
- * Who may be a node of the cluster: what becomes of a process that registers. Pure.
+ * Decides the outcome of a node's registration. Pure.
  *
- * A name is a node, over all its starts; a start is a boot, whose memory begins empty. Of one node
- * one boot is in at a time: another is refused while the lease of the last may be held, and until
- * its shards have gone to replicas, as long as any was not declared dead. Then it is a node that
- * has lost its memory: it holds no copy of anything. Its shards wait for replicas that were declared dead
- * and may come back with theirs; the others start empty, each with a receipt. A boot that was declared dead and comes back has its memory, and goes on;
- * its shards begin a new epoch, since replicas that were asked for their positions take nothing of the
- * old one any more.
+ * A name identifies a node across restarts, and a boot ID one of its processes. Only one process
+ * per node is admitted at a time: a new one is refused while the old one may hold a lease, and
+ * while its shards can fail over at once. The new process holds no copies. Its remaining shards
+ * wait for copies that may come back, or else restart empty, each with a receipt.
  *
- * A new boot may offer the shards that the last one has saved. Those that no live replica can take over
- * continue with that data, in a new epoch and without replicas.
+ * A process that was declared dead and returns keeps its data. Its shards start a new epoch,
+ * because fenced replicas reject the old one.
+ *
+ * A new process may offer the shards that the last one saved. Those that no live replica can take
+ * over continue with that data, in a new epoch and without replicas.
  */
 import {
   asEpoch,
@@ -41,8 +41,8 @@ import type { Change } from '../../change/index.ts';
 export type AdmissionView = ReceiptContext;
 
 /**
- * @param change gets what is to be written; nothing where the node is registered as it is
- * @returns why it is refused
+ * @param change receives the writes; stays empty if the node is already registered as it is
+ * @returns the reason for a refusal, or undefined if the node is admitted
  */
 export function admit(
   view: AdmissionView,
@@ -77,7 +77,7 @@ export function admit(
   // Without enough witnesses to fence it, the reuse of its name is taken as proof that it has ended.
   const isFenced = fleet.isStopped(id);
   if (!isFenced && fleet.fences.canBeFenced(record)) return foundDead(name);
-  // They may have what this boot has lost.
+  // Replicas may still have the data that the new process lacks.
   const lost = state.map.shards.filter(({ primary }) => primary === id);
   const hasCopy = (shard: Shard, isWith: (node: NodeId) => boolean): boolean =>
     candidatesFor(shard, fleet, rules).some(isWith);
@@ -103,7 +103,9 @@ export function admit(
   return new CachectlError('ERR_CACHECTL_UNHEALTHY', words);
 }
 
-/** Any other primary, and any other process of the same one, would have begun a new epoch. */
+/**
+ * The shards whose saved epoch is current, so that no other process has been their primary since.
+ */
 function resumable(
   { settings, featureVersion }: ClusterState,
   shards: readonly Shard[],
@@ -115,7 +117,7 @@ function resumable(
   return shards.filter(({ id, epoch }) => epochs.get(id) === epoch);
 }
 
-/** Two nodes at one address would be taken for each other. */
+/** Refuses a second node at the same address, because the two would be confused. */
 function addressTwin(fleet: Fleet, facts: NodeFacts): CachectlError | undefined {
   for (const { record } of fleet.leaseholders) {
     const { id, name, host, port } = record;
@@ -132,7 +134,7 @@ function twice(node: NodeRecord): CachectlError {
   return new CachectlError('ERR_CACHECTL_CONFLICT', words, { hint });
 }
 
-/** Found dead, and not written down yet. */
+/** The error for a node whose death was detected but is not committed yet. */
 function foundDead(name: string): CachectlError {
   const words = `node '${name}' is being declared dead: register again in a moment`;
   return new CachectlError('ERR_CACHECTL_UNHEALTHY', words);
@@ -144,17 +146,17 @@ function update(change: Change, state: ClusterState, record: NodeRecord, facts: 
   write(change, state, next, 'node.update', `at ${formatAddress(facts)}`);
 }
 
-/** The same process as before it was declared dead. */
+/** Readmits the same process that was declared dead. */
 function resume(change: Change, state: ClusterState, record: NodeRecord, facts: NodeFacts): void {
   const renewed = state.map.shards.filter(({ primary }) => primary === record.id);
   write(change, state, alive(record, facts), 'node.return', 'with its data intact', { renewed });
 }
 
 /**
- * Another process: it holds nothing of what the map says it holds.
+ * Admits a new process, which has none of the copies that the map assigns to its node.
  *
- * @param shards of which it was the primary. `resumed` continue with its saved data. Of `awaiting` a copy
- *   may come back: nobody serves them until then, or until failover gives them up
+ * @param shards of which it was the primary. `resumed` continue with its saved data. `awaiting`
+ * have no primary until a copy returns or the failover restarts them empty
  */
 function replace(
   change: Change,
@@ -170,7 +172,7 @@ function replace(
   const changes = state.map.shards.flatMap((shard): ShardChange[] => {
     if (awaiting.has(shard)) return [{ id: shard.id, primary: null }];
     if (resumed.has(shard)) {
-      // A replica that was away may lack deletions, so no earlier copy is to come back.
+      // An absent replica may have missed deletions, so all earlier copies are invalidated.
       const alone = { replicas: [], learners: [], emptyAt: at };
       return [{ id: shard.id, ...alone, resumed: { from: shard.epoch, at } }];
     }
@@ -213,9 +215,10 @@ function write(
   const key = METADATA_KEYS.node(record.id);
   const before = state.nodes.get(record.id);
   const isResumed = before?.state === 'down' && before.bootId === record.bootId;
-  // Also where the map stays: no copy may be given to the node meanwhile that it is not to have.
+  // Depend on the epoch even if the map is unchanged: no copy may be assigned to the node
+  // meanwhile.
   change.restsOn(key, METADATA_KEYS.epoch);
-  // Whoever has been declared dead, and does not count, may be coming back at the same time.
+  // A dead replica that this decision ignored may be returning concurrently.
   change.restsOn(...renewed.flatMap(({ replicas }) => replicas.map(METADATA_KEYS.node)));
   change.put(key, record);
   if (before?.state === 'down' && hasFeature(state.featureVersion, 'failoverSettings')) {

@@ -1,6 +1,6 @@
 /**
- * Writes down how much memory nodes have, where that was changed while they run: what a node may have
- * of its own depends on how much there is for copies at others.
+ * Stores a node's memory limit when it changes at runtime. How much a node may use for its primary
+ * shards depends on how much memory other nodes have for the replicas.
  */
 import { METADATA_KEYS, type NodeRecord } from '../../../cluster/index.ts';
 import {

@@ -1,4 +1,4 @@
-/** Writes down which nodes are dead: all that are found so at once, in one commit. */
+/** Commits node deaths. Deaths that are detected together share one commit. */
 import {
   isProxy,
   LOST_PROXY,
@@ -16,7 +16,7 @@ import {
 } from '../../change/index.ts';
 import type { ClusterState, Fleet } from '../../fleet/index.ts';
 
-/** Whether a node that does not come back has nothing left to give away. */
+/** Whether the node is leaving permanently and holds no more shards. */
 function hasLeft(state: ClusterState, id: NodeId): boolean {
   const isLeaving = state.revisionOf(METADATA_KEYS.departure(id)) > 0;
   return isLeaving && state.map.shards.every((shard) => roleOf(shard, id) === undefined);
@@ -35,7 +35,7 @@ export class DeathLoop implements ControllerLoop {
       const key = METADATA_KEYS.node(record.id);
       const subject = `node ${record.name}`;
       if (isProxy(record)) {
-        // It has nothing that it could come back with, and another may take its place for good.
+        // A proxy has no data to return with, and may be replaced permanently.
         change.restsOn(key);
         change.delete(key);
         const words = hasShutDown ? 'a proxy that has stopped' : LOST_PROXY;

@@ -29,7 +29,7 @@ import type { Answer } from './node-calls.ts';
 interface Waiting {
   readonly call: FunctionsCall;
   readonly answer: Answer;
-  /** Later calls for the same tenant, which this one makes outdated. */
+  /** Later calls for the same tenant, which this change invalidates. */
   readonly others: Answer[];
 }
 
@@ -40,12 +40,12 @@ export interface FunctionChangesHost {
 
 const CONFIRM_MS = 2000;
 const CONFIRM_POLL_MS = 5;
-/** What may be written to the store, and sent to all nodes together. */
+/** Rate limits for writes to the store, and for pushes to all nodes combined. */
 const STORED_BYTES_PER_MS = 2 * 1024;
 const SENT_BYTES_PER_MS = 32 * 1024;
 /** Changes keep the store busy for a third of the time at most. */
 const PAUSE_PER_COMMIT = 2;
-/** One that took longer has waited for an outage to end. */
+/** A longer commit was delayed by an outage, and does not lengthen the pause further. */
 const COMMIT_MS_MAX = 5000;
 const WAITING_MAX = 256;
 
@@ -67,7 +67,7 @@ export class FunctionChanges {
   #isBusy = false;
   #isStopped = false;
 
-  /** @param nodeDigests what each live node has, by its heartbeats */
+  /** @param nodeDigests the library digest of each live node, from its heartbeats */
   constructor(host: FunctionChangesHost, commits: Commits, nodeDigests: () => readonly string[]) {
     this.#host = host;
     this.#commits = commits;
@@ -83,7 +83,7 @@ export class FunctionChanges {
     this.#goOn();
   }
 
-  /** The nodes submit what is left to the next leader. */
+  /** Nodes resubmit their pending changes to the next leader. */
   stop(): void {
     this.#isStopped = true;
     this.#goOn();

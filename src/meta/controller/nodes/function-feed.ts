@@ -1,11 +1,11 @@
-/** Which function libraries one node has been sent. Where no tenant has any, nothing is sent. */
+/** Tracks the function libraries sent to one node. Sends nothing if no tenant has any. */
 import { digestOfFunctionRecords, type FunctionsRecord } from '../../../cluster/index.ts';
 import type { RpcSession } from '../../../rpc/index.ts';
 import type { ClusterState } from '../../fleet/index.ts';
 
 export class FunctionFeed {
   #changes = -1;
-  /** By the tenant's number; undefined before the first look in this session. */
+  /** By tenant number; undefined before the first feed in this session. */
   #sent: ReadonlyMap<number, FunctionsRecord> | undefined;
 
   /** @param nodeDigest from the node's last heartbeat */

@@ -1,10 +1,11 @@
 /**
- * Which nodes there are: they come, die and change, and each is told what is new.
+ * Node membership: registration, death, fencing, and the updates pushed to each node.
  *
- * Reading order: `admission.ts` (who may join), `registrations.ts`, `machine-probes.ts`, `deaths.ts`, `witnesses.ts`, `capacities.ts`,
- * `stops.ts` (`cluster stop`), `node-calls.ts`,
- * `node-feed.ts`, `whole-maps.ts` and `secure-ports.ts` (what a node is sent).
- * `function-changes.ts` stores the libraries of `FUNCTION LOAD`, and `function-feed.ts` sends them to a node.
+ * At most one process per node name is admitted. When its lease expires, its death is committed and
+ * the witnesses fence it; only then can its shards fail over. Each heartbeat session has a feed
+ * that pushes the map, tenants and configuration, and repeats them until heartbeats confirm them.
+ *
+ * Start with `admission.ts`, `witnesses.ts` and `node-feed.ts`.
  */
 export { CapacityLoop } from './capacities.ts';
 export { DeathLoop } from './deaths.ts';

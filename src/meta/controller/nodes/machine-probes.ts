@@ -1,6 +1,6 @@
 /**
- * Probes the machines of silent nodes that the leader would wait for beyond their leases, and tells
- * `Leases` which of them are unreachable.
+ * Probes the machines of silent nodes that the leader would wait for beyond their leases, and
+ * reports the unreachable ones to `Leases`.
  *
  * A firewall or the leader's own network can silence a probe too. So each round also probes a node
  * that is on time, and counts only if at least one machine answers.
@@ -9,7 +9,7 @@ import type { NodeId, NodeRecord } from '../../../cluster/index.ts';
 import { probeMachine, type Runtime } from '../../../runtime/index.ts';
 import type { Leases } from '../../fleet/index.ts';
 
-/** The time for an answer, and between the starts of two rounds. */
+/** The probe timeout, and the interval between rounds. */
 const ROUND_MS = 250;
 
 type Target = Pick<NodeRecord, 'host' | 'id' | 'port' | 'replicationPort'>;

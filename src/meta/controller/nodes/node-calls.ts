@@ -1,4 +1,4 @@
-/** The calls of nodes, and what their handlers share. */
+/** The RPC methods that nodes call, and helpers for their handlers. */
 import type { z } from 'zod';
 import { CachectlError, readKnown, type NodeId } from '../../../cluster/index.ts';
 import type { RpcOutcome } from '../../../rpc/index.ts';
@@ -13,7 +13,7 @@ export const NODE_METHODS = [
   ...['node.guardrails', 'node.curves', 'node.refusals'],
 ];
 
-/** Undefined once the call is answered with an error. */
+/** Parses a call's body. If it is invalid, answers with an error and returns undefined. */
 export function parsed<Schema extends z.ZodType>(
   schema: Schema,
   body: unknown,

@@ -1,9 +1,9 @@
 /**
- * What one node has been told of map, tenants and configuration, and what it is still to be told.
+ * Tracks the map, tenants and configuration sent to one node, and pushes what it lacks.
  *
- * The first heartbeat of a session says what the node has; from then on it is sent what is new, at
- * once, and what later heartbeats do not show after a while is sent again. Pushes and answers of a
- * session arrive in order: a node that reads an answer has the map from before it.
+ * The first heartbeat of a session reports what the node has. Changes are then pushed at once, and
+ * repeated if later heartbeats do not confirm them. Pushes and replies within a session arrive in
+ * order, so a node that reads a reply has any map that was pushed before it.
  */
 import {
   withCurrentRules,
@@ -29,27 +29,27 @@ import { type ClusterState, configOf } from '../../fleet/index.ts';
 import { FunctionFeed } from './function-feed.ts';
 import { WholeMaps } from './whole-maps.ts';
 
-/** A node has so long to show that it has applied what it was sent. */
+/** Time for a node to confirm a push before it is repeated. */
 const REPEAT_AFTER_US = 2_000_000;
-/** It refuses what it has been sent so often in vain. */
+/** After this many unconfirmed repeats, a topic counts as refused. */
 const REPEATS_MIN = 4;
 /**
- * News of other nodes alone, which come in crowds, are gathered for so long and so much longer for
- * each node: each of them is sent all. Where shards change, they are sent at once.
+ * Changes to node records alone come in bursts and go to every node, so they are batched for this
+ * long, plus `PER_NODE_US` for each node. Shard changes are sent at once.
  */
 const NODES_EVERY_US = 250_000;
 const PER_NODE_US = 5000;
 
-/** The map as it was when nodes were sent it. Records stay the same objects while nothing in them changes. */
+/** A map as it was sent to nodes. Unchanged records keep their object identity. */
 interface MapVersion {
-  /** Differs for each map, and each set of nodes. */
+  /** Identifies the map and its set of nodes. */
   readonly mark: string;
   readonly map: ShardMap;
   readonly nodes: ReadonlyMap<NodeId, NodeRecord>;
   readonly witnessVersion: number;
 }
 
-/** The map as it is sent, and what has changed of it, made once for all nodes. */
+/** Caches the encoded map and its deltas, shared by all nodes. */
 export class EncodedMaps {
   readonly wholeMaps = new WholeMaps();
   #version: MapVersion | undefined;
@@ -98,9 +98,9 @@ export class EncodedMaps {
 }
 
 /**
- * The nodes that clients wait for, by the newest map: those that lead shards by it, and then those
- * that led them before. They are to hear of it first, since each node that is told of something may
- * take the leader's processor for a while.
+ * The nodes that get a new map first, because clients are waiting for them: the primaries of the
+ * changed shards, then their other holders. Order matters because each push can cost the leader the
+ * CPU for a while.
  */
 export function firstToHear({ epoch, shards }: ShardMap): Iterable<NodeId> {
   const changed = shards.filter((shard) => shard.epoch === epoch);
@@ -145,7 +145,7 @@ const told = (shard: Shard): Push<'map'>['map']['shards'][number] => ({
 
 const mapNodes = new WeakMap<NodeRecord, MapNode>();
 
-/** The same object for the same record. */
+/** Memoized per record. */
 function mapNodeOf(record: NodeRecord): MapNode {
   let known = mapNodes.get(record);
   if (known === undefined) {
@@ -156,20 +156,20 @@ function mapNodeOf(record: NodeRecord): MapNode {
   return known;
 }
 
-/** Told once a session, in which another controller may lead, or the node be registered anew. */
+/** Details are sent once per session, which can outlive a controller or a registration. */
 const toldIn = new WeakMap<RpcSession, NodeDetailsCall>();
 
 export class NodeFeed {
   readonly session: RpcSession;
   readonly bootId: string;
   readonly #maps: EncodedMaps;
-  /** How often it was sent again what it does not take. */
+  /** Unconfirmed repeats, by topic. */
   readonly #repeats = new Map<'map' | 'tenants' | 'config', number>();
   #known: HeartbeatCall | undefined;
-  /** Of the map that it had when the session began. */
+  /** Digest of the nodes in the map that the node had when the session began. */
   #nodesDigest: string | undefined;
   #map = { mark: '', epoch: 0, atUs: -Infinity };
-  /** What it was sent last in this session. */
+  /** The last map sent in this session. */
   #mapSent: MapVersion | undefined;
   #tenants = { revision: asRevision(0), atUs: -Infinity };
   readonly #functions = new FunctionFeed();
@@ -183,7 +183,7 @@ export class NodeFeed {
     this.#maps = maps;
   }
 
-  /** What the node has told of itself. */
+  /** The details that the node has reported in this session. */
   get details(): NodeDetailsCall | undefined {
     return toldIn.get(this.session);
   }
@@ -202,12 +202,12 @@ export class NodeFeed {
     this.#known = heartbeat;
   }
 
-  /** Of the function libraries that the node has confirmed. */
+  /** Digest of the function libraries that the node has confirmed. */
   get functionsDigest(): string {
     return this.#known?.functionsDigest ?? '';
   }
 
-  /** Topics that were sent several times, and that the node does not take. */
+  /** Topics that the node has not applied despite repeated pushes. */
   get refused(): readonly string[] {
     return [...this.#repeats].flatMap(([topic, count]) => (count >= REPEATS_MIN ? [topic] : []));
   }
@@ -225,7 +225,7 @@ export class NodeFeed {
     this.#feedGuardrails(state);
   }
 
-  /** What is sent in a session arrives, in its order. */
+  /** Never repeated: pushes within a session are delivered reliably and in order. */
   #feedAccess({ changes, users, formerSecrets, isGuarded }: ClusterState): void {
     if (this.details?.takesAccess !== true || this.#accessChanges === changes.access) return;
     this.#accessChanges = changes.access;
@@ -236,7 +236,7 @@ export class NodeFeed {
     });
   }
 
-  /** The same. */
+  /** Never repeated, like `#feedAccess`. */
   #feedGuardrails({ changes, guardrails }: ClusterState): void {
     const takes = this.details?.takesGuardrails === true;
     if (!takes || this.#guardrailChanges === changes.guardrails) return;
@@ -253,7 +253,7 @@ export class NodeFeed {
       this.#map = { mark, epoch, atUs: nowUs };
       return;
     }
-    // What is new by now is none: the node was not sent it.
+    // Compare with the epoch last sent: the node cannot have confirmed a newer one.
     const isRepeat = mapEpoch < this.#map.epoch && sinceUs >= REPEAT_AFTER_US;
     const isDue =
       this.#map.epoch < epoch ||
@@ -279,7 +279,7 @@ export class NodeFeed {
     this.#map = { mark, epoch, atUs: nowUs };
   }
 
-  /** Whether it had this very map when the session began. */
+  /** Whether the node already had the current map when the session began. */
   #hasMap(state: ClusterState, mapEpoch: Epoch): boolean {
     const digest = this.#nodesDigest;
     if (digest === undefined || mapEpoch !== state.map.epoch) return false;
@@ -315,7 +315,7 @@ export class NodeFeed {
   }
 }
 
-/** All, or what has changed after `since`, as this node is to know it. */
+/** The tenants as this node should see them: the changes after `since` if known, or else all. */
 function tenantsPush(state: ClusterState, since: Revision, node: NodeId): Push<'tenants'> {
   const { revision } = state.tenantChanges;
   const { namespace: namespaceNext } = state.counters;
@@ -358,7 +358,7 @@ function tenantsPush(state: ClusterState, since: Revision, node: NodeId): Push<'
   return { ...push, ...listed(changed) };
 }
 
-/** Those that keep all keys in one slot are told apart: see `PUSHES`. */
+/** Lists single-slot namespaces separately: see `PUSHES`. */
 function listed(all: readonly Namespace[]): Pick<Push<'tenants'>, 'namespaces' | 'oneShard'> {
   const oneShard = all.filter(({ slot }) => slot !== undefined);
   const namespaces = all.filter(({ slot }) => slot === undefined);

@@ -1,14 +1,14 @@
 /**
- * Carries out registrations: those that wait go into one commit, so that a thousand nodes that start
- * together cost a few. But each is decided as if it were the only one, so none goes along with
- * another whose outcome it rests on: one that changes the map goes alone.
+ * Batches registrations, so that a thousand nodes that start together need only a few commits. Each
+ * is decided independently, so two that depend on each other never share a commit, and one that
+ * changes the map is committed alone.
  */
 import { CachectlError, type RegisterCall } from '../../../cluster/index.ts';
 import type { Runtime } from '../../../runtime/index.ts';
 import { Change, type Commits, type Committed } from '../../change/index.ts';
 import { type AdmissionView, admit } from './admission.ts';
 
-/** Undefined: the node is registered. */
+/** Called with undefined if the node was registered. */
 type Settle = (error: CachectlError | undefined) => void;
 
 interface Waiting extends RegisterCall {
@@ -35,7 +35,7 @@ export class Registrations {
     this.#commits = commits;
   }
 
-  /** @param settle called once, later */
+  /** @param settle called once, asynchronously */
   add(call: RegisterCall, settle: Settle): void {
     if (this.#waiting.length >= WAITING_MAX) {
       const words = `${WAITING_MAX} registrations are pending, the most allowed`;
@@ -51,7 +51,7 @@ export class Registrations {
   #goOn(): void {
     if (this.#isBusy || this.#waiting.length === 0) return;
     this.#isBusy = true;
-    // Others that come in this turn of the event loop go into the same commit.
+    // Defer, so that registrations from the same event loop turn share a commit.
     this.#host.runtime.timers.defer(() => this.#commitBatch());
   }
 
@@ -69,7 +69,7 @@ export class Registrations {
     });
   }
 
-  /** Decides those that wait, as the state is; settles those for which nothing is to be written. */
+  /** Decides pending registrations on the current state, and settles those that need no write. */
   #takeBatch(): { batch: Waiting[]; change: Change } {
     const view = this.#host.view();
     const change = new Change(view.fleet.state, view.wallMs);
@@ -100,7 +100,7 @@ export class Registrations {
   }
 
   #finish(batch: readonly Waiting[], outcome: Committed): void {
-    // What was decided no longer holds: it is decided anew.
+    // The state has changed, so decide the batch again.
     if (outcome === 'conflict') {
       this.#waiting.unshift(...batch);
       return;

@@ -1,14 +1,14 @@
 /**
- * Where clients reach the nodes by TLS: each node tells its own, and is told those of all. Releases
- * that have no TLS know of none of this, so it is no part of the map.
+ * Distributes the nodes' TLS ports: each node reports its own and is sent all of them. They are not
+ * part of the map, because releases without TLS do not know them.
  */
 import type { NodeDetailsCall, NodeId, SecurePort } from '../../../cluster/index.ts';
 import type { Leases } from '../../fleet/index.ts';
 import type { NodeFeed } from './node-feed.ts';
 
-/** Until then each node has told a new leader: with less than all, others would seem to have no port. */
+/** Time for all nodes to report to a new leader. A partial list would show nodes without a port. */
 const SETTLED_US = 2_000_000;
-/** A node tells its ports right after its first heartbeat. */
+/** A node reports its ports within this time of its first heartbeat. */
 const TELLING_US = 1_000_000;
 
 interface Feed extends Pick<NodeFeed, 'details'> {
@@ -19,7 +19,7 @@ export class SecurePorts {
   #settledAtUs: number;
   #isSettled = false;
   readonly #ports = new Map<NodeId, SecurePort>();
-  /** Counts the changes. */
+  /** Incremented on each change. */
   #version = 0;
   readonly #told = new WeakMap<Feed, number>();
 
@@ -39,7 +39,7 @@ export class SecurePorts {
     if (this.#ports.delete(id)) this.#version++;
   }
 
-  /** Members that have a certificate are sent all, once after each change. */
+  /** Pushes the full list to members that have a certificate, once after each change. */
   tell(feeds: Iterable<Feed>, leases: Pick<Leases, 'isAnyUnheard'>, nowUs: number): void {
     if (!this.#isSettled) {
       if (leases.isAnyUnheard())

@@ -31,7 +31,7 @@ import { parsed, unknownNode, type Answer } from './node-calls.ts';
 
 const REPEAT_US = 250_000;
 
-/** No process has this boot id, so a record with it orders none to stop. */
+/** Matches no process's boot ID, so a record with it stops nothing. */
 const NO_PROCESS = '';
 
 export class StopLoop implements ControllerLoop {
@@ -61,7 +61,7 @@ export class StopLoop implements ControllerLoop {
     return { pushes: this.#orders(fleet, nowUs), commit: change.isEmpty ? undefined : change };
   }
 
-  /** Makes the record of a running node say whether it saves its data. */
+  /** Creates or deletes a running node's record, depending on whether it saves its data. */
   #update(change: Change, state: ClusterState, id: NodeId, isResuming: boolean): void {
     const details = this.#detailsOf(id);
     if (details === undefined) return;
@@ -124,7 +124,7 @@ interface OutcomeHost {
   readonly state: ClusterState;
 }
 
-/** Writes the event for what a node has saved or loaded, and answers once it is committed. */
+/** Records the event for a node's save or load, and answers once it is committed. */
 export function recordOutcome(
   host: OutcomeHost,
   commits: Commits,
@@ -142,7 +142,7 @@ export function recordOutcome(
   const change = new Change(host.state, Math.floor(host.runtime.clock.wallUs() / 1000));
   change.event({ operation: `warm-restart.${outcome}`, subject: `node ${node.name}`, words });
   commits.commit(change, (committed) => {
-    // Another event has taken its number.
+    // Another event took the same sequence number, so retry.
     if (committed === 'conflict') recordOutcome(host, commits, body, answer);
     else if (committed === 'committed') answer({ ok: true, body: null });
     else answer({ ok: false, error: new CachectlError('ERR_CACHECTL_NO_QUORUM', 'not recorded') });

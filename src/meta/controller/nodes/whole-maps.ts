@@ -1,28 +1,28 @@
 /**
- * Hands out whole maps, a few at a time. One of 10,000 shards has two megabytes, and a thousand nodes that
- * come together each need one: sent at once, they would take the leader's memory, and keep it from hearing
- * heartbeats.
+ * Rate-limits pushes of the full map. A map of 10,000 shards takes 2 MB, and a thousand nodes that
+ * connect together each need one. Sending them at once would exhaust the leader's memory and delay
+ * its handling of heartbeats.
  */
 import type { RpcSession } from '../../../rpc/index.ts';
 
-/** So much of it is written, in the long run: half of what a core can do. */
+/** Sustained write rate: half of what one core can do. */
 const BYTES_PER_US = 300;
-/** As much as is written in so long may be written at once. */
+/** The allowed burst, as time at the sustained rate. */
 const BURST_US = 8000;
-/** Nodes that have been sent one, and take their time. */
+/** Maximum number of sessions with a full map still in their send buffer. */
 const UNSENT_MAX = 32;
-/** The others wait for them no longer than this: a node that was cut off takes nothing for a minute. */
+/** A session counts toward that limit only this long: a partitioned one can stall for a minute. */
 const PATIENCE_US = 1_000_000;
 
 type Receiver = Pick<RpcSession, 'unsentBytes'>;
 
 export class WholeMaps {
-  /** When all that was written so far has had its time. */
+  /** When the bytes written so far are paid off at the sustained rate. */
   #paidAtUs = -Infinity;
-  /** Since when. */
+  /** When each session with unsent bytes was given its map. */
   readonly #unsent = new Map<Receiver, number>();
 
-  /** Whether the session may be sent one now; else it is to ask again. */
+  /** Whether the session may be sent a full map now. If not, the caller retries later. */
   begin(session: Receiver, bytes: number, nowUs: number): boolean {
     if (nowUs < this.#paidAtUs - BURST_US) return false;
     let waitedFor = 0;
@@ -30,7 +30,7 @@ export class WholeMaps {
       if (one.unsentBytes === 0) this.#unsent.delete(one);
       else if (nowUs < sinceUs + PATIENCE_US) waitedFor++;
     }
-    // One that has not taken the last one is sent no other.
+    // A session that has not drained its last map gets no other.
     if (waitedFor >= UNSENT_MAX || this.#unsent.has(session)) return false;
     this.#unsent.set(session, nowUs);
     this.#paidAtUs = Math.max(this.#paidAtUs, nowUs) + bytes / BYTES_PER_US;

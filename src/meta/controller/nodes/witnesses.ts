@@ -30,7 +30,7 @@ const REPEAT_FENCE_US = 250_000;
 
 export class FenceLoop implements ControllerLoop {
   readonly name = 'fences';
-  /** By witness: what it was asked last, and when. */
+  /** The last fence request to each witness and its time, by boot ID. */
   #asked = new Map<string, { readonly text: string; readonly atUs: number }>();
 
   step({ state, fences }: Fleet, { nowUs }: LoopTime): LoopStep {
@@ -79,7 +79,7 @@ export class WitnessLoop implements ControllerLoop {
       const { record, life } = member;
       if (isProxy(record) || this.#predatesWitnesses(record.id)) continue;
       if (life === 'live') live.push(member);
-      // It may still serve, by either set. A third one would only add to what must be fenced.
+      // This node may still serve under either set. A third set would only add more to fence.
       else if (!fleet.isStopped(record.id)) return undefined;
     }
     const haveCurrent = live.every(
@@ -87,7 +87,7 @@ export class WitnessLoop implements ControllerLoop {
     );
     if (previous !== undefined) return haveCurrent ? { current } : undefined;
     if (!haveCurrent || live.length === 0) return undefined;
-    // Nobody can fence an only witness, so a short partition must not leave one.
+    // A sole witness cannot be fenced, so a short partition must not shrink the set to one.
     if (live.length === 1 && current.members.some(({ id }) => fleet.mayComeBack(id)))
       return undefined;
     const members = chooseWitnesses(
@@ -104,7 +104,7 @@ export class WitnessLoop implements ControllerLoop {
       : { current: { version: current.version + 1, members, leaseMs }, previous: current };
   }
 
-  /** Whether the node is known to be of a release that neither gives promises nor asks for them. */
+  /** Whether the node is known to run a release that neither gives nor requests promises. */
   #predatesWitnesses(node: NodeId): boolean {
     const details = this.#detailsOf(node);
     return details !== undefined && details.featureVersion === undefined;
@@ -115,10 +115,10 @@ const isMember = ({ members }: WitnessSet, bootId: string): boolean =>
   members.some((member) => member.bootId === bootId);
 
 /**
- * Takes from each zone in turn, and from each machine of a zone. Present members are preferred.
+ * Picks round-robin across zones and machines, preferring current members.
  *
- * Nodes can do without one witness, so each machine has only one if there are enough machines for that
- * tolerance. With fewer machines all processes are used, which tolerates the loss of one process.
+ * A large enough set tolerates the loss of one witness, so each machine gets only one if there are
+ * enough machines. With fewer machines all processes are used, which tolerates losing one process.
  */
 export function chooseWitnesses(
   nodes: readonly NodeRecord[],

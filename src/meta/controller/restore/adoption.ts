@@ -1,4 +1,4 @@
-/** What a restored cluster takes over from the nodes that are still running. Pure. */
+/** The state that a restored cluster adopts from the nodes that are still running. Pure. */
 import {
   asEpoch,
   bootFingerprint,
@@ -43,7 +43,7 @@ export function adoptMap(
   renewShards(change, state, map);
 }
 
-/** Makes the stored state fit for use, once it has the newest map. */
+/** Completes the restore, once the newest map is stored. */
 export function complete(
   change: Change,
   { state, openMoves }: Fleet,

@@ -45,7 +45,7 @@ export class RestoreLoop implements ControllerLoop {
   #newest: RejoinCall | undefined;
   /** Nodes that were told to join, until the copies that they drop are in the audit log. */
   #joining: RejoinCall[] = [];
-  /** The last attempt to log some of them. It has succeeded if the record's revision has changed. */
+  /** The last attempt to log those drops. It succeeded if the record's revision has changed. */
   #logging = { count: 0, revision: 0 };
 
   constructor(state: ClusterState, leases: Pick<Leases, 'registered'>, electedAtUs: number) {
@@ -130,7 +130,9 @@ export class RestoreLoop implements ControllerLoop {
     );
   }
 
-  /** A node that was declared dead and leads no shard has been fenced. */
+  /**
+   * The nodes still awaited. A dead node that is primary of no shard was fenced, and is skipped.
+   */
   #missing(): string[] {
     const { nodes, map } = this.#state;
     const primaries = new Set(map.shards.map(({ primary }) => primary));

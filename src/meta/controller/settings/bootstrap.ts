@@ -1,4 +1,4 @@
-/** Creates the cluster: its settings, and the tenant of those who have not said who they are. */
+/** Creates the cluster: its settings, and the default tenant for unauthenticated clients. */
 import {
   DEFAULT_NAMESPACE,
   DEFAULT_TENANT,
@@ -24,7 +24,7 @@ export interface NewCluster extends Pick<ClusterSettings, 'id' | 'shardCount' | 
   readonly featureVersion?: number | undefined;
   /** Eviction policy of the tenant `default`. */
   readonly policy?: Tenant['policy'] | undefined;
-  /** Whether nodes serve their own machines alone while the tenant `default` has no secret. */
+  /** Whether nodes serve only local clients while the tenant `default` has no secret. */
   readonly isGuarded?: boolean | undefined;
 }
 

@@ -1,16 +1,16 @@
-/** What nodes hold and lead by the newest map, as far as they have counted it. Pure. */
+/** Compares the primary shards that the newest map gives a node with its reported usage. Pure. */
 import type { Epoch, HeartbeatCall, NodeId, Shard, ShardMap } from '../../../cluster/index.ts';
 
 export interface NodeHoldings {
-  /** Shards that it leads. */
+  /** Number of primary shards. */
   readonly shards: number;
-  /** Bytes of records in those that the node does not count as its own yet. */
+  /** Bytes in those shards that the node does not count as its own yet. */
   readonly comingBytes: number;
-  /** Whether it counts nothing that others have been given. */
+  /** Whether its usage no longer includes shards that were reassigned to other nodes. */
   readonly isSettled: boolean;
 }
 
-/** The shards that each node leads. */
+/** The primary shards of each node. */
 export function ledBy({ shards }: ShardMap): ReadonlyMap<NodeId, readonly Shard[]> {
   const byNode = new Map<NodeId, Shard[]>();
   for (const shard of shards) {
@@ -22,7 +22,7 @@ export function ledBy({ shards }: ShardMap): ReadonlyMap<NodeId, readonly Shard[
   return byNode;
 }
 
-/** @param led by the newest map, which is of `epoch` */
+/** @param led the node's primary shards in the newest map, whose epoch is `epoch` */
 export function holdingsOf(
   led: readonly Shard[],
   epoch: Epoch,
@@ -40,7 +40,7 @@ export function holdingsOf(
   if (heartbeat.tenants.some(({ keys }) => keys !== undefined)) {
     return { shards: led.length, comingBytes, isSettled: isKnown };
   }
-  // A node of an earlier release counts records as its own once it has gone through them.
+  // A node of an earlier release counts records as its own only after it has scanned them.
   const ownBytes = heartbeat.tenants.reduce((sum, { bytes }) => sum + bytes, 0);
   comingBytes += Math.max(0, ledBytes - ownBytes);
   return { shards: led.length, comingBytes, isSettled: isKnown && ownBytes <= ledBytes };

@@ -1,9 +1,9 @@
 /**
- * What the cluster is set to, and how nodes come to have it.
+ * Cluster settings and their distribution to nodes: creating the cluster, shortening the lease,
+ * dividing tenant quotas, and rolling out configuration in waves.
  *
- * Reading order: `bootstrap.ts` (a new cluster), `lease-length.ts`, `quotas.ts` with `quota-demands.ts` with `holdings.ts` (each node's share of a
- * tenant's limits), `rollouts.ts` with `rollout-subjects.ts` and
- * `node-healths.ts` (config documents, wave by wave).
+ * Quota shares are kept in memory and recomputed from heartbeats. Rollouts are stored, so a new
+ * leader resumes them. Start with `quotas.ts` or `rollouts.ts`.
  */
 export { BootstrapLoop, type NewCluster } from './bootstrap.ts';
 export { LeaseLengthLoop } from './lease-length.ts';

@@ -19,7 +19,7 @@ export class LeaseLengthLoop implements ControllerLoop {
   readonly name = 'lease-length';
   readonly #longest: LeaseTimes;
   readonly #rules: ControllerRules;
-  /** Since when nobody has been given the previous length, under this revision of the settings. */
+  /** Since when the previous length has not been granted, under this revision of the settings. */
   #since: { readonly revision: number; readonly atUs: number } | undefined;
 
   constructor(longest: LeaseTimes, rules: ControllerRules) {

@@ -1,13 +1,13 @@
-/** How nodes did in the last minute, a sample a second, out of what their heartbeats tell. In memory. */
+/** Samples each node's health from its heartbeats once per second. Keeps a minute, in memory. */
 import type { Health, NodeId } from '../../../cluster/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
 
 const EVERY_US = 1_000_000;
 const SAMPLES_MAX = 60;
-/** Of fewer requests it cannot be told how many fail: then earlier ones are looked at as well. */
+/** Fewer operations give no meaningful error rate, so earlier samples are merged in. */
 const OPERATIONS_MIN = 50;
 const MERGED_MAX = 10;
-/** So many samples make a picture of what is usual. */
+/** Samples that make up a node's baseline. */
 const USUAL_SAMPLES = 30;
 const READY_SAMPLES = 10;
 
@@ -30,7 +30,7 @@ export class NodeHealths {
   readonly #byNode = new Map<NodeId, Followed>();
   #lookedAtUs = -Infinity;
 
-  /** @returns whether a second has passed, and there is something new */
+  /** @returns whether a second has passed, so that new samples were taken */
   look({ members, leaseholders }: Fleet, nowUs: number): boolean {
     if (nowUs < this.#lookedAtUs + EVERY_US) return false;
     this.#lookedAtUs = nowUs;
@@ -48,7 +48,7 @@ export class NodeHealths {
       }
       const { counts: before, samples } = followed;
       followed.counts = counts;
-      // They may have been reset.
+      // The counters may have been reset.
       const grown = (now: number, then: number): number => (now < then ? now : now - then);
       samples.push({
         atUs: nowUs,
@@ -63,20 +63,20 @@ export class NodeHealths {
     return true;
   }
 
-  /** Whether the node is known for long enough to say what is usual, or tells nothing. */
+  /** Whether the node has enough samples for a baseline, or reports no measurements at all. */
   isKnown(node: NodeId): boolean {
     const followed = this.#byNode.get(node);
     return followed === undefined || followed.samples.length >= READY_SAMPLES;
   }
 
-  /** Over the last half minute. */
+  /** The node's baseline health, over the last 30 seconds. */
   usual(node: NodeId): Health {
     const samples = this.#byNode.get(node)?.samples.slice(-USUAL_SAMPLES).toReversed() ?? [];
     const times = samples.flatMap(({ p99Us }) => p99Us ?? []).toSorted((one, other) => one - other);
     return healthOf(samples, times.at(Math.floor(times.length / 2)) ?? null);
   }
 
-  /** In the last second, of which nothing is known from before `sinceUs`. */
+  /** The node's current health, from the latest samples taken after `sinceUs`. */
   now(node: NodeId, sinceUs = -Infinity): Health {
     const samples = this.#byNode.get(node)?.samples ?? [];
     const recent: Sample[] = [];

@@ -1,4 +1,4 @@
-/** What each node and proxy asks of a tenant's quotas, judging by its heartbeat. Pure. */
+/** Estimates each node's and proxy's demand for a tenant's quotas from its heartbeat. Pure. */
 import {
   isProxy,
   type Demand,
@@ -10,22 +10,22 @@ import {
 } from '../../../cluster/index.ts';
 import type { ControllerRules } from '../../rules.ts';
 
-/** Use this close to the share says that more is wanted. */
+/** Usage at this fraction of the share indicates demand for more. */
 const NEARLY = 0.9;
 const GROWTH = 1.5;
 /** A rate may step up tenfold from one moment to the next; connection pools grow more slowly. */
 const RATE_HEADROOM = 10;
 
-/** What is asked for again and again; memory is held. */
+/** The quotas that are divided by demand. Memory is divided by holdings instead. */
 export type Kind = Exclude<keyof QuotaShare, 'tenant' | 'memoryBytes' | 'namespaces'>;
 
 export interface KindRules {
   limitOf(tenant: Tenant): number | undefined;
-  /** What is asked for, refusals included. */
+  /** Demand, including refused requests. */
   demandOf(usage: TenantUsage, share: number): number;
   /** See `QuotaDivision`. */
   readonly headroom: number;
-  /** What is in use stays so when the share falls; and each client is connected to each node. */
+  /** True for connections: they stay open when the share shrinks, and clients open one per node. */
   readonly isHeld: boolean;
 }
 
@@ -64,17 +64,17 @@ export const KINDS: Readonly<Record<Kind, KindRules>> = {
 
 export const KIND_NAMES = Object.keys(KINDS).filter((name): name is Kind => name in KINDS);
 
-/** A tenant's use, by node. */
+/** A tenant's usage, by node. */
 export type Usages = ReadonlyMap<NodeId, TenantUsage>;
 
 interface Member {
   readonly node: NodeId;
   readonly heartbeat: HeartbeatCall;
-  /** The shards that it leads. */
+  /** Number of primary shards. */
   readonly shards: number;
 }
 
-/** @param shares in force */
+/** @param shares the shares currently in force */
 export function demandsOf(
   kind: Kind,
   members: readonly Member[],
@@ -94,7 +94,7 @@ export function demandsOf(
     return { node, demand, held: 0, weight: proxies.has(node) ? proxyWeight : shards };
   });
   if (!rules.isHeld) return demands;
-  // A cluster client is connected to each node, and one of a proxy to that alone.
+  // A cluster client connects to every node, but a proxy's client only to that proxy.
   const most = Math.max(0, ...demands.map(({ node, demand }) => (proxies.has(node) ? 0 : demand)));
   return demands.map((each) => (proxies.has(each.node) ? each : { ...each, demand: most }));
 }

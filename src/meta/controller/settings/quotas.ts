@@ -1,11 +1,10 @@
 /**
- * Divides the quotas of tenants among the nodes, about every second, and tells the nodes. In memory:
- * a new leader begins with the shares that the nodes say are in force.
+ * Divides tenant quotas among the nodes about once per second, and pushes the shares. Nothing is
+ * stored: a new leader starts from the shares that the nodes report.
  *
- * Only tenants that are used somewhere are divided. With each new map that is done at once, so that
- * the node which takes a shard has its part of every quota: by the shards that it leads now, and the
- * records of them that it was given to hold. It is also done at once for a tenant that is below
- * a quota and outgrows its share somewhere, before that node has used up what it may borrow.
+ * Only tenants in use are divided. A new map triggers a division at once, so that a shard's new
+ * primary gets its part of every quota, by its primary shards and their data. So does a tenant that
+ * is below a quota but outgrows its share on a node, before that node exhausts what it may borrow.
  */
 import {
   divideMemory,
@@ -35,13 +34,13 @@ import type { Fleet } from '../../fleet/index.ts';
 import { CONTROLLER_RULES, type ControllerRules } from '../../rules.ts';
 
 const EVERY_US = 1_000_000;
-/** Where one map follows another. */
+/** Minimum interval between divisions when maps change in quick succession. */
 const EVERY_MAP_US = 100_000;
 /** After this, a node drops the shares of a tenant that is idle. */
 const TTL_MS = 4000;
-/** How often it is checked whether a share has been outgrown: with each heartbeat. */
+/** How often to check for outgrown shares: the heartbeat interval. */
 const CHECK_EVERY_US = 250_000;
-/** The part of its limit below which a tenant has quota to spare. */
+/** A tenant has spare quota below this fraction of its limit. */
 const SPARE_BELOW = 0.9;
 
 interface Divided {
@@ -66,7 +65,7 @@ export class QuotaLoop implements ControllerLoop {
   #dividedAtUs = -Infinity;
   #checkedAtUs = -Infinity;
   #mapEpoch: Epoch | undefined;
-  /** Where the next turn begins among the tenants that do nothing. */
+  /** Round-robin cursor into the idle tenants. */
   #idleNext = 0;
 
   constructor({ leaseMs, marginMs }: LeaseTimes, rules = CONTROLLER_RULES) {
@@ -83,7 +82,7 @@ export class QuotaLoop implements ControllerLoop {
     if (!isDue && nowUs < this.#checkedAtUs + CHECK_EVERY_US) return { wakeAtUs: this.#dueAtUs };
     this.#checkedAtUs = nowUs;
     const heartbeats = leaseholders.flatMap(({ heartbeat }) => heartbeat ?? []);
-    // Nobody knows yet what one holds, and until then what is in force does no harm.
+    // Some node's usage is still unknown. The current shares are safe until it reports.
     if (heartbeats.length < leaseholders.length) return { wakeAtUs: nowUs + EVERY_MAP_US };
     const all = usagesOf(heartbeats);
     const due = isDue
@@ -105,7 +104,7 @@ export class QuotaLoop implements ControllerLoop {
     return { pushes: this.#divideAll(state, nodes, due, nowUs), wakeAtUs: this.#dueAtUs };
   }
 
-  /** Whether a node is outgrowing its share of a quota of which the tenant has some to spare. */
+  /** Whether a node is outgrowing its share while the tenant has spare quota. */
   #isOutgrown({ tenants, nodes }: Fleet['state'], name: string, usages: Usages): boolean {
     const tenant = tenants.get(name);
     return KIND_NAMES.some((kind) => {
@@ -134,7 +133,7 @@ export class QuotaLoop implements ControllerLoop {
     for (const [name, usages] of due) {
       const tenant = tenants.get(name);
       if (tenant === undefined) continue;
-      /** A node that is to try other limits has as much more or less. */
+      /** Scales the share for a node on which a rollout is trying a different limit. */
       const tried = (node: NodeId, share: number, limitOf: KindRules['limitOf']): number => {
         const [limit, other] = [tenant, state.tenantFor(node, tenant)].map(limitOf);
         const times = limit === undefined || other === undefined ? 1 : other / limit;
@@ -167,7 +166,7 @@ export class QuotaLoop implements ControllerLoop {
     });
   }
 
-  /** Those that do something, and in turn some of the others: there may be very many. */
+  /** All active tenants, and a rotating subset of the idle ones, which can be very many. */
   *#due(usages: ReadonlyMap<string, Usages>): Iterable<readonly [string, Usages]> {
     const idle: Array<readonly [string, Usages]> = [];
     for (const [name, byNode] of usages) {
@@ -203,7 +202,7 @@ export class QuotaLoop implements ControllerLoop {
     divided.shares = divided.division.divide(limit, demands, nowUs / 1000, {
       known: (node) =>
         heartbeats.get(node)?.quotaShares?.find((share) => share.tenant === tenant)?.[kind],
-      // Connections over a quota would stay; a rate is over it only until the push has arrived.
+      // Excess connections would stay open, but an excess rate ends when the push arrives.
       skipsHandover: !isHeld && total < SPARE_BELOW * limit,
     });
     return divided.shares;
@@ -213,7 +212,7 @@ export class QuotaLoop implements ControllerLoop {
 const wantsConnections = (usages: Usages): boolean =>
   [...usages.values()].some(({ connectionsWanted = 0 }) => connectionsWanted > 0);
 
-/** Use of the tenants that are used anywhere: by tenant, by node. */
+/** Usage of the tenants in use, by tenant and node. */
 function usagesOf(heartbeats: readonly HeartbeatCall[]): ReadonlyMap<string, Usages> {
   const usages = new Map<string, Map<NodeId, TenantUsage>>();
   for (const { id: node, tenants } of heartbeats) {
@@ -238,7 +237,9 @@ function divideMemoryOf(
   return divideMemory(limitBytes, holdings, isSettled);
 }
 
-/** Shares of the namespaces of a tenant that have a bound of their own, for the nodes that tell of them. */
+/**
+ * Memory shares of the tenant's namespaces that have their own limit, for nodes that report them.
+ */
 function divideNamespaces(
   tenant: string,
   namespaces: ReadonlyMap<string, Namespace>,

@@ -1,4 +1,4 @@
-/** What goes to the nodes in waves: config documents, and settings of tenants. */
+/** A common interface for what is rolled out in waves: config documents and tenant settings. */
 import {
   BAKE_MS_DEFAULT,
   changedTenant,
@@ -14,13 +14,13 @@ import type { Change } from '../../change/index.ts';
 import { configOf, type ClusterState } from '../../fleet/index.ts';
 
 export interface RolloutSubject {
-  /** Of its record. */
+  /** The store key of the rollout's record. */
   readonly key: string;
   /** For the audit log. */
   readonly name: string;
   readonly rollout: Rollout;
   readonly plan: RolloutPlan;
-  /** Whether a node has what it is to have. */
+  /** Whether the node has applied the version that is meant for it. */
   hasApplied(node: NodeId, heartbeat: HeartbeatCall): boolean;
   write(change: Change, next: Rollout, plan: RolloutPlan): void;
 }
@@ -33,7 +33,7 @@ export function* rolloutSubjects(state: ClusterState): Iterable<RolloutSubject> 
 function ofConfig(state: ClusterState, rollout: Rollout): RolloutSubject {
   const { document, version } = rollout;
   const known = state.rolloutPlans.get(document);
-  // A rollout that an earlier release has begun has none of its own.
+  // A rollout started by an earlier release has no stored plan.
   const usual = { document, version, bakeMs: BAKE_MS_DEFAULT, gates: [...ROLLOUT_GATES] };
   const plan = known?.version === version ? known : usual;
   const key = METADATA_KEYS.rollout(document);

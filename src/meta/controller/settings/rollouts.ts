@@ -1,10 +1,10 @@
 /**
- * Takes rollouts of config documents, and of tenants' settings, from wave to wave, or back.
+ * Advances rollouts of config documents and tenant settings wave by wave, or rolls them back.
  *
- * A node that dies while others live on may have died of its configuration; and what a gate measures may have
- * become worse by it. Nothing else is held against it: not that nodes are gone which left in order, were gone
- * before, or were never heard by this leader, as after a restore; nor that most are gone, as in a power cut.
- * The rollout waits for them.
+ * A rollout is blamed only if a gate's metric gets worse, or a node dies while the others live. It
+ * is not blamed for nodes that shut down cleanly, were already down, or never reported to this
+ * leader (as after a restore), nor for the loss of most nodes (as in a power cut). It waits for
+ * those.
  */
 import {
   decideRollout,
@@ -29,19 +29,19 @@ import type { Fleet } from '../../fleet/index.ts';
 import { NodeHealths } from './node-healths.ts';
 import { rolloutSubjects, type RolloutSubject } from './rollout-subjects.ts';
 
-/** Longer silence than heartbeats leave. */
+/** A node counts as silent after two heartbeat intervals. */
 const SILENT_MS = 2 * LEASE_TIMES.heartbeatMs;
 const ERROR_MAX = 500;
-/** One record is to hold them; of more nodes, the others are compared with each other. */
+/** Baselines that fit in one record. Further nodes are compared only with other nodes. */
 const NODES_COMPARED_MAX = 1000;
-/** A rollout does not wait any longer for what is usual at its nodes. */
+/** The longest that a rollout waits for its nodes' baselines. */
 const USUAL_MS_MAX = 15_000;
 
-/** What this leader has seen of a wave. */
+/** This leader's observations of the current wave. */
 interface Watched {
   readonly revision: number;
   readonly sinceUs: number;
-  /** Boots of the nodes that were heard. */
+  /** Boot IDs of the nodes that have sent a heartbeat during the wave. */
   readonly boots: Map<NodeId, string>;
   appliedSinceUs: number | undefined;
   readonly gates: GateWatch;
@@ -103,7 +103,7 @@ export class RolloutLoop implements ControllerLoop {
     return NO_STEP;
   }
 
-  /** @param key of its record */
+  /** @param key the store key of the rollout's record */
   #watch({ state, members }: Fleet, key: string, nowUs: number): Watched {
     const revision = state.revisionOf(key);
     let watched = this.#watched.get(key);
@@ -128,7 +128,7 @@ export class RolloutLoop implements ControllerLoop {
     return watched;
   }
 
-  /** Whether it is known how the nodes do without the version. */
+  /** Whether every node has a baseline, if the gates need one. */
   #isReady({ gates }: RolloutPlan, nodes: readonly RolloutNode[]): boolean {
     const isMeasured = MEASURED_GATES.some((gate) => gates.includes(gate));
     return !isMeasured || nodes.every(({ id }) => this.#healths.isKnown(id));
@@ -139,7 +139,7 @@ export class RolloutLoop implements ControllerLoop {
     return { ...plan, before: before.slice(0, NODES_COMPARED_MAX) };
   }
 
-  /** Looks at the wave as it is since all of it has the version. */
+  /** Evaluates the gates on samples taken since the whole wave applied the version. */
   #judge(
     watched: Watched,
     { gates, before = [] }: RolloutPlan,
@@ -160,14 +160,14 @@ export class RolloutLoop implements ControllerLoop {
   }
 }
 
-/** Most of those that were there have fallen silent. */
+/** Whether most of the participating nodes have gone silent. */
 function isOutage({ members }: Fleet, { boots }: Watched): boolean {
   const known = [...boots.keys()].flatMap((id) => members.get(id) ?? []);
   const silent = known.filter(({ heardAgoMs = Infinity }) => heardAgoMs > SILENT_MS);
   return silent.length > known.length / 2;
 }
 
-/** Those that take part: that were heard since the wave began. */
+/** The participating nodes: those that have sent a heartbeat since the wave began. */
 function nodesOf({ members }: Fleet, { boots }: Watched, subject: RolloutSubject): RolloutNode[] {
   return [...members.values()].flatMap(({ record, life, heartbeat }): RolloutNode[] => {
     const { id, name, bootId } = record;
