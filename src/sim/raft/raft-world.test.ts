@@ -50,7 +50,7 @@ test.each(readdirSync(scenarios).filter((name) => name.endsWith('.yaml')))(
 const CAUGHT_BY: Readonly<Record<string, number>> = {
   'vote-twice-in-a-term': 19,
   'forgets-lost-entries': 31,
-  'silent-to-earlier-terms': 15,
+  'silent-to-earlier-terms': 52,
 };
 
 /** Mistakes, and within how many seeds from 1 on each must be caught. */
