@@ -1,4 +1,4 @@
-/** Where the nodes are. Every meta peer answers this from its own copy, so it needs no leader. */
+/** The nodes' addresses. Every meta peer answers from its own state, so no leader is needed. */
 import type { ClusterState } from './fleet/index.ts';
 
 export const DIRECTORY_METHOD = 'meta.directory';

@@ -5,9 +5,9 @@
 import { TIMING } from '../cluster/index.ts';
 import type { Timers } from '../runtime/index.ts';
 
-/** Beyond, they are sent away at once. */
+/** Calls beyond this limit are not held. */
 const CALLS_MAX = 4096;
-/** How long calls are held, from the first on. Then callers look elsewhere. */
+/** How long calls are held, counted from the first. Callers then try another peer. */
 const HOLD_MS = TIMING.electionTimeoutMs;
 
 export class HeldCalls {
@@ -23,7 +23,7 @@ export class HeldCalls {
     return this.#calls.length === 0;
   }
 
-  /** @param goOn called once, later: `isOver` where the call is to be held no longer */
+  /** @param goOn called once, asynchronously; `isOver` if the call must not be held again */
   hold(goOn: (isOver: boolean) => void): void {
     if (this.#calls.length >= CALLS_MAX) {
       this.#timers.defer(() => goOn(true));
@@ -38,7 +38,7 @@ export class HeldCalls {
     });
   }
 
-  /** It is known by now who leads, or that nobody will. */
+  /** Resumes the held calls, because a leader is known or this peer has stopped. */
   release(): void {
     if (!this.isEmpty) this.#timers.defer(() => this.#end(false));
   }

@@ -1,6 +1,6 @@
 /**
- * What a meta peer measures: its own part in Raft, and the cluster as its copy of the metadata has
- * it. Who is alive is known to the leader alone.
+ * A meta peer's metrics: its Raft state, and the cluster according to its copy of the metadata.
+ * Only the leader knows which nodes are alive.
  */
 import {
   formatDuration,

@@ -1,4 +1,4 @@
-/** Opens a meta peer: with a log on its own disk, or with one that an external store keeps. */
+/** Opens a meta peer whose log is on its own disk or in an external store. */
 import { hasFeature, TIMING } from '../cluster/index.ts';
 import {
   asClusterId,
@@ -21,15 +21,15 @@ const RAFT_PACE = Object.freeze({
   heartbeatIntervalMs: TIMING.raftHeartbeatMs,
 });
 
-/** As many as the name of a disk has. */
+/** The same length as the ID of an on-disk store. */
 const STORE_BYTES = 16;
 
 export type MetaPeerOpening =
   | { readonly error: undefined; readonly peer: MetaPeer }
-  /** The message says what is wrong, and the way out. */
+  /** The message names the problem and the fix. */
   | { readonly error: Error };
 
-/** Opens the data, then begins to take part; it listens once `listen` is called. */
+/** Opens the peer's data and starts it. It accepts connections only after `listen`. */
 export function openMetaPeer(
   runtime: Runtime,
   options: MetaPeerOptions,
@@ -66,7 +66,7 @@ function openOnDisk(
     }
     const { newPeerId } = { ...FOUNDING_RULES, ...options.foundingRules };
     const known = owner.peer;
-    // A log of another name is refused when it is opened, with words.
+    // A log that belongs to another name is refused with a clear error when it is opened.
     const isOwn = known !== undefined && nameOf(known) === name;
     const id = isOwn
       ? known
@@ -152,7 +152,7 @@ function openOnExternalStore(
   const address = options.address ?? options.listen;
   const machine = new StoreMachine(runtime.timers);
   const raftCounts = new RaftCounts();
-  // It has no disk: each life is one that has promised nothing.
+  // Without a disk, each start is a new store that has made no promises.
   const store = runtime.random.bytes(STORE_BYTES);
   let peer: MetaPeer | undefined;
   const proof = proofOptions(options, () => peer);

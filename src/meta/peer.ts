@@ -1,11 +1,11 @@
 /**
- * A meta peer: a member of the group that keeps the cluster's truth, and its controller while it
- * leads.
+ * A meta peer: a member of the group that replicates the metadata, and the controller's host while
+ * it leads.
  *
- * It puts together what is apart: the Raft peer over its log, the store over that peer, the state
- * that is read from the store, one port for peers and clients, and the controller, which lives from
- * the moment that this peer leads and has all that was committed before until it leads no more.
- * Calls that only the leader can answer are refused elsewhere with the leader's address.
+ * It wires together the Raft peer, the store on top of it, the parsed state, one port for peers and
+ * clients, and the controller. The controller exists from when this peer leads and has applied all
+ * earlier commits, until it loses leadership. Followers refuse leader-only calls with the leader's
+ * address.
  */
 import {
   CachectlError,
@@ -66,76 +66,76 @@ import {
   type RaftStoreOptions,
 } from './store/index.ts';
 
-/** Carries out one kind of call. `answer` is to be called once, now or later. */
+/** Handles one RPC method. It must call `answer` exactly once, now or later. */
 export type CallHandler = (
   body: unknown,
   answer: (outcome: RpcOutcome) => void,
-  /** Undefined where the call did not come through the port. */
+  /** Undefined if the call did not arrive through the RPC port. */
   session: RpcSession | undefined,
 ) => void;
 
-/** By their methods. They are called while this peer leads, and only then. */
+/** Handlers by method. They are called only while this peer leads. */
 export type CallTable = ReadonlyMap<string, CallHandler>;
 
 export interface MetaPeerOptions {
   readonly name: string;
-  /** Version of cachectl, which whoever asks the peer who it is hears. */
+  /** The cachectl version, reported in the peer's identity. */
   readonly version?: string;
-  /** The group's name: peers of another refuse each other, and each other's data. */
+  /** The group's name. Connections and data from another group are refused. */
   readonly cluster: string;
   readonly listen: Address;
-  /** Where the other peers, nodes and clients reach this one. Default: where it listens. */
+  /** The address advertised to peers, nodes and clients. Default: `listen`. */
   readonly address?: Address | undefined;
-  /** The peers of a new group, this one among them: see `group/founding.ts`. */
+  /** The peers of a new group, including this one: see `group/founding.ts`. */
   readonly bootstrap?: ReadonlyMap<string, Address> | undefined;
-  /** Directory of this peer alone, below the disk's root. Undefined: a store has all. */
+  /** This peer's own directory, relative to the disk's root. Undefined with an external store. */
   readonly directory: string | undefined;
-  /** Keeps the metadata in the place of the peers' disks, unless they have moved there from it. */
+  /** An external store that keeps the metadata instead of the peers' disks. */
   readonly external?: ExternalKeeping | undefined;
-  /** Asked of every caller. */
+  /** The cluster token. If set, every caller must authenticate. */
   readonly token?: string | undefined;
   /** Accepted as a token with the role `join`. */
   readonly joinToken?: string | undefined;
-  /** What the cluster is to be, where this peer leads before there is one. */
+  /** Settings for the cluster, if this peer is the one that creates it. */
   readonly shardCount: number;
   readonly replicas: number;
   /** Eviction policy of the tenant `default`. */
   readonly policy?: Tenant['policy'];
   readonly initialNodes: number;
-  /** How long the first shard map waits for them. */
+  /** How long the first shard map waits for `initialNodes`. */
   readonly initialNodesMs?: number;
-  /** Of a new cluster. Default: the newest. */
+  /** Feature version of a new cluster. Default: the newest. */
   readonly featureVersion?: number;
   /** Whether a new cluster serves other machines only once the tenant `default` has a secret. */
   readonly isGuarded?: boolean;
-  /** Further calls, made once the peer is open. */
+  /** Creates additional RPC handlers, once the peer is open. */
   readonly makeCalls?: (peer: MetaPeer) => CallTable;
   readonly times?: LeaseTimes;
   readonly raftLimits?: Partial<RaftLimits>;
   readonly raftStorage?: Pick<PeerOptions, 'snapshotEntries' | 'segmentBytesMax'>;
   readonly storeOptions?: Partial<RaftStoreOptions>;
-  /** Replaced by tests, which put mistakes in the place of single rules. */
+  /** For tests, which replace single rules with mutants. */
   readonly rules?: Partial<ControllerRules>;
   readonly foundingRules?: Partial<FoundingRules>;
   readonly observer?: PeerObserver;
-  /** By which stores are reached that are no part of the cluster. Default: as all else. */
+  /** The network for reaching external stores. Default: the runtime's. */
   readonly storeNetwork?: ClientRuntime['network'] | undefined;
-  /** The metadata are there by now: the peer leads no more, and is to bring them and be opened there. */
+  /** Called after a migration. The peer no longer leads; call `bring`, then reopen it at `to`. */
   readonly onMoved?: (to: Destination) => void;
-  /** Is told of objectives whose budgets burn too fast, by the peer that leads. */
+  /** Receives the leader's alerts about error budgets that burn too fast. */
   readonly alerts?: AlertSink | undefined;
-  /** The peer has stopped by itself, for good: it cannot trust its disk, or itself. */
+  /** Called when the peer has stopped permanently, after a disk error or an internal failure. */
   readonly onFailure?: (error: Error) => void;
 }
 
-/** What nodes say; see `cluster/wire.ts` of `src/cluster`. */
+/** The methods that nodes call; see `src/cluster/wire.ts`. */
 const NODE_CALLS: ReadonlySet<string> = new Set(NODE_METHODS);
 
-/** A peer that is to be added may just have been started. */
+/** Timeout for a new peer's identity, which allows for one that has just been started. */
 const ADD_ANSWER_MS = 3000;
 const FORWARD_CONNECT_MS = 1000;
 const BARRIER_RETRY_MS = 50;
-/** How often a leader sees to the members of the group. */
+/** How often the leader maintains the group's membership. */
 const MEMBERS_MS = 1000;
 const HAND_OVER_MS = 1000;
 const HAND_OVER_CHECK_MS = 10;
@@ -160,7 +160,7 @@ export class MetaPeer {
   #listener: Listener | undefined;
   #forwarder: RpcClient | undefined;
   #controller: Controller | undefined;
-  /** The term in which this peer leads, and has been seen to. */
+  /** The term in which this peer was last seen to lead; undefined if it does not lead. */
   #leadsIn: number | undefined;
   #isStopped = false;
 
@@ -172,7 +172,7 @@ export class MetaPeer {
     raft: GroupPeer,
     transport: PeerTransport,
     raftCounts: RaftCounts,
-    /** @param clusterId of the cluster whose metadata are here */
+    /** @param clusterId returns the ID of the cluster whose metadata this peer has */
     membershipOf: (clusterId: () => string | undefined) => GroupMembership,
   ) {
     this.runtime = runtime;
@@ -216,27 +216,27 @@ export class MetaPeer {
     return this.#options.name;
   }
 
-  /** Where it listens; with port 0 asked for, the one that was given. */
+  /** The listening address, with the assigned port if port 0 was requested. */
   get address(): Address {
     return this.#listener?.address ?? this.#options.listen;
   }
 
-  /** The store that has the metadata; undefined: the peers' own directories. */
+  /** The external store that has the metadata; undefined if it is on the peers' disks. */
   get keptIn(): string | undefined {
     return this.#options.external?.store.place;
   }
 
-  /** Leads, and has all that was committed before. */
+  /** Whether this peer leads and has applied all earlier commits. */
   get isLeading(): boolean {
     return this.#controller !== undefined;
   }
 
-  /** Why this peer has no part in a group that works, and the way out. */
+  /** Why this peer is not part of a working group, and how to fix that. */
   get problem(): string | undefined {
     return this.#membership.problem;
   }
 
-  /** Undefined while none is known to this peer. */
+  /** Undefined while this peer knows no leader. */
   get leaderAddress(): Address | undefined {
     const { leader, configuration } = this.#raft.status();
     return leader === undefined ? undefined : configuration.addresses.get(leader);
@@ -250,37 +250,37 @@ export class MetaPeer {
     return this.group.peers();
   }
 
-  /** The nodes as they are now. A peer that does not lead has heard nothing of them. */
+  /** A current snapshot of the nodes. On a follower it has no heartbeats. */
   get fleet(): Fleet {
     return this.#controller?.fleet ?? unheardFleet(this.state);
   }
 
-  /** Undefined where this peer does not lead. */
+  /** Undefined on a follower. */
   accountOf(node: NodeId): NodeAccount | undefined {
     return this.#controller?.accountOf(node);
   }
 
-  /** Undefined where nobody is told of alerts. */
+  /** Undefined if no alert sink is configured. */
   get alerts(): Omit<AlertSink, 'send'> | undefined {
     return this.#options.alerts;
   }
 
-  /** How a tenant's objectives are met; undefined where this peer does not lead, or not know yet. */
+  /** The status of a tenant's objectives; undefined on a follower, or if not known yet. */
   objectivesOf(tenant: string): ReadonlyMap<ObjectiveKind, ObjectiveStatus> | undefined {
     return this.#controller?.objectives.statusesOf(this.state, tenant);
   }
 
-  /** What the node has last told; none where this peer does not lead. */
+  /** The node's last reported hot keys; empty on a follower. */
   hotKeysOf(node: NodeId): readonly ToldKey[] {
     return this.#controller?.hotKeysOf(node) ?? [];
   }
 
-  /** How busy the cluster was in the last minutes; empty where this peer does not lead. */
+  /** Load samples of the last few minutes; empty on a follower. */
   get recentLoad(): readonly LoadSample[] {
     return this.#controller?.recentLoad ?? [];
   }
 
-  /** Takes peers and clients from now on; `done` gets the error where that fails. */
+  /** Starts accepting peers and clients. `done` gets the error if listening fails. */
   listen(done: (error: SystemError | undefined) => void): void {
     let isListening = false;
     const handler: ListenHandler = {
@@ -299,8 +299,7 @@ export class MetaPeer {
   }
 
   /**
-   * Has a call carried out, here or at the peer that leads: for whoever reached this peer by other
-   * means than its port.
+   * Executes a call that did not arrive on the RPC port, forwarding it to the leader if necessary.
    */
   call(
     method: string,
@@ -315,7 +314,7 @@ export class MetaPeer {
     }
     const addresses = this.group.otherAddresses();
     if (addresses.length === 0) {
-      // Nobody else could: this peer is about to lead, or it cannot.
+      // There is no other peer to forward to, so wait for this one to be elected.
       this.#held.hold(() => {
         if (this.isLeading && handler !== undefined) handler(body, done, undefined);
         else done({ ok: false, error: this.#notLeading() });
@@ -327,12 +326,12 @@ export class MetaPeer {
       token: this.#options.token,
       connectTimeoutMs: FORWARD_CONNECT_MS,
     });
-    // It may have been made long ago, and never have reached anybody.
+    // The forwarder's addresses may be outdated if it has never connected.
     this.#forwarder.learn(addresses);
     this.#forwarder.call(method, body, timeoutMs, done);
   }
 
-  /** Stops in order: hands leadership over where it can, and loses nothing. */
+  /** Shuts down gracefully, transferring leadership if possible. */
   stop(done: () => void): void {
     this.#isStopped = true;
     this.#membership.stop();
@@ -346,7 +345,7 @@ export class MetaPeer {
     this.#handOver(this.runtime.clock.monotonicUs() + HAND_OVER_MS * 1000, end);
   }
 
-  /** Another peer is asked to lead, so that nobody has to find out that this one is gone. */
+  /** Transfers leadership, so that the other peers need not wait for an election timeout. */
   #handOver(untilUs: number, done: () => void): void {
     const isLeader = (): boolean => this.#raft.status().role === 'leader';
     if (!isLeader() || this.#migration.isOver || this.group.otherAddresses().length === 0) {
@@ -361,7 +360,7 @@ export class MetaPeer {
     this.#raft.transferLeadership(undefined, (outcome) => (outcome.accepted ? wait() : done()));
   }
 
-  /** To be called after each step of the Raft peer, and when it has stopped by itself. */
+  /** Must be called after each step of the Raft peer, and when it fails. */
   leadershipMayHaveChanged(role: Role, term: number): void {
     if (!this.#held.isEmpty && this.#isLeaderKnown()) this.#held.release();
     const mayLead = !this.#isStopped && !this.#migration.isOver;
@@ -389,17 +388,19 @@ export class MetaPeer {
     });
   }
 
-  /** The others have gone over without this peer, and have brought the metadata there. */
+  /** Called when the other peers have migrated the metadata to `store` without this one. */
   isElsewhere(store: string): void {
     this.#migration.isElsewhere(store);
   }
 
-  /** Moves the metadata of the running cluster: see `migration/`. */
+  /** Migrates the metadata of the running cluster: see `migration/`. */
   migrate(...request: Parameters<Migration['migrate']>): void {
     this.#migration.migrate(...request);
   }
 
-  /** Brings what was committed here to where it has moved; a `CachectlError` is for good. */
+  /**
+   * Copies the committed metadata to the migration's destination. A `CachectlError` is permanent.
+   */
   bring(done: (error: Error | undefined) => void): void {
     this.#migration.bring(done);
   }
@@ -426,7 +427,7 @@ export class MetaPeer {
     });
   }
 
-  /** Waits until all that was committed before is here: only then is there a controller. */
+  /** Creates the controller once all earlier commits have been applied. */
   #beginLeadership(term: number, electedAtUs: number): void {
     const { timers, log } = this.runtime;
     this.store.read({ prefix: '', limit: 1 }, (outcome) => {
@@ -438,7 +439,7 @@ export class MetaPeer {
         return;
       }
       this.#whenFollowed(outcome.revision, term, () => {
-        // At a full store a peer may lead twice in one term.
+        // If the external store is full, a peer can become leader twice in one term.
         if (this.#controller !== undefined) return;
         log.write('info', `peer ${this.name} leads`, { term, revision: outcome.revision });
         this.#controller = this.#makeController(electedAtUs);
@@ -499,7 +500,7 @@ export class MetaPeer {
     const term = this.#leadsIn;
     this.#raft.read((outcome) => {
       const { role, term: termNow } = this.#raft.status();
-      // A leader at the store that they have moved to may have taken over.
+      // After a migration, a leader on the new store may have taken over.
       const isHere = movedTo(this.store.view()) === undefined;
       done(outcome.kind === 'ready' && role === 'leader' && termNow === term && isHere);
     });
@@ -561,7 +562,9 @@ export class MetaPeer {
     }
   }
 
-  /** Whether calls need not wait for an election: another peer leads and is heard, or this one has stopped. */
+  /**
+   * Whether calls need not wait for an election: another peer actively leads, or this one stopped.
+   */
   #isLeaderKnown(): boolean {
     const { role, leader, isLeaderSilent, isStopped } = this.#raft.status();
     return (

@@ -1,4 +1,4 @@
-/** What a peer's part in Raft comes to, counted as it happens. */
+/** Counters of a peer's Raft activity. */
 import type { Role } from '../raft/index.ts';
 
 const RECENT_SYNCS = 9;
@@ -6,9 +6,9 @@ const RECENT_SYNCS = 9;
 export class RaftCounts {
   /** Terms in which this peer stood for election. */
   elections = 0;
-  /** Those that it won. */
+  /** Elections that it won. */
   leaderships = 0;
-  /** Syncs of the log to disk, and what they took in all. */
+  /** Syncs of the log to disk, and their total duration. */
   syncs = 0;
   syncUs = 0;
   #recentSyncsUs: number[] = [];
@@ -21,7 +21,7 @@ export class RaftCounts {
     return sorted.at(Math.floor((sorted.length - 1) / 2)) ?? 0;
   }
 
-  /** To be called after each step of the Raft peer. */
+  /** Must be called after each step of the Raft peer. */
   stepped(role: Role, term: number): void {
     if (role !== 'candidate' && role !== 'leader') return;
     if (this.#stoodIn !== term) this.elections++;

@@ -1,8 +1,10 @@
-/** What the holder of a token may do. The cluster token, which meta peers have, may do everything. */
+/**
+ * Role-based authorization of tokens. The cluster token, which meta peers have, is unrestricted.
+ */
 import { CachectlError, type AdminToken } from '../cluster/index.ts';
 import { isRead } from './admin/reads.ts';
 
-/** Operations that say who may come in, or show what opens the cluster. */
+/** Operations that need the role `admin`, mostly because they grant access or reveal secrets. */
 const OF_ADMINS: ReadonlySet<string> = new Set([
   ...['tenant.create', 'tenant.delete', 'tenant.rotate-secret'],
   ...['user.create', 'user.update', 'user.delete', 'user.rotate-secret'],
@@ -12,9 +14,9 @@ const OF_ADMINS: ReadonlySet<string> = new Set([
   'cluster.stop',
 ]);
 
-/** By operation: the field that names the tenant it is about. All others are about the whole cluster. */
+/** The field that names the tenant, by operation. All other operations are cluster-wide. */
 const TENANT_FIELDS: Readonly<Record<string, 'name' | 'tenant'>> = {
-  // Its limits are set by others.
+  // No `tenant.update`: a tenant must not set its own limits.
   'tenant.show': 'name',
   'tenant.rotate-secret': 'name',
   'tenant.set-secret': 'name',
@@ -36,7 +38,7 @@ const TENANT_FIELDS: Readonly<Record<string, 'name' | 'tenant'>> = {
 /** How the audit log names the holder. */
 const holderName = ({ name, id }: AdminToken): string => `${name} (${id})`;
 
-/** What is carried out for the holder of a token; a `CachectlError` where nothing is. */
+/** Authorizes a call. Returns its body, with the actor added to a write, or a `CachectlError`. */
 export function asHolder(
   holder: AdminToken,
   method: string,
@@ -67,7 +69,7 @@ function faultOf(
     if (isOfProcess(method) || method === 'shard.failover') return undefined;
     return forbidden(`${who} has the role join, which is only for nodes and proxies`);
   }
-  // Whoever speaks as a node is sent the credentials of all of them.
+  // A caller that acts as a node is sent every tenant's credentials.
   if (isOfProcess(method))
     return forbidden(`${who} has the role ${role}, and ${method} needs join`);
   const needed = OF_ADMINS.has(method) ? 'admin' : isRead(method) ? 'viewer' : 'operator';

@@ -1,9 +1,9 @@
 /**
- * The rules that keep two primaries of one shard from acting at one time, one function each:
- * docs/one-primary.md is the argument. The last two keep a tenant below its quota from being refused.
+ * The controller's safety rules, one function each. Most prevent split-brain and data loss (see
+ * docs/one-primary.md); the last two keep a tenant below its quota from being refused.
  *
- * They are given to the controller as one object, so that a test can put a mistake in the place of
- * one and see whether the oracles notice. Production knows `CONTROLLER_RULES` alone.
+ * They are injected as one object, so that a test can replace one with a mutant and check that the
+ * oracles notice. Production uses only `CONTROLLER_RULES`.
  */
 import {
   fencesNeeded,
@@ -25,27 +25,29 @@ import {
 } from '../cluster/index.ts';
 import { adaptiveTimeouts } from '../runtime/index.ts';
 
-/** What a holder of a shard has said of its copy since it was sealed. */
+/** The position that a holder of a shard reported after it was fenced. */
 export type Candidate = ReachedPosition;
 
 export interface ControllerRules {
-  /** What a node is told that a lease lasts, from its sending of the heartbeat. */
+  /** The lease length granted to a node, counted from when it sent the heartbeat. */
   grantedMs(times: LeaseTimes): number;
   /** How long after the receipt of a heartbeat its node may hold a lease. */
   heldMs(times: LeaseTimes): number;
   /** How much longer a silent node is waited for, given the leader's lag and that of the nodes. */
   adaptiveUs(localUs: number, nodesUs: number): number;
   /**
-   * How long after its election a leader declares nobody dead: its predecessor may have granted a
-   * lease just before.
+   * How long after its election a leader declares no node dead, because its predecessor may have
+   * just granted a lease.
    */
   graceMs(times: LeaseTimes): number;
   /**
-   * A heartbeat is answered once a majority has confirmed, after its receipt, that this peer leads:
-   * a leader that was paused does not know that there is another.
+   * Whether a heartbeat is answered only after a majority has confirmed this peer's leadership
+   * since its receipt. A paused leader does not know that it has been replaced.
    */
   confirmsLeadership(): boolean;
-  /** A process of the same name, with an empty memory, takes the place of one that is surely over. */
+  /**
+   * Whether a new process may take over a node's name: only once the old lease is over for certain.
+   */
   mayReplace(old: { readonly isAlive: boolean; readonly isDown: boolean }): boolean;
   /** How many witnesses of a set must refuse a dead node before its shards are reassigned. */
   fencesNeeded(witnesses: number): number;
@@ -53,14 +55,15 @@ export interface ControllerRules {
   fencedSets(record: WitnessRecord, reportedVersion: number): readonly WitnessSet[];
   /** How long the promises of a witness may outlive its process. */
   outlivedMs(times: LeaseTimes): number;
-  /** May be promoted: it has a whole copy, be it a replica's or a learner's. */
+  /** Whether the replica or learner has a complete copy, and so may be promoted. */
   isWhole(candidate: Candidate): boolean;
-  /** The order of preference: what was acknowledged is where (epoch, offset) is highest. */
+  /** The promotion order: the highest (epoch, offset) has the most acknowledged writes. */
   isBetter(one: Candidate, other: Candidate): boolean;
   /**
-   * How many replicas may be missing while one of the others certainly has every acknowledged write.
+   * How many replicas may be missing while one of the others certainly has every acknowledged
+   * write.
    *
-   * @param copies that a shard is to have, including its primary
+   * @param copies desired copies per shard, including the primary
    */
   missingAllowed(ack: Ack, copies: number): number;
   /** How long a shard waits for missing copies, given the cluster's setting. */
@@ -68,26 +71,26 @@ export interface ControllerRules {
   /** The most that a failover has lost, by the old primary's final report. Undefined: unknown. */
   lossBound(receipt: Receipt, report: DeposedReport | undefined): LossBound | undefined;
   /**
-   * A learner that may become a member: it has a whole copy, and is hardly behind.
+   * Whether a learner may become a replica: its copy is complete and its lag is small.
    *
-   * @param silentMs since the last word of the shard's primary, from which on no copy hears of it
+   * @param silentMs how long the primary has been silent, which adds to every copy's lag
    */
   mayJoin(report: ShardReport, shard: Shard, silentMs: number): boolean;
-  /** The target of a planned switch has all that its predecessor ever acknowledged. */
+  /** Whether the target of a planned switch has every write that the old primary acknowledged. */
   hasAll(reached: ShardPosition, final: ShardPosition): boolean;
-  /** Whether a replica that was last level with its primary this long ago is unhealthy. */
+  /** Whether a replica that was last in sync with its primary this long ago is unhealthy. */
   isStale(lagMs: number): boolean;
   /** The broken links and refusals of a member that count for the cluster's health. */
   faultsOf(heartbeat: HeartbeatCall | undefined): HeartbeatCall['dataPath'];
-  /** A proxy's weight when spare quota is divided; that of a node is the shards that it leads. */
+  /** A proxy's weight when spare quota is divided. A node's is its number of primary shards. */
   proxyWeight(shardsLed: number, primaries: number): number;
-  /** How many times its demand a member is given beyond it, of a quota that allows `times`. */
+  /** A member's headroom as a multiple of its demand, for a quota whose default is `times`. */
   quotaHeadroom(times: number): number;
 }
 
-/** What is left to be sent while writes are held back, at most. */
+/** The most that may remain to be sent while writes are blocked. */
 const JOIN_LAG_BYTES = 256 * 1024;
-/** That it had all a moment ago: one that hears nothing of its primary does not know what it lacks. */
+/** Lag in time is limited too: a learner that is cut off does not know how many bytes it lacks. */
 const JOIN_LAG_MS = 1000;
 
 export const CONTROLLER_RULES: ControllerRules = Object.freeze({
@@ -127,7 +130,7 @@ export const CONTROLLER_RULES: ControllerRules = Object.freeze({
     reached.epoch === final.epoch && reached.offset >= final.offset,
   isStale: (lagMs: number) => lagMs > STALE_AFTER_MS,
   faultsOf: (heartbeat: HeartbeatCall | undefined) => heartbeat?.dataPath,
-  // Requests are counted where the client is connected: as much as an average primary.
+  // Requests count where the client is connected, so a proxy weighs as much as an average primary.
   proxyWeight: (shardsLed: number, primaries: number) =>
     Math.ceil(shardsLed / Math.max(1, primaries)),
   quotaHeadroom: (times: number) => times,

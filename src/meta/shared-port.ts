@@ -1,6 +1,6 @@
 /**
- * One port for two protocols: the first request of a connection says whether a meta peer speaks, or
- * a client. Nothing is answered here; whoever takes the connection gets its bytes from the first on.
+ * Multiplexes two protocols on one port: a connection's first request identifies it as a meta peer
+ * or a client. Nothing is answered here; the chosen handler gets all bytes from the start.
  */
 import type { Connection, Runtime } from '../runtime/index.ts';
 
@@ -11,13 +11,13 @@ export interface PortTakers {
 }
 
 const PEER_HELLO = 'RAFT.';
-/** `*N`, `$N` with at most ten digits each, and the beginning of the name. */
+/** Bytes needed to decide: `*N` and `$N` with up to ten digits each, and the command's prefix. */
 const DECIDED_BYTES = 2 * 13 + PEER_HELLO.length;
 const FIRST_ARGUMENT = /^\*\d{1,10}\r\n\$\d{1,10}\r\n/;
-/** A connection on which nothing is said is no use to anyone. */
+/** A connection that has not identified itself by then is closed. */
 const SILENCE_MS = 10_000;
 
-/** Waits for the first bytes of a connection, and hands it on. */
+/** Waits for a connection's first bytes, and passes it to the matching handler. */
 export function takeConnection(
   runtime: Pick<Runtime, 'timers'>,
   connection: Connection,
@@ -40,7 +40,7 @@ export function takeConnection(
       received = all;
       const speaker = speakerOf(received);
       if (speaker === undefined) return;
-      // By TLS it is known who belongs to the cluster.
+      // With TLS, only a member certificate may speak the peer protocol.
       if (speaker === 'peer' && connection.secured?.isMember === false) {
         end();
         return;
@@ -55,7 +55,7 @@ export function takeConnection(
   });
 }
 
-/** Undefined while too little has come to tell. */
+/** Undefined until enough bytes have arrived to decide. */
 export function speakerOf(received: Uint8Array<ArrayBuffer>): 'peer' | 'client' | undefined {
   const text = Buffer.from(received.subarray(0, DECIDED_BYTES)).toString('latin1');
   const header = FIRST_ARGUMENT.exec(text)?.[0];

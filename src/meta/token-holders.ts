@@ -1,6 +1,6 @@
 /**
- * The tokens that a meta peer accepts besides the cluster token: those in the store, and the join token
- * of its settings, with which nodes can join a cluster that nobody has administered yet.
+ * The tokens that a meta peer accepts besides the cluster token: the stored ones, and the
+ * configured join token, which lets nodes join before any token has been created.
  */
 import { CachectlError, digestOf, METADATA_KEYS, type AdminToken } from '../cluster/index.ts';
 import type { RpcSession } from '../rpc/index.ts';
@@ -38,7 +38,7 @@ export class TokenHolders {
     return this.#withDigest(digestOf(token));
   }
 
-  /** The body of a call as the holder of a token may make it, or why it may not. */
+  /** Authorizes a call for a token's holder. Returns the body to execute, or a `CachectlError`. */
   asHolder(holder: AdminToken, method: string, body: unknown): unknown {
     const current = this.#withDigest(holder.digest);
     if (current === undefined || this.#isOrphan(current)) {
@@ -60,7 +60,9 @@ export class TokenHolders {
     return this.#host.state.adminTokens.get(digest);
   }
 
-  /** Earlier releases left a deleted tenant's tokens behind: they are not those of its successor. */
+  /**
+   * Earlier releases kept a deleted tenant's tokens. They are not valid for a new one of that name.
+   */
   #isOrphan({ name, tenant }: AdminToken): boolean {
     if (tenant === undefined) return false;
     const { store, state } = this.#host;

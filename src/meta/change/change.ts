@@ -1,10 +1,10 @@
 /**
- * A decision in the making, of a loop of the controller or of a call to the admin API: what it changes,
- * what it rests on, and what the audit log says of it. It becomes one commit, which goes through only
- * while all that it rests on is as it was. Lists are not compared: whoever depends on one rests on a key
- * that changes with it, such as the epoch.
+ * A conditional transaction being built by a controller loop or an admin call: its writes, the keys
+ * that it depends on, and its audit events. It commits only if none of those keys has changed. Key
+ * ranges are not compared, so a decision that depends on a list must depend on a key that changes
+ * with it, such as the epoch.
  *
- * Shards, moves and events are written here and nowhere else.
+ * Shards, new moves and events are written through the methods here.
  */
 import {
   asEpoch,
@@ -27,24 +27,24 @@ import {
 import { invariant } from '../../runtime/index.ts';
 import type { Transaction } from '../store/index.ts';
 
-/** What a decision is made on: the state that the loops see, or the store as a call reads it. */
+/** The state that a decision is based on: `ClusterState` for loops, the store for admin calls. */
 export interface Basis {
   readonly counters: Counters;
-  /** Revision of the key's last change; 0 where there is no such key. */
+  /** Revision of the key's last change; 0 if the key does not exist. */
   revisionOf(key: string): Revision;
 }
 
 /**
- * The revision of the commit in the making, which nobody knows yet: no guard holds for it. Not 0:
- * a guard of 0 asks that there be no such record.
+ * Placeholder for the revision of the pending commit, which no guard can match. Not 0, because a
+ * guard of 0 requires that the record does not exist.
  */
 export const THIS_COMMIT = asRevision(Number.MAX_SAFE_INTEGER);
 
-/** What an event says; its number, its time and who did it are added. */
+/** An audit event without its number, time and actor, which `Change` adds. */
 export type NewEvent = Pick<AuditEvent, 'operation' | 'subject' | 'words'>;
 
 interface MoveTerms {
-  /** The epoch that the plan was made at; absent: there is none. */
+  /** The map epoch of the plan that the moves belong to, if any. */
   readonly plan?: Epoch | undefined;
   readonly throttleBytes?: number | undefined;
 }
@@ -53,9 +53,9 @@ const SUBJECT_MAX = 255;
 const WORDS_MAX = 1000;
 
 export class Change implements Basis {
-  /** Those that it puts into the audit log. */
+  /** The audit events that it writes. */
   readonly events: AuditEvent[] = [];
-  /** By key: as JSON; undefined: deleted. */
+  /** The JSON written to each key; undefined for a deletion. */
   protected readonly written = new Map<string, string | undefined>();
   readonly #basis: Basis;
   readonly #atMs: number;
@@ -64,7 +64,7 @@ export class Change implements Basis {
   #counters: Counters | undefined;
   #length = 0;
 
-  /** @param atMs by the wall clock: when it is decided */
+  /** @param atMs wall-clock time of the decision */
   constructor(basis: Basis, atMs: number, who = 'controller') {
     this.#basis = basis;
     this.#atMs = atMs;
@@ -75,12 +75,12 @@ export class Change implements Basis {
     return this.written.size === 0;
   }
 
-  /** Characters that were written. */
+  /** Total characters of JSON written. */
   get length(): number {
     return this.#length;
   }
 
-  /** The counters as they are after it. */
+  /** The counters with this change applied. */
   get counters(): Counters {
     return this.#counters ?? this.#basis.counters;
   }
@@ -89,7 +89,7 @@ export class Change implements Basis {
     return this.written.has(key) ? THIS_COMMIT : this.#basis.revisionOf(key);
   }
 
-  /** It goes through only while these records are as they were. */
+  /** Makes the commit conditional on these keys being unchanged. */
   restsOn(...keys: readonly string[]): void {
     for (const key of keys) {
       if (!this.#restsOn.has(key)) this.#restsOn.set(key, this.#basis.revisionOf(key));
@@ -106,7 +106,7 @@ export class Change implements Basis {
     this.written.set(key, undefined);
   }
 
-  /** Gives out the next number of a kind. */
+  /** Allocates the next number from a counter. */
   takeNumber(kind: keyof Counters): number {
     this.restsOn(METADATA_KEYS.counters);
     const { counters } = this;
@@ -115,7 +115,7 @@ export class Change implements Basis {
     return counters[kind];
   }
 
-  /** Puts what is done into the audit log, and the oldest event out. */
+  /** Appends an audit event, and deletes the oldest if the log is full. */
   event({ operation, subject, words }: NewEvent): void {
     const number = this.takeNumber('event');
     const event: AuditEvent = {
@@ -133,11 +133,11 @@ export class Change implements Basis {
   }
 
   /**
-   * Changes shards, in the next epoch. Each change of the map changes its epoch, so to rest on that is
-   * to rest on all shards.
+   * Changes shards in the next map epoch. Every map change increments the epoch, so depending on
+   * the epoch covers all shards.
    *
-   * @param renewed shards that begin a new epoch although their primary stays: its memory is new
-   * @returns the map as it is then
+   * @param renewed shards that start a new epoch with the same primary, as after its restart
+   * @returns the new map
    */
   shards(
     map: ShardMap,
@@ -153,7 +153,7 @@ export class Change implements Basis {
     return { epoch, shards };
   }
 
-  /** Writes down what of a map is not as it was. */
+  /** Writes the epoch and the shards that differ from `before`. */
   map({ epoch, shards }: ShardMap, before: readonly Shard[] = []): void {
     this.restsOn(METADATA_KEYS.epoch);
     this.put(METADATA_KEYS.epoch, epoch);
@@ -168,13 +168,13 @@ export class Change implements Basis {
     }
   }
 
-  /** Begins moves of shards that no other moves: the controller takes them from there. */
+  /** Creates pending moves, for the controller to execute. The shards must have no open move. */
   begin(
     { shards }: ShardMap,
     planned: readonly PlannedMove[],
     { plan = asEpoch(0), throttleBytes }: MoveTerms = {},
   ): Move[] {
-    // The controller changes a shard and the epoch together.
+    // Any change of a shard changes the epoch too.
     this.restsOn(METADATA_KEYS.epoch);
     return planned.map((one): Move => {
       const oldPrimary = oldPrimaryOf(one, shards[one.shard]);
@@ -194,14 +194,14 @@ export class Change implements Basis {
     });
   }
 
-  /** Another decision on top of this one: it counts once it is merged, and else not at all. */
+  /** A tentative change on top of this one. It has no effect unless it is merged. */
   fork(who = this.#who): Change {
     return new Change(this, this.#atMs, who);
   }
 
   merge(fork: Change): void {
     for (const [key, revision] of fork.#restsOn) {
-      // What this one has written rests on what this one rests on.
+      // A key that this change wrote is already covered by this change's conditions.
       if (revision !== THIS_COMMIT && !this.#restsOn.has(key)) this.#restsOn.set(key, revision);
     }
     for (const [key, value] of fork.written) this.written.set(key, value);
@@ -211,8 +211,8 @@ export class Change implements Basis {
   }
 
   /**
-   * Whether one of the two changes what the other rests on: then a fork that was decided without a look
-   * at this one must not go along with it.
+   * Whether either change writes a key that the other depends on. If so, a fork that was decided
+   * without seeing this change's writes must not be merged into it.
    */
   isEntangledWith(fork: Change): boolean {
     const isShared = (key: string): boolean => key === METADATA_KEYS.counters;
@@ -232,7 +232,7 @@ export class Change implements Basis {
   }
 }
 
-/** The node that gives up the lead in a move by which nobody leaves the shard. */
+/** The primary that is demoted by a move without a source; null for other moves. */
 export function oldPrimaryOf({ from, toPrimary }: PlannedMove, shard: Shard): NodeId | null {
   return from === null && toPrimary ? shard.primary : null;
 }

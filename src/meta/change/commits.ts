@@ -1,10 +1,10 @@
 /**
- * Carries out what the controller has decided, and says so once the state shows it: whoever decides next
- * sees the outcome.
+ * Commits the controller's changes, and reports each outcome only once the local state reflects it,
+ * so that the next decision sees it.
  *
- * After a commit of which nothing is known the state is brought up to date: either its changes are
- * there, or they are not and may still come. Then they come only if what they rest on is unchanged,
- * and so before anything that is decided by the same.
+ * After an unknown outcome the state is first brought up to date. If the change is not in it, it
+ * may still commit later, but only while its conditions hold, and so before any change with the
+ * same conditions.
  */
 import { METADATA_KEYS, type Revision } from '../../cluster/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
@@ -13,10 +13,10 @@ import type { ClusterState } from '../fleet/index.ts';
 import type { Change } from './change.ts';
 
 /**
- * - `committed`, and the state shows it.
- * - `conflict`: nothing was done, and the state shows why.
- * - `failed`: it is not known to be done; the state is as new as can be.
- * - `stopped`: this peer leads no more.
+ * - `committed`: applied, and visible in the state.
+ * - `conflict`: not applied; the state includes the conflicting change.
+ * - `failed`: refused, or the outcome is unknown even after refreshing the state.
+ * - `stopped`: this peer is no longer the leader.
  */
 export type Committed = 'committed' | 'conflict' | 'failed' | 'stopped';
 
@@ -38,7 +38,7 @@ export class Commits {
     this.#host = host;
   }
 
-  /** @param done called once, later */
+  /** @param done called once, asynchronously */
   commit(change: Change, done: (outcome: Committed) => void): void {
     this.#underWay.add(done);
     const finish = (outcome: Committed): void => {
@@ -64,7 +64,7 @@ export class Commits {
     });
   }
 
-  /** What waits for the state to move on. */
+  /** Runs the callbacks whose revision the state has reached. */
   stateChanged(): void {
     const { revision } = this.#host.state;
     for (const waiter of this.#waiting) {
@@ -83,7 +83,7 @@ export class Commits {
     });
   }
 
-  /** Waits until the state is no older than now. */
+  /** Waits until the state has caught up with a linearizable read. */
   #settle(done: () => void): void {
     this.#host.store.read({ key: METADATA_KEYS.epoch }, (outcome) => {
       if (outcome.kind === 'read') this.#when(outcome.revision, done);

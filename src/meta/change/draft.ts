@@ -1,9 +1,8 @@
 /**
- * A change that reads, too: a call of the admin API in the making, on top of a view of the store and of
- * the calls before it.
+ * A change that also tracks its reads, for admin calls. It sees a view of the store plus the writes
+ * of earlier calls in its batch.
  *
- * It rests on every key that was read, so its commit goes through only if it would have been made the
- * same way on what the store holds by then.
+ * It depends on every key that it reads, so it commits only if those reads are still current.
  */
 import type { z } from 'zod';
 import { invariant } from '../../runtime/index.ts';
@@ -20,14 +19,14 @@ import { Change, THIS_COMMIT } from './change.ts';
 /** A record, with the revision of its last change. */
 export interface Stored<T> {
   readonly value: T;
-  /** `THIS_COMMIT` where it is changed by this draft. */
+  /** `THIS_COMMIT` if this draft has changed the record. */
   readonly revision: Revision;
 }
 
-/** Records whose revisions nobody is told, and which many calls change. */
+/** Records that many calls change, and whose revisions are never returned to callers. */
 const SHARED: ReadonlySet<string> = new Set([METADATA_KEYS.counters, METADATA_KEYS.epoch]);
 
-/** The same once the commit has its revision. */
+/** Replaces `THIS_COMMIT` with the commit's actual revision. */
 export function settled<T>(stored: Stored<T>, revision: Revision): Stored<T> {
   return stored.revision === THIS_COMMIT ? { value: stored.value, revision } : stored;
 }
@@ -44,8 +43,8 @@ interface Source {
 }
 
 /**
- * What was made of entries. The store never changes an entry in place, so it is made once, however
- * many calls look at all nodes or all tenants; the entry's end is its end too.
+ * Cache of parsed entries. The store never modifies an entry in place, so each is parsed once,
+ * however many calls list all nodes or tenants.
  */
 const decoded = new WeakMap<Found, { readonly schema: z.ZodType; readonly value: unknown }>();
 
@@ -78,7 +77,7 @@ export class Draft extends Change {
     return this.#source.get(key);
   }
 
-  /** In the order of the keys. */
+  /** Sorted by key. */
   list(prefix: string): readonly Found[] {
     const entries = this.#source.list(prefix).filter(({ key }) => !this.written.has(key));
     const written = [...this.written].flatMap(([key, value]) =>
@@ -113,12 +112,12 @@ export class Draft extends Change {
     for (const { key } of this.list(prefix)) this.delete(key);
   }
 
-  /** What it reads, this one has read, whether it is merged or not. */
+  /** The fork's reads become dependencies of this draft, even if it is not merged. */
   override fork(who: string): Draft {
     return new Draft(this, this.#atMs, who);
   }
 
-  /** Whether a fork changes a record that this one has changed: they cannot be one commit. */
+  /** Whether the fork writes a record that this draft wrote, so that they cannot share a commit. */
   collidesWith(fork: Draft): boolean {
     return [...fork.written.keys()].some((key) => this.written.has(key) && !SHARED.has(key));
   }

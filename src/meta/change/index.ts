@@ -1,9 +1,12 @@
 /**
- * How a decision is written down: one commit, which goes through only while what it rests on is as it
- * was.
+ * Optimistic transactions on the metadata store.
  *
- * Reading order: `change.ts`, `loop.ts` (what decides, again and again), `commits.ts` (carries out what
- * loops decide), `draft.ts` (a call of the admin API in the making).
+ * A decision is built as a `Change`: its writes, and the revisions of the keys that it depends on.
+ * It commits atomically if none of those has changed, and is otherwise decided again. So a decision
+ * on stale state is never applied. Controller loops declare their dependencies; the `Draft` of an
+ * admin call records them as it reads.
+ *
+ * Start with `change.ts`, then `loop.ts`.
  */
 export { Change, type NewEvent, oldPrimaryOf, THIS_COMMIT } from './change.ts';
 export { Commits, type Committed } from './commits.ts';

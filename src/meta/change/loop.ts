@@ -1,23 +1,23 @@
 /**
- * A loop of the controller: level-triggered, pure.
+ * A controller loop: level-triggered and free of I/O.
  *
- * It is stepped whenever something that it may look at has changed, and when it asked to be. It
- * compares what the cluster is to be with what it is, and returns one idempotent step towards it: a
- * commit, pushes to nodes, both, or nothing. While its commit is under way it is not stepped; then
- * it sees a state that contains the outcome. So a loop keeps nothing that it needs: killed between
- * any two steps, or begun anew by another leader, it goes on from what the store says.
+ * It is stepped when its inputs may have changed, and at the time that it asked for. It compares
+ * the desired state with the actual one, and returns one idempotent step: a commit, pushes to
+ * nodes, both, or nothing. It is not stepped while its commit is in flight, and then sees the
+ * outcome.
  *
- * What it may keep in memory is what it would find out again: since when, by its own clock, it has
- * seen a thing; whom it has asked. That is lost with leadership, and a new leader counts anew.
+ * A loop may keep in memory only what it can rebuild, such as how long it has seen a condition or
+ * which nodes it has asked. So it can be stopped between any two steps, and a new leader continues
+ * from the store, with its timers restarted.
  */
 import type { NodeId, Push, PushTopic } from '../../cluster/index.ts';
 import type { Fleet } from '../fleet/index.ts';
 import type { Change } from './change.ts';
 
 export interface LoopTime {
-  /** Monotonic: for spans, and for `wakeAtUs`. */
+  /** Monotonic; for durations and `wakeAtUs`. */
   readonly nowUs: number;
-  /** The wall clock, for what is written down. */
+  /** Wall-clock time, for stored timestamps. */
   readonly wallMs: number;
 }
 
@@ -31,9 +31,11 @@ export type NodePush = {
 
 export interface LoopStep {
   readonly commit?: Change | undefined;
-  /** Messages to nodes that have a session; others miss them. A loop repeats what must arrive. */
+  /**
+   * Best effort: a node without a session misses them, so a loop repeats those that must arrive.
+   */
   readonly pushes?: readonly NodePush[];
-  /** Monotonic: when to be stepped although nothing has changed. */
+  /** Monotonic; when to step the loop again even if nothing has changed. */
   readonly wakeAtUs?: number | undefined;
 }
 
@@ -42,5 +44,5 @@ export interface ControllerLoop {
   step(fleet: Fleet, time: LoopTime): LoopStep;
 }
 
-/** Nothing is to be done. */
+/** A step that does nothing. */
 export const NO_STEP: LoopStep = Object.freeze({});

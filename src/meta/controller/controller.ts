@@ -126,11 +126,11 @@ interface Slot {
 }
 
 const RETRY_MS = 200;
-/** Nodes tell them every 15 seconds. */
+/** Nodes report request times every 15 seconds. */
 const REQUEST_TIMES_KEPT_MS = 35_000;
 /** Nodes report work and workloads every 5 seconds. */
 const WORK_KEPT_MS = 15_000;
-/** Nodes tell them every 15 seconds. */
+/** Nodes report curves every 15 seconds. */
 const CURVES_KEPT_MS = 35_000;
 /** Nodes report them every second, while there are any. */
 const REFUSALS_KEPT_MS = 3000;

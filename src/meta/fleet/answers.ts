@@ -1,8 +1,9 @@
 /**
- * What nodes have answered to seals and freezes. Only as many are kept as can be of use.
+ * The nodes' answers to recent seals and freezes.
  *
- * An id is the revision at which something was decided: shards about which was decided together are
- * answered for one by one, under one id. So a node's answers add up, the newest for each shard.
+ * An id is the revision of the decision that caused the request. Shards that were decided together
+ * share an id but are answered separately, so a node's answers are merged, keeping the newest per
+ * shard.
  */
 import type { NodeId, ReportCall } from '../../cluster/index.ts';
 
@@ -29,7 +30,7 @@ export class Answers {
     return this.#byId.get(id) ?? NONE;
   }
 
-  /** What it held then, it holds no more. */
+  /** Discards a node's answers when it registers again, because they may be outdated. */
   forget(node: NodeId): void {
     for (const reports of this.#byId.values()) reports.delete(node);
   }

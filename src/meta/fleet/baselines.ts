@@ -1,9 +1,9 @@
 /**
- * For each under-replicated shard: how far its primary was once it counted only the present replicas.
+ * For each under-replicated shard: the primary's offset once it counted only the current replicas.
  *
- * A write may have been acknowledged by a replica that the shard has since lost, so the remaining ones
- * prove nothing about it. A copy that has reached the baseline has all such writes. Baselines are not
- * stored: a leader that has not heard the primary has none.
+ * A write may have been acknowledged by a replica that the shard has since lost, so the remaining
+ * ones prove nothing about it. A copy that has reached the baseline has all such writes. Baselines
+ * are not stored: a leader has none until it gets a heartbeat from the primary.
  */
 import type { Epoch, NodeId, Shard, ShardId, ShardMap, ShardReport } from '../../cluster/index.ts';
 import type { ClusterState } from './cluster-state.ts';

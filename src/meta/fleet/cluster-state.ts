@@ -1,9 +1,9 @@
 /**
- * The cluster as the store has it, read: records in place of JSON, kept up to date by a watch.
+ * A typed, in-memory copy of the metadata store, kept current by a watch.
  *
- * Each peer keeps one, leader or not, so that a new leader need read nothing. It is always the state
- * of one revision. What a controller decides by it is committed with compares on the keys that it
- * was decided by, so a state that is old costs a conflict, and nothing else.
+ * Every peer keeps one, so a new leader need not load anything. It always reflects a single
+ * revision. Decisions are committed with compares on the keys that they depend on, so stale state
+ * causes only a conflict.
  */
 import type { z } from 'zod';
 import {
@@ -82,7 +82,7 @@ import type { Compare, StoreView, WatchEvent } from '../store/index.ts';
 import { ReceiptIndex } from './receipt-index.ts';
 import { TenantChanges } from './tenant-changes.ts';
 
-/** Records of one kind, by their keys in the store. */
+/** Parsed records of one kind. */
 class Table<Record, Key> {
   readonly byKey = new Map<Key, Record>();
   readonly #schema: z.ZodType<Record>;
@@ -95,8 +95,8 @@ class Table<Record, Key> {
   }
 
   /**
-   * @returns what a newer release has written in it; undefined where the record is of a form that is
-   * not known: then there is none
+   * @returns the unknown fields, written by a newer release; undefined if the record cannot be
+   * parsed, in which case it is treated as absent
    */
   put(storeKey: string, value: string): readonly string[] | undefined {
     const found = readKnown(this.#schema, JSON.parse(value));
@@ -119,7 +119,7 @@ class Table<Record, Key> {
 }
 
 export class ClusterState {
-  /** Which parts of the store have changed since the state was made: counts up. */
+  /** A change counter for each part of the store. */
   readonly changes = {
     map: 0,
     nodes: 0,
@@ -203,12 +203,12 @@ export class ClusterState {
   );
   readonly #log: Pick<Log, 'write'> | undefined;
 
-  /** @param log where records are named that cannot be read, and are taken for absent */
+  /** @param log reports records that cannot be parsed and are treated as absent */
   constructor(log?: Pick<Log, 'write'>) {
     this.#log = log;
   }
 
-  /** Revision of the store at which all this is so. */
+  /** The store revision that this state reflects. */
   get revision(): Revision {
     return this.#revision;
   }
@@ -235,7 +235,7 @@ export class ClusterState {
     return this.#settings?.featureVersion ?? FIRST_FEATURE_VERSION;
   }
 
-  /** Whether nodes serve their own machines alone while the tenant `default` has no secret. */
+  /** Whether nodes serve only local clients while the tenant `default` has no secret. */
   get isGuarded(): boolean {
     return this.#isGuarded;
   }
@@ -244,7 +244,7 @@ export class ClusterState {
     return this.#counters;
   }
 
-  /** The same object while nothing in it changes. */
+  /** Keeps its object identity until the map changes. */
   get map(): ShardMap {
     if (this.#map === undefined) {
       const shards = [...this.#shards.byKey.values()].sort((a, b) => a.id - b.id);
@@ -309,7 +309,7 @@ export class ClusterState {
     return this.#functions.byKey;
   }
 
-  /** By what `digestOf` makes of the token. */
+  /** By the token's digest (`digestOf`). */
   get adminTokens(): ReadonlyMap<string, AdminToken> {
     return this.#adminTokens.byKey;
   }
@@ -323,7 +323,7 @@ export class ClusterState {
     return this.#versions.byKey.get(`${name}/${version}`);
   }
 
-  /** Where it is written what tenants have used, by the records' keys. */
+  /** The locations of tenant usage records, by store key. */
   get usages(): ReadonlyMap<string, UsagePlace> {
     return this.#usages.byKey;
   }
@@ -343,7 +343,7 @@ export class ClusterState {
     return this.#tenantRollouts.byKey;
   }
 
-  /** A tenant as a node is to know it: with a change that is on its way, if the node is in the wave. */
+  /** The tenant as a node should see it, including a rollout's changes if they have reached it. */
   tenantFor(node: NodeId, tenant: Tenant): Tenant {
     const rollout = this.tenantRollouts.get(tenant.name);
     if (rollout === undefined || !rollout.nodes.includes(node)) return tenant;
@@ -360,7 +360,7 @@ export class ClusterState {
     return this.#objectives.byKey;
   }
 
-  /** By tenant: as they were last written down. */
+  /** The last stored error budgets, by tenant. */
   get budgets(): ReadonlyMap<string, BudgetRecord> {
     return this.#budgets.byKey;
   }
@@ -370,7 +370,7 @@ export class ClusterState {
     return this.#hotKeys.byKey;
   }
 
-  /** Undefined while no span of it is over. */
+  /** Undefined until the first interval is complete. */
   get loadHistory(): LoadHistory | undefined {
     return this.#histories.byKey.get(METADATA_KEYS.loadHistory);
   }
@@ -380,17 +380,17 @@ export class ClusterState {
     return this.#losses.byKey;
   }
 
-  /** Revision of the key's last change; 0 where there is no such key. */
+  /** Revision of the key's last change; 0 if the key does not exist. */
   revisionOf(key: string): Revision {
     return this.#revisions.get(key) ?? asRevision(0);
   }
 
-  /** That the key is as this state has it. */
+  /** A compare that holds if the key has not changed since this state. */
   unchanged(key: string): Compare {
     return { key, modRevision: this.revisionOf(key) };
   }
 
-  /** Begins anew with all that `view` has. */
+  /** Replaces the whole state with the contents of `view`. */
   load(view: StoreView): void {
     for (const key of this.#revisions.keys()) this.#remove(key);
     this.#revisions.clear();
@@ -399,14 +399,14 @@ export class ClusterState {
     this.tenantChanges.restart(view.revision);
   }
 
-  /** All changes of one or more revisions after that of the state. */
+  /** Applies all events of one or more newer revisions. */
   apply(revision: Revision, events: readonly WatchEvent[]): void {
     invariant(revision > this.#revision, 'changes are applied in their order');
     for (const event of events) {
       if (event.kind === 'put') this.#put(event.key, event.value, event.modRevision);
       else this.#remove(event.key);
       this.tenantChanges.note(event.key, event.modRevision);
-      // Some nodes are to know the tenant as it will be.
+      // A rollout changes how some nodes see the tenant.
       const { tenantRollouts } = METADATA_KEYS;
       if (event.key.startsWith(tenantRollouts)) {
         const tenant = event.key.slice(tenantRollouts.length);
@@ -430,7 +430,7 @@ export class ClusterState {
       this.#settings = read(storedSettingsSchema, key, value);
       const words = `the cluster has feature version ${this.featureVersion}, and this release supports up to ${FEATURE_VERSION}: upgrade this meta peer`;
       invariant(this.featureVersion <= FEATURE_VERSION, words);
-      // How many copies there are to be goes with the map.
+      // The replica count is pushed with the map.
       this.changes.map++;
     } else if (key === METADATA_KEYS.witnesses) {
       const { version } = this.#witnesses.current;
@@ -465,8 +465,8 @@ export class ClusterState {
   }
 
   /**
-   * A tenant or a move that a newer version has written costs that one; without a shard or a node
-   * nothing could be decided rightly, so there this peer had better stop.
+   * An unreadable tenant or move, as from a newer release, affects only itself. Without a shard or
+   * a node no decision is safe, so the peer stops.
    */
   #unreadable(key: string, value: string): void {
     const isVital = key.startsWith(METADATA_KEYS.shards) || key.startsWith(METADATA_KEYS.nodes);
@@ -474,7 +474,7 @@ export class ClusterState {
     this.#log?.write('error', unknownForm(key, value));
   }
 
-  /** The table that the key belongs to; notes that it changes. */
+  /** Returns the key's table, and increments its change counter. */
   #tableOf(
     key: string,
   ):

@@ -1,9 +1,9 @@
 /**
- * The state of the data path, from the members' heartbeats: which replicas are in sync, which links are
- * down, which requests are refused, and which tenants that affects. Pure.
+ * The state of the data path, from the members' heartbeats: which replicas are in sync, which links
+ * are down, which requests are refused, and which tenants are affected. Pure.
  *
- * A replica's lag is measured by a round trip to its primary, so it grows whichever direction fails.
- * What involves a member that is down is left out: that member is the fault.
+ * A replica's lag is measured by a round trip to its primary, so it grows whichever direction
+ * fails. Links to a member that is down are omitted, because that member is the fault.
  */
 import {
   LAG_UNKNOWN_MS,
@@ -40,7 +40,7 @@ export function isReporting(fleet: Fleet, node: NodeId): boolean {
   return fleet.isLive(node) && (fleet.heardAgoMs(node) ?? Infinity) <= STALE_AFTER_MS;
 }
 
-/** Whether a complete replica is not known to have been level with its primary recently. */
+/** Whether a complete replica is not known to have been in sync with its primary recently. */
 export function isStale(fleet: Fleet, shard: Shard, node: NodeId): boolean {
   const report = fleet.copyOf(node, shard.id);
   if (report?.isCaughtUp !== true) return false;
@@ -71,7 +71,7 @@ function tenantsNeedingMore({ state }: Fleet, inSync: number): string[] {
   return [...state.tenants.values()].filter(needsMore).map(({ name }) => name);
 }
 
-/** For each tenant that has any: the served shards with too few replicas in sync for its writes. */
+/** By affected tenant: the number of served shards with too few in-sync replicas for its writes. */
 export function unwritableShards(fleet: Fleet): Map<string, number> {
   const shardsByInSync = new Map<number, number>();
   for (const shard of fleet.state.map.shards) {
@@ -129,7 +129,7 @@ function replicationLinks(fleet: Fleet): BrokenLink[] {
   }));
 }
 
-/** The refusals that have persisted for a second or more, and still go on. */
+/** Ongoing refusals that have lasted for at least a second. */
 export function refusals({ leaseholders, rules }: Fleet): Refusal[] {
   return leaseholders.flatMap(({ record, heartbeat }) =>
     (rules.faultsOf(heartbeat)?.refusals ?? []).map(({ reason, tenant = null, count }) => ({

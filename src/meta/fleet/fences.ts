@@ -1,8 +1,9 @@
 /**
- * Which dead nodes can no longer serve on the promises of witnesses, as one leader knows it. Pure.
+ * Tracks which dead nodes can no longer serve on the promises of witnesses. Pure.
  *
- * A witness counts against a dead node once it has confirmed a fence for it, or once its own process has
- * ended and its last promise has expired. Fences are kept by the witnesses, so a new leader asks again.
+ * A witness counts toward fencing a node once it has confirmed the fence, or once its own process
+ * has ended and its last promise has expired. Only the witnesses keep fences, so a new leader asks
+ * again.
  */
 import {
   asEpoch,
@@ -20,12 +21,12 @@ import type { Leases } from './leases.ts';
 type Witness = WitnessSet['members'][number];
 
 interface Fencing {
-  /** Of the node's record: with any other, the node may have served again. */
+  /** Revision of the node's record. If it changes, the node may have served again. */
   readonly revision: number;
   readonly fence: Fence;
   /** Boot ids of the witnesses that have confirmed it. */
   readonly confirmedBy: Set<string>;
-  /** The latest time at which a promise to it may have held. */
+  /** The latest time at which a promise to the node may have been valid. */
   promisedUntilUs: number;
   isDone: boolean;
 }
@@ -38,13 +39,13 @@ export interface FencesHost {
   promiseMs(): number;
 }
 
-/** What decisions may ask. */
+/** The read-only part of `Fences`, for the loops. */
 export type Fenced = Pick<Fences, 'isFenced' | 'canBeFenced' | 'pendingAt' | 'promisedAgoMs'>;
 
 export class Fences {
   readonly #host: FencesHost;
   readonly #fencings = new Map<NodeId, Fencing>();
-  /** By boot id: when this leader found that a witness has ended. */
+  /** When this leader learned that a witness's process had ended, by boot ID. */
   #endedAtUs = new Map<string, number>();
   #lookedAtUs = 0;
 
@@ -62,7 +63,7 @@ export class Fences {
     }
   }
 
-  /** To be called before the questions below, in the same turn of the event loop. */
+  /** Must be called before the queries below, in the same event loop turn. */
   look(nowUs: number): void {
     const { state, leases } = this.#host;
     this.#lookedAtUs = nowUs;
@@ -83,18 +84,18 @@ export class Fences {
       const needsNone =
         leases.hasLeft(node.id) || !state.map.shards.some(({ primary }) => primary === node.id);
       fencing.isDone = needsNone || this.#isQuorum(node, (it) => hasConfirmed(it) || hasEnded(it));
-      // A witness that has ended cannot say when it gave its last promise.
+      // A witness that has ended cannot report its last promise, so assume the latest time.
       if (fencing.isDone && !needsNone) fencing.promisedUntilUs = nowUs;
     }
   }
 
-  /** For how long a fenced node has had no promises, at least. */
+  /** A lower bound on the time since a fenced node's last promise expired. */
   promisedAgoMs(node: NodeId): number {
     const untilUs = this.#fencings.get(node)?.promisedUntilUs ?? -Infinity;
     return Math.max(0, Math.floor((this.#lookedAtUs - untilUs) / 1000));
   }
 
-  /** False for a node that is not down. One that leads no shard needs no fence. */
+  /** False for a node that is not down. A node with no primary shard needs no fence. */
   isFenced(node: NodeId): boolean {
     return this.#fencings.get(node)?.isDone ?? !this.#host.state.nodes.has(node);
   }
@@ -116,7 +117,7 @@ export class Fences {
     let fencing = this.#fencings.get(id);
     if (fencing === undefined) {
       const { state } = this.#host;
-      // A map of this epoch says that the node is down, or has everything that it lost meanwhile.
+      // Any map from this epoch on shows the node as down, or shows the shards that it has lost.
       const fence = { bootId, epoch: asEpoch(state.map.epoch + 1) };
       const revision = state.revisionOf(METADATA_KEYS.node(id));
       fencing = {
@@ -154,7 +155,7 @@ export class Fences {
     this.#endedAtUs = new Map(ended.map(({ bootId }) => [bootId, before.get(bootId) ?? nowUs]));
   }
 
-  /** It has announced its shutdown, or another process has its name. Being removed proves nothing. */
+  /** Whether the witness announced its shutdown or its name was reused. Removal proves nothing. */
   #hasEnded({ id, bootId }: Witness): boolean {
     const { state, leases } = this.#host;
     return (state.nodes.get(id)?.bootId ?? bootId) !== bootId || leases.hasLeft(id);

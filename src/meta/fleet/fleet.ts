@@ -1,18 +1,18 @@
 /**
- * The nodes of the cluster as the peer that leads sees them at one moment: what the store says of each,
- * and what it has told this leader. Whoever decides anything about nodes asks here.
+ * A snapshot of the nodes as the leader sees them: each node's stored record, combined with its
+ * reports to this leader. All decisions about nodes are based on it.
  *
- * A node may be dead to the store, to this leader, or to both, so it has one of four lives:
+ * A node can be dead in the store, to this leader, or both, which gives four states:
  *
- * | the store says | it may hold a lease | life         |
- * | -------------- | ------------------- | ------------ |
- * | up, draining   | yes                 | `live`       |
- * | up, draining   | no                  | `found-dead` |
- * | down           | yes                 | `expiring`   |
- * | down           | no                  | `dead`       |
+ * | stored state | may hold a lease | life         |
+ * | ------------ | ---------------- | ------------ |
+ * | up, draining | yes              | `live`       |
+ * | up, draining | no               | `found-dead` |
+ * | down         | yes              | `expiring`   |
+ * | down         | no               | `dead`       |
  *
- * A dead node may still serve on the promises of witnesses. Its shards are reassigned only once it is
- * fenced as well: see `fences.ts`.
+ * A dead node may still serve on the promises of witnesses. Its shards are reassigned only once it
+ * is fenced as well: see `fences.ts`.
  */
 import {
   asEpoch,
@@ -45,33 +45,33 @@ export type Life = 'live' | 'found-dead' | 'expiring' | 'dead';
 export interface Member {
   readonly record: NodeRecord;
   readonly life: Life;
-  /** Its process has said that it ends. */
+  /** Its process has announced its shutdown. */
   readonly hasLeft: boolean;
-  /** The last of the boot that is registered; undefined where none came to this leader. */
+  /** The registered process's last heartbeat; undefined if this leader has received none. */
   readonly heartbeat: HeartbeatCall | undefined;
-  /** How long ago that heartbeat came; undefined where none did. */
+  /** Age of that heartbeat. */
   readonly heardAgoMs: number | undefined;
-  /** For how long it has been silent; where this leader never heard it, since about when there was none. */
+  /** Time since its last heartbeat or, without one, roughly since the previous leader was lost. */
   readonly silentMs: number;
   /**
-   * Monotonic: until when it is waited for, since it may come back with its memory. Undefined where it
-   * is not down. While all nodes are down the time does not count: then it is the leader that is cut
-   * off, or they are about to come back.
+   * Monotonic; until when a down node is awaited, because it may return with its data. Undefined if
+   * it is not down. The wait restarts while all nodes are down: then the leader is probably the one
+   * cut off, or they are about to return.
    */
   readonly awaitedUntilUs: number | undefined;
-  /** For how long none of the others has reached it; 0: one does. */
+  /** How long no other node has been able to reach it; 0 if any can. */
   readonly unreachedMs: number;
-  /** Monotonic: when clients that lost it have found it again. Undefined where that is long ago. */
+  /** Monotonic; when clients should have reconnected after its return. Undefined once past. */
   readonly foundAgainAtUs: number | undefined;
 }
 
 /**
- * Clients try to reach a node that went away at intervals that grow with the time for which it is away,
- * up to some seconds. Some fail what is redirected to it before they have tried again.
+ * Clients reconnect to an absent node with a backoff that grows up to a few seconds. Until they
+ * retry, some of them fail the requests that are redirected to it.
  */
 const FOUND_AGAIN_US_MAX = 3_000_000;
 
-/** What this leader has heard of nodes. */
+/** What this leader knows from heartbeats. */
 export type Heard = Pick<Leases, 'isAlive' | 'hasLeft' | 'heartbeatOf' | 'heardAgoMs'>;
 type Answered = Pick<Answers, 'to'>;
 
@@ -82,12 +82,12 @@ interface FleetSources extends Pick<Fleet, 'fences' | 'baselines'> {
   readonly rules: Pick<ControllerRules, 'isStale' | 'faultsOf'>;
 }
 
-/** To be asked in the turn of the event loop in which it was made, and not later. */
+/** Valid only during the event loop turn in which it was created. */
 export class Fleet {
   readonly state: ClusterState;
-  /** Revision of the state by which it was made. */
+  /** The state's revision when this snapshot was taken. */
   readonly revision: Revision;
-  /** All nodes that the store has. */
+  /** All nodes in the store. */
   readonly members: ReadonlyMap<NodeId, Member>;
   readonly fences: Fenced;
   readonly baselines: Pick<Baselines, 'of'>;
@@ -117,7 +117,7 @@ export class Fleet {
     this.#nowUs = nowUs;
   }
 
-  /** Also known of a node that was removed: its last lease may still run. */
+  /** Also valid for a removed node, whose last lease may not have expired. */
   lifeOf(node: NodeId): Life {
     return this.members.get(node)?.life ?? (this.#heard.isAlive(node) ? 'expiring' : 'dead');
   }
@@ -131,18 +131,18 @@ export class Fleet {
     return this.lifeOf(node) === 'dead' && this.fences.isFenced(node);
   }
 
-  /** Whether it is dead to the store: then it counts no more. */
+  /** Whether the store has it as down, or not at all. */
   isDown(node: NodeId): boolean {
     const life = this.lifeOf(node);
     return life === 'expiring' || life === 'dead';
   }
 
-  /** Whether it may act as primary, by a map of now or of before. */
+  /** Whether it may hold a lease from a leader, and so serve under the current or an older map. */
   mayHoldLease(node: NodeId): boolean {
     return HOLDS_LEASE[this.lifeOf(node)];
   }
 
-  /** How long ago its last heartbeat came; undefined where this leader has heard none. */
+  /** Age of its last heartbeat; undefined if this leader has received none. */
   heardAgoMs(node: NodeId): number | undefined {
     return this.members.get(node)?.heardAgoMs;
   }
@@ -152,23 +152,23 @@ export class Fleet {
     return this.#leaseholders;
   }
 
-  /** Whether it is waited for no more. */
+  /** Whether it was removed, or has been down for too long to be awaited. */
   isGone(node: NodeId): boolean {
     const member = this.members.get(node);
     return member === undefined || this.#nowUs >= (member.awaitedUntilUs ?? Infinity);
   }
 
-  /** Whether it is taken for dead, although its process may still run, with all its data. */
+  /** Whether it is considered dead, although its process may still run with all its data. */
   mayHaveSurvived(node: NodeId): boolean {
     return !this.isLive(node) && this.members.get(node)?.hasLeft === false;
   }
 
-  /** The same, and it was declared dead too recently to be given up. */
+  /** Whether it may have survived and is still awaited. */
   mayComeBack(node: NodeId): boolean {
     return this.mayHaveSurvived(node) && !this.isGone(node);
   }
 
-  /** Whether it came back so short a time ago that clients may not have found it yet. */
+  /** Whether it returned so recently that clients may not have reconnected yet. */
   isJustBack(node: NodeId): boolean {
     return this.#nowUs < (this.members.get(node)?.foundAgainAtUs ?? 0);
   }
@@ -180,7 +180,7 @@ export class Fleet {
     );
   }
 
-  /** Nodes that none of the others reaches: nobody could follow them. */
+  /** Nodes that no other node can reach, and so none could replicate from. */
   get unreached(): ReadonlySet<NodeId> {
     const members = [...this.members.values()].filter(({ unreachedMs }) => unreachedMs > 0);
     return new Set(members.map(({ record }) => record.id));
@@ -201,7 +201,7 @@ export class Fleet {
     return isAnyUp(this.state);
   }
 
-  /** Moves that are not over, the oldest first. */
+  /** Unfinished moves, oldest first. */
   get openMoves(): readonly Move[] {
     this.#openMoves ??= [...this.state.moves.values()]
       .filter((move) => !isMoveOver(move))
@@ -210,11 +210,10 @@ export class Fleet {
   }
 
   /**
-   * What a node has said last of its copy of a shard.
+   * A node's last report on its copy of a shard.
    *
-   * @param mapEpochMin the node is to have said it by this map, or by a newer one. A shard may leave a
-   *   node and come back in the same epoch, with another copy: then its last words may still be about
-   *   the copy that it had before.
+   * @param mapEpochMin ignores reports made under an older map. A shard can leave a node and return
+   * within one shard epoch, so an older report may describe the previous copy.
    */
   copyOf(node: NodeId, shard: ShardId, mapEpochMin: Epoch = asEpoch(0)): ShardReport | undefined {
     const heartbeat = this.members.get(node)?.heartbeat;
@@ -222,12 +221,12 @@ export class Fleet {
     return copiesIn(heartbeat).get(shard);
   }
 
-  /** What nodes have answered to the seals and freezes of this leader, by node. */
+  /** The answers to this leader's seal or freeze with this id, by node. */
   answersTo(id: number): ReadonlyMap<NodeId, ReportCall> {
     return this.#answers.to(id);
   }
 
-  /** Name for people to read. */
+  /** The node's display name. */
   nameOf(node: NodeId | null): string {
     return node === null ? 'nobody' : (this.members.get(node)?.record.name ?? node);
   }
@@ -245,7 +244,9 @@ const DEFAULT_TERMS = {
   promiseMs: () => CONTROLLER_RULES.outlivedMs(LEASE_TIMES),
 };
 
-/** Looks at the nodes again and again, and remembers since when a thing is so, by its own clock. */
+/**
+ * Produces `Fleet` snapshots, and tracks how long conditions have lasted by this leader's clock.
+ */
 export class FleetWatch {
   readonly fences: Fences;
   readonly #state: ClusterState;
@@ -319,7 +320,7 @@ export class FleetWatch {
     return fleet;
   }
 
-  /** Of those that are back, as long as they were away. */
+  /** Gives clients as long to reconnect to a returned node as it was away, up to a limit. */
   #awaitClients(down: ReadonlySet<NodeId>, nowUs: number): void {
     for (const [node, atUs] of this.#foundAgainAtUs) {
       if (nowUs >= atUs) this.#foundAgainAtUs.delete(node);
@@ -331,7 +332,7 @@ export class FleetWatch {
   }
 }
 
-/** What a peer that does not lead knows of the nodes: no more than the store has. */
+/** A follower's view of the nodes: the stored records only. */
 export function unheardFleet(state: ClusterState): Fleet {
   const unheard: Heard = {
     isAlive: () => false,
@@ -352,13 +353,13 @@ function isAnyUp({ nodes }: ClusterState): boolean {
   return false;
 }
 
-/** Has `since` know of those in `now`, and of no others. */
+/** Makes `since` hold exactly the keys in `now`, each with the time when it first appeared. */
 export function keepTime<Key>(since: Map<Key, number>, now: ReadonlySet<Key>, nowUs: number): void {
   for (const key of since.keys()) if (!now.has(key)) since.delete(key);
   for (const key of now) if (!since.has(key)) since.set(key, nowUs);
 }
 
-/** By shard; made once for each heartbeat, since there may be thousands of shards in it. */
+/** Each heartbeat's reports by shard. Cached, because a heartbeat can list thousands of shards. */
 const copies = new WeakMap<HeartbeatCall, ReadonlyMap<ShardId, ShardReport>>();
 
 function copiesIn(heartbeat: HeartbeatCall): ReadonlyMap<ShardId, ShardReport> {

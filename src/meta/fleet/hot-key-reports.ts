@@ -1,8 +1,8 @@
-/** The keys that nodes use most, as each has last told: no more of a node than one call may hold. */
+/** The hot keys from each node's latest report. */
 import type { ToldKey, HotKeysCall, NodeId } from '../../cluster/index.ts';
 import { LastTold } from './last-told.ts';
 
-/** They are told about once a second. */
+/** Nodes report hot keys about once per second. */
 const KEPT_MS = 5000;
 const NONE: readonly ToldKey[] = [];
 

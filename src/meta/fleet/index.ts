@@ -1,11 +1,12 @@
 /**
- * What is known of the cluster at this moment: the records of the store, and what nodes have told the
- * peer that leads. Nothing here decides anything.
+ * The leader's view of the cluster. Nothing here changes the cluster.
  *
- * Reading order: `fleet.ts` (what all others ask), `cluster-state.ts` (the records), `leases.ts` with `longest-lease.ts` and `machine-lags.ts` (who may
- * hold a lease), `fences.ts` (who may serve without one), `unreached.ts`, `baselines.ts` (what under-replicated shards must keep), `receipt-index.ts`, `answers.ts` (to seals and freezes). `tenant-changes.ts` and `node-config.ts` read the records for nodes;
- * `data-path.ts` with `link-times.ts` finds stale replicas, broken links and refused requests;
- * `told-tenants.ts`, `last-told.ts` and `hot-key-reports.ts` keep what nodes tell in parts.
+ * `ClusterState` mirrors the store. `Leases` and `Fences` track which nodes may still be serving,
+ * and assume that a node is until there is proof that it has stopped. `Fleet` combines them into
+ * the snapshot that the loops and the admin API read. Reports from nodes are kept only in memory,
+ * so a new leader rebuilds them from heartbeats.
+ *
+ * Start with `fleet.ts`, then `leases.ts` and `fences.ts`.
  */
 export { Answers } from './answers.ts';
 export { ClusterState } from './cluster-state.ts';

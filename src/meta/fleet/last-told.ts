@@ -1,14 +1,11 @@
-/**
- * What each node has last told of itself, as long as that holds: nodes tell it again and again. In memory,
- * and gone with the leadership.
- */
+/** Each node's latest periodic report, until it expires. In memory, for one leadership term. */
 import type { NodeId } from '../../cluster/index.ts';
 
 export class LastTold<Told> {
   readonly #keptUs: number;
   readonly #byNode = new Map<NodeId, { readonly told: Told; readonly atUs: number }>();
 
-  /** @param keptMs for how long it holds */
+  /** @param keptMs how long a report stays valid */
   constructor(keptMs: number) {
     this.#keptUs = keptMs * 1000;
   }

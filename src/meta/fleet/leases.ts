@@ -1,17 +1,18 @@
 /**
- * Which nodes may hold a lease, as the leader must see it. Pure.
+ * The leader's conservative view of which nodes may hold a lease. Pure.
  *
- * A node is held alive for `heldMs` from the receipt of its last heartbeat, and each that was there
- * before for `graceMs` from the election. A node that is found dead stays so until it is registered anew: no
- * heartbeat of it is answered meanwhile, so that it holds no lease while its shards are given away.
+ * A node counts as alive for `heldMs` after its last heartbeat was received, and a node inherited
+ * from an earlier leader for `graceMs` after the election. A dead node stays dead until it
+ * registers again: its heartbeats are refused, so it holds no lease while its shards are
+ * reassigned.
  *
- * Under overload a silent node is waited for longer, unless it is lost: its connection has closed as in
- * a crash, or its machine is unreachable. For a lost node, `graceMs` counts from when the previous
- * leader fell silent.
- * docs/one-primary.md lists these rules, each with the scenario that needs it.
+ * Under overload a silent node is waited for longer, unless it is lost: its connection has closed
+ * as in a crash, or its machine is unreachable. For a lost node, `graceMs` counts from when the
+ * previous leader fell silent. docs/one-primary.md lists these rules, each with the scenario that
+ * needs it.
  *
- * A node that has announced a long script or transaction is waited for until its time limit, unless it
- * is lost. That grants no lease.
+ * A node that has announced a long script or transaction is waited for until its time limit, unless
+ * it is lost. That grants no lease.
  */
 import {
   type BusyCall,
@@ -22,7 +23,7 @@ import {
 import type { ControllerRules } from '../rules.ts';
 import { MachineLags } from './machine-lags.ts';
 
-/** How often nodes are judged. */
+/** How often leases are checked for expiry. */
 export const LOOK_MS = 50;
 /** A heartbeat is late this many intervals after the last one. */
 const LATE_HEARTBEATS = 2;
@@ -33,22 +34,22 @@ interface Life {
   readonly bootId: string;
   /** Its host address. */
   readonly machine: string;
-  /** It was there before the election. */
+  /** It was registered before the election. */
   readonly isInherited: boolean;
-  /** The election, or its registration after that. */
+  /** The time of the election, or of its later registration. */
   readonly sinceUs: number;
-  /** The last receipt; undefined: none since the election. */
+  /** When its last heartbeat arrived; undefined if none has since the election. */
   heardAtUs: number | undefined;
-  /** When its lease ends, unless it is heard. */
+  /** When its lease has certainly expired, unless it is renewed. */
   untilUs: number;
   heartbeat: HeartbeatCall | undefined;
-  /** The connection that it was heard over has ended. One that was not heard yet may be on its way. */
+  /** Its heartbeat connection has closed, or a new process has claimed its name. */
   isDisconnected: boolean;
   /** The last probe of its machine was not answered. */
   isUnreachable: boolean;
-  /** The longest adaptive timeout since it was last heard. */
+  /** The longest adaptive timeout since its last heartbeat. */
   adaptiveUs: number;
-  /** Its heartbeats are answered no more; what it holds runs out. */
+  /** Its heartbeats are refused, so that its lease runs out. */
   isExpiring: boolean;
   isDead: boolean;
   hasLeft: boolean;
@@ -72,11 +73,11 @@ export class Leases {
   readonly #times: LeaseTimes;
   readonly #rules: ControllerRules;
   readonly #electedAtUs: number;
-  /** How long before the election the last lease was granted, at least. */
+  /** A lower bound on the time between the last lease of an earlier leader and the election. */
   readonly #leaderlessUs: number;
   readonly #lives = new Map<NodeId, Life>();
   #lookedAtUs: number;
-  /** When this leader last went on after it had been held up. */
+  /** When this leader last resumed after a stall. */
   #heldUpAtUs = -Infinity;
   /** Nodes that have announced a long script or transaction since their last heartbeat. */
   readonly #busyUntilUs = new Map<NodeId, number>();
@@ -96,14 +97,14 @@ export class Leases {
     this.#lookedAtUs = electedAtUs;
   }
 
-  /** Was registered before the election: its lease may be of a predecessor's granting. */
+  /** Adds a node from before the election, which may hold a lease from an earlier leader. */
   inherited(node: NodeId, bootId: string, machine: string): void {
     const sinceUs = this.#electedAtUs;
     const untilUs = sinceUs + this.#rules.graceMs(this.#times) * 1000;
     this.#lives.set(node, { bootId, machine, isInherited: true, sinceUs, untilUs, ...UNHEARD });
   }
 
-  /** Is registered by this leader, so that only this leader has granted leases to this boot. */
+  /** Adds a node that registered with this leader, so no earlier leader's lease applies. */
   registered(node: NodeId, bootId: string, nowUs: number, machine: string): void {
     const untilUs = nowUs + this.#heldUs();
     this.#lives.set(node, {
@@ -116,7 +117,7 @@ export class Leases {
     });
   }
 
-  /** Whether this boot of it has begun a life here, be that over or not. */
+  /** Whether this process of the node is tracked, alive or dead. */
   knows(node: NodeId, bootId: string): boolean {
     return this.#lives.get(node)?.bootId === bootId;
   }
@@ -126,8 +127,8 @@ export class Leases {
   }
 
   /**
-   * The store says that it is dead, or nothing of it. Where this leader did not find it so, a lease
-   * that it has granted must run out first.
+   * Stops renewing the lease of a node that the store has as down or removed. The node counts as
+   * alive until the lease that was already granted has expired.
    */
   expire(node: NodeId): void {
     const life = this.#lives.get(node);
@@ -138,13 +139,13 @@ export class Leases {
     this.#lives.delete(node);
   }
 
-  /** @returns false where the heartbeat must not be answered: the node is to register */
+  /** @returns false if the heartbeat must be refused, so that the node registers again */
   heard(heartbeat: HeartbeatCall, nowUs: number): boolean {
     const life = this.#lives.get(heartbeat.id);
     if (life === undefined || life.bootId !== heartbeat.bootId) return false;
     if (life.isDead || life.isExpiring) return false;
     this.#noteHoldUp(nowUs);
-    // The search for a new leader is no lag. The node's own report covers the time until now.
+    // Time spent finding a new leader is not lag, so use the lag that the node reports.
     if (isAwaited(life))
       this.#lags.note(life.machine, nowUs - (heartbeat.heldUpMs ?? 0) * 1000, nowUs);
     if (!this.#busyUntilUs.delete(heartbeat.id)) this.#noteSilence(life, nowUs);
@@ -166,7 +167,7 @@ export class Leases {
     this.#busyUntilUs.set(id, nowUs + forMs * 1000 + this.#heldUs());
   }
 
-  /** Each with the time for which it is still waited for. */
+  /** The busy nodes, each with its remaining wait. */
   busyNodes(nowUs: number): BusyCall[] {
     return Array.from(this.#busyUntilUs, ([id, untilUs]) => ({
       id,
@@ -175,8 +176,8 @@ export class Leases {
   }
 
   /**
-   * The connection over which it was heard last has ended. That tells nothing where this leader has just
-   * been held up: nodes leave one that is silent.
+   * The node's heartbeat connection has closed. Ignored just after this leader has stalled, because
+   * nodes disconnect from a silent leader.
    */
   disconnected(node: NodeId, nowUs: number): void {
     this.#noteHoldUp(nowUs);
@@ -199,7 +200,7 @@ export class Leases {
     return suspects;
   }
 
-  /** The result of a probe of the node's machine. It is outdated if the node was heard since its start. */
+  /** Records a probe of the node's machine, unless a heartbeat has arrived since it started. */
   probed(node: NodeId, isUnreachable: boolean, startedAtUs: number): void {
     const life = this.#lives.get(node);
     if (life === undefined || (life.heardAtUs ?? life.sinceUs) > startedAtUs) return;
@@ -210,7 +211,7 @@ export class Leases {
     return nowUs - (this.#lives.get(node)?.heardAtUs ?? -Infinity) <= this.#lateUs();
   }
 
-  /** A process asks to be registered. If it is a new one of a known name, the old one has likely ended. */
+  /** Notes a registration attempt. A new process under a known name suggests the old one ended. */
   applied(node: NodeId, bootId: string): void {
     const life = this.#lives.get(node);
     if (life === undefined || life.bootId === bootId) return;
@@ -218,7 +219,7 @@ export class Leases {
     this.#busyUntilUs.delete(node);
   }
 
-  /** It has said that it acts as primary no more. */
+  /** The node has announced that it has stopped serving, which ends its lease at once. */
   left(node: NodeId, bootId: string): void {
     const life = this.#lives.get(node);
     if (life?.bootId !== bootId) return;
@@ -226,7 +227,7 @@ export class Leases {
     life.hasLeft = true;
   }
 
-  /** Its process has said that it ends. */
+  /** Whether its process has announced its shutdown. */
   hasLeft(node: NodeId): boolean {
     return this.#lives.get(node)?.hasLeft === true;
   }
@@ -245,7 +246,7 @@ export class Leases {
     return waitUs > 0 ? Math.ceil(waitUs / 1000) : LOOK_MS;
   }
 
-  /** Finds those whose time is over. */
+  /** Marks the nodes whose leases and extra waits have expired as dead. */
   look(nowUs: number, localLagUs = 0): void {
     this.#noteHoldUp(nowUs);
     const lagUsOf = this.#lags.expected(nowUs);
@@ -254,7 +255,7 @@ export class Leases {
       life.adaptiveUs = Math.max(life.adaptiveUs, adaptiveUs);
     }
     if (this.#isCatchingUp(nowUs)) return;
-    // So many nodes are more likely late than dead.
+    // If most nodes have not reported, they are more likely late than dead.
     const leastUs = this.#areMostUnheard() ? this.#rules.adaptiveUs(localLagUs, Infinity) : 0;
     for (const [node, untilUs] of this.#busyUntilUs) {
       if (nowUs >= untilUs || !this.isAlive(node)) this.#busyUntilUs.delete(node);
@@ -267,8 +268,8 @@ export class Leases {
   }
 
   /**
-   * May hold a lease: false only once it surely holds none. A new leader takes all nodes for alive until
-   * it has led for longer than a lease lasts. Nodes that were never registered, or are forgotten, do not.
+   * Whether the node may hold a lease: false only once it certainly holds none. A new leader
+   * assumes that inherited nodes are alive during the grace period. False for an unknown node.
    */
   isAlive(node: NodeId): boolean {
     const life = this.#lives.get(node);
@@ -280,17 +281,17 @@ export class Leases {
     return [...this.#lives.values()].some((life) => !life.isDead && life.heardAtUs === undefined);
   }
 
-  /** The same boot, and alive. */
+  /** Whether the node is alive with this boot ID. */
   isAliveAs(node: NodeId, bootId: string): boolean {
     return this.isAlive(node) && this.#lives.get(node)?.bootId === bootId;
   }
 
-  /** The last of the boot that is registered; undefined where none came to this leader. */
+  /** The registered process's last heartbeat; undefined if this leader has received none. */
   heartbeatOf(node: NodeId): HeartbeatCall | undefined {
     return this.#lives.get(node)?.heartbeat;
   }
 
-  /** How long ago its last heartbeat came; undefined where none did. */
+  /** Age of its last heartbeat; undefined if there was none. */
   heardAgoMs(node: NodeId, nowUs: number): number | undefined {
     const heardAtUs = this.#lives.get(node)?.heardAtUs;
     return heardAtUs === undefined
@@ -321,7 +322,7 @@ export class Leases {
     if (nowUs - lastUs > this.#lateUs()) this.#lags.note(life.machine, dueAtUs, nowUs);
   }
 
-  /** Of the nodes that were there at the election. */
+  /** Whether most inherited nodes, not counting lost ones, have yet to send a heartbeat. */
   #areMostUnheard(): boolean {
     let lead = 0;
     for (const life of this.#lives.values()) {

@@ -1,4 +1,4 @@
-/** Remembers, by this leader's clock, since when links are cut and when shards were switched. Pure. */
+/** Tracks when links were cut and when shards were switched, by this leader's clock. Pure. */
 import { STALE_AFTER_MS, type NodeId, type ShardId, type ShardMap } from '../../cluster/index.ts';
 import type { Leases } from './leases.ts';
 

@@ -1,8 +1,11 @@
-/** The times of the longest lease that a node may hold. They follow the metadata, so read them when needed. */
+/**
+ * The durations of the longest lease that a node may hold. They are live getters: do not cache
+ * them.
+ */
 import { withLease, type LeaseTimes } from '../../cluster/index.ts';
 import type { ClusterState } from './cluster-state.ts';
 
-/** @param defaults of a cluster whose lease length was never set */
+/** @param defaults used if the cluster's lease length was never set */
 export function longestLease(state: ClusterState, defaults: LeaseTimes): LeaseTimes {
   const now = (): LeaseTimes =>
     withLease(defaults, state.settings?.previousLeaseMs ?? state.settings?.leaseMs);

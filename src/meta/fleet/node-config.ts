@@ -1,17 +1,17 @@
-/** Which settings a node is to have: of each document the version that its rollout gives it. */
+/** Computes a node's configuration, from the version of each document that its rollout assigns. */
 import { createHash } from 'node:crypto';
 import type { ConfigDocument, ConfigValues, NodeId } from '../../cluster/index.ts';
 import type { ClusterState } from './cluster-state.ts';
 
 export interface NodeConfig {
-  /** Names what is in `values`: equal for equal documents. Empty: there is none. */
+  /** Identifies the document versions behind `values`. Empty if there are no documents. */
   readonly version: string;
   readonly values: ConfigValues;
 }
 
 const VERSION_LENGTH_MAX = 200;
 
-/** Documents in the order of their names; where two have one setting, the later wins. */
+/** Merges the documents in name order; the later one wins a conflict. */
 export function configOf(state: ClusterState, node: NodeId): NodeConfig {
   const names = [...state.configs.keys()].sort();
   const documents = names.flatMap((name) => documentOf(state, name, node) ?? []);

@@ -10,7 +10,7 @@ import {
 } from '../../cluster/index.ts';
 
 export class ReceiptIndex {
-  /** Totals over all receipts seen. A bound that arrives later adds what it exceeds the estimate by. */
+  /** Totals over all receipts seen. A later bound adds its excess over the estimate. */
   readonly totals = { writesAtRisk: 0, uncounted: 0, emptied: 0 };
   readonly #keys = new Set<string>();
   /** By shard: its latest receipt that the old primary can still complete. */

@@ -1,26 +1,26 @@
 /**
- * Which tenants and namespaces have changed lately, so that a node is sent those and not all.
+ * Tracks recent changes to tenants and namespaces, so that nodes can be sent deltas.
  *
- * It remembers as far back as this process has followed the store, and a bounded number: a node that
- * is further behind is sent everything.
+ * The history is limited in size and starts when this process loaded the store. A node that is
+ * further behind is sent everything.
  */
 import { asRevision, METADATA_KEYS, type Revision } from '../../cluster/index.ts';
 
 const CHANGES_MAX = 10_000;
 
 export class TenantChanges {
-  /** The last change of each, in the order of the changes. */
+  /** The revision of each key's last change, oldest first. */
   readonly #revisions = new Map<string, Revision>();
-  /** Changes after this one are all known. */
+  /** All changes after this revision are known. */
   #since = asRevision(0);
   #last = asRevision(0);
 
-  /** At which anything last changed, as far as is known. */
+  /** The revision of the last known change. */
   get revision(): Revision {
     return this.#last;
   }
 
-  /** All through `revision` is known otherwise. */
+  /** Restarts the history after the state was loaded at `revision`. */
   restart(revision: Revision): void {
     this.#revisions.clear();
     this.#since = revision;
@@ -41,7 +41,7 @@ export class TenantChanges {
     }
   }
 
-  /** Keys that changed after `revision`; undefined where not all of them are known. */
+  /** Keys that changed after `revision`; undefined if the history does not reach back that far. */
   after(revision: Revision): string[] | undefined {
     if (revision < this.#since) return undefined;
     return [...this.#revisions].filter(([, at]) => at > revision).map(([key]) => key);

@@ -1,7 +1,6 @@
 /**
- * What nodes have told of each tenant. A heartbeat has the tenants that do something, and in turn some
- * of the others: who is not in it may hold as much as before. So each heartbeat is completed with what
- * the ones before it have told.
+ * Completes the tenant usage in heartbeats. A heartbeat lists the active tenants and a rotating
+ * subset of the idle ones, so the omitted tenants are filled in from earlier heartbeats.
  */
 import {
   IDLE_TENANTS_TOLD,
@@ -19,7 +18,7 @@ interface Told {
 export class ToldTenants {
   readonly #byNode = new Map<NodeId, Told>();
 
-  /** @param tenants that there are */
+  /** @param tenants the number of tenants in the cluster */
   complete(heartbeat: HeartbeatCall, tenants: number): HeartbeatCall {
     const { id, bootId } = heartbeat;
     if (tenants <= IDLE_TENANTS_TOLD) {
@@ -35,7 +34,7 @@ export class ToldTenants {
     for (const usage of heartbeat.tenants) {
       told.byTenant.set(usage.tenant, { usage, heartbeat: told.heartbeats });
     }
-    // Whoever was not told of for a whole turn, and the one that was under way, holds nothing.
+    // A tenant that was absent from a full rotation, plus the one in progress, holds nothing.
     const turn = Math.ceil(tenants / IDLE_TENANTS_TOLD) + 1;
     for (const [tenant, last] of told.byTenant) {
       if (last.heartbeat < told.heartbeats - 2 * turn) told.byTenant.delete(tenant);

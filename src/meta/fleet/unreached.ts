@@ -1,10 +1,10 @@
 /**
- * Nodes that none of the others reaches: the address that they have announced is right at home only,
- * or something is in the way. Pure.
+ * Finds the nodes that no other node can reach, because their announced address is only valid
+ * locally or is blocked. Pure.
  *
- * They are given nothing more, since nobody could follow them. What they have they keep: a shard that
- * nobody can copy cannot go elsewhere. One that fails to reach a node says as much about itself, so
- * all the others have to say it, and whoever has said nothing counts as reaching it.
+ * They get no new shards, since no replica could follow them, and keep their present ones, which
+ * cannot be copied away. A failed connection may be either side's fault, so all other live nodes
+ * must report it; a node without a report counts as reaching it.
  */
 import type { NodeId } from '../../cluster/index.ts';
 import type { Leases } from './leases.ts';
