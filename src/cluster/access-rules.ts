@@ -1,6 +1,6 @@
 /**
- * What a user may do, as Redis writes it: `+@read ~sess:* -keys`. Rules work from left to right. Which
- * commands there are is not known here, so that stored rules always load: see `rule-names.ts`.
+ * A user's permissions in Redis ACL syntax: `+@read ~sess:* -keys`. Rules apply from left to right.
+ * Command names are not checked here, so that stored rules always load: see `rule-names.ts`.
  *
  * Reference: redis.io, "ACL rules".
  */
@@ -12,22 +12,22 @@ export interface KeyPattern {
   readonly writes: boolean;
 }
 
-/** One set of rules has to allow a command with all its keys. */
+/** A single rule set must allow both a command and all its keys. */
 export interface RuleSet {
-  /** In their order: `+@read`, `-get`, `+config|get`. */
+  /** In order, such as `+@read`, `-get`, `+config|get`. */
   readonly commands: readonly string[];
   readonly keys: readonly KeyPattern[];
   readonly channels: readonly string[];
 }
 
 export interface AccessRules {
-  /** Undefined: it is not said. */
+  /** Undefined if the rules have neither `on` nor `off`. */
   readonly isOn: boolean | undefined;
-  /** Any secret is right. */
+  /** `nopass`: any secret is accepted. */
   readonly isOpen: boolean;
   /** SHA-256 of each secret, in hexadecimal digits. */
   readonly digests: readonly string[];
-  /** Of the secrets that the user had before: those that no rule has removed. */
+  /** Digests of the user's existing secrets that no rule has removed. */
   readonly keptDigests: readonly string[];
   /** Whether a rule has removed all earlier secrets. */
   readonly resetsSecrets: boolean;
@@ -47,7 +47,7 @@ interface SetDraft {
   commands: string[];
   keys: KeyPattern[];
   channels: string[];
-  /** By `~*` or `allkeys`: further patterns are then an error. */
+  /** Set by `~*` or `allkeys`. Further patterns are then an error. */
   hasAllKeys: boolean;
 }
 
@@ -55,10 +55,10 @@ const DIGEST = /^[0-9a-f]{64}$/;
 const COMMAND = /^[+-](?:@[a-z]+|[a-z][a-z0-9._:-]*(?:\|[^|]+)?)$/;
 const KEY_ACCESS = /^%(RW|WR|R|W)(?:~(.*))?$/i;
 const SECRET = /^\(?[<>#!]/;
-/** Accepted, and about nothing that there is. */
+/** Accepted for compatibility, and ignored. */
 const WITHOUT_EFFECT: ReadonlySet<string> = new Set(['sanitize-payload', 'skip-sanitize-payload']);
 
-/** What is wrong with a rule. The message never contains a part of a secret. */
+/** An invalid rule. The message never contains any part of a secret. */
 export class RuleError extends Error {
   override readonly name = 'RuleError';
 }
@@ -185,7 +185,7 @@ function applyToSet(set: SetDraft, rule: string, checkCommand: (rule: string) =>
 
 const ALL_KEYS: KeyPattern = { pattern: '*', reads: true, writes: true };
 
-/** Rights to one pattern add up: `%R~a %W~a` is `~a`. */
+/** Permissions for one pattern accumulate: `%R~a %W~a` is `~a`. */
 function addKey(set: SetDraft, rule: string): void {
   const match = KEY_ACCESS.exec(rule.startsWith('~') ? `%RW${rule}` : rule);
   if (match === null) throw new RuleError(`'${rule}' is not a valid rule: use %R~…, %W~… or %RW~…`);
@@ -210,7 +210,7 @@ function addChannel(set: SetDraft, pattern: string): void {
 const accessText = ({ reads, writes }: KeyPattern): string =>
   reads && writes ? '~' : reads ? '%R~' : '%W~';
 
-/** What a set allows, as `ACL GETUSER` has it. */
+/** A rule set in the format of `ACL GETUSER`. */
 export function setTexts({ commands, keys, channels }: RuleSet): {
   readonly commands: string;
   readonly keys: string;
@@ -224,7 +224,7 @@ export function setTexts({ commands, keys, channels }: RuleSet): {
   };
 }
 
-/** As `ACL LIST` has it, without secrets. `parseRules` reads the same rights from it. */
+/** The format of `ACL LIST`, without secrets. `parseRules` reads the same permissions back. */
 export function rulesText({ sets: [own, ...selectors] }: Pick<AccessRules, 'sets'>): string {
   const textOf = (set: RuleSet): string => {
     // No pattern may follow `~*`.

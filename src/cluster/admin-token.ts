@@ -1,12 +1,12 @@
-/** Tokens for people and programs that administer a cluster: each with a name, and with a role. */
+/** Named tokens for the people and programs that administer a cluster, each with a role. */
 import { z } from 'zod';
 import { nameSchema } from './id-schemas.ts';
 
-/** `operator` runs the cluster; `admin` also says who may come in; `join` is for nodes and proxies. */
+/** `operator` runs the cluster, `admin` also manages access, `join` is for nodes and proxies. */
 export const ROLES = ['viewer', 'operator', 'admin', 'join'] as const;
 
 export const adminTokenSchema = z.strictObject({
-  /** For logs and lists, which never have the token itself. */
+  /** Identifies the token in logs and lists, which never show the token itself. */
   id: z.string().regex(/^tok_[0-9a-f]{8}$/, 'a token id must be tok_ followed by eight hex digits'),
   name: nameSchema,
   role: z.enum(ROLES),
@@ -15,7 +15,7 @@ export const adminTokenSchema = z.strictObject({
   /** SHA-256 of the token, which is 192 bits of randomness. */
   digest: z.string().regex(/^[0-9a-f]{64}$/),
   createdAtMs: z.int().min(0),
-  /** Absent: it does not end. */
+  /** Absent: it never expires. */
   endsAtMs: z.int().min(0).optional(),
 });
 

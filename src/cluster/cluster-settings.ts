@@ -12,7 +12,7 @@ export const failoverWaitSchema = z.union([
 export const clusterSettingsSchema = z.strictObject({
   id: z.string().min(1).max(63),
   shardCount: z.int().min(1).max(16_384),
-  /** Copies beside the primary that each shard is to have. */
+  /** The configured replicas per shard, excluding the primary. */
   replicas: z.int().min(0).max(8),
   createdAtMs: z.int().min(0),
   /** See `features.ts`. Absent: the first. */

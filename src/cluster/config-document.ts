@@ -1,4 +1,4 @@
-/** Configuration that is versioned, kept with its history, and rolled out in waves. */
+/** Versioned configuration documents, which keep their history and are rolled out in waves. */
 import { z } from 'zod';
 import { nameSchema, nodeIdSchema } from './id-schemas.ts';
 
@@ -17,17 +17,17 @@ export const configDocumentSchema = z.strictObject({
   createdAtMs: z.int().min(0),
 });
 
-/** `canary`: one node; `quarter`: of the nodes; `all`. */
+/** The waves are `canary` (one node), `quarter` (of the nodes) and `all`. */
 export const rolloutSchema = z.strictObject({
   document: nameSchema,
   version: z.int().min(1),
-  /** Which version the nodes outside of the wave have; 0: none. */
+  /** The version of the nodes outside the wave; 0: none. */
   versionBefore: z.int().min(0),
   phase: z.enum(['canary', 'quarter', 'all', 'done', 'rolled-back']),
   isPaused: z.boolean(),
   /** The nodes that have the new version. */
   nodes: z.array(nodeIdSchema),
-  /** When the wave began; the next one follows a healthy while later. */
+  /** When the wave began. The next one begins after it has stayed healthy for the bake time. */
   waveSinceMs: z.int().min(0),
   error: z.string().max(500).optional(),
 });

@@ -1,9 +1,9 @@
 /**
- * Every error that a person or a program can meet, in one table: its code, what a process exits
- * with, what the HTTP side answers, and what to do. `docs/errors.md` is made of it.
+ * The table of all user-facing errors: code, exit code, HTTP status and remedy. `docs/errors.md` is
+ * generated from it.
  */
 
-/** What a process of cachectl exits with. */
+/** Process exit codes. */
 export const EXIT = {
   ok: 0,
   failed: 1,
@@ -185,14 +185,14 @@ export interface CachectlErrorOptions {
 }
 
 /**
- * What every part of cachectl throws at its users. The message names what was wrong, with the
- * value; `hint` says what to do where the table's remedy is too general.
+ * The base class of user-facing errors. The message names the problem and the value. `hint` gives
+ * the fix if the table's remedy is too general.
  */
 export class CachectlError extends Error {
   override readonly name: string = 'CachectlError';
   readonly code: ErrorCode;
   readonly hint: string | undefined;
-  /** For programs: what the message says, in parts. JSON. */
+  /** The message's contents as structured JSON, for programs. */
   readonly details: Readonly<Record<string, unknown>> | undefined;
 
   constructor(code: ErrorCode, message: string, options: CachectlErrorOptions = {}) {

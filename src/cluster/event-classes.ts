@@ -1,10 +1,10 @@
-/** Which keyspace events subscribers are told of, as Redis' `notify-keyspace-events` has it. */
+/** The keyspace event classes of Redis' `notify-keyspace-events`. */
 import type { Kind } from './setting-kinds.ts';
 
 /** Kinds of events in Redis' order; `A` is all of them. `K` and `E` are the channels. */
 const KINDS = ['g', '$', 'l', 's', 'h', 'z', 'x', 'e', 't', 'd'];
 
-/** The classes in `notify-keyspace-events` as Redis gives them back; undefined where one is unknown. */
+/** Normalizes the classes as Redis does. Returns undefined if one is unknown. */
 export function parseEventClasses(text: string): string | undefined {
   if (!/^[Ag$lshzxetdKE]*$/.test(text)) return undefined;
   const kinds = KINDS.filter((kind) => text.includes(kind));

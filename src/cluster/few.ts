@@ -1,6 +1,6 @@
 const NAMES_SHOWN = 5;
 
-/** `n1, n2, n3, n4, n5 and 7 more`: a message names no more than fit into it. */
+/** Shortens a list for a message: `n1, n2, n3, n4, n5 and 7 more`. */
 export function few(names: readonly string[]): string {
   const rest = names.length - NAMES_SHOWN;
   return names.slice(0, NAMES_SHOWN).join(', ') + (rest > 0 ? ` and ${rest} more` : '');

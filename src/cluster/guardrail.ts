@@ -1,8 +1,8 @@
 /**
- * Rules that keep what a tenant does within bounds that are good for it, and for others. Each has a mode,
- * so that it can be tried on live traffic before it bites.
+ * Guardrails limit a tenant's usage to protect it and other tenants. Each has a mode, so that it
+ * can be tried on live traffic before it is enforced.
  *
- * They are records of their own beside those of tenants: a release that does not know them goes on without.
+ * They are stored separately from tenants, so a release that does not know them ignores them.
  */
 import { z } from 'zod';
 import { CachectlError } from './errors.ts';
@@ -17,8 +17,8 @@ const DAY_MS = 86_400_000;
 const TTL_MS_MAX = 3650 * DAY_MS;
 
 /**
- * What becomes of a request that meets a rule. It is counted in each mode, and there is an event with an
- * example; with `warn` the cluster's status has a line, too; and `enforce` refuses it, or changes it.
+ * How a violation is handled. Every mode counts it and emits an event with an example. `warn` also
+ * shows it in the cluster's status, and `enforce` rejects or modifies the request.
  */
 export const GUARDRAIL_MODES = ['observe', 'warn', 'enforce'] as const;
 export type GuardrailMode = (typeof GUARDRAIL_MODES)[number];
@@ -33,7 +33,7 @@ const jitter: Kind<number> = {
   format: formatShare,
 };
 
-/** Without them no client could connect, or leave. */
+/** Commands that cannot be denied, because clients need them to connect and disconnect. */
 const NEEDED = ['auth', 'hello', 'quit', 'reset'];
 const COMMAND = /^[a-z][a-z0-9._-]*(\|[a-z][a-z0-9._-]*)?$/;
 
@@ -52,7 +52,7 @@ const rule = <T>(kind: Kind<T>, effect: string) => ({
   kind,
   /** What `enforce` does, for the reference page. */
   effect,
-  /** The value in the form in which it is kept; undefined where it is none. */
+  /** The value in its stored form, or undefined if it is invalid. */
   canonical: (text: string): string | undefined => {
     const value = kind.parse(text.trim());
     return value === undefined ? undefined : kind.format(value);
@@ -108,35 +108,35 @@ export const GUARDRAIL_NAMES = Object.keys(GUARDRAILS).filter(isName);
 
 const settingSchema = z.strictObject({
   mode: z.enum(GUARDRAIL_MODES),
-  /** As people write it. */
+  /** In human-readable form, such as `1mb`. */
   value: z.string().max(1000),
 });
 
 export const guardrailsSchema = z.strictObject({
   tenant: nameSchema,
-  /** The rules are for this one alone, in the place of the tenant's of the same names. */
+  /** If set, the rules apply only to this namespace, overriding the tenant's of the same names. */
   namespace: nameSchema.optional(),
-  /** By name; those of a newer release are passed over. */
+  /** By name. Rules of a newer release are ignored. */
   rules: z.record(z.string().max(63), settingSchema),
-  /** Of a tenant; absent: normal. */
+  /** Only for a tenant. Default: normal. */
   priority: prioritySchema.optional(),
 });
 
-/** Records of all tenants: each node keeps all of them. */
+/** The limit on records of all tenants, since every node holds them all. */
 export const GUARDRAILS_MAX = 10_000;
 
 export type GuardrailSetting = Readonly<z.infer<typeof settingSchema>>;
 export type GuardrailsRecord = Readonly<z.infer<typeof guardrailsSchema>>;
 export type GuardrailSettings = GuardrailsRecord['rules'];
 
-/** A rule as it is to be kept. */
+/** A parsed rule. */
 export interface GuardrailRule<T> {
   readonly name: GuardrailName;
   readonly mode: GuardrailMode;
   readonly value: T;
 }
 
-/** What a rule is set to; undefined: there is none, or it is of a form that is not known. */
+/** A parsed limit, or undefined if it is not set or cannot be parsed. */
 export function limitIn(
   rules: GuardrailSettings,
   name: LimitName,
@@ -147,7 +147,7 @@ export function limitIn(
   return value === undefined ? undefined : { name, mode, value };
 }
 
-/** The same of the commands that are denied. */
+/** Like `limitIn`, for `denied-commands`. */
 export function deniedIn(rules: GuardrailSettings): GuardrailRule<readonly string[]> | undefined {
   const name = 'denied-commands';
   if (!Object.hasOwn(rules, name)) return undefined;
@@ -157,9 +157,9 @@ export function deniedIn(rules: GuardrailSettings): GuardrailRule<readonly strin
 }
 
 /**
- * The value in the form in which it is kept.
+ * Validates a value and returns its stored form.
  *
- * @throws {CachectlError} `ERR_CACHECTL_VALUE` that names the rule, and what is allowed
+ * @throws {CachectlError} `ERR_CACHECTL_VALUE`, naming the rule and the allowed values
  */
 export function checkedGuardrail(name: string, text: string): string {
   if (!isName(name)) {
@@ -176,7 +176,7 @@ export function checkedGuardrail(name: string, text: string): string {
   throw new CachectlError('ERR_CACHECTL_VALUE', `${name} is '${text}', which is not ${kind.form}`);
 }
 
-/** What two of the rules say that cannot both be kept, in words; undefined: they go together. */
+/** Describes a conflict between two rules, if there is one. */
 export function contradictionIn(rules: GuardrailSettings): string | undefined {
   const [most, usual] = [limitIn(rules, 'max-ttl'), limitIn(rules, 'default-ttl')];
   if (most === undefined || usual === undefined || usual.value <= most.value) return undefined;
@@ -186,20 +186,20 @@ export function contradictionIn(rules: GuardrailSettings): string | undefined {
 
 const timeSchema = z.int().min(0);
 
-/** Somebody who met a rule. */
+/** A sample request that violated a rule. */
 export const guardrailExampleSchema = z.strictObject({
   atMs: timeSchema,
-  /** Where the client is, and its name, if it has told one. */
+  /** The client's address. `name` is its name, if it has set one. */
   client: z.string().max(300),
   name: z.string().max(255).optional(),
   command: z.string().max(64),
-  /** As text, its beginning. */
+  /** The start of the key, as text. */
   key: z.string().max(256).optional(),
-  /** What was too much, as the rule's value is written. */
+  /** The offending amount, formatted like the rule's value. */
   found: z.string().max(100).optional(),
 });
 
-/** How often a rule was met, and by whom last. */
+/** A rule's violation count, with the latest example. */
 export const guardrailHitsSchema = z.strictObject({
   tenant: nameSchema,
   namespace: nameSchema,
@@ -208,9 +208,9 @@ export const guardrailHitsSchema = z.strictObject({
   count: timeSchema,
   sinceMs: timeSchema,
   lastMs: timeSchema,
-  /** When there was last an event. */
+  /** When the last event was emitted. */
   toldMs: timeSchema,
-  /** By name, the first of them. */
+  /** The names of the first few nodes. */
   nodes: z.array(z.string()),
   example: guardrailExampleSchema,
 });
@@ -224,7 +224,7 @@ const OUTCOMES: Readonly<Record<GuardrailMode, string>> = {
   enforce: 'rejected or modified',
 };
 
-/** Without the tenant's name, and since when. */
+/** Describes the violations, without the tenant's name or the start time. */
 export function guardrailInWords({
   namespace,
   rule: name,

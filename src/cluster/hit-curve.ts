@@ -1,24 +1,24 @@
 /**
- * What a tenant would hit with more or less memory, put together of what its nodes estimate, and what follows
- * from it. Pure.
+ * Merges the nodes' estimates of a tenant's hit rate at other memory sizes, and derives sizing
+ * advice. Pure.
  */
 import type { EvictionPolicyName } from './tenant.ts';
 import type { ToldCurve } from './wire.ts';
 
 export interface HitCurve {
-  /** What the tenant may hold now, over all nodes, without copies. */
+  /** The tenant's current capacity over all nodes, excluding replicas. */
   readonly capacityBytes: number;
   readonly readsPerSecond: number;
-  /** By growing memory, the hit rate from 0 to 1. */
+  /** Hit rates from 0 to 1, in ascending order of memory. */
   readonly points: ReadonlyArray<{ readonly memoryBytes: number; readonly hitRate: number }>;
-  /** With the present memory. */
+  /** Hit rates of eviction policies at the current capacity. */
   readonly policies: ReadonlyArray<{
     readonly policy: EvictionPolicyName;
     readonly hitRate: number;
   }>;
 }
 
-/** From which hit rate to which a plot of the curve reaches: one that is flat is to look so. */
+/** The hit rate range of a plot, wide enough that a flat curve looks flat. */
 export function plottedRates({ points }: Pick<HitCurve, 'points'>): {
   top: number;
   bottom: number;
@@ -31,14 +31,14 @@ export function plottedRates({ points }: Pick<HitCurve, 'points'>): {
   };
 }
 
-/** The whole cluster's; undefined: nobody has read anything of late. */
+/** The cluster-wide curve, or undefined if there were no recent reads. */
 export function mergeCurves(told: readonly ToldCurve[]): HitCurve | undefined {
   const capacityBytes = sumOf(told, (one) => one.capacityBytes);
   const readsPerSecond = sumOf(told, (one) => one.readsPerSecond);
   if (readsPerSecond === 0) return undefined;
   const factors = new Set(told.flatMap(({ points }) => points.map(({ factor }) => factor)));
   const policies = new Set(told.flatMap((one) => one.policies.map(({ policy }) => policy)));
-  /** Each node's counts by what is read there. */
+  /** The mean over nodes, weighted by their read rates. */
   const meanOf = (hitRateIn: (one: ToldCurve) => number | undefined): number | undefined => {
     const known = told.filter((one) => hitRateIn(one) !== undefined);
     const reads = sumOf(known, (one) => one.readsPerSecond);
@@ -53,7 +53,7 @@ export function mergeCurves(told: readonly ToldCurve[]): HitCurve | undefined {
         ({ points: all }) => all.find((one) => one.factor === factor)?.hitRate,
       );
       if (hitRate === undefined) return [];
-      // More memory never hits less: what says so is noise of the estimate.
+      // More memory cannot lower the hit rate, so treat a dip as estimation noise.
       reached = Math.max(reached, hitRate);
       return [{ memoryBytes: Math.round(capacityBytes * factor), hitRate: reached }];
     });
@@ -82,7 +82,7 @@ export function withinQuota(curve: HitCurve, quotaBytes: number): HitCurve {
   return { ...curve, capacityBytes: quotaBytes, points };
 }
 
-/** Between two points it grows with the logarithm of the memory; beyond them it stays as it is. */
+/** Interpolates on the logarithm of the memory, and is constant beyond the end points. */
 export function hitRateAt({ points }: Pick<HitCurve, 'points'>, memoryBytes: number): number {
   const above = points.findIndex((point) => point.memoryBytes >= memoryBytes);
   if (above === -1) return points.at(-1)?.hitRate ?? 0;
@@ -93,23 +93,23 @@ export function hitRateAt({ points }: Pick<HitCurve, 'points'>, memoryBytes: num
   return low.hitRate + (high.hitRate - low.hitRate) * part;
 }
 
-/** What the cluster would gain, and the tenant lose; or the other way round. */
+/** A suggested change of a tenant's memory or eviction policy. */
 export interface Advice {
   readonly kind: 'give-back' | 'grow' | 'policy';
-  /** That it would have more or less; 0: another policy. */
+  /** The memory to add or give back; 0 for a policy change. */
   readonly bytes: number;
   readonly policy?: EvictionPolicyName;
-  /** Percentage points of its reads that would hit more, or below 0: less. */
+  /** The change of the hit rate, in percentage points. */
   readonly points: number;
 }
 
-/** So little may be lost for memory that is given back. */
+/** The largest hit rate loss that is acceptable for giving memory back. */
 const LOST_POINTS_MAX = 0.5;
-/** So much has to be won for more memory, or for another policy. */
+/** The smallest hit rate gain that justifies more memory or another policy. */
 const WON_POINTS_MIN = 2;
 const GIVEN_BYTES_MIN = 1024 ** 2;
 
-/** The most that it could give back, what twice the memory would bring, and a policy that does better. */
+/** Suggests giving memory back, doubling it, or a better policy, where each is worthwhile. */
 export function adviceFor(curve: HitCurve): Advice[] {
   const { capacityBytes, points, policies } = curve;
   const now = hitRateAt(curve, capacityBytes);

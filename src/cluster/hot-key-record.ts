@@ -1,4 +1,4 @@
-/** A key that is hot, as the leader has last written it down: clients may keep it, and spread its reads. */
+/** A hot key as stored by the leader. Clients may cache it and spread its reads over replicas. */
 import { z } from 'zod';
 import { nameSchema } from './id-schemas.ts';
 

@@ -1,4 +1,4 @@
-/** How the numbers and names of `ids.ts` are read from what others wrote. */
+/** Schemas that validate the ids of `ids.ts` in external input. */
 import { z } from 'zod';
 import { SHARD_ID_MAX } from './ids.ts';
 

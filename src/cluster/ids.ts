@@ -1,7 +1,7 @@
 /**
- * The numbers and names by which parts of a cluster know each other, each with a type of its own.
+ * Branded types for the cluster's ids.
  *
- * Apart from their schemas, which commands would load for longer than they run.
+ * Their schemas are in `id-schemas.ts`, because loading them takes longer than a CLI command runs.
  */
 import type { z } from 'zod';
 import type { epochSchema, nodeIdSchema, revisionSchema, shardIdSchema } from './id-schemas.ts';
@@ -11,7 +11,7 @@ export type ShardId = z.infer<typeof shardIdSchema>;
 export type Epoch = z.infer<typeof epochSchema>;
 export type Revision = z.infer<typeof revisionSchema>;
 
-/** As many shards as slots at most: a power of two, less one. */
+/** There are at most as many shards as slots. A power of two minus one, so it works as a mask. */
 export const SHARD_ID_MAX = 16_383;
 
 /** @throws {TypeError} */

@@ -1,23 +1,16 @@
 /**
- * The domain of a cluster, pure: what nodes, meta peers, proxies and clients share.
+ * The cluster's domain model, shared by nodes, meta peers, proxies and clients. Pure.
  *
- * Reading order:
- * - Where a key belongs: `ids.ts` with `id-schemas.ts`, and `slots.ts`.
- * - Who serves it: `shard-map.ts` and `witnesses.ts`, with `map-changes.ts` (what is sent of it).
- * - The other records of a cluster: `node-record.ts` with `boot-id.ts`, `tenant.ts` with `replicas-needed.ts`, `user.ts` with `access-rules.ts`, `rule-names.ts` and `connect-rules.ts`, `secret-hash.ts`, `admin-token.ts`, `objective.ts`, `move.ts` with
- *   `move-phase.ts`, `receipt.ts`, `loss.ts`, `interruptions.ts`, `guardrail.ts` with `priority.ts`, `function-library.ts`, `cross-slot.ts`, `hot-key-record.ts`, `config-document.ts` with
- *   `live-settings.ts`, `cluster-settings.ts` with `features.ts`, `health.ts`, `load-history.ts`, `usage-record.ts`, `audit-event.ts`, `certificate-dates.ts`.
- *   `metadata-keys.ts` says where they are kept, and `newer.ts` how those of a newer release are read.
- * - What is decided: `placement/` (who should serve what), `quota-shares.ts` and `memory-shares.ts`
- *   (what each node may use of a tenant's quota), `hit-curve.ts` (what other memory would bring), `workload.ts` (the shape of its traffic), `rollout.ts` with `rollout-gates.ts`
- *   and `tenant-rollout.ts` (when nodes get new settings).
- * - How parts speak to each other: `wire.ts` (nodes and the meta leader) with `data-path.ts`, `restore.ts`, `warm-restart.ts`, `timing.ts`
- *   (how long they wait), `errors.ts` (what can go wrong), `metric.ts` (what each measures), `trace.ts` (commands
- *   that clients trace).
- * - How people write things: `quantities.ts` (sizes, durations, addresses), `setting-kinds.ts`,
- *   `event-classes.ts`, `text.ts` (files), `suggest.ts` and `few.ts` (messages).
+ * A key hashes to a slot, slots are grouped into shards, and the shard map assigns each shard a
+ * primary and replicas under an epoch that only increases. The map, nodes, tenants and other
+ * records are JSON in the metadata store, defined here by schemas. The leader pushes them to nodes,
+ * which report back in heartbeats. The leader's calculations (placement, quota shares, rollouts)
+ * are here too, free of I/O.
  *
- * Beside them: `latency-bounds.ts`, `loopback.ts`, and `login-attempts.ts` (who guesses secrets).
+ * Releases can be mixed during an upgrade: readers ignore unknown fields, and anything that an
+ * earlier release would misread is gated on the feature version.
+ *
+ * Start with `shard-map.ts`, `wire.ts` (the protocol) and `metadata-keys.ts` (the stored records).
  */
 export {
   AUDIT_EVENTS_MAX,

@@ -11,7 +11,7 @@ export const INTERRUPTION_CAUSES = Object.freeze({
 
 export type InterruptionCause = keyof typeof INTERRUPTION_CAUSES;
 
-/** In one call; the others follow. */
+/** The limit per call. The rest are sent in later calls. */
 export const INTERRUPTIONS_TOLD_MAX = 8;
 
 const interruptionSchema = z.strictObject({

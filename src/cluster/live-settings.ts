@@ -1,7 +1,6 @@
 /**
- * The settings of nodes that a config document of the cluster can change while they run, by the
- * names of their flags. One table: the node makes its flags of it, and the control plane refuses
- * what is not in it before any node hears of it.
+ * The node settings that a config document can change at runtime, by flag name. The node derives
+ * its flags from this table, and the control plane uses it to reject invalid documents.
  */
 import type { ConfigValues } from './config-document.ts';
 import { CachectlError } from './errors.ts';
@@ -14,7 +13,7 @@ const DAY_MS = 86_400_000;
 const COUNT_MAX = 2 ** 31 - 1;
 const SIZE_MAX = 2 ** 40;
 
-/** The longest value that nodes copy to each other. */
+/** The largest value that can be replicated. */
 export const REPLICATED_VALUE_BYTES_MAX = 256 * MIB;
 
 const timeout = duration({ max: DAY_MS });
@@ -49,13 +48,13 @@ export type LiveSettingName = keyof typeof LIVE_SETTINGS;
 
 type LiveKind = Pick<Kind<number | string>, 'parse' | 'form'>;
 
-/** The setting of this name; undefined where a cluster can change none of that name. */
+/** The setting with this name, or undefined if it cannot be changed at runtime. */
 export function liveSetting(name: string): LiveKind | undefined {
   const table: Readonly<Record<string, LiveKind>> = LIVE_SETTINGS;
   return Object.hasOwn(table, name) ? table[name] : undefined;
 }
 
-/** What is wrong with a value of a setting: names both, and what is allowed. */
+/** The error for an unknown setting or an invalid value, or undefined if both are valid. */
 export function liveSettingFault(name: string, value: string): CachectlError | undefined {
   const kind = liveSetting(name);
   if (kind === undefined) {
@@ -76,7 +75,7 @@ function badValue(name: string, value: string, form: string): CachectlError {
   return new CachectlError('ERR_CACHECTL_VALUE', `${name} is '${value}', which is not ${form}`);
 }
 
-/** @throws {CachectlError} `ERR_CACHECTL_VALUE` for the first that is wrong */
+/** @throws {CachectlError} `ERR_CACHECTL_VALUE` for the first invalid setting */
 export function checkLiveSettings(values: ConfigValues): void {
   for (const [name, value] of Object.entries(values)) {
     const fault = liveSettingFault(name, String(value));

@@ -1,4 +1,4 @@
-/** What the cluster did over a span of time, as its leader has seen it. */
+/** The cluster's load over time, as sampled by the leader. */
 import { z } from 'zod';
 
 const count = z.int().min(0);

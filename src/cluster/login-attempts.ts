@@ -1,20 +1,20 @@
 /**
- * Slows down whoever guesses: beyond some wrong logins from an address, each login from there is answered
- * later. Right ones are, too, or guessing on many connections at once would lose nothing by not waiting;
- * but not those of a user who has logged in from there before. Nobody is locked out.
+ * Throttles password guessing: after several failed logins from an address, replies to its logins
+ * are delayed. Successful ones are delayed too, or a parallel guesser could treat any delay as a
+ * failure. Users who have logged in from that address before are exempt. There is no lockout.
  */
 import type { Runtime } from '../runtime/index.ts';
 
-/** So many cost nothing, and one more each second. */
+/** Failures allowed without a delay. The allowance refills by one per second. */
 const FREE_MAX = 10;
 const REFILL_US = 1_000_000;
-/** Less than clients wait for a connection. */
+/** Shorter than clients' connect timeouts. */
 const DELAY_MS_MAX = 3000;
-/** Of each kind; those that were heard of last are kept. */
+/** The size of each map. The least recently used entries are evicted. */
 const REMEMBERED_MAX = 10_000;
 
 interface Attempts {
-  /** Wrong logins that are not made up for yet. */
+  /** Failed logins that the refill has not yet offset. */
   readonly count: number;
   readonly atUs: number;
 }
@@ -23,7 +23,7 @@ export class LoginAttempts {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly #delayMsMax: number;
   readonly #wrong = new Map<string, Attempts>();
-  /** Who has logged in from where. */
+  /** Pairs of network and user with a successful login. */
   readonly #familiar = new Map<string, true>();
 
   constructor(runtime: Pick<Runtime, 'clock' | 'timers'>, delayMsMax = DELAY_MS_MAX) {
@@ -31,7 +31,7 @@ export class LoginAttempts {
     this.#delayMsMax = delayMsMax;
   }
 
-  /** `user` has tried to log in from `host`: `answer` is called once it may be told, at once or later. */
+  /** Records a login attempt, and calls `answer` immediately or after the delay. */
   tried(host: string, user: string, isRight: boolean, answer: () => void): void {
     const network = networkOf(host);
     const delayMs = this.#delayMs(network, user, isRight);
@@ -61,7 +61,7 @@ function remember<Value>(map: Map<string, Value>, key: string, value: Value): vo
   if (map.size > REMEMBERED_MAX) map.delete(oldest);
 }
 
-/** Whoever has an address of IPv6 has 2^64 of them. */
+/** Groups IPv6 addresses by /64, since one client usually controls the whole prefix. */
 function networkOf(host: string): string {
   return host.includes(':') ? host.split(':').slice(0, 4).join(':') : host;
 }

@@ -1,6 +1,6 @@
 /**
- * Data that went without anybody having asked for it: what, whose, how much, since when, and what to
- * do. Nodes count it, and the leader writes it down.
+ * Records of unintended data loss: its kind, tenant, amount and remedy. Nodes count it, and the
+ * leader stores it.
  */
 import { z } from 'zod';
 import { nameSchema } from './id-schemas.ts';
@@ -10,25 +10,25 @@ const count = z.int().min(0);
 export const LOSS_KINDS = ['memory', 'share', 'messages'] as const;
 export type LossKind = (typeof LOSS_KINDS)[number];
 
-/** The newest of a kind and tenant. */
+/** The latest loss of one kind for one tenant. */
 export const lossRecordSchema = z.strictObject({
   tenant: nameSchema,
   kind: z.enum(LOSS_KINDS),
   count,
   sinceMs: count,
   lastMs: count,
-  /** When there was last an event. */
+  /** When the last event was emitted. */
   toldMs: count,
-  /** By name, the first of them. */
+  /** The names of the first few nodes. */
   nodes: z.array(z.string()),
 });
 
 export type LossRecord = Readonly<z.infer<typeof lossRecordSchema>>;
 
-/** After a pause of this length it is over, and what comes then is another loss. */
+/** A loss after a gap of this length starts a new record. */
 export const LOSS_OVER_MS = 3_600_000;
 
-/** Without the tenant's name, and since when. */
+/** Describes the loss, without the tenant's name or the start time. */
 export function lossInWords({
   kind,
   count: lost,

@@ -1,11 +1,11 @@
 /**
- * What is new of the shard map and its nodes, sent in place of all of it: a change concerns a few shards,
- * and each node hears of each change.
+ * Deltas of the shard map and its nodes. Every change is pushed to every node but affects few
+ * shards, so a delta is much smaller than the map.
  */
 import { createHash } from 'node:crypto';
 import type { MapNode, Push } from './wire.ts';
 
-/** The map with its changes; undefined where these go on from another map. */
+/** Applies a delta. Returns undefined if it is based on another map. */
 export function withChanges(
   before: Push<'map'>,
   { since, epoch, shards, nodes, removedNodes, ...besideMap }: Push<'map-changes'>,
@@ -22,12 +22,12 @@ export function withChanges(
   };
 }
 
-/** Records stay the same objects while nothing in them changes. */
+/** Cached by identity: an unchanged record stays the same object. */
 const texts = new WeakMap<MapNode, string>();
 
 /**
- * Names what comes with a map and has no epoch: its nodes, its witnesses, and how many copies there are to be. Equal for
- * equal ones, in whichever order they come.
+ * A digest of the parts of a map push that have no epoch: nodes, witnesses and the replica count.
+ * It does not depend on the order of the nodes.
  */
 export function nodesDigest({
   nodes,

@@ -1,20 +1,20 @@
 /**
- * Divides what a tenant may hold among the nodes. Pure.
+ * Divides a tenant's memory quota among the nodes. Pure.
  *
- * Memory is not like a rate: a share below what a node holds has it evict. So each node's share is
- * what it holds, and room to grow. While much is free, each may grow into all of it, since nobody
- * knows who will: nothing is evicted while the tenant as a whole is inside its quota. What they hold
- * too much together then is taken back, a little at a time. The last of the room is divided by the
- * shards that nodes lead, so that a tenant which stays at its quota stays within it.
+ * Unlike a rate, a share below a node's usage causes evictions. So each share is the node's usage
+ * plus headroom. While much is free, every node may grow into all of it, since it is unknown which
+ * will: nothing is evicted while the tenant is within its quota. Any overshoot is reclaimed
+ * gradually. The last part of the quota is divided by primary shard count, so that a full tenant
+ * stays within it.
  */
 
-/** The part of a quota that is divided, when only so much is free. */
+/** The last fraction of a quota, which is divided instead of offered to every node. */
 const LAST_PART = 0.05;
-/** The part of what a node holds that it may lose at a time. */
+/** The largest fraction of a node's usage that is reclaimed in one round. */
 const TAKEN_BACK_MAX = 0.05;
-/** A tenant that holds less has room for whoever wants it. */
+/** Above this fraction of the quota, shares are evened out between nodes. */
 const FULL_PART = 0.98;
-/** The part of what a node holds that it gives at a time to others with less than their share. */
+/** The largest fraction of its usage that a node cedes in one round to nodes below their share. */
 const EVENED_MAX = 0.01;
 
 export interface Holding<Id> {
@@ -22,17 +22,17 @@ export interface Holding<Id> {
   /** Bytes of the shards that it leads. */
   readonly heldBytes: number;
   /**
-   * The most that may be added by shards that it has just come to lead, or is about to, and has not counted.
-   * They also hold keys of other tenants, so this takes no room from other nodes.
+   * An upper bound on the uncounted bytes of shards that it has just taken over, or is about to.
+   * They include other tenants' keys, so this does not reduce the shares of other nodes.
    */
   readonly comingBytes: number;
-  /** The shards that it leads. */
+  /** The number of shards that it leads. */
   readonly shards: number;
 }
 
 /**
- * @param isSettled whether all nodes have counted what they hold by the newest map: else nothing is
- *   taken back, since what has moved may have been counted twice
+ * @param isSettled whether all nodes have reported their usage under the newest map. If not,
+ * nothing is reclaimed, because moved shards may have been counted twice.
  */
 export function divideMemory<Id>(
   limitBytes: number,
@@ -58,9 +58,9 @@ export function divideMemory<Id>(
 }
 
 /**
- * What each gains or loses so that all shards come to hold alike: one that began empty would stay
- * small else, where all others are full. Room is offered first, and taken from the others only once it
- * has been used and the tenant is over its quota: a node that needs none costs nobody a key.
+ * Each node's adjustment toward equal usage per shard. Without it, a shard that restarted empty
+ * would stay small while the others are full. Memory is offered first, and taken from other nodes
+ * only once the tenant is over its quota, so an unused offer causes no evictions.
  */
 function evenedOut<Id>(
   limitBytes: number,

@@ -1,6 +1,6 @@
 /**
- * Where everything stands in the metadata store. Values are JSON, in the schemas of this folder.
- * Numbers in keys are padded, so that keys sort as numbers do.
+ * The key layout of the metadata store. Values are JSON, with the schemas of this folder. Numbers
+ * in keys are zero-padded so that they sort numerically.
  */
 import type { NodeId, ShardId } from './ids.ts';
 
@@ -10,15 +10,15 @@ export const METADATA_KEYS = {
   /** `ClusterSettings`. */
   settings: 'cluster/settings',
   /**
-   * When it was decided that nodes serve their own machines alone while the tenant `default` has no
-   * secret. Absent in clusters of earlier releases.
+   * When the cluster began to accept only local clients while the tenant `default` has no secret.
+   * Absent in clusters of earlier releases.
    */
   guard: 'cluster/guard',
   /** `WitnessRecord`. Absent below feature version 2. */
   witnesses: 'cluster/witnesses',
   /** `RestoreRecord`. Absent unless the cluster was restored at feature version 2 or later. */
   restore: 'cluster/restore',
-  /** `Moved`: the metadata are elsewhere by now, and nothing here changes any more. */
+  /** `Moved`: the metadata has migrated to another store, and this one is read-only. */
   moved: 'cluster/moved',
   /** The epoch of the shard map, changed with each commit that changes a shard. */
   epoch: 'cluster/epoch',
@@ -30,7 +30,7 @@ export const METADATA_KEYS = {
   /** `NodeRecord`. */
   nodes: 'nodes/',
   node: (id: NodeId) => `nodes/${id}`,
-  /** When it was said that the node does not come back once it has stopped. */
+  /** When the node was marked as not returning after it stops. */
   departure: (id: NodeId) => `departures/${id}`,
   /** Present from a node's return or restart until its shards have failed back. */
   failback: (id: NodeId) => `failbacks/${id}`,
@@ -76,7 +76,7 @@ export const METADATA_KEYS = {
   /** `Rollout`: the last of each document. */
   rollouts: 'rollouts/',
   rollout: (document: string) => `rollouts/${document}`,
-  /** `RolloutPlan`: what it looks at. */
+  /** `RolloutPlan`: the rollout's gates and baseline. */
   rolloutPlans: 'rollout-plans/',
   rolloutPlan: (document: string) => `rollout-plans/${document}`,
   /** `TenantRollout`: the last of each tenant. */
@@ -91,10 +91,10 @@ export const METADATA_KEYS = {
   /** The audit log: who did what, and when. */
   events: 'events/',
   event: (number: number) => `events/${padded(number, 12)}`,
-  /** `ObjectivesRecord`: what a tenant is promised. */
+  /** `ObjectivesRecord`: a tenant's service level objectives. */
   objectives: 'objectives/',
   objectivesOf: (tenant: string) => `objectives/${tenant}`,
-  /** `BudgetRecord`: what was spent of that. */
+  /** `BudgetRecord`: the error budget that has been spent. */
   budgets: 'budgets/',
   budget: (tenant: string) => `budgets/${tenant}`,
   /** `HotKeyRecord`. */

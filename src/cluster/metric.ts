@@ -1,8 +1,8 @@
 /**
- * What a part of a cluster measures of itself, as a table: each row says what it is and reads it, so
- * that pages for Prometheus and for people come from one place. Names follow Prometheus' conventions.
+ * Metrics are defined as tables. Each row describes and reads one metric, so the Prometheus output
+ * and the docs have one source. Names follow Prometheus' conventions.
  *
- * Labels never hold a key, and what users name is capped: the rest is `OTHER`.
+ * Labels never contain a key. User-defined label values are capped, and the rest count as `OTHER`.
  */
 export type Labels = Readonly<Record<string, string>>;
 
@@ -17,9 +17,9 @@ export interface MetricRow<View> {
   readonly name: string;
   readonly type: 'counter' | 'gauge' | 'histogram';
   readonly help: string;
-  /** The names of its labels, `le` of histograms left out. */
+  /** Its label names, excluding a histogram's `le`. */
   readonly labels: readonly string[];
-  /** One number, or a sample for each combination of labels; undefined: there is none here. */
+  /** One number, a sample per label combination, or undefined if it does not apply. */
   read(view: View): number | readonly MetricSample[] | undefined;
 }
 
@@ -28,10 +28,10 @@ export interface Metric extends Omit<MetricRow<never>, 'read' | 'labels'> {
   readonly samples: readonly MetricSample[];
 }
 
-/** Each step takes a short time, and others may have their turn after it; undefined: more follows. */
+/** Metrics in short steps, so that the caller can yield between them. Undefined: more follows. */
 export type MetricSteps = Iterable<Metric | undefined>;
 
-/** What is left out of a capped label is summed under this one. */
+/** The label value that sums up everything beyond the cap. */
 export const OTHER = 'other';
 
 export function* readMetrics<View>(rows: ReadonlyArray<MetricRow<View>>, view: View): MetricSteps {

@@ -1,4 +1,4 @@
-/** How far a move is. Apart from its schema, for commands that wait for it. */
+/** The phases of a move. Separate from the schema, so that CLI commands need not load that. */
 export const MOVE_PHASES = [
   'pending',
   'copying',

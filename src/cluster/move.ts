@@ -1,11 +1,11 @@
 /**
- * A move: one change of one shard's replica set, as a state machine whose every step is written
- * down before it is taken.
+ * A move changes one shard's replica set. It is a state machine that commits each step before
+ * executing it.
  *
- * `pending` → `copying` (the target is a learner and copies) → `switching` (only where the primary
- * changes: the old one holds back writes until the target has all) → `dropping` (the source counts
- * no more, and is taken out once the primary knows that) → `done`. From each phase but the last two
- * it can be aborted, and leaves the shard as it was.
+ * `pending` → `copying` (the target syncs as a learner) → `switching` (only if the primary changes:
+ * the old one blocks writes until the target has caught up) → `dropping` (the source no longer
+ * counts, and is removed once the primary knows that) → `done`. It can be aborted before
+ * `dropping`, which leaves the shard unchanged.
  */
 import { z } from 'zod';
 import { epochSchema, nodeIdSchema, shardIdSchema } from './id-schemas.ts';
@@ -17,25 +17,25 @@ export const moveSchema = z.strictObject({
   id: z.int().min(1),
   shard: shardIdSchema,
   reason: moveReasonSchema,
-  /** Leaves the shard; null: nobody does, the shard gains a copy. */
+  /** The node that leaves the shard, or null if the shard gains a copy. */
   from: nodeIdSchema.nullable(),
-  /** Joins the shard; null: nobody does. For a `switch` it is in already, and becomes primary. */
+  /** The node that joins, or null. In a `switch` it is already a member, and becomes primary. */
   to: nodeIdSchema.nullable(),
   /** Whether `to` ends as the primary. */
   toPrimary: z.boolean(),
-  /** Where `to` takes over and nobody leaves: who was primary when the move was begun. */
+  /** The primary at the start of the move, if `to` takes over and no node leaves. */
   oldPrimary: nodeIdSchema.optional(),
   phase: z.enum(MOVE_PHASES),
   isPaused: z.boolean(),
-  /** Bytes a second; absent: the cluster's default. */
+  /** Bytes per second. Default: the cluster's. */
   throttleBytes: z.int().min(1).optional(),
-  /** The plan it belongs to: the epoch that the plan was made at; 0: none. */
+  /** The epoch that identifies its plan; 0: none. */
   plan: epochSchema,
   createdAtMs: z.int().min(0),
   updatedAtMs: z.int().min(0),
-  /** The epoch in which the source is a learner: a primary that routes by it counts it no more. */
+  /** The epoch from which the source is a learner, which the primary no longer counts. */
   leavesAt: epochSchema.optional(),
-  /** The epoch in which the target is a learner: with an older map it speaks of an earlier copy. */
+  /** The epoch from which the target is a learner. Its earlier reports are about an old copy. */
   joinsAt: epochSchema.optional(),
   /** Why it was aborted. */
   error: z.string().max(500).optional(),
@@ -44,5 +44,5 @@ export const moveSchema = z.strictObject({
 export type MoveReason = z.infer<typeof moveReasonSchema>;
 export type Move = Readonly<z.infer<typeof moveSchema>>;
 
-/** A step of a plan, before it is begun. */
+/** A planned move that has not started. */
 export type PlannedMove = Pick<Move, 'shard' | 'reason' | 'from' | 'to' | 'toPrimary'>;

@@ -1,33 +1,31 @@
 /**
- * What a newer release has written, read by this one: in a cluster that is being upgraded, or after a
- * way back.
+ * Reads data written by a newer release, during an upgrade or after a downgrade.
  *
- * A field that this release does not know is passed over, and a choice that it does not know is
- * replaced by one that it does. Whatever else is not in its form is refused, as it always is. What
- * people type is not read here: there, an unknown field is a slip.
+ * Unknown fields are ignored, and some unknown enum values get a fallback. Any other mismatch is
+ * still an error. User input is not read this way, because there an unknown field is a typo.
  */
 import type { z } from 'zod';
 
-/** What stands in records for a choice that is not known, by the name of the field. */
+/** The fallback for an unknown enum value, by field name. */
 const INSTEAD: Readonly<Record<string, string>> = {
   policy: 'tinylfu',
-  // Whatever it asks for, no fewer than these copies are to have a write.
+  // The strictest known level, so that durability is not weakened.
   ack: 'quorum',
 };
 
-/** Each round takes away what the one before has found. */
+/** Each round removes the unknown parts that the previous parse found. */
 const ROUNDS_MAX = 3;
 
 export type Known<T> =
   | {
       readonly success: true;
       readonly data: T;
-      /** What this release does not know, in words; nearly always none. */
+      /** A message for each part that was ignored or replaced. Usually empty. */
       readonly passedOver: readonly string[];
     }
   | { readonly success: false; readonly error: z.ZodError };
 
-/** @param given as it came from JSON; it stays as it is */
+/** @param given parsed JSON, which is not modified */
 export function readKnown<Schema extends z.ZodType>(
   schema: Schema,
   given: unknown,
@@ -48,7 +46,7 @@ export function readKnown<Schema extends z.ZodType>(
     : { success: false, error: parsed.error };
 }
 
-/** Takes out of `root` what the issue is about. Undefined: it is not for being newer. */
+/** Fixes the issue in `root` and describes it. Undefined if a newer release cannot explain it. */
 function passOver(root: unknown, issue: z.core.$ZodIssue): string | undefined {
   const { path } = issue;
   if (issue.code === 'unrecognized_keys') {
@@ -79,7 +77,7 @@ function isRecord(value: unknown): value is Record<PropertyKey, unknown> {
   return typeof value === 'object' && value !== null;
 }
 
-/** `shop: ` for a field of what is called so, else the way to it. */
+/** A message prefix: the record's name, such as `shop: `, or else its path. */
 function placeOf(root: unknown, path: readonly PropertyKey[]): string {
   if (path.length === 0) return '';
   const name = at(root, path)?.['name'];

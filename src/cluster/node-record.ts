@@ -1,15 +1,15 @@
-/** A node as the cluster knows it. Whether it lives is another matter: see `wire.ts`. */
+/** The stored record of a node. Liveness is tracked by heartbeats: see `wire.ts`. */
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { nameSchema, nodeIdSchema } from './id-schemas.ts';
 import { asNodeId, type NodeId } from './ids.ts';
 
-/** The zone of nodes to which none was given. */
+/** The zone of nodes that have none configured. */
 export const DEFAULT_ZONE = 'default';
 
 const port = z.int().min(1).max(65_535);
 
-/** What a node says of itself when it registers. */
+/** What a node reports about itself when it registers. */
 export const nodeFactsSchema = z.strictObject({
   id: nodeIdSchema,
   name: nameSchema,
@@ -19,12 +19,12 @@ export const nodeFactsSchema = z.strictObject({
   /** Where other nodes reach it, on the same host. For a proxy: the port that it may share. */
   replicationPort: port,
   /**
-   * Where clients read the copies that it has; absent: nowhere. By this name, which each release
-   * takes: peers and nodes pass over whoever has a field that they do not know.
+   * The port for replica reads, if any. It keeps this name because every release accepts it: peers
+   * and nodes ignore a record with a field that they do not know.
    */
   httpPort: port.optional(),
   zone: nameSchema,
-  /** Replicas of a shard are kept on different machines where that can be. */
+  /** Replicas of a shard are placed on different machines if possible. */
   machine: z.string().min(1).max(255),
   /** Its share of the shards, relative to others'. 0: none. */
   weight: z.number().min(0).max(1000),
@@ -34,7 +34,7 @@ export const nodeFactsSchema = z.strictObject({
   version: z.string().max(63),
 });
 
-/** `draining`: its shards are to go elsewhere; `down`: declared dead, until it registers anew. */
+/** `draining`: its shards are being moved away. `down`: declared dead, until it registers again. */
 export const nodeStateSchema = z.enum(['up', 'draining', 'down']);
 
 export const nodeRecordSchema = nodeFactsSchema.extend({
@@ -50,7 +50,7 @@ export type NodeFacts = Readonly<z.infer<typeof nodeFactsSchema>>;
 export type NodeState = z.infer<typeof nodeStateSchema>;
 export type NodeRecord = Readonly<z.infer<typeof nodeRecordSchema>>;
 
-/** A node keeps its id when it is started anew, since it follows from its name. */
+/** The id is derived from the name, so it survives restarts. */
 export function nodeIdOfName(name: string): NodeId {
   return asNodeId(createHash('sha1').update(`cachectl node ${name}`).digest('hex'));
 }

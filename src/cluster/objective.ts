@@ -1,8 +1,8 @@
 /**
- * What a tenant is promised: objectives, and what was spent of their error budgets.
+ * A tenant's service level objectives and error budgets.
  *
- * Two records for each tenant. The first is an operator's, the second the leader's, which writes
- * down now and then what nodes have counted and it has seen.
+ * Each tenant has two records. The operator writes the objectives. The leader periodically writes
+ * the budget, from the nodes' counts and its own observations.
  */
 import { z } from 'zod';
 import { nameSchema, nodeIdSchema } from './id-schemas.ts';
@@ -14,7 +14,7 @@ const DAY_MS = 86_400_000;
 export const OBJECTIVE_KINDS = ['availability', 'latency', 'hit-rate'] as const;
 const PERIOD_MAX_MS = 90 * DAY_MS;
 export const OBJECTIVE_PERIOD_DEFAULT_MS = 30 * DAY_MS;
-/** Tenants with objectives: each costs the leader memory, and room in the metadata store. */
+/** The limit on tenants with objectives. Each costs leader memory and metadata storage. */
 export const OBJECTIVE_TENANTS_MAX = 1000;
 
 export const objectiveSchema = z
@@ -56,21 +56,23 @@ export const objectivesSchema = z
     'a tenant can have only one objective of each kind',
   );
 
-/** What is written down for a tenant. */
+/** A tenant's stored objectives. */
 export const objectivesRecordSchema = z.strictObject({
   tenant: nameSchema,
-  /** Counting began with this: nodes count anew for another one. */
+  /** When counting began. Nodes restart their counts if it changes. */
   createdAtMs: count,
   objectives: objectivesSchema,
 });
 
-/** What a node has counted of a tenant since it was asked to. */
+/** A node's counts for a tenant since the leader requested them. */
 const serviceCountsSchema = z.strictObject({
-  /** Carried out, or refused by the cluster's fault. */
+  /** Operations executed, or refused through the cluster's fault. */
   operations: count,
-  /** The part of them that failed or was refused by the cluster's fault. */
+  /** Those that failed or were refused through the cluster's fault. */
   failed: count,
-  /** Refused since nobody served their slot, and not among the operations: the leader may know. */
+  /**
+   * Refused because the slot was unserved. Not in `operations`: the leader may count the outage.
+   */
   unserved: count,
   hits: count,
   misses: count,
@@ -85,7 +87,7 @@ export const serviceLevelSchema = z.strictObject({
   counts: serviceCountsSchema,
 });
 
-/** Sums by buckets of time, the newest first: of all, and of those that were not good. */
+/** Total and bad events per time bucket, newest first. */
 const ringSchema = z.strictObject({
   /** The number of the newest bucket. */
   newest: count,
@@ -93,14 +95,14 @@ const ringSchema = z.strictObject({
   bad: z.array(count),
 });
 
-/** What was spent of a tenant's budgets when it was last written down. */
+/** The last stored state of a tenant's error budgets. */
 export const budgetRecordSchema = z.strictObject({
   tenant: nameSchema,
   /** When its objectives were created. */
   createdAtMs: count,
-  /** Time that leaders have seen pass since then. */
+  /** The time since then, as observed by leaders. */
   elapsedMs: count,
-  /** How much of each node's counts is in the sums. */
+  /** Each node's counts that are already included in the sums. */
   nodes: z.array(
     z.strictObject({ node: nodeIdSchema, bootId: z.string(), counts: serviceCountsSchema }),
   ),

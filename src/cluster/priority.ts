@@ -1,12 +1,12 @@
-/** Who goes first where a node has more to do than it can. */
+/** Tenant priorities, which apply when a node is overloaded. */
 import { z } from 'zod';
 
-/** The first is refused first. */
+/** In the order in which they are shed. */
 export const PRIORITIES = ['low', 'normal', 'high'] as const;
 export const prioritySchema = z.enum(PRIORITIES);
 export type Priority = (typeof PRIORITIES)[number];
 
-/** How much of the processor a tenant has beside another, while both want more than there is. */
+/** A tenant's relative share of the CPU under contention. */
 export const PRIORITY_WEIGHTS: Readonly<Record<Priority, number>> = {
   low: 0.25,
   normal: 1,

@@ -1,7 +1,6 @@
 /**
- * Sizes and durations as people write them. The same words in flags, environment, files and API:
- * a size is a number with an optional unit, a duration has a unit always. Units of sizes are of
- * 1024, however they are spelt.
+ * Parses and formats sizes and durations, with the same syntax in flags, environment, files and
+ * API. The unit is optional for a size and required for a duration. Size units are powers of 1024.
  */
 
 const SIZE_UNITS: Readonly<Record<string, number>> = {
@@ -20,7 +19,7 @@ const DURATION_UNITS_MS: Readonly<Record<string, number>> = {
   d: 86_400_000,
 };
 
-/** Other spellings of a unit, each with the one above: `64M`, `64Mi`, `64MiB`. */
+/** Alternative spellings, mapped to the units above: `64M`, `64Mi`, `64MiB`. */
 const SIZE_SPELLINGS: Readonly<Record<string, string>> = {
   '': 'b',
   byte: 'b',
@@ -44,7 +43,7 @@ function spellings(unit: string, ...others: readonly string[]): Record<string, s
   return Object.fromEntries(others.map((other) => [other, unit]));
 }
 
-/** What the two parsers take, in words for an error message. */
+/** Descriptions of the accepted syntax, for error messages. */
 export const SIZE_FORM = "a size such as '64mb', '1.5gb' or a plain number of bytes";
 export const DURATION_FORM = "a duration such as '250ms', '1.5s', '10m' or '2h'";
 
@@ -64,12 +63,12 @@ function parseQuantity(
   return Number.isSafeInteger(total) ? total : undefined;
 }
 
-/** Bytes, or undefined where `text` is no size. Units are of 1024, whatever their case. */
+/** Bytes, or undefined if `text` is not a size. Units are case-insensitive. */
 export function parseSize(text: string): number | undefined {
   return parseQuantity(text, SIZE_UNITS, SIZE_SPELLINGS);
 }
 
-/** Milliseconds, or undefined where `text` is no duration. A number without a unit is none. */
+/** Milliseconds, or undefined if `text` is not a duration with a unit. */
 export function parseDurationMs(text: string): number | undefined {
   return parseQuantity(text, DURATION_UNITS_MS, DURATION_SPELLINGS);
 }
@@ -93,11 +92,11 @@ export function formatDuration(durationMs: number): string {
 
 export const SHARE_FORM = "a percentage such as '99.9%'";
 
-/** Parses `99.9%` and `99.9` as 0.999; undefined where `text` is no share of a whole. */
+/** Parses `99.9%` and `99.9` as 0.999. Undefined if `text` is not a percentage up to 100. */
 export function parseShare(text: string): number | undefined {
   const match = /^(\d{1,3}(?:\.\d{1,6})?)\s*%?$/.exec(text.trim());
   const percent = Number(match?.[1]);
-  // Divided by a power of ten that is exact, 99.9 becomes just 0.999.
+  // Divide an integer by a power of ten, so that 99.9 gives exactly the literal 0.999.
   return percent <= 100 ? Math.round(percent * 1e6) / 1e8 : undefined;
 }
 
@@ -105,7 +104,7 @@ export function formatShare(share: number): string {
   return `${Number((100 * share).toFixed(6))}%`;
 }
 
-/** Parses `host:port` and `[ipv6]:port`; undefined where `text` is no such address. */
+/** Parses `host:port` and `[ipv6]:port`. Undefined for anything else. */
 export function parseAddress(text: string): { host: string; port: number } | undefined {
   const match = /^(?:\[([0-9a-fA-F:.%\w]+)\]|([^\s:[\]]+)):(\d{1,5})$/.exec(text.trim());
   const host = match?.[1] ?? match?.[2];

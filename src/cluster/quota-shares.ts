@@ -1,56 +1,53 @@
 /**
- * Divides a limit of the whole cluster among its nodes, by what is asked of each. Memory is divided
- * otherwise: see `memory-shares.ts`.
+ * Divides a cluster-wide limit among the nodes by demand. For memory, see `memory-shares.ts`.
  *
- * Guarantee: what nodes may use together is never above the limit, though they learn of their
- * shares at different times. A share that falls is sent at once; what it sets free is given to
- * others only when its node has surely heard: after `handoverMs`, since a node that has heard
- * nothing for that long holds no lease and admits nothing. A caller may skip this wait while part of
- * the limit is unused: see `skipsHandover`.
+ * Guarantee: the shares in force never exceed the limit in total, although nodes learn of them at
+ * different times. A reduction is sent immediately, but the freed amount is reassigned only after
+ * `handoverMs`. By then the node has received it, or has lost its lease and admits nothing. A
+ * caller may skip this wait while part of the limit is unused: see `skipsHandover`.
  *
- * Each node keeps a small share whatever is asked, so that new demand finds an open door; then each
- * has what is asked of it, equally among those that could use more (max-min fairness). So one node can
- * have all but `RESERVED` of the limit. What nobody asks for goes where more may be asked for next: up
- * to half of it as headroom in proportion to the demand, and the rest by weight.
+ * Each node keeps a small reserve so that new demand is admitted. The rest follows demand with
+ * max-min fairness, so one node can have all but `RESERVED` of the limit. Up to half of any surplus
+ * is headroom in proportion to demand, and the remainder is divided by weight.
  *
- * What a node gives away with its shards is free at once, since nobody asks it for them any more; so is
- * all that a node was given which leads none.
+ * The share that a node loses with its shards is free immediately, since their requests go
+ * elsewhere. So are the earlier shares of a node that leads no shard.
  */
 
-/** The fraction of the limit that is divided equally, asked for or not. */
+/** The fraction of the limit that is divided equally, regardless of demand. */
 const RESERVED = 0.04;
 /** The fraction of what is spare that may follow the demand, as headroom. */
 const HEADROOM_PART = 0.5;
 /** A rate is reported as the mean of a second, so one heartbeat shows only a quarter of a step. */
 const STEP_FACTOR = 4;
 
-/** Whether a demand is so near a share that the node is to get more soon. */
+/** Whether demand is so close to the share that the node will soon need more. */
 export const isOutgrown = (share: number, demand: number): boolean => demand > 0.6 * share;
 
-/** What is asked of a node that is alive. */
+/** The demand at a live node. */
 export interface Demand<Id> {
   readonly node: Id;
-  /** A second, or at a time; what was refused included. */
+  /** A rate per second or a concurrent count, including what was refused. */
   readonly demand: number;
-  /** In use, and not given back by a lower share at once: connections. */
+  /** Usage that a lower share does not release immediately, such as open connections. */
   readonly held: number;
-  /** By how much of the load it is there for, such as the shards that it leads. */
+  /** Its expected part of the load, such as the number of shards that it leads. */
   readonly weight: number;
 }
 
 interface Grant {
   share: number;
-  /** Higher ones that it may not have heard the end of, and when they were taken back. */
+  /** Earlier, higher shares that the node may still be using, and until when. */
   before: Array<{ readonly share: number; readonly untilMs: number }>;
-  /** The demand of the last round. It fades, so that shares do not jump about. */
+  /** The demand of the last round. It decays gradually, to keep shares stable. */
   demand: number;
   weight: number;
-  /** Until then it may be told to have less since its weight has fallen. */
+  /** Until then, reductions skip the handover wait, because its weight has fallen. */
   lighterUntilMs: number;
 }
 
 interface DivideOptions<Id> {
-  /** What a node that is new here has; else it is taken to have an equal part. */
+  /** The share in force at a node that is new to this division. Default: an equal part. */
   readonly known?: (node: Id) => number | undefined;
   /**
    * What is taken from one node is given to another at once. The shares in force can then exceed the
@@ -65,14 +62,14 @@ export class QuotaDivision<Id> {
   readonly #headroom: number;
   readonly #grants = new Map<Id, Grant>();
 
-  /** @param headroom how many times its demand a node is given beyond it, where that is spare */
+  /** @param headroom the most surplus that a node gets as headroom, as a multiple of its demand */
   constructor(handoverMs: number, headroom = 0) {
     this.#headroom = headroom;
     this.#handoverMs = handoverMs;
   }
 
   /**
-   * The shares to be sent now: whole numbers, of all these nodes. A node that is not among them
+   * Returns an integer share for each of these nodes, to be sent now. A node that is not listed
    * must hold no lease.
    */
   divide(
@@ -108,7 +105,7 @@ export class QuotaDivision<Id> {
     return new Map(demands.map(({ node }) => [node, this.#grant(node).share]));
   }
 
-  /** What each would have if all heard at once. */
+  /** The ideal shares, ignoring the handover wait. */
   #targets(limit: number, demands: ReadonlyArray<Demand<Id>>): Map<Id, number> {
     const reserved = Math.floor((limit * RESERVED) / Math.max(1, demands.length));
     const targets = new Map<Id, number>();
@@ -121,7 +118,7 @@ export class QuotaDivision<Id> {
     const wants = demands
       .map(({ node }) => ({ node, want: Math.ceil(this.#grant(node).demand) }))
       .sort((a, b) => a.want - b.want);
-    // From the most modest on, each takes what it wants, or an equal part of what is left.
+    // In ascending order of demand, each gets its demand or an equal part of the remainder.
     for (const [index, { node, want }] of wants.entries()) {
       const has = targets.get(node) ?? 0;
       const more = Math.max(0, Math.min(want - has, Math.floor(left / (wants.length - index))));
@@ -168,7 +165,7 @@ export class QuotaDivision<Id> {
     }
   }
 
-  /** Out of what is surely free; where that is not enough, to each in the same proportion. */
+  /** Raises shares from what is certainly free, proportionally if that is not enough. */
   #raise(
     limit: number,
     demands: ReadonlyArray<Demand<Id>>,

@@ -1,9 +1,9 @@
 /**
- * Gates of a rollout: how nodes with new settings are to do, beside those that do not have them yet.
+ * Rollout gates compare the nodes that have new settings with those that do not yet. Pure.
  *
- * A node may always be busier or slower than others. So each is held against itself, as it was before the
- * rollout; and where the others have changed meanwhile, as when traffic grows, it may have changed as much.
- * A measure has to be beyond that for `BAD_SECONDS` in a row: a burst is no verdict. Pure.
+ * Some nodes are always busier or slower, so each is compared with its own baseline from before the
+ * rollout, scaled by how much the other nodes have changed, as when traffic grows. A metric must
+ * exceed its limit for `BAD_SECONDS` in a row, so a burst does not fail a gate.
  */
 import { z } from 'zod';
 import { nameSchema, nodeIdSchema } from './id-schemas.ts';
@@ -11,7 +11,7 @@ import type { NodeId } from './ids.ts';
 
 export const ROLLOUT_GATES = ['errors', 'p99', 'evictions', 'memory', 'restarts'] as const;
 export type RolloutGate = (typeof ROLLOUT_GATES)[number];
-/** Those that are measured. That a node of the wave goes down is always looked at. */
+/** The gates with a metric. A node of the wave going down is always checked. */
 export type MeasuredGate = Exclude<RolloutGate, 'restarts'>;
 export const MEASURED_GATES = ROLLOUT_GATES.filter((gate) => gate !== 'restarts');
 
@@ -23,22 +23,22 @@ const healthSchema = z.strictObject({
 });
 
 /**
- * Errors and evictions for each operation, milliseconds, and the part of the memory that is in use. Null:
- * it is not known, as of a node that nobody asks anything.
+ * Errors and evictions per operation, p99 in milliseconds, and the fraction of memory in use. Null:
+ * unknown, as for an idle node.
  */
 export type Health = Readonly<z.infer<typeof healthSchema>>;
 
 /**
- * What a rollout is to look at, beside its record: peers of earlier releases do not know of it, and take
- * their rollouts through without.
+ * A rollout's gates, stored separately from its record. Peers of earlier releases ignore it and run
+ * their rollouts without gates.
  */
 export const rolloutPlanSchema = z.strictObject({
   document: nameSchema,
   version: z.int().min(1),
-  /** How long a wave has to be well before the next begins. */
+  /** How long a wave must stay healthy before the next begins. */
   bakeMs: z.int().min(0),
   gates: z.array(z.enum(ROLLOUT_GATES)),
-  /** How nodes did before any of them had the version; absent: it has not begun. */
+  /** The nodes' baseline before any had the version. Absent until the rollout begins. */
   before: z.array(z.strictObject({ node: nodeIdSchema, health: healthSchema })).optional(),
 });
 
@@ -47,19 +47,19 @@ export type RolloutPlan = Readonly<z.infer<typeof rolloutPlanSchema>>;
 export const BAKE_MS_DEFAULT = 5000;
 export const BAKE_MS_MAX = 7 * 86_400_000;
 
-/** Where all nodes have the version, nobody shows what is usual now: then so many times as much. */
+/** Widens the limits when all nodes have the version, so there is no control group. */
 const ALONE_FACTOR = 2;
-/** So many looks in a row, one a second. */
+/** Consecutive bad checks, one per second, that fail a gate. */
 const BAD_SECONDS = 8;
-/** After one that was bad, so many good ones before the next wave. */
+/** Good checks required after a bad one before the next wave. */
 const GOOD_SECONDS = 3;
-/** Of a wave so many of a hundred may do badly: among many nodes one does now and then. */
+/** The percentage of a wave that may be bad, since among many nodes a few always are. */
 const BAD_PERCENT_MAX = 10;
 
 interface Bound {
-  /** Times what is to be expected. */
+  /** The allowed multiple of the expected value. */
   readonly factor: number;
-  /** And so much beyond, since small numbers are often doubled. */
+  /** An absolute allowance on top, since small values double easily. */
   readonly more: number;
   readonly label: string;
   format(value: number): string;
@@ -93,15 +93,15 @@ export interface GatedNode {
 }
 
 export interface GateVerdict {
-  /** Why the rollout is to be taken back; undefined: there is no reason. */
+  /** Why the rollout must be rolled back, if it must. */
   readonly fault: string | undefined;
-  /** Whether the next wave may begin, as far as this is concerned. */
+  /** Whether the gates allow the next wave to begin. */
   readonly isCalm: boolean;
 }
 
-/** Follows one wave. To be asked once a second. */
+/** Monitors one wave. `look` is to be called once a second. */
 export class GateWatch {
-  /** By gate and node: for how many looks it has been bad. */
+  /** Consecutive bad checks, by gate and node. */
   readonly #bad = new Map<string, number>();
   #goodSeconds = GOOD_SECONDS;
 
@@ -116,7 +116,7 @@ export class GateWatch {
     let fault: string | undefined;
     for (const gate of MEASURED_GATES) {
       if (!gates.includes(gate)) continue;
-      // Where all have the version, latency still follows the traffic: those that passed show by how much.
+      // Latency follows traffic, so without a control group use the wave's own trend.
       const shown = others.length === 0 && gate === 'p99' ? wave : others;
       const trend = trendOf(gate, shown);
       const bad = wave.flatMap((node) => {
@@ -135,7 +135,7 @@ export class GateWatch {
     return (this.#bad.get(`${gate} ${id}`) ?? 0) >= BAD_SECONDS;
   }
 
-  /** What is beyond its bound now, in words. */
+  /** Describes the metric if it is over its limit, and updates the count of bad checks. */
   #judge(
     gate: MeasuredGate,
     { id, name, now, before }: GatedNode,
@@ -149,7 +149,7 @@ export class GateWatch {
     const { factor, more, label, format } = BOUNDS[gate];
     const expected = own === undefined ? usual : (own + more) * trend - more;
     const times = others.length === 0 ? factor * ALONE_FACTOR : factor;
-    // What nobody measures says nothing, neither good nor bad.
+    // A missing measurement is neither good nor bad.
     if (value === null || expected === undefined) return undefined;
     if (value <= expected * times + more) {
       this.#bad.delete(key);
@@ -162,7 +162,7 @@ export class GateWatch {
   }
 }
 
-/** How many times as much the others measure as before; never less than 1. */
+/** The median ratio of these nodes' current values to their baselines; at least 1. */
 function trendOf(gate: MeasuredGate, others: readonly GatedNode[]): number {
   const { more } = BOUNDS[gate];
   const both = others.flatMap(({ now, before }) => {

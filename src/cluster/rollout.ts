@@ -1,10 +1,9 @@
 /**
- * How a new version of a config document reaches the nodes: in waves, each of which must be well for
- * a while before the next begins; or not at all. Pure.
+ * Rolls a new version of a config document out in waves. Each wave must stay healthy for the bake
+ * time before the next begins. Pure.
  *
- * A wave is well while its nodes live on, as the processes that they were, have applied what they were
- * sent, and pass the gates (`rollout-gates.ts`). Whatever is not is taken back: all nodes return to the
- * version before.
+ * A wave is healthy while its nodes stay up without restarting, apply the version, and pass the
+ * gates (`rollout-gates.ts`). Otherwise all nodes are rolled back to the previous version.
  */
 import type { Rollout } from './config-document.ts';
 import type { NodeId } from './ids.ts';
@@ -13,16 +12,16 @@ import { BAKE_MS_DEFAULT, type GateVerdict } from './rollout-gates.ts';
 export interface RolloutNode {
   readonly id: NodeId;
   readonly name: string;
-  /** Lives, as the same process as when the wave began. */
+  /** It is alive and has not restarted since the wave began. */
   readonly isSteady: boolean;
-  /** Its heartbeats show the configuration that it is to have. */
+  /** Its heartbeats show the intended configuration. */
   readonly hasApplied: boolean;
-  /** Clients ask it for something: else it would show little as the first of all. */
+  /** It has client traffic. An idle node is a poor canary. */
   readonly isUsed: boolean;
 }
 
 export interface RolloutTerms {
-  /** A wave is to be well for so long after all of it has the version. */
+  /** How long a wave must stay healthy after all its nodes have the version. */
   readonly bakeMs: number;
   readonly verdict: GateVerdict;
 }
@@ -36,9 +35,9 @@ export type RolloutDecision =
       readonly error?: string;
     };
 
-/** A node that has not applied it by then does not take it. */
+/** The rollout fails if a node has not applied the version by then. */
 const APPLY_MS = 30_000;
-/** In the last wave so many of a hundred may die: among many nodes one does now and then. */
+/** The percentage of the last wave that may die, since among many nodes some occasionally do. */
 const DEAD_PERCENT_MAX = 10;
 
 const WAIT: RolloutDecision = { kind: 'wait' };
@@ -50,8 +49,8 @@ const NO_GATES: RolloutTerms = {
 
 /**
  * @param nodes all that are up or draining, or were when the wave began
- * @param waveMs since the leader has seen the wave as it is
- * @param appliedMs since it has seen all of the wave with the version; undefined: not all have it
+ * @param waveMs the time since the leader first saw this wave
+ * @param appliedMs the time since the whole wave had the version; undefined if it does not yet
  */
 export function decideRollout(
   rollout: Rollout,
@@ -79,7 +78,7 @@ export function decideRollout(
   return { kind: 'step', phase: 'done', nodes: [...rollout.nodes] };
 }
 
-/** What is wrong with the wave, in words. */
+/** Describes why the wave has failed, if it has. */
 function faultOf(
   { phase, nodes: wave }: Rollout,
   nodes: readonly RolloutNode[],
@@ -101,7 +100,7 @@ function namesOf(nodes: readonly RolloutNode[]): string {
   return names.length <= 5 ? names.join(', ') : `${names.slice(0, 5).join(', ')} and others`;
 }
 
-/** The nodes that have it go on having it; another one is the first for each version. */
+/** Extends the current wave to `size` nodes. The starting node rotates with the version. */
 function waveOf(
   { nodes: wave, version }: Rollout,
   nodes: readonly RolloutNode[],

@@ -1,4 +1,4 @@
-/** Numbers that settings can be: how each is read, written and described. */
+/** The kinds of numeric settings: how each is parsed, formatted and described. */
 import {
   DURATION_FORM,
   formatDuration,
@@ -11,7 +11,7 @@ import {
 export interface Kind<T> {
   /** For the help: `<size>`. */
   readonly label: string;
-  /** What is taken, in words that follow 'which is not'. */
+  /** Describes the accepted values, to follow 'which is not' in an error. */
   readonly form: string;
   readonly range?: Range;
   parse(text: string): T | undefined;

@@ -20,17 +20,17 @@ export const shardSchema = z.strictObject({
     .int()
     .min(0)
     .max(SLOT_COUNT - 1),
-  /** Null: nobody serves it, since no copy is left that may. */
+  /** Null if no eligible copy is left, so the shard is unserved. */
   primary: nodeIdSchema.nullable(),
-  /** Hold a copy, follow the primary, may be promoted. The first is preferred. */
+  /** Followers that may be promoted. The first is preferred. */
   replicas: z.array(nodeIdSchema),
-  /** Follow the primary and may not be promoted yet. */
+  /** Followers that may not be promoted yet. */
   learners: z.array(nodeIdSchema),
-  /** At which the primary last changed. */
+  /** The epoch in which the primary last changed. */
   epoch: epochSchema,
-  /** At which it last began empty, since no copy was left: copies of before are not to come back. */
+  /** The epoch in which it last restarted empty. Copies from before must not be used again. */
   emptyAt: epochSchema.optional(),
-  /** The last epoch whose primary was followed by one that had all that was written in it. */
+  /** The last epoch whose primary was succeeded by one that had all of its writes. */
   handedOver: epochSchema.optional(),
   /** Its last warm restart: the epoch `at` began with the data that was saved in the epoch `from`. */
   resumed: z.strictObject({ from: epochSchema, at: epochSchema }).optional(),
@@ -52,9 +52,9 @@ export type ShardRole = 'primary' | 'replica' | 'learner';
 
 export const EMPTY_SHARD_MAP: ShardMap = Object.freeze({ epoch: asEpoch(0), shards: [] });
 
-/** The slots of each of `count` shards: as equal as can be, the larger ones first. */
+/** The slot ranges of `count` shards, as equal in size as possible. */
 export function shardSlots(count: number): ReadonlyArray<{ slotFirst: number; slotLast: number }> {
-  invariant(Number.isInteger(count) && count >= 1 && count <= SLOT_COUNT, '1 to 16,384 shards');
+  invariant(Number.isInteger(count) && count >= 1 && count <= SLOT_COUNT, 'invalid shard count');
   return Array.from({ length: count }, (_, shard) => ({
     slotFirst: Math.ceil((shard * SLOT_COUNT) / count),
     slotLast: Math.ceil(((shard + 1) * SLOT_COUNT) / count) - 1,
@@ -68,7 +68,7 @@ export function shardBySlot(map: ShardMap): Int16Array {
   return bySlot;
 }
 
-/** Primary first, then replicas; learners are none. */
+/** The primary and then the replicas, without learners. */
 export function replicaSet({
   primary,
   replicas,
@@ -79,7 +79,7 @@ export function replicaSet({
   return primary === null ? replicas : [primary, ...replicas];
 }
 
-/** All that hold the shard or are about to. */
+/** The replica set and the learners. */
 export function holders(shard: Shard): readonly NodeId[] {
   return [...replicaSet(shard), ...shard.learners];
 }
@@ -94,7 +94,7 @@ export function shardsOf(map: ShardMap, node: NodeId): readonly Shard[] {
   return map.shards.filter((shard) => roleOf(shard, node) !== undefined);
 }
 
-/** @returns what is wrong with the map, in words; undefined where nothing is */
+/** @returns the invariant that the map violates, if any */
 export function shardMapFault({ epoch, shards }: ShardMap): string | undefined {
   let slotNext = 0;
   for (const [index, shard] of shards.entries()) {
@@ -127,13 +127,13 @@ export type ShardChange = Pick<Shard, 'id'> &
   Partial<Pick<Shard, 'primary' | 'replicas' | 'learners' | 'emptyAt' | 'handedOver' | 'resumed'>>;
 
 /**
- * The map one epoch later, with these shards changed. A shard whose primary changes carries the new
- * epoch.
+ * Returns the map of the next epoch, with these shards changed. A shard whose primary changes gets
+ * the new epoch.
  */
 export function changeShards(map: ShardMap, changes: readonly ShardChange[]): ShardMap {
   const epoch = asEpoch(map.epoch + 1);
   const byId = new Map<ShardId, ShardChange>(changes.map((change) => [change.id, change]));
-  invariant(byId.size === changes.length, 'a shard is changed once');
+  invariant(byId.size === changes.length, 'a shard is changed twice');
   const shards = map.shards.map((shard) => {
     const change = byId.get(shard.id);
     if (change === undefined) return shard;
@@ -142,6 +142,6 @@ export function changeShards(map: ShardMap, changes: readonly ShardChange[]): Sh
   });
   const next = { epoch, shards };
   const fault = shardMapFault(next);
-  invariant(fault === undefined, `a changed map is sound: ${fault ?? ''}`);
+  invariant(fault === undefined, `the changed map is invalid: ${fault ?? ''}`);
   return next;
 }

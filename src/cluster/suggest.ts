@@ -1,7 +1,7 @@
 /** The candidate that someone who typed `text` most likely meant, or undefined. */
 export function suggest(text: string, candidates: Iterable<string>): string | undefined {
   let best: string | undefined;
-  // A third of the letters wrong is a slip; more is another word.
+  // Up to a third of the letters may differ in a typo.
   let bestDistance = Math.max(2, Math.floor(text.length / 3)) + 1;
   for (const candidate of candidates) {
     const distance = editDistance(text.toLowerCase(), candidate.toLowerCase());
@@ -10,7 +10,7 @@ export function suggest(text: string, candidates: Iterable<string>): string | un
   return best;
 }
 
-/** Insertions, removals, replacements and swaps of neighbours that turn `from` into `to`. */
+/** The number of insertions, deletions, substitutions and transpositions from `from` to `to`. */
 export function editDistance(from: string, to: string): number {
   let older: number[] = [];
   let previous = Array.from({ length: to.length + 1 }, (_, column) => column);

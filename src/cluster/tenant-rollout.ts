@@ -1,6 +1,6 @@
 /**
- * A change of a tenant's settings that goes from wave to wave, as a config document does. The tenant's record
- * stays as it is until all nodes have done well with the change; those of the wave are told of it before.
+ * A change of a tenant's settings that is rolled out in waves, like a config document. Nodes in the
+ * wave get the change early. The tenant's record is updated only after all waves have passed.
  */
 import { z } from 'zod';
 import { rolloutSchema } from './config-document.ts';
@@ -11,7 +11,7 @@ export const tenantRolloutSchema = rolloutSchema
   .omit({ document: true, versionBefore: true })
   .extend({
     tenant: tenantSchema.shape.name,
-    /** Fields that get other values, by the names of `Tenant`; null: it has none any more. */
+    /** The new values, by field name of `Tenant`. Null removes the field. */
     changes: z.record(z.string().max(63), z.unknown()),
     ...rolloutPlanSchema.omit({ document: true, version: true }).shape,
   });

@@ -1,4 +1,4 @@
-/** Who pays, and the key spaces they have. Limits are of the whole cluster. */
+/** Tenants and their namespaces. Limits are cluster-wide. */
 import { z } from 'zod';
 import { nameSchema } from './id-schemas.ts';
 import { SLOT_COUNT } from './slots.ts';
@@ -9,20 +9,20 @@ export const evictionPolicySchema = z.enum([
   'volatile-ttl',
 ]);
 
-/** When a write is acknowledged: kept by the primary, by one replica as well, by a majority. */
+/** Which copies must have a write before it is acknowledged: primary, one replica, or majority. */
 export const ackSchema = z.enum(['primary', 'replica', 'quorum']);
 
 const bytes = z.int().min(0).max(Number.MAX_SAFE_INTEGER);
 
-/** What an operator chooses. Absent limits are no limits. */
+/** The settings that an operator chooses. An absent limit means unlimited. */
 export const tenantSettingsSchema = z.strictObject({
   policy: evictionPolicySchema.default('tinylfu'),
   maxMemoryBytes: bytes.min(1024 * 1024).optional(),
   maxQps: z.int().min(1).max(1_000_000_000).optional(),
   maxConnections: z.int().min(1).max(10_000_000).optional(),
-  /** Both ways, a second. */
+  /** Bytes per second, in and out combined. */
   maxBandwidthBytes: bytes.min(1024).optional(),
-  /** Copies beside the primary. */
+  /** Copies besides the primary. */
   replicas: z.int().min(0).max(8).default(1),
   ack: ackSchema.default('primary'),
   /** Beyond either, the primary acknowledges no more writes until replicas have caught up. */
@@ -33,9 +33,9 @@ export const tenantSettingsSchema = z.strictObject({
 
 export const tenantSchema = tenantSettingsSchema.extend({
   name: nameSchema,
-  /** Engine domains are numbered by this; never reused while the cluster lives. */
+  /** Numbers the engine's domains. Never reused within a cluster. */
   number: z.int().min(0),
-  /** `scrypt$N$r$p$salt$hash`, in base64; absent: no secret is asked for. */
+  /** `scrypt$N$r$p$salt$hash`, in base64. Absent: no secret is required. */
   secretHash: z.string().max(255).optional(),
   createdAtMs: z.int().min(0),
 });
@@ -44,9 +44,9 @@ export const namespaceSchema = z.strictObject({
   tenant: nameSchema,
   name: nameSchema,
   number: z.int().min(0),
-  /** Within the tenant's; absent: whatever the tenant has. */
+  /** A limit within the tenant's. Absent: only the tenant's applies. */
   maxMemoryBytes: bytes.min(1024 * 1024).optional(),
-  /** All its keys are kept in this slot, and so in one shard, for good; absent: each in its own. */
+  /** If set, all its keys are permanently in this slot, and so in one shard. */
   slot: z
     .int()
     .min(0)
@@ -61,7 +61,7 @@ export type TenantSettings = Readonly<z.infer<typeof tenantSettingsSchema>>;
 export type Tenant = Readonly<z.infer<typeof tenantSchema>>;
 export type Namespace = Readonly<z.infer<typeof namespaceSchema>>;
 
-/** Who has not said who they are. It always exists. */
+/** The tenant of unauthenticated clients. It always exists. */
 export const DEFAULT_TENANT = 'default';
 /** The namespace that each tenant always has. */
 export const DEFAULT_NAMESPACE = 'default';

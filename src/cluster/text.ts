@@ -1,17 +1,17 @@
 /**
- * Text of files as people, Windows and spreadsheets save it: with a mark at its start, in UTF-16,
- * with line ends of any kind, and with spaces copied from a web page.
+ * Decodes text files from editors and spreadsheets, which may have a byte-order mark, UTF-16, any
+ * line ending, or non-breaking spaces pasted from a web page.
  */
 
-/** In an error message, behind the name of the file. */
+/** Its message is shown after the file name. */
 class TextError extends Error {
   override readonly name = 'TextError';
 }
 
 /**
- * The text that `bytes` are, with `\n` for each line end, plain spaces, and without a byte-order mark.
+ * Decodes `bytes` with `\u006e` line endings, plain spaces and no byte-order mark.
  *
- * @throws {TextError} where they are in another encoding than UTF-8 and UTF-16, or are no text
+ * @throws {TextError} if they are not text in UTF-8 or UTF-16
  */
 export function decodeText(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes);
@@ -29,7 +29,7 @@ export function decodeText(bytes: Uint8Array): string {
   return text.replaceAll(/\r\n?/g, '\n').replaceAll('\u00A0', ' ');
 }
 
-/** By the mark at the start; without one, Latin text in UTF-16 has a zero in every other byte. */
+/** Uses the byte-order mark. Without one, Latin text in UTF-16 has a zero in every other byte. */
 function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   const [first, second] = bytes;
   if (first === 0xff && second === 0xfe) return 'utf-16le';
@@ -40,9 +40,9 @@ function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   return isZero(0) && !isZero(1) ? 'utf-16be' : 'utf-8';
 }
 
-/** Where the first byte is that UTF-8 does not allow. */
+/** Locates the first byte that is not valid UTF-8. */
 function firstOutside(bytes: Uint8Array): { line: number; byte: number } {
-  // What a decoder that goes on has read before its first replacement is whole.
+  // Everything before a lenient decoder's first replacement character is valid.
   const before = new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes).split('\uFFFD', 1)[0];
   const at = new TextEncoder().encode(before).length;
   return { line: before.split(/\r\n?|\n/).length, byte: bytes[at] };

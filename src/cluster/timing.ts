@@ -1,16 +1,15 @@
 /**
- * How long the parts of a cluster wait for each other. One decision stands behind most of it: how
- * long a lease lasts, and so how soon a dead primary is replaced (docs/one-primary.md). What follows
- * from that is an expression here, so that it moves along.
+ * The timeouts between the parts of a cluster. Most are derived from the lease length, which
+ * determines how soon a dead primary is replaced (docs/one-primary.md).
  *
- * Waits that concern one file alone, such as for a connection, stand there.
+ * A timeout that only one file uses is defined in that file.
  */
 
 /** All in milliseconds. */
 export interface LeaseTimes {
   readonly heartbeatMs: number;
   readonly leaseMs: number;
-  /** Covers clocks that do not run at one rate, on both sides. */
+  /** Covers clock drift on both sides. */
   readonly marginMs: number;
 }
 
@@ -31,46 +30,43 @@ export function withLease(times: LeaseTimes, leaseMs: number | undefined): Lease
   return leaseMs === undefined ? times : { ...times, leaseMs, marginMs: Math.ceil(leaseMs / 10) };
 }
 
-/** What a node is told that a lease lasts, from its sending of the heartbeat. */
+/** The lease length as the node counts it, from sending the heartbeat. */
 export const grantedMs = ({ leaseMs, marginMs }: LeaseTimes): number => leaseMs - marginMs;
 
 /** How long after the receipt of a heartbeat its node may hold a lease. */
 export const heldMs = ({ leaseMs, marginMs }: LeaseTimes): number => leaseMs + marginMs;
 
-/**
- * Where machines are busy, whoever is silent is more often late than dead: so much longer others wait
- * for its word.
- */
+/** The extra wait for a silent process on a busy machine, where it is more often late than dead. */
 export const busyMs = ({ leaseMs }: LeaseTimes): number => 1.5 * leaseMs;
 
-/** What nodes take to come over to a new meta leader. */
+/** The time that nodes need to reconnect to a new meta leader. */
 const COMING_OVER_MS = 50;
 
-/** What follows from the length of a lease. */
+/** The timeouts derived from the lease length. */
 export function timingOf(times: LeaseTimes) {
   const { heartbeatMs, leaseMs } = times;
-  // A meta leader that dies is followed by another before the leases that it granted run out: else
-  // all nodes would stop serving for a moment. The last heartbeat may have been answered just before
-  // the next was due, and an election begins after one to two timeouts of silence. Price: a leader
-  // that gets no processor for one timeout may be replaced for nothing.
+  // A dead meta leader must be replaced before its leases expire, or all nodes briefly stop
+  // serving. The last heartbeat reply may be almost one interval old, and an election begins after
+  // one to two timeouts of silence. The cost: a leader that gets no CPU for one timeout may be
+  // replaced needlessly.
   const electionTimeoutMs = Math.floor((grantedMs(times) - heartbeatMs - COMING_OVER_MS) / 2);
   return Object.freeze({
     electionTimeoutMs,
     /** The meta leader's heartbeats to its followers: several may be lost. */
     raftHeartbeatMs: electionTimeoutMs / 5,
-    /** How long after its end a lease may still be renewed: by a new leader that came late. */
+    /** How long after a lease expires clients wait for a late new leader to renew it. */
     leaseDueMs: leaseMs / 2,
     /**
-     * By then a failover is over, as a rule, and everybody knows of it. Requests are held back for
-     * so long, and a new primary takes its replicas to be on their way.
+     * The usual time for a failover to finish and become known. Requests are blocked this long, and
+     * a new primary assumes this long that its replicas are connecting.
      */
     failoverMs: 2 * leaseMs,
     /**
-     * A primary has been silent for so long, about, of which a new leader has not heard: until there
-     * was one, and until that may take it for dead.
+     * Roughly how long a primary can be silent when the leader also fails: an election, and then
+     * the new leader's wait before it declares the node dead.
      */
     leaderlessMs: 3 * leaseMs,
-    /** A client that meets trouble asks for the map so often: several times in a failover. */
+    /** How often a client refreshes the map after errors: several times per failover. */
     mapAgainMs: leaseMs / 4,
   });
 }
@@ -78,9 +74,9 @@ export function timingOf(times: LeaseTimes) {
 export const TIMING = timingOf(LEASE_TIMES);
 
 /**
- * A node that is silent for so long is taken to be gone with what it had: its copies are made anew
- * elsewhere, moves do without it, and a shard that nobody else has begins empty. One decision, and
- * none of the lease's: it weighs copying for nothing against running with a copy less.
+ * After this much silence, a node's data is considered lost: its copies are rebuilt elsewhere,
+ * moves continue without it, and a shard with no other copy restarts empty. It is independent of
+ * the lease, and trades needless copying against running with one copy fewer.
  */
 export const GONE_AFTER_MS = 10_000;
 
@@ -90,11 +86,11 @@ export const FAILOVER_WAIT_RANGE_MS = Object.freeze({ min: GONE_AFTER_MS, max: 7
 /** A link, replica or member without a sign of life for this long is not healthy. */
 export const STALE_AFTER_MS = 2000;
 
-/** Where copies had no room, there may be some again after this: nodes clear what has left them. */
+/** The retry delay after a copy ran out of memory. By then nodes have cleared moved shards. */
 export const ROOM_AFTER_MS = 10_000;
 
-/** How long shards that come to one node, or leave one, wait to change hands together. */
+/** How long shards that move to or from one node wait to be handed over together. */
 export const TOGETHER_WITHIN_MS = 10_000;
 
-/** The leader says again so often how fast copies may go; a node forgets it after several times. */
+/** How often the leader repeats a copy throttle. A node drops it after several intervals. */
 export const THROTTLE_AGAIN_MS = 2000;

@@ -1,4 +1,4 @@
-/** A client's trace: where its commands belong, and what a node tells of them. */
+/** A client's trace context, and the spans that a node reports for its commands. */
 import type { Epoch, ShardId } from './ids.ts';
 
 /**
@@ -9,7 +9,7 @@ const TRACE_PARENT =
   /^(?!ff|00.{54})[\da-f]{2}-(?!0{32})([\da-f]{32})-(?!0{16})([\da-f]{16})-([\da-f]{2})(?:-.*)?$/s;
 const SAMPLED = 1;
 
-/** Where a span belongs. */
+/** Identifies a span and its trace. */
 export interface TraceContext {
   readonly traceId: string;
   readonly spanId: string;
@@ -33,14 +33,14 @@ export interface TracedCommand {
   readonly replicatedUs?: number;
 }
 
-/** Exports spans. It must return at once, whatever becomes of them. */
+/** Exports spans. It must never block, even if the export fails. */
 export interface TraceSink {
   readonly spansSent: number;
   readonly spansLost: number;
   record(command: TracedCommand): void;
 }
 
-/** Undefined where the text is no `traceparent`. */
+/** Undefined if the text is not a valid `traceparent`. */
 export function parseTraceParent(text: string): TraceContext | undefined {
   const [, traceId, spanId, flags] = TRACE_PARENT.exec(text) ?? [];
   if (traceId === undefined) return undefined;

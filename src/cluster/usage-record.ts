@@ -1,4 +1,4 @@
-/** What tenants have used, day by day: what a bill is made of. */
+/** Daily usage per tenant, for billing. */
 import { z } from 'zod';
 import { nameSchema } from './id-schemas.ts';
 
@@ -7,17 +7,17 @@ const amount = z.number().min(0);
 const tenantDaySchema = z.strictObject({
   tenant: nameSchema,
   operations: amount,
-  /** Of all nodes. */
+  /** CPU time, summed over all nodes. */
   processorMs: amount,
-  /** Bytes that it held, without copies, times the hours for which it did. */
+  /** Memory usage integrated over time, excluding replicas. */
   byteHours: amount,
-  /** Of requests and replies. */
+  /** Bytes of requests and replies. */
   movedBytes: amount,
 });
 
 /**
- * What one leader has added up on a day, by UTC, of some of the tenants. Several may have led on a day, and a
- * record of thousands of tenants would be too long: so a day is the sum of its parts.
+ * One leader's totals for some tenants on one UTC day. A day is the sum of its parts, because it
+ * may have several leaders, and one record for thousands of tenants would be too large.
  */
 export const usagePartSchema = z.strictObject({
   day: z.string().regex(/^\d{4}-\d{2}-\d{2}$/),
@@ -25,10 +25,10 @@ export const usagePartSchema = z.strictObject({
   tenants: z.array(tenantDaySchema),
 });
 
-/** Where a part is; what it says is read from the store when somebody asks. */
+/** Identifies a part. Its contents are read from the store on demand. */
 export const usagePlaceSchema = usagePartSchema.transform(({ day, part }) => ({ day, part }));
 
-/** Two months, and the one that has begun. */
+/** Two full months and the current one. */
 export const USAGE_DAYS_KEPT = 93;
 
 export type TenantDay = Readonly<z.infer<typeof tenantDaySchema>>;
@@ -37,7 +37,10 @@ export type UsagePlace = Readonly<z.infer<typeof usagePlaceSchema>>;
 
 const DAY_MS = 86_400_000;
 
-/** By the calendar, without the world's `Date` (Howard Hinnant, "chrono-compatible low-level date algorithms"). */
+/**
+ * The UTC date, computed without `Date` (Howard Hinnant, "chrono-compatible low-level date
+ * algorithms").
+ */
 export function dayOf(atMs: number): string {
   // Days since 1 March of the year 0: leap days are the last of their years.
   const days = Math.floor(atMs / DAY_MS) + 719_468;

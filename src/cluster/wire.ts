@@ -1,10 +1,9 @@
 /**
- * What nodes and the meta leader say to each other, on one connection that the node opens.
+ * The protocol between a node and the meta leader, on one connection that the node opens.
  *
- * The node calls `node.register` once, then `node.heartbeat`; the leader pushes what the node is to
- * know or to do. A push that asks for an answer carries an `id`, and is answered by a call of
- * `node.report`. All is idempotent: pushes are repeated until the node's heartbeats show that they
- * have arrived.
+ * The node calls `node.register` once, then `node.heartbeat`. The leader pushes state and orders. A
+ * push that needs an answer has an `id`, and is answered by a call of `node.report`. Everything is
+ * idempotent: pushes are repeated until heartbeats show that they have arrived.
  */
 import { z } from 'zod';
 import { certificateDatesSchema } from './certificate-dates.ts';
@@ -31,10 +30,10 @@ import { witnessSetSchema } from './witnesses.ts';
 
 const count = z.int().min(0);
 
-/** A copy that has never had all of a primary's stream cannot tell how far behind it is. */
+/** The lag of a copy that has never caught up with a primary. */
 export const LAG_UNKNOWN_MS = Number.MAX_SAFE_INTEGER;
 
-/** How far a node's copy of a shard is: the epoch of the primary that it follows, and the offset. */
+/** A copy's position: the epoch of the primary that it follows, and the stream offset. */
 export const shardPositionSchema = z.strictObject({
   shard: shardIdSchema,
   epoch: epochSchema,
@@ -43,54 +42,52 @@ export const shardPositionSchema = z.strictObject({
 
 /** The answer to a seal or a freeze. */
 const reachedPositionSchema = shardPositionSchema.extend({
-  /** How long ago the node last had all that the shard's primary had; of that itself 0. */
+  /** How long ago the node was last in sync with the primary; 0 for the primary itself. */
   lagMs: count,
 });
 
 export const shardReportSchema = shardPositionSchema.extend({
   role: z.enum(['primary', 'replica', 'learner']),
-  /** A learner or replica that has all: no full copy is under way. */
+  /** Whether the copy is complete, with no full sync in progress. */
   isCaughtUp: z.boolean(),
-  /** There was no room for a part of the copy. */
+  /** Part of the copy did not fit in memory. */
   isLacking: z.literal(true).optional(),
-  /**
-   * How far a replica is behind, as far as it knows; for a primary, how far its slowest replica is.
-   */
+  /** A replica's lag as far as it knows. For a primary, the lag of its slowest replica. */
   lagBytes: count,
   lagMs: count,
-  /** The size of the shard's records. Operations are those a second, over the last seconds. */
+  /** The size of the shard's records. `opsPerSecond` covers the last few seconds. */
   bytes: count,
   items: count,
   opsPerSecond: count,
-  /** While a full copy is made: what was copied, and what there is to copy, in bytes. */
+  /** Progress of a full sync: bytes copied, and bytes in total. */
   copiedBytes: count,
   copyTotalBytes: count,
   /**
-   * Average size of the effect of a write, where the node is the primary: a receipt counts by it
-   * how many writes were at risk. 0: it has written nothing since it became the primary.
+   * The average replicated size of a write at a primary, from which a receipt estimates the writes
+   * at risk. 0: no writes since it became the primary.
    */
   bytesAWrite: count,
   writesPerSecond: count,
-  /** The id of the freeze by which a primary holds back writes. Absent: it holds none. */
+  /** The id of the freeze that blocks writes at this primary, if any. */
   frozenBy: count.optional(),
 });
 
-/** Tenants that are looked at for one heartbeat, beside those that do something. */
+/** Idle tenants examined per heartbeat, in addition to the active ones. */
 export const IDLE_TENANTS_TOLD = 256;
 
-/** A namespace with a bound of its own, and what it holds or may hold on a node, without copies. */
+/** A namespace's usage or share on one node, excluding replicas, if it has its own limit. */
 const namespaceBytesSchema = z.strictObject({ name: nameSchema, bytes: count });
 
 export const tenantUsageSchema = z.strictObject({
   tenant: nameSchema,
   /** Bytes of records that the node is the primary of: these count for the tenant's limit. */
   bytes: count,
-  /** The same records. Absent: from a node of an earlier release; a leader of one refuses it. */
+  /** The number of those records. Earlier releases do not send it, and their leaders reject it. */
   keys: count.optional(),
   /** Copies included. */
   items: count,
   opsPerSecond: count,
-  /** Operations a second that were asked for, those refused and what bursts still owe included. */
+  /** Requested operations per second, including refused ones and the debt of bursts. */
   demandPerSecond: count,
   connections: count,
   /** More that wait for a share or were just refused. Absent without a quota, or at feature version 1. */
@@ -99,7 +96,7 @@ export const tenantUsageSchema = z.strictObject({
   hits: count,
   misses: count,
   evicted: count,
-  /** Counts since the node's start. Absent, and refused, as `keys` is. */
+  /** Counts since the node's start. Same compatibility as `keys`. */
   used: z
     .strictObject({
       operations: count,
@@ -108,7 +105,7 @@ export const tenantUsageSchema = z.strictObject({
       processorUsPerSecond: count,
     })
     .optional(),
-  /** Absent: none has a bound of its own. A leader of an earlier release refuses it. */
+  /** Absent if no namespace has its own limit. A leader of an earlier release rejects it. */
   namespaces: z.array(namespaceBytesSchema).min(1).optional(),
 });
 
@@ -118,7 +115,7 @@ export const quotaShareSchema = z.strictObject({
   memoryBytes: count.optional(),
   connections: count.optional(),
   bandwidthBytes: count.optional(),
-  /** Only for nodes that tell of them: those of an earlier release refuse it. */
+  /** Sent only to nodes that report namespaces, because earlier releases reject it. */
   namespaces: z.array(namespaceBytesSchema).min(1).optional(),
 });
 
@@ -130,29 +127,28 @@ export const registerCallSchema = z.strictObject({
 export const registerAnswerSchema = z.strictObject({
   clusterId: z.string(),
   heartbeatMs: count,
-  /** What a lease that is granted lasts, from the sending of the heartbeat, margin taken off. */
+  /** The lease length minus the margin, counted from when the heartbeat was sent. */
   leaseMs: count,
 });
 
 export const heartbeatCallSchema = z.strictObject({
   id: nodeIdSchema,
   bootId: z.string(),
-  /** The epoch of the newest map that the node has: what is older is pushed anew. */
+  /** The epoch of the node's map. The leader pushes the map again if this is outdated. */
   mapEpoch: epochSchema,
   tenantsRevision: revisionSchema,
   configVersion: z.string().max(200),
   shards: z.array(shardReportSchema),
   tenants: z.array(tenantUsageSchema),
-  /** The shares of quotas in force: a new leader divides anew from there. */
+  /** The quota shares in force, from which a new leader starts. */
   quotaShares: z.array(quotaShareSchema).optional(),
   usedBytes: count,
-  /** The part of them that would give way to copies; absent: nothing. */
+  /** The part of `usedBytes` that could be evicted for replicas. Absent: none. */
   evictableBytes: count.optional(),
   memoryBytes: count,
   /**
-   * How the node does: counts since its start, and within what time 99 of 100 `GET` and `SET` of the last
-   * second were answered; null: there were none. Absent: from a node of an earlier release; a leader of one
-   * refuses it.
+   * Counts since the node's start, and the p99 of `GET` and `SET` over the last second (null if
+   * there were none). Earlier releases do not send it, and their leaders reject it.
    */
   measures: z
     .strictObject({ operations: count, errors: count, evicted: count, p99Us: count.nullable() })
@@ -163,16 +159,16 @@ export const heartbeatCallSchema = z.strictObject({
    */
   unreached: z.array(nodeIdSchema).min(1).optional(),
   /**
-   * `nodesDigest` of the map that the node has, until the first answer of a connection: a leader that has
-   * the same need not send it. Absent, and refused, as `measures` is.
+   * `nodesDigest` of the node's map, sent until a connection's first reply, so that the leader need
+   * not resend an identical map. Same compatibility as `measures`.
    */
   nodesDigest: z.string().max(64).optional(),
   /**
-   * The node's lag (`runtime/lag.ts`), until the first answer of a connection: a new
-   * leader learns by it that machines are busy. Absent, and refused, as `measures` is.
+   * The node's lag (`runtime/lag.ts`), sent until a connection's first reply, so that a new leader
+   * learns of busy machines. Same compatibility as `measures`.
    */
   heldUpMs: count.optional(),
-  /** The node answers `CLUSTERDOWN`. Absent, and refused, as `measures` is. */
+  /** The node answers `CLUSTERDOWN`. Same compatibility as `measures`. */
   hasNoLease: z.boolean().optional(),
   /** Absent if there is no fault, and below feature version 3. */
   dataPath: dataPathSchema.optional(),
@@ -180,7 +176,7 @@ export const heartbeatCallSchema = z.strictObject({
   isLoading: z.boolean().optional(),
   /** Shards that the node has just lost in a failover. From feature version 3. */
   deposed: z.array(deposedReportSchema).optional(),
-  /** Of the witnesses that came with the node's map. Absent: none came. */
+  /** The version of the witness set in the node's map, if it has one. */
   witnessVersion: count.optional(),
   /** From the last push of `functions`. Absent: no tenant has a library. */
   functionsDigest: z.string().max(64).optional(),
@@ -194,7 +190,7 @@ export const heartbeatAnswerSchema = z.strictObject({
   mapEpoch: epochSchema,
   /** The nodes that are busy, with the time that they have left. Absent: none. */
   busy: z.array(busyCallSchema).optional(),
-  /** What this lease lasts, margin taken off. Absent: as in the answer to the registration. */
+  /** The lease length minus the margin. Default: as in the registration reply. */
   leaseMs: count.optional(),
 });
 
@@ -202,7 +198,7 @@ export const reportCallSchema = z.strictObject({
   id: count,
   nodeId: nodeIdSchema,
   positions: z.array(reachedPositionSchema),
-  /** What could not be done, in words. */
+  /** Why the request failed. */
   error: z.string().max(500).optional(),
 });
 
@@ -217,14 +213,14 @@ export const fencedCallSchema = z.strictObject({
 });
 
 /**
- * The node has stopped to act as primary and is about to end: its lease is given up, so the leader
- * need not wait for it to run out. Idempotent.
+ * The node has stopped serving and is about to exit. It has given up its lease, so the leader need
+ * not wait for the expiry. Idempotent.
  */
 export const leaveCallSchema = z.strictObject({ id: nodeIdSchema, bootId: z.string() });
 
 /**
- * What was counted of the tenants that the leader has asked about, from the start of counting: so a
- * call that is lost or comes twice changes nothing.
+ * Counts for the tenants that the leader asked about. They are cumulative, so a lost or repeated
+ * call is harmless.
  */
 export const serviceLevelsCallSchema = z.strictObject({
   id: nodeIdSchema,
@@ -232,12 +228,12 @@ export const serviceLevelsCallSchema = z.strictObject({
   levels: z.array(serviceLevelSchema).max(OBJECTIVE_TENANTS_MAX),
 });
 
-/** Within which half, and 99 of 100, were answered; null: there were none. */
+/** The median and p99 latency, or null if there were no requests. */
 export const requestTimeSchema = z.strictObject({ p50Us: count, p99Us: count }).nullable();
 
 /**
- * How long GET and SET were in the node over the last half minute. A leader of an earlier release does
- * not know the call, and says so: nothing else depends on it.
+ * The latency of GET and SET inside the node over the last 30 s. A leader of an earlier release
+ * rejects the call, which is harmless.
  */
 export const requestTimesCallSchema = z.strictObject({
   id: nodeIdSchema,
@@ -251,45 +247,45 @@ const port = z.int().min(1).max(65_535);
 const securePortSchema = z.strictObject({
   id: nodeIdSchema,
   port: port.optional(),
-  /** Where they read the copies that it has. */
+  /** The TLS port for replica reads. */
   replicaPort: port.optional(),
-  /** The port that the map names is the same: none is in plain text. */
+  /** The map names this same port: the node has no plaintext port. */
   isOnly: z.literal(true).optional(),
 });
 
 /**
- * What a node tells once a session, and when it changes. A leader of an earlier release does not know
- * the call, and says so: nothing else depends on it.
+ * Sent once per session, and on changes. A leader of an earlier release rejects the call, which is
+ * harmless.
  */
 export const nodeDetailsCallSchema = z.strictObject({
   id: nodeIdSchema,
   /** Where it serves metrics and health. */
   httpPort: port.optional(),
-  /** Where clients reach it by TLS. It is sent the same of other nodes. */
+  /** Its TLS ports. If set, it is sent those of the other nodes. */
   secure: securePortSchema.optional(),
   ...certificateDatesSchema.shape,
-  /** What it was sent and does not know, since a newer release has written it. */
+  /** Pushed data that it ignored because a newer release wrote it. */
   passedOver: z.array(z.string().max(500)).max(20).optional(),
-  /** It knows `map-changes`, and is sent them from then on. */
+  /** It supports `map-changes`, and is sent them from then on. */
   takesMapChanges: z.boolean().optional(),
-  /** The same of `access`. */
+  /** It supports `access`. */
   takesAccess: z.boolean().optional(),
-  /** The same of `guardrails`. */
+  /** It supports `guardrails`. */
   takesGuardrails: z.boolean().optional(),
-  /** It knows namespaces that keep all keys in one slot. */
+  /** It supports single-slot namespaces. */
   takesOneShard: z.boolean().optional(),
-  /** It runs with `--warm-restart`. Told from feature version 2. */
+  /** It runs with `--warm-restart`. Reported from feature version 2. */
   savesData: z.boolean().optional(),
   /** The newest that it supports. Absent: the first. */
   featureVersion: count.optional(),
 });
 
-/** In one call; the others are told next. */
+/** The limit per call. The rest are sent in later calls. */
 export const LOSSES_TOLD_MAX = 1000;
 
 /**
- * What went at a node without having been asked to, since it told of it last. A leader of an earlier
- * release does not know the call, and says so: nothing else depends on it.
+ * Unintended data loss at a node since its last report. A leader of an earlier release rejects the
+ * call, which is harmless.
  */
 export const lossesCallSchema = z.strictObject({
   id: nodeIdSchema,
@@ -297,9 +293,9 @@ export const lossesCallSchema = z.strictObject({
     .array(
       z.strictObject({
         tenant: nameSchema,
-        /** Keys evicted since the node's memory is full. */
+        /** Keys evicted because the node's memory is full. */
         crowdedOut: count,
-        /** Keys evicted since the tenant's share of its quota is used up. */
+        /** Keys evicted because the tenant's quota share is used up. */
         overShare: count,
         /** Published messages that did not reach another node. */
         messages: count,
@@ -308,12 +304,12 @@ export const lossesCallSchema = z.strictObject({
     .max(LOSSES_TOLD_MAX),
 });
 
-/** In one call; the others are told next. */
+/** The limit per call. The rest are sent in later calls. */
 export const GUARDRAIL_HITS_TOLD_MAX = 1000;
 
 /**
- * How often guardrails were met at a node since it told of them last. A leader of an earlier release does
- * not know the call, and says so: nothing else depends on it.
+ * Guardrail violations at a node since its last report. A leader of an earlier release rejects the
+ * call, which is harmless.
  */
 export const guardrailsCallSchema = z.strictObject({
   id: nodeIdSchema,
@@ -348,15 +344,14 @@ export const refusalsCallSchema = z.strictObject({
     .max(REFUSALS_TOLD_MAX),
 });
 
-/** Tenants in one call: those that read most. */
+/** The limit per call. The tenants with the most reads are sent. */
 export const CURVES_TOLD_MAX = 200;
 
 const share = z.number().min(0).max(1);
 
 /**
- * What tenants would hit with more or less memory, and with other policies; the whole of what was told
- * before is replaced. A leader of an earlier release does not know the call, and says so: nothing else
- * depends on it.
+ * Tenants' estimated hit rates with other memory sizes and policies. Replaces the previous call. A
+ * leader of an earlier release rejects it, which is harmless.
  */
 export const curvesCallSchema = z.strictObject({
   id: nodeIdSchema,
@@ -364,9 +359,9 @@ export const curvesCallSchema = z.strictObject({
     .array(
       z.strictObject({
         tenant: nameSchema,
-        /** Lately, a second; the other figures count by it. */
+        /** The recent read rate, which weights this curve in a merge. */
         readsPerSecond: z.number().min(0),
-        /** What it may hold at the node. */
+        /** The tenant's capacity at this node. */
         capacityBytes: count,
         points: z.array(z.strictObject({ factor: z.number().positive(), hitRate: share })),
         policies: z.array(z.strictObject({ policy: evictionPolicySchema, hitRate: share })),
@@ -375,43 +370,40 @@ export const curvesCallSchema = z.strictObject({
     .max(CURVES_TOLD_MAX),
 });
 
-/** What a node tells of the keys that are used most, at most so many and about once a second. */
+/** The most hot keys in one report. A node sends one about every second. */
 export const HOT_KEYS_TOLD_MAX = 256;
 
 export const hotKeySchema = z.strictObject({
-  /** As text: what does not show, `\`, and bytes that are no UTF-8 are `\x` and two hex digits each. */
+  /** As text: unprintable characters, `\` and invalid UTF-8 are escaped as `\xNN`. */
   key: z.string().max(1024),
-  /** The key is longer: this is its beginning. */
+  /** Whether `key` is truncated. */
   isCut: z.boolean(),
   tenant: nameSchema,
   shard: shardIdSchema,
-  /** Over the last seconds; `bytesPerSecond` of requests and replies. */
+  /** Over the last few seconds. `bytesPerSecond` counts requests and replies. */
   opsPerSecond: count,
   bytesPerSecond: count,
-  /** Clients may keep it, and read it from replicas. */
+  /** Clients may cache it, and read it from replicas. */
   isSpread: z.boolean(),
 });
 
-/** The same over the last minute stands beside it. */
+/** A hot key with its rates over the last minute as well. */
 export const toldKeySchema = hotKeySchema.extend({
   minute: hotKeySchema.pick({ opsPerSecond: true, bytesPerSecond: true }),
 });
 
-/**
- * The whole of what was told before is replaced. A leader of an earlier release does not know the
- * call, and says so: nothing else depends on it.
- */
+/** Replaces the previous call. A leader of an earlier release rejects it, which is harmless. */
 export const hotKeysCallSchema = z.strictObject({
   id: nodeIdSchema,
   keys: z.array(toldKeySchema).max(HOT_KEYS_TOLD_MAX),
 });
 
-/** In one call: the last ones. */
+/** The limit per call. The newest are sent. */
 export const SLOW_COMMANDS_TOLD_MAX = 20;
-/** Kinds of errors; nodes have fewer. */
+/** More than the error codes that a node has. */
 const ERROR_KINDS_MAX = 64;
 
-/** A command that took longer than its node's slow log takes. No value is a part of it. */
+/** A command that exceeded the node's slow log threshold. It contains no values. */
 export const slowCommandSchema = z.strictObject({
   /** When it ended, by the clock of its node. */
   atMs: count,
@@ -419,18 +411,18 @@ export const slowCommandSchema = z.strictObject({
   /** In lower case; a subcommand follows on a `|`. */
   command: z.string().max(64),
   tenant: nameSchema,
-  /** The first one, written as in `hotKeySchema`; null: it has none. */
+  /** The first key, escaped as in `hotKeySchema`, or null if there is none. */
   key: z.string().max(256).nullable(),
-  /** The key is longer: this is its beginning. */
+  /** Whether `key` is truncated. */
   isCut: z.boolean(),
 });
 
 /** Replies with an error, since the node's start or `CONFIG RESETSTAT`. */
 export const errorCountSchema = z.strictObject({
-  /** The first word of the reply, such as `OOM`; `other`: scripts have made it up. */
+  /** The reply's first word, such as `OOM`, or `other` for codes that scripts define. */
   code: z.string().max(32),
   count,
-  /** When there was the last one, to a few seconds. */
+  /** The time of the last one, accurate to a few seconds. */
   lastMs: count,
 });
 
@@ -438,15 +430,15 @@ export const clientCountsSchema = z.strictObject({
   connected: count,
   /** How many may be connected. */
   max: count,
-  /** Since the node's start or `CONFIG RESETSTAT`: turned away, as there were so many. */
+  /** Connections refused at the limit, since the node's start or `CONFIG RESETSTAT`. */
   refused: count,
-  /** Ended, since they did not read their replies. */
+  /** Clients disconnected for not reading their replies. */
   endedUnread: count,
 });
 
 /**
- * What a node tells of its work every few seconds; the whole of what was told before is replaced. A
- * leader of an earlier release does not know the call, and says so: nothing else depends on it.
+ * Slow commands, errors and clients, reported every few seconds. Replaces the previous call. A
+ * leader of an earlier release rejects it, which is harmless.
  */
 export const workCallSchema = z.strictObject({
   id: nodeIdSchema,
@@ -458,7 +450,7 @@ export const workCallSchema = z.strictObject({
   crossSlots: z.array(crossSlotCountSchema).max(CROSS_SLOT_KINDS_MAX).optional(),
 });
 
-/** As the map names it to nodes and clients. */
+/** A node as listed in the map that nodes and clients receive. */
 export const mapNodeSchema = nodeFactsSchema.extend({ state: nodeStateSchema.optional() });
 
 /** What the leader pushes, by topic. */
@@ -466,7 +458,7 @@ export const PUSHES = {
   map: z.strictObject({
     map: shardMapSchema,
     nodes: z.array(mapNodeSchema),
-    /** Copies beside the primary that each shard is to have: quorums are counted by it. */
+    /** The configured replicas per shard, from which quorums are computed. */
     replicas: count.optional(),
     /** Both are absent below feature version 2. */
     featureVersion: count.optional(),
@@ -483,15 +475,15 @@ export const PUSHES = {
     featureVersion: count.optional(),
     witnesses: witnessSetSchema.optional(),
   }),
-  /** Whole where `since` is 0, else what has changed after it. */
+  /** A full set if `since` is 0, otherwise the changes after that revision. */
   tenants: z.strictObject({
     since: revisionSchema,
     revision: revisionSchema,
     tenants: z.array(tenantSchema),
     namespaces: z.array(namespaceSchema),
     /**
-     * The same of those that keep all keys in one slot. An earlier release passes them over, or refuses
-     * the push: it would put their keys where nobody looks for them.
+     * Single-slot namespaces. They are separate so that an earlier release ignores them or rejects
+     * the push, instead of storing their keys in the wrong slots.
      */
     oneShard: z.array(namespaceSchema).min(1).optional(),
     removedTenants: z.array(nameSchema),
@@ -500,25 +492,25 @@ export const PUSHES = {
     namespaceNext: count,
   }),
   config: z.strictObject({ version: z.string().max(200), values: configValuesSchema }),
-  /** All users, and what tenants have of former secrets. */
+  /** All users, and the tenants' former secrets. */
   access: z.strictObject({
     users: z.array(userSchema),
     formerSecrets: z.array(formerSecretSchema),
-    /** While the tenant `default` has no secret, nodes serve their own machines alone. */
+    /** While the tenant `default` has no secret, nodes accept only local clients. */
     isGuarded: z.literal(true).optional(),
   }),
   /** The rules of all tenants and namespaces that have any. */
   guardrails: z.strictObject({ records: z.array(guardrailsSchema) }),
   /** Not below feature version 2. */
   functions: functionsPushSchema,
-  /** Nodes with a port for TLS, all that are known; to those that have one themselves. */
+  /** All known TLS ports. Sent to nodes that have one themselves. */
   'secure-ports': z.strictObject({ nodes: z.array(securePortSchema) }),
-  /** In force until another comes; for a tenant that is idle, for `ttlMs`. */
+  /** In force until the next push, or for `ttlMs` if the tenant is idle. */
   quotas: z.strictObject({ ttlMs: count, shares: z.array(quotaShareSchema) }),
   /**
-   * From now on takes nothing of these shards from a primary of an epoch below; reports up to where
-   * it has all. Asked after a primary was declared dead, so that the best replica can be told; and of
-   * who is to become the primary: with `upTo` each shard is reported once it is whole and so far.
+   * Fences these shards: the node rejects replication from earlier epochs and reports its
+   * positions. Sent after a primary is declared dead, to choose the best replica. Also sent to the
+   * next primary with `upTo`: it reports each shard once its copy is complete up to that offset.
    */
   seal: z.strictObject({
     id: count,
@@ -532,26 +524,25 @@ export const PUSHES = {
   /** To a witness, which answers with `node.fenced`. */
   fence: z.strictObject({ fences: z.array(fenceSchema) }),
   /**
-   * To a primary: holds back writes to the shard, and reports the final position under this `id`.
-   * Until a map comes in which the shard is of another epoch than `epoch`, or a `thaw`: never by
-   * itself, since only the leader knows what was decided, and not for a map that changes other
-   * shards only.
+   * To a primary: block writes to the shard, and report the final position under this `id`. The
+   * freeze ends with a `thaw`, or with a map in which this shard has another epoch. It never times
+   * out, because only the leader knows whether the handover was committed.
    *
-   * Ids of `freeze` and `thaw` are revisions of the store, so that they order the leaders'
-   * decisions however late one arrives: a freeze is obeyed when its id is at or above that of the
-   * last freeze and above that of the last thaw of the shard, a thaw when its id is above that of
-   * the freeze in force. Both are repeated until heartbeats (`frozenBy`) show what the leader wants.
+   * Ids of `freeze` and `thaw` are store revisions, so they order the leaders' decisions however
+   * late one arrives. A freeze applies if its id is at least that of the shard's last freeze and
+   * above that of its last thaw. A thaw applies if its id is above that of the active freeze. Both
+   * are repeated until heartbeats (`frozenBy`) show the intended state.
    */
   freeze: z.strictObject({ id: count, shard: shardIdSchema, epoch: epochSchema }),
   thaw: z.strictObject({ id: count, shard: shardIdSchema, epoch: epochSchema }),
   /**
-   * To a source: bytes a second of full copies of a shard; 0: paused; absent: no limit. Forgotten
-   * after ten seconds, and repeated meanwhile: a copy must not be held up for a move that is over.
+   * To a source: the rate limit for full syncs of a shard; 0: paused; absent: unlimited. It expires
+   * after ten seconds unless repeated, so that a finished move cannot stall a later sync.
    */
   throttle: z.strictObject({ shard: shardIdSchema, bytesPerSecond: count.optional() }),
   /**
-   * The tenants with objectives: about them the node is to call `node.service-levels` every second.
-   * `since` is the `createdAtMs` of their objectives; for another one it counts anew.
+   * The tenants with objectives, which the node reports in `node.service-levels` every second.
+   * `since` is the objectives' `createdAtMs`. If it changes, the node restarts its counts.
    */
   objectives: z.strictObject({
     tenants: z.array(z.strictObject({ tenant: nameSchema, since: count })),

@@ -458,7 +458,7 @@ export class Cluster implements MetaLinkHandler {
     this.replication.writer.featureVersion = this.featureVersion;
     this.#promises?.mapChanged(push);
     const mapBefore = this.routing.map;
-    // //
+    // Check under the old map first, to cover reads since the last tick.
     this.#warnMisled();
     this.routing.apply(map, nodes);
     const nowUs = this.#runtime.clock.monotonicUs();
