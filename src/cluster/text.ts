@@ -9,7 +9,7 @@ class TextError extends Error {
 }
 
 /**
- * Decodes `bytes` with `\u006e` line endings, plain spaces and no byte-order mark.
+ * Decodes `bytes` with `\n` line endings, plain spaces and no byte-order mark.
  *
  * @throws {TextError} if they are not text in UTF-8 or UTF-16
  */

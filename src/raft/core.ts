@@ -48,7 +48,7 @@ export class RaftCore {
   #candidacy: Candidacy | undefined;
   #leader: Leader | undefined;
   #waitsSinceUs = 0;
-  /** For how many election timeouts it waits: from one to two. */
+  /** The randomized wait before campaigning, in election timeouts: from one to two. */
   #waitsTimeouts = 1;
   #restore: SnapshotMetadata | undefined;
 

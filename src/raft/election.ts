@@ -1,12 +1,12 @@
 /**
- * Standing for election, and voting (Raft §5.2, §5.4.1; thesis 9.6 for the pre-vote).
+ * Campaigning and voting (Raft §5.2, §5.4.1; thesis 9.6 for the pre-vote).
  *
- * A peer first asks whether it *would* be elected (pre-vote, which changes nothing anywhere), and
- * only with a majority's yes moves to the next term and asks for votes. A peer that was cut off
- * therefore comes back with the term that it left with, and disturbs nobody.
+ * A peer first asks whether it *would* be elected (a pre-vote, which changes no term or vote). Only
+ * if a majority agrees does it increment its term and request votes. So a partitioned peer returns
+ * with its old term and does not disrupt the leader.
  *
- * Who hears from a leader refuses pre-votes and does not even look at requests for votes, unless
- * the leader itself has asked for the election.
+ * A peer with a live leader rejects pre-votes and ignores vote requests, except in a leadership
+ * transfer.
  *
  * Votes also limit when an earlier leader can last have confirmed its leadership. That takes a
  * majority, which includes one of the voters, and no voter follows an earlier leader after its vote.
@@ -19,17 +19,17 @@ import type { RaftState } from './state.ts';
 import { asTerm } from './types.ts';
 import type { PeerId, PreVote, PreVoteResponse, Term, Vote, VoteResponse } from './types.ts';
 
-/** Answers so far. */
+/** The votes received so far. */
 export type Tally = Map<PeerId, boolean>;
 
-/** One peer's standing for one term. */
+/** A peer's campaign for one term. */
 export class Candidacy {
   readonly #state: RaftState;
   readonly #tally: Tally = new Map();
   readonly role: Role & ('preCandidate' | 'candidate');
-  /** The term to be elected for. */
+  /** The term that it campaigns for. */
   readonly term: Term;
-  /** One's own vote counts when this write is durable. */
+  /** Its own vote counts once this write is durable. */
   readonly ownVoteSequence: number;
   /** The latest time at which this peer or one of its voters may have had a leader. */
   leaderlessSinceUs: number;
@@ -42,7 +42,7 @@ export class Candidacy {
     this.leaderlessSinceUs = state.leaderContactAtUs ?? state.nowUs;
   }
 
-  /** Asks everyone whether they would vote for this peer. */
+  /** Starts a pre-vote among the voters. */
   static preVote(state: RaftState): Candidacy {
     state.setLeader(undefined);
     state.elections++;
@@ -55,7 +55,7 @@ export class Candidacy {
     return candidacy;
   }
 
-  /** Enters the next term and asks for votes. One's own is counted once it is durable. */
+  /** Enters the next term and requests votes. Its own vote counts once it is durable. */
   static vote(state: RaftState, transfer: boolean): Candidacy {
     state.enterOwnElection();
     const candidacy = new Candidacy(state, 'candidate', state.term);
@@ -81,7 +81,7 @@ export class Candidacy {
     this.leaderlessSinceUs = Math.max(this.leaderlessSinceUs, contactAtUs);
   }
 
-  /** Whether the answer is to this very pre-vote, and not to an older one. */
+  /** Whether the response belongs to this pre-vote and not to an earlier one. */
   isAnsweredBy(response: PreVoteResponse): boolean {
     return this.role === 'preCandidate' && response.nextTerm === this.term;
   }
@@ -92,12 +92,12 @@ export class Candidacy {
   }
 }
 
-/** Whether this peer may stand for election at all. */
+/** Whether this peer is eligible to campaign. */
 export function mayStand(state: RaftState): boolean {
   return state.rules.mayStand(state.log, state.id) && state.isWhole;
 }
 
-/** Whether this peer holds to a leader, so that it refuses to help to elect another. */
+/** Leader stickiness: whether this peer has a live leader and so refuses to elect another. */
 export function isLoyal(state: RaftState, isLeader: boolean): boolean {
   if (isLeader) return true;
   const { leaderHeardAtUs, nowUs, electionTimeoutUs } = state;
@@ -107,8 +107,8 @@ export function isLoyal(state: RaftState, isLeader: boolean): boolean {
 }
 
 /**
- * Answers a pre-vote. Any peer answers, also one that believes it is a learner: its configuration
- * may be the older one.
+ * Answers a pre-vote. Even a peer that believes it is a learner answers, because its configuration
+ * may be outdated.
  */
 export function answerPreVote(state: RaftState, message: PreVote, loyal: boolean): void {
   const granted =

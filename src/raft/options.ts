@@ -4,10 +4,10 @@ import type { ClusterId, PeerId } from './types.ts';
 
 export interface RaftLimits {
   /**
-   * A follower that has heard from no leader for a time drawn from [this, twice this) stands for
-   * election; a leader that has heard from no majority for this long stands down. Too short for the
-   * network and the disk means needless elections, too long means a long time without a leader.
-   * Several heartbeat intervals. It is longer while the peer's machine is busy (`runtime/lag.ts`).
+   * A follower campaigns after hearing from no leader for a random time in [this, twice this). A
+   * leader steps down after hearing from no majority for this long. Too short a timeout causes
+   * needless elections, and too long a one prolongs outages. Set it to several heartbeat intervals.
+   * It is extended while the peer's machine is busy (`runtime/lag.ts`).
    */
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;

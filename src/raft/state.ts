@@ -44,11 +44,11 @@ export class RaftState {
   #leader: PeerId | undefined;
   /** The time of the current step. */
   nowUs: number;
-  /** When the leader was last heard from, or this peer has come back from where it could not listen. */
+  /** When the leader was last heard from, or this peer resumed after being unable to listen. */
   leaderHeardAtUs = 0;
   /** When this peer last heard from a leader or stopped being one. Undefined: not since it started. */
   leaderContactAtUs: number | undefined;
-  /** What the last input of that kind has said. */
+  /** The adaptive addition to the election timeout, from the last `patience` input. */
   patienceUs = 0;
   /** The last leader has been unreachable since its last message, so it is more likely dead than late. */
   isLeaderUnreachable = false;
@@ -104,7 +104,7 @@ export class RaftState {
     return this.rules.votesAs(this.log, this.lostThrough);
   }
 
-  /** Whether the log holds all that this peer has ever acknowledged. */
+  /** Whether the log has every entry that this peer has ever acknowledged. */
   get isWhole(): boolean {
     const { log } = this;
     return (
@@ -119,7 +119,7 @@ export class RaftState {
     this.setLeader(undefined);
   }
 
-  /** Stands for election in the next term, with one's own vote. */
+  /** Enters the next term as a candidate and votes for itself. */
   enterOwnElection(): void {
     this.#setHardState({ term: asTerm(this.term + 1), vote: this.id });
     this.setLeader(undefined);
@@ -140,7 +140,7 @@ export class RaftState {
     this.outbox.event({ kind: 'leader', leader, term: this.term });
   }
 
-  /** The current leader has been heard from, just now. */
+  /** Records a message from the current leader. */
   heardFromLeader(leader: PeerId): void {
     invariant(
       this.#leader === undefined || this.#leader === leader,

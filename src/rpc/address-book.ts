@@ -1,6 +1,6 @@
 /**
- * Where a client looks for its servers: first where they said last that they are, then where it was
- * told at its start. A round goes through all of them once, and no client begins where all do.
+ * The addresses that a client tries: first those that the servers last announced, then the
+ * configured ones. A round tries each once, from a random start so that clients spread out.
  */
 import type { Address, Runtime } from '../runtime/index.ts';
 
@@ -26,12 +26,12 @@ export class AddressBook {
     this.#given = given;
   }
 
-  /** Where the servers said last that they are. */
+  /** The addresses that the servers last announced. */
   get learned(): readonly Address[] {
     return this.#learned;
   }
 
-  /** Where the servers are, as far as is known. */
+  /** The announced addresses, or the configured ones if there are none. */
   get present(): readonly Address[] {
     return this.#learned.length === 0 ? this.#given : this.#learned;
   }
@@ -41,14 +41,14 @@ export class AddressBook {
     return this.#left.every(this.#isAvoided);
   }
 
-  /** An empty list says nothing. */
+  /** An empty list is ignored. */
   learn(addresses: readonly Address[]): void {
     if (addresses.length === 0 || areSame(addresses, this.#learned)) return;
     this.#learned = addresses;
     this.#left = [];
   }
 
-  /** @param lost where a server has just been lost: it is tried after its like */
+  /** @param lost the server that was just lost, which is tried last within its list */
   beginRound(lost?: Address): void {
     const isElsewhere = (one: Address): boolean =>
       !this.#learned.some((other) => isSame(one, other));
@@ -60,7 +60,7 @@ export class AddressBook {
     });
   }
 
-  /** The next of the round; of a new one, where it is over. */
+  /** The next address, starting a new round if necessary. */
   next(): Address {
     if (this.isRoundOver) this.beginRound();
     const index = this.#left.findIndex((address) => !this.#isAvoided(address));

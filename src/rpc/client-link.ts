@@ -1,10 +1,10 @@
 /**
- * One connection to one server: dialed, authenticated where there is a token, then used for calls
- * until it breaks or falls silent.
+ * One connection to one server. It connects, authenticates if there is a token, and carries calls
+ * until it breaks or times out.
  *
- * A server that owes something (it is asked for a sign of life where nothing else is owed) and
- * sends no byte for `silenceMs` to twice that is given up: a paused process keeps its connections.
- * The adaptive timeout is added to that, unless a probe finds the server's machine unreachable.
+ * A paused process keeps its connections, so a server is pinged after `silenceMs` without data, and
+ * times out if it stays silent for as long again. The adaptive timeout is added to that, unless a
+ * probe finds the server's machine unreachable.
  */
 import { CachectlError } from '../cluster/errors.ts';
 import { formatAddress } from '../cluster/quantities.ts';
@@ -43,7 +43,7 @@ export interface LinkHandler {
   onPush(topic: string, body: unknown): void;
   /** See `RpcClientOptions`. */
   onTlsWrite(): void;
-  /** The last call; not after `close`. `isSilent`: the server timed out. */
+  /** The final callback; not called after `close`. `isSilent`: the server timed out. */
   onLost(error: CachectlError, isSilent: boolean): void;
 }
 
@@ -74,7 +74,7 @@ export class ClientLink implements ConnectionHandler {
   #timer: Timer;
   #probe: Timer | undefined;
   #hasArrived = false;
-  /** Undefined: no sign of life is owed. */
+  /** Undefined unless a ping is outstanding. */
   #pingedAtUs: number | undefined;
 
   constructor(
@@ -113,7 +113,7 @@ export class ClientLink implements ConnectionHandler {
     return this.#isReady;
   }
 
-  /** Bytes that wait to be taken by the network. */
+  /** Bytes not yet written to the network. */
   get bytesQueued(): number {
     return this.#output.length + (this.#connection?.bytesQueued ?? 0);
   }
@@ -254,7 +254,7 @@ export class ClientLink implements ConnectionHandler {
     return adaptiveTimeouts(localLagUs(timers), serverUs).reconnectUs;
   }
 
-  /** Calls of one turn of the event loop leave together. */
+  /** Batches the calls of one turn of the event loop into one write. */
   #flushLater(): void {
     if (this.#willFlush) return;
     this.#willFlush = true;

@@ -1,15 +1,14 @@
 /**
- * Calls to whichever of several servers leads.
+ * An RPC client that finds and calls the leader among several servers.
  *
- * - It keeps one connection, to the server that answered last, and goes through the addresses when
- *   that one is lost; a server that does not lead says who does, and is believed.
+ * - It keeps one connection, and tries the other addresses when that is lost. It follows a
+ *   non-leader's redirection.
  * - While others answer, a server that has just timed out is dialed only if they name it: each
  *   attempt to reach a lost machine takes a whole connect timeout.
- * - Servers say who they all are: it finds them also when none is left of those it was told of.
- * - A call that a server refused because it does not lead, or because it finds no majority, is sent
- *   on until its deadline where nothing was done. One whose connection broke is sent again only
- *   where the caller says that doing it twice is harmless.
- * - Every call is settled, once, by its deadline, and what is under way is bounded.
+ * - Servers announce their group's addresses, so it finds them even if all have been replaced.
+ * - A call that was refused without effect, by a non-leader or for lack of a quorum, is retried
+ *   until its deadline. After a broken connection, only idempotent calls are retried.
+ * - Every call settles exactly once, by its deadline. Calls in flight are limited.
  */
 import { CachectlError, type ErrorCode } from '../cluster/errors.ts';
 import { formatAddress, parseAddress } from '../cluster/quantities.ts';
@@ -26,17 +25,17 @@ export type RpcClientState =
   | { readonly kind: 'disconnected'; readonly error: CachectlError | undefined };
 
 export interface RpcClientOptions {
-  /** At least one. Where the servers say that they are elsewhere, these are tried last. */
+  /** At least one. Addresses that the servers announce are tried before these. */
   readonly addresses: readonly Address[];
-  /** Where a server was reached last, if that is known: it is tried before all others. */
+  /** The last known address of a server, which is tried first. */
   readonly reached?: Address | undefined;
   readonly token?: string | undefined;
-  /** Also: how long a server may owe an answer and send nothing at all. */
+  /** Also limits how long a connected server may stay silent. */
   readonly connectTimeoutMs: number;
   readonly onPush?: (topic: string, body: unknown) => void;
-  /** Whether a group that calls itself so is the one that is meant. Default: whichever it is. */
+  /** Whether the group with this id is the intended one. Default: any group is. */
   readonly isMeant?: (group: string) => boolean;
-  /** A session at the server begins with each `connected`: what was registered there is anew. */
+  /** Each `connected` starts a new server session, so registrations must be repeated. */
   readonly onState?: (state: RpcClientState) => void;
   /**
    * Called after each write over TLS. Until a callback that is deferred from here has run, the connection
@@ -47,7 +46,7 @@ export interface RpcClientOptions {
 }
 
 export interface RpcCallOptions {
-  /** Carrying it out twice does no more than once: it is sent again when a connection breaks. */
+  /** The call is safe to execute twice, so it is resent if the connection breaks. */
   readonly isIdempotent?: boolean;
 }
 
@@ -60,20 +59,20 @@ interface Call {
   readonly timeoutMs: number;
   readonly timer: Timer;
   readonly done: (outcome: RpcOutcome) => void;
-  /** Where an answer may come from; undefined: it waits to be sent. */
+  /** The link that it was sent on, or undefined while it waits to be sent. */
   link: ClientLink | undefined;
-  /** It was sent somewhere, and no answer came. */
+  /** It was sent at least once without a reply. */
   mayBeApplied: boolean;
 }
 
-/** A first try that fails is followed at once; later ones by up to this, doubled each round. */
+/** The base of the random backoff between rounds, which doubles with each round. */
 const RETRY_MS_MIN = 25;
-/** Servers that name each other as the leader are believed so many times in a row. */
+/** The limit on consecutive redirections, in case servers name each other as the leader. */
 const REDIRECTS_MAX = 3;
 /** How long a server that timed out is avoided: longer than an election takes. */
 const AVOIDED_US = 2_000_000;
 
-/** Whether a server that answered so has done nothing, and another may, or the same one later. */
+/** Whether the call was refused without effect, so that it can be retried. */
 function isSentOn({ code, details }: CachectlError): boolean {
   if (code === 'ERR_CACHECTL_NOT_LEADER') return true;
   return code === 'ERR_CACHECTL_NO_QUORUM' && details?.['maybeApplied'] === false;
@@ -85,18 +84,18 @@ export class RpcClient {
   readonly #limits: RpcClientLimits;
   readonly #calls = new Map<number, Call>();
   #lastId = 0;
-  /** To which calls are sent, once it is ready. */
+  /** The link for new calls, once it is ready. */
   #link: ClientLink | undefined;
-  /** Lead no more, and may still answer what they were sent. */
+  /** Links to non-leaders, kept open for their outstanding replies. */
   readonly #retired = new Set<ClientLink>();
   #retryTimer: Timer | undefined;
   readonly #book: AddressBook;
   readonly #serverLag = new Lag();
-  /** Tries that led nowhere since a server answered a call. */
+  /** Failed rounds since a server last answered a call. */
   #rounds = 0;
-  /** Whether the server that is connected has answered a call. */
+  /** Whether the connected server has answered a call. */
   #isServed = false;
-  /** Whether the one that was left last had. */
+  /** Whether the previous server had answered a call. */
   #hasLeft = false;
   #redirects = 0;
   #lastError: CachectlError | undefined;
@@ -104,7 +103,7 @@ export class RpcClient {
   readonly #heardAtUs = new Map<string, number>();
   /** When a server last timed out. */
   readonly #silentAtUs = new Map<string, number>();
-  /** Why nobody leads, as a server has it, and the way out. */
+  /** A server's explanation of why there is no leader, with the remedy. */
   #problem: string | undefined;
   #isClosed = false;
 
@@ -116,7 +115,7 @@ export class RpcClient {
     this.#dial(options.reached ?? this.#book.next());
   }
 
-  /** Where the servers are, by their last word: that which is connected first. None: not known. */
+  /** The announced addresses, with the connected server first. Empty if none are known. */
   get learned(): readonly Address[] {
     const { learned } = this.#book;
     const reached = this.#link?.address;
@@ -124,12 +123,12 @@ export class RpcClient {
     return [reached, ...learned.filter((each) => formatAddress(each) !== formatAddress(reached))];
   }
 
-  /** To be told where the servers are now by whoever knows it better. */
+  /** Updates the servers' addresses from another source. */
   learn(addresses: readonly Address[]): void {
     this.#book.learn(addresses);
   }
 
-  /** The server that is connected is none of those that are meant: it goes on at the next. */
+  /** Rejects the connected server and tries the next address. */
   passOver(error: CachectlError): void {
     const link = this.#link;
     if (link === undefined) return;
@@ -174,7 +173,7 @@ export class RpcClient {
     this.#link?.flush();
   }
 
-  /** Ends the connection; what is under way fails. */
+  /** Closes the connections and fails the calls in flight. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -249,7 +248,7 @@ export class RpcClient {
 
   #replied(link: ClientLink, id: number, outcome: RpcOutcome): void {
     const call = this.#calls.get(id);
-    // One that was given up.
+    // The call has expired, or was resent on another link.
     if (call?.link !== link) return;
     if (!outcome.ok && isSentOn(outcome.error)) {
       this.#refused(link, call, outcome.error);
@@ -262,7 +261,7 @@ export class RpcClient {
     this.#settle(call, outcome);
   }
 
-  /** The server does not lead, or is about to lead no more, and has done nothing. */
+  /** Retries a call that a server refused without effect, as a non-leader or without a quorum. */
   #refused(link: ClientLink, call: Call, error: CachectlError): void {
     call.link = undefined;
     this.#lastError = error;
@@ -310,7 +309,7 @@ export class RpcClient {
     this.#tryNext(error);
   }
 
-  /** After a server that has served, the search begins anew. */
+  /** Restarts the search if the server had answered calls. */
   #leave({ address }: ClientLink): void {
     this.#hasLeft = this.#isServed;
     if (!this.#isServed) return;
@@ -319,10 +318,7 @@ export class RpcClient {
     this.#book.beginRound(address);
   }
 
-  /**
-   * Goes on at the next address: at once, but with a pause after each round of all of them, and where
-   * servers only name each other.
-   */
+  /** Tries the next address immediately, but backs off after a full round or a redirection loop. */
   #tryNext(error: CachectlError): void {
     const isRoundOver = this.#book.isRoundOver || this.#redirects > REDIRECTS_MAX;
     if (isRoundOver && !this.#hasLeft) {
@@ -333,7 +329,7 @@ export class RpcClient {
       this.#limits.retryMsMax,
       RETRY_MS_MIN * 2 ** Math.min(this.#rounds, 16),
     );
-    // Nor do all that have lost a server come to the next one together.
+    // Add jitter after losing a server too, so that its clients do not reconnect all at once.
     const isPaused = isRoundOver || this.#hasLeft;
     const delayMs = isPaused ? this.#runtime.random.uint32() % spanMs : 0;
     this.#retryTimer?.cancel();
@@ -348,7 +344,7 @@ export class RpcClient {
       .map(([name]) => name);
     if (link !== undefined) {
       call.mayBeApplied = true;
-      // A server that knows of no leader keeps calls for a moment, in case one is elected.
+      // A server without a leader holds calls briefly, in case one is elected.
       if (answered.includes(link.name)) {
         this.#failWithoutLeader(call, answered);
       } else {
@@ -392,7 +388,7 @@ export class RpcClient {
     call.done(outcome);
   }
 
-  /** Ends a connection that is of no more use. */
+  /** Closes a retired link once it has no outstanding calls. */
   #dropIfIdle(link: ClientLink): void {
     if (!this.#retired.has(link)) return;
     for (const call of this.#calls.values()) if (call.link === link) return;

@@ -1,16 +1,15 @@
 /**
- * Calls between the parts of a cluster, over RESP: nodes, proxies and the command line call the
- * meta peers; these answer, in any order, and push what a client is to know unasked.
+ * RPC over RESP between the parts of a cluster. Nodes, proxies and the CLI call the meta peers,
+ * which reply in any order and also send pushes.
  *
- * What it guarantees:
- * - Each call has one outcome, by its deadline. Where a server may have carried it out although no
- *   answer came, the error's `details.maybeApplied` is true.
- * - A call is carried out at most once, unless its caller says that twice is harmless.
- * - Pushes of one connection arrive in order, and none is missing while it lasts.
- * - Whatever bytes come, memory is bounded on both sides, and nothing but the connection suffers.
+ * Guarantees:
+ * - Each call has one outcome, by its deadline. If a server may have executed it without replying,
+ *   the error's `details.maybeApplied` is true.
+ * - A call is executed at most once, unless its caller marks it as idempotent.
+ * - Pushes on one connection arrive in order and without gaps.
+ * - Memory is bounded on both sides, and invalid input affects only its own connection.
  *
- * In reading order: `limits.ts`, `messages.ts` (what is said), `server.ts` with `server-session.ts`,
- * `client.ts` with `client-link.ts` and `address-book.ts`, `server-group.ts`.
+ * Start with `messages.ts` (the wire format), `server.ts` and `client.ts`.
  */
 export { RPC_CLIENT_LIMITS, RPC_SERVER_LIMITS } from './limits.ts';
 export type { RpcClientLimits, RpcServerLimits } from './limits.ts';

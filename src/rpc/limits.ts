@@ -1,15 +1,15 @@
-/** A bound on everything that one side can make the other keep. */
+/** Limits on the resources that one side can make the other hold. */
 
 export interface RpcServerLimits {
   /** One message either way. A longer request is refused, a longer answer becomes an error. */
   readonly messageBytesMax: number;
-  /** Calls of one session that have no answer yet; beyond, they are refused as overloaded. */
+  /** Unanswered calls per session. Further ones are refused as overloaded. */
   readonly callsMax: number;
-  /** Output that a session has not taken; beyond, it is disconnected. */
+  /** Unsent output per session. Beyond it, the client is disconnected. */
   readonly outputBytesMax: number;
-  /** A session from which nothing has come for so long, a ping included, is closed. */
+  /** A session that sends nothing for this long, not even a ping, is closed. */
   readonly idleTimeoutMs: number;
-  /** Further connections are told so, and closed. */
+  /** Further connections get an error and are closed. */
   readonly sessionsMax: number;
 }
 
@@ -23,13 +23,13 @@ export const RPC_SERVER_LIMITS: RpcServerLimits = Object.freeze({
 });
 
 export interface RpcClientLimits {
-  /** Calls without an outcome; beyond, they fail as overloaded. */
+  /** Unsettled calls. Further ones fail as overloaded. */
   readonly callsMax: number;
   /** One message from the server; a longer one ends the connection. */
   readonly messageBytesMax: number;
-  /** Calls that wait to be taken by the network; beyond, they fail as overloaded. */
+  /** Unsent output. Beyond it, calls fail as overloaded. */
   readonly outputBytesMax: number;
-  /** The longest pause between two rounds of tries. A random part of it is waited. */
+  /** The longest backoff between rounds. The actual delay is a random part of it. */
   readonly retryMsMax: number;
 }
 

@@ -1,8 +1,8 @@
 /**
- * What is said on a connection, as RESP.
+ * The RPC wire format, in RESP.
  *
  * Client: `CALL id method json`, `AUTH token`, `PING`. Server: `>4 reply id ok|ERR_CACHECTL_X json`
- * for a call, `>3 push topic json` unasked, `+OK`, `+PONG` and `-ERR …` for the others. Replies to
+ * for a call, `>3 push topic json` for a push, and `+OK`, `+PONG` or `-ERR …` otherwise. Replies to
  * calls come in any order.
  */
 import { CachectlError, ERRORS, type ErrorCode } from '../cluster/errors.ts';
@@ -19,7 +19,7 @@ export type ServerMessage =
 
 const OK = 'ok';
 
-/** The JSON of a body; what JSON knows no word for is null. */
+/** Encodes a body as JSON, with undefined as null. */
 export function encodeBody(body: unknown): string {
   return JSON.stringify(body ?? null);
 }
@@ -33,7 +33,7 @@ export function writeReply(out: OutputBuffer, id: number, status: string, text: 
   writeBulkText(out, text);
 }
 
-/** A push as it is sent: for what many sessions are told. */
+/** Encodes a push once, for sending to many sessions. */
 export function encodePush(topic: string, body: unknown): Uint8Array {
   const out = new OutputBuffer();
   writePush(out, topic, body);
@@ -54,7 +54,7 @@ export function encodeOutcome(outcome: RpcOutcome): { status: string; text: stri
   return { status: code, text: JSON.stringify({ message, hint, details }) };
 }
 
-/** Undefined where it is no message of a server: the connection is of no more use. */
+/** Undefined for a malformed message, after which the connection must be closed. */
 export function decodeServerMessage(reply: Reply): ServerMessage | undefined {
   if (!Array.isArray(reply)) return undefined;
   const words = reply.map((part: Reply) => replyText(part));
@@ -76,7 +76,7 @@ export function parseCallId(text: string): number | undefined {
   return /^\d{1,15}$/.test(text) ? Number(text) : undefined;
 }
 
-/** Undefined where `text` is no JSON. */
+/** Undefined if `text` is not valid JSON. */
 export function parseJson(text: string | undefined): unknown {
   if (text === undefined) return undefined;
   try {
@@ -86,7 +86,7 @@ export function parseJson(text: string | undefined): unknown {
   }
 }
 
-/** A code of a newer version than this one is kept in the message. */
+/** An unknown error code from a newer release is kept in the message. */
 function decodeError(status: string, body: unknown): CachectlError {
   const { message, hint, details } = isObject(body) ? body : {};
   const words = typeof message === 'string' ? message : 'the server gave no reason';

@@ -1,18 +1,18 @@
 /**
- * Who the servers of a group are, as they say it themselves: pushed before the first answer in a
- * session and when it changes, so that clients find them also when all have been replaced.
+ * Announces a group's servers. It is pushed before a session's first reply and on changes, so that
+ * clients find the servers even after all have been replaced.
  */
 import type { Address } from '../runtime/index.ts';
 
 export const GROUP_TOPIC = 'group';
 
 export interface ServerGroup {
-  /** What they serve: groups at the same addresses may be strangers to each other. */
+  /** Identifies the group, since an unrelated one may appear at the same addresses. */
   readonly id: string;
   readonly addresses: readonly Address[];
 }
 
-/** Undefined where `body` is no such group. */
+/** Undefined if `body` is malformed. */
 export function parseGroup(body: unknown): ServerGroup | undefined {
   if (!isObject(body) || typeof body['id'] !== 'string') return undefined;
   const { id, addresses } = body;

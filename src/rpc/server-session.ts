@@ -1,8 +1,8 @@
 /**
- * One client's connection to a server: its calls, and what is pushed to it.
+ * One client's connection to a server, with its calls and pushes.
  *
- * What a client can make it keep is bounded: one unfinished request, calls under way, and output
- * that is not taken; a client that takes none is disconnected.
+ * Its memory is bounded: one partial request, and limits on calls in flight and unsent output. A
+ * client that does not read its output is disconnected.
  */
 import type { AdminToken } from '../cluster/admin-token.ts';
 import { CachectlError } from '../cluster/errors.ts';
@@ -34,19 +34,19 @@ import {
   writeReply,
 } from './messages.ts';
 
-/** What a server's user sees of a client. */
+/** A client session as the server's handler sees it. */
 export interface RpcSession {
-  /** Differs between all sessions of a server. */
+  /** Unique within a server. */
   readonly id: number;
   readonly remote: Address;
   readonly isAuthenticated: boolean;
-  /** Whose token was given; undefined: the one that all processes of the cluster have. */
+  /** The client's admin token, or undefined if it used the cluster's shared token. */
   readonly holder?: AdminToken | undefined;
-  /** What the network has not taken yet. */
+  /** Bytes not yet written to the network. */
   readonly unsentBytes: number;
-  /** Sends `body` unasked. Harmless after the session's end. */
+  /** Sends a push. Does nothing after the session has ended. */
   push(topic: string, body: unknown): void;
-  /** The same, of what `encodePush` has made once for many sessions. */
+  /** Like `push`, for a message from `encodePush`. */
   pushEncoded(message: Uint8Array): void;
   /** The client has announced a silence, which does not count toward the idle timeout. */
   expectSilence(forMs: number): void;
@@ -58,7 +58,7 @@ export interface SessionOwner {
   readonly limits: RpcServerLimits;
   isToken(text: string): boolean;
   holderOf(text: string): AdminToken | undefined;
-  /** A wrong token has come from there: `answer` is called once that may be told, at once or later. */
+  /** Records a wrong token from `host`, and calls `answer` after any throttling delay. */
   refuse(host: string, answer: () => void): void;
   onCall(
     session: RpcSession,
@@ -71,7 +71,7 @@ export interface SessionOwner {
 
 const ARGUMENTS_MAX = 16;
 const LINE_BYTES_MAX = 1024;
-/** What a message takes beside its JSON. */
+/** The size of a message excluding its JSON. */
 const ENVELOPE_BYTES_MAX = 1024;
 const METHOD = /^[a-z][a-zA-Z0-9.-]{0,63}$/;
 const PURPOSE = 'this port is for CALL, AUTH and PING of cachectl, and for its meta peers';
@@ -91,7 +91,7 @@ export class ServerSession implements RpcSession, ConnectionHandler {
   /** Calls without an answer. */
   readonly #underWay = new Set<number>();
   #willFlush = false;
-  /** Takes no more requests; closed when what is under way is answered. */
+  /** Accepts no more requests, and closes once the calls in flight are answered. */
   #isEnding = false;
   #isClosed = false;
 
@@ -134,7 +134,7 @@ export class ServerSession implements RpcSession, ConnectionHandler {
     return this.#isClosed ? 0 : this.#output.length + this.#connection.bytesQueued;
   }
 
-  /** For how long nothing has come. */
+  /** The time since the last input. */
   idleMs(nowUs: number): number {
     return (nowUs - this.#heardAtUs) / 1000;
   }
@@ -207,7 +207,7 @@ export class ServerSession implements RpcSession, ConnectionHandler {
     const isFirst = token !== undefined && this.#owner.isToken(token);
     this.#holder = token === undefined || isFirst ? undefined : this.#owner.holderOf(token);
     if (!isFirst && this.#holder === undefined) {
-      // One guess a connection.
+      // Allow only one guess per connection.
       this.#isEnding = true;
       this.#runtime.log.write('warn', 'token rejected', { host: this.remote.host });
       this.#owner.refuse(this.remote.host, () => {
@@ -279,7 +279,7 @@ export class ServerSession implements RpcSession, ConnectionHandler {
     this.#flushLater();
   }
 
-  /** What is written in one turn of the event loop leaves together. */
+  /** Batches the output of one turn of the event loop into one write. */
   #flushLater(): void {
     this.#checkOutput();
     if (this.#willFlush || this.#isClosed) return;
@@ -308,7 +308,7 @@ export class ServerSession implements RpcSession, ConnectionHandler {
     this.#end('too slow');
   }
 
-  /** Says what is wrong; then only a request that was too large lets the session live on. */
+  /** Sends an error and closes the session, unless `livesOn` (for an oversized request). */
   #refuse(words: string, livesOn: boolean): void {
     this.#write((out) => writeError(out, `ERR ${words}`));
     if (livesOn) return;

@@ -1,4 +1,4 @@
-/** Serves calls on connections that others accept: the port may be shared with another protocol. */
+/** Serves calls on connections that the caller accepts, so the port can be shared. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { LoginAttempts, type AdminToken } from '../cluster/index.ts';
 import { writeError } from '../resp/index.ts';
@@ -10,8 +10,8 @@ import { type RpcSession, ServerSession } from './server-session.ts';
 
 export interface RpcHandler {
   /**
-   * @param body JSON, of whatever form: to be validated
-   * @param answer to be called once, now or later; after the session's end it does nothing
+   * @param body parsed JSON, which the handler must validate
+   * @param answer to be called once, now or later; does nothing after the session has ended
    */
   onCall(
     session: RpcSession,
@@ -19,19 +19,19 @@ export interface RpcHandler {
     body: unknown,
     answer: (outcome: RpcOutcome) => void,
   ): void;
-  /** The session is over: nothing pushed to it from now on arrives. */
+  /** The session has ended, and further pushes are dropped. */
   onClose?(session: RpcSession): void;
 }
 
 export interface RpcServerOptions {
-  /** Whom to serve: those who give it by `AUTH`. Undefined: everybody. */
+  /** The token that clients must send with `AUTH`. Undefined: no authentication. */
   readonly token?: string | undefined;
-  /** Whose another token is, which opens the server as well; undefined: nobody's. */
+  /** Looks up an admin token, which also grants access. Undefined: it is not valid. */
   readonly holderOf?: (token: string) => AdminToken | undefined;
   readonly limits?: Partial<RpcServerLimits>;
 }
 
-/** Whoever has given a wrong token is told so within the time that it waits for a connection. */
+/** Limits the delay for a wrong token, so that the error arrives within the connect timeout. */
 const REFUSAL_MS_MAX = 400;
 
 type ServerRuntime = Pick<Runtime, 'clock' | 'log' | 'timers'>;
@@ -62,7 +62,7 @@ export class RpcServer {
     return this.#sessions;
   }
 
-  /** @param received what the client has said so far */
+  /** @param received the bytes already read from the connection */
   accept(connection: Connection, received = new Uint8Array(0)): void {
     if (this.#isClosed) {
       connection.destroy();
@@ -81,7 +81,7 @@ export class RpcServer {
       limits: this.limits,
       isToken: (text: string) => this.#isToken(text),
       holderOf: this.#holderOf,
-      // Right ones do not wait, whoever else guesses at their address: leases hang on them.
+      // Valid tokens are never delayed by guesses from their address: leases depend on them.
       refuse: (host: string, answer: () => void) => this.#guesses.tried(host, '', false, answer),
       onCall: this.#handler.onCall.bind(this.#handler),
       onClose: (ended: RpcSession) => {
@@ -95,14 +95,14 @@ export class RpcServer {
     session.onData(received, 0, received.length);
   }
 
-  /** Ends all sessions; what they were answered so far is still sent. */
+  /** Closes all sessions after sending their buffered replies. */
   close(): void {
     this.#isClosed = true;
     this.#idleTimer?.cancel();
     for (const session of this.#sessions) session.close();
   }
 
-  /** Equal time for all guesses, whatever their length. */
+  /** Compares hashes, so that the time does not depend on the token or its length. */
   #isToken(text: string): boolean {
     return this.#tokenHash === undefined || timingSafeEqual(hashOf(text), this.#tokenHash);
   }
