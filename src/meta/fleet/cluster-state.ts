@@ -284,7 +284,7 @@ export class ClusterState {
     return this.#namespaces.byKey;
   }
 
-  /** By their keys in the store. */
+  /** By store key. */
   get users(): ReadonlyMap<string, User> {
     return this.#users.byKey;
   }
@@ -294,12 +294,12 @@ export class ClusterState {
     return this.#formerSecrets.byKey;
   }
 
-  /** By their keys in the store. */
+  /** By store key. */
   get guardrails(): ReadonlyMap<string, GuardrailsRecord> {
     return this.#guardrails.byKey;
   }
 
-  /** The same. */
+  /** By store key. */
   get guardrailHits(): ReadonlyMap<string, GuardrailHits> {
     return this.#guardrailHits.byKey;
   }
@@ -333,7 +333,7 @@ export class ClusterState {
     return this.#rollouts.byKey;
   }
 
-  /** The same. */
+  /** By document. */
   get rolloutPlans(): ReadonlyMap<string, RolloutPlan> {
     return this.#rolloutPlans.byKey;
   }
@@ -365,7 +365,7 @@ export class ClusterState {
     return this.#budgets.byKey;
   }
 
-  /** By their keys in the store. */
+  /** By store key. */
   get hotKeys(): ReadonlyMap<string, HotKeyRecord> {
     return this.#hotKeys.byKey;
   }
@@ -375,7 +375,7 @@ export class ClusterState {
     return this.#histories.byKey.get(METADATA_KEYS.loadHistory);
   }
 
-  /** By their keys in the store. */
+  /** By store key. */
   get losses(): ReadonlyMap<string, LossRecord> {
     return this.#losses.byKey;
   }

@@ -1,18 +1,17 @@
 /**
- * Whether a peer that has no part in a group may found one. Pure.
+ * Decides whether a peer that is not in a group may bootstrap one. Pure.
  *
- * An empty disk does not tell whether there was a group: it is what a new peer has, and what is left
- * when a disk was lost. So all that `--peers` names are asked, and every one has to answer that it
- * has no data either: one that is silent may have what was acknowledged. Then the first of them by
- * name writes down who the members are, and the others wait for it: so there is one group and not
- * two, wherever a peer is stopped in between.
+ * An empty disk may be new or may replace a lost one. So every peer in `--peers` must answer that
+ * it has no data either: a silent one may hold acknowledged writes. The first of them by name then
+ * writes the initial configuration, and the others wait for it. So only one group is created,
+ * wherever a peer is interrupted.
  */
 import { formatAddress } from '../../cluster/index.ts';
 import { asPeerId, type PeerId } from '../../raft/index.ts';
 import type { Address, Random } from '../../runtime/index.ts';
 import { nameOf, newPeerId, type Identity, type IdentityAnswer } from './identity.ts';
 
-/** One of `--peers`, beside the peer itself. */
+/** Another peer from `--peers`. */
 export interface Other {
   readonly name: string;
   readonly address: Address;
@@ -21,16 +20,16 @@ export interface Other {
 
 type Verdict =
   | { readonly kind: 'found'; readonly voters: ReadonlyMap<PeerId, Address> }
-  /** `problem` undefined: another one founds the group, or has, and will be heard from. */
+  /** `problem` is undefined if another peer bootstraps the group and will contact this one. */
   | { readonly kind: 'wait'; readonly problem: string | undefined };
 
-/** Replaced by tests, which put mistakes in the place of single rules. */
+/** For tests, which replace single rules with mutants. */
 export interface FoundingRules {
-  /** A disk that has never had data is a member of its own, whatever its peer is called. */
+  /** An empty disk is a new member, even under an existing name. */
   newPeerId(name: string, random: Random): PeerId;
-  /** No group is founded beside one that there is. */
+  /** Whether the other peer has a group already, so that no second one may be created. */
   isTaken(other: Identity): boolean;
-  /** One that does not answer may have the data. */
+  /** Whether to wait for this peer: one that does not answer may have data. */
   mustHear(other: Other): boolean;
 }
 
@@ -40,7 +39,7 @@ export const FOUNDING_RULES: FoundingRules = Object.freeze({
   mustHear: ({ answer }: Other) => answer.kind === 'silent',
 });
 
-/** @param address where the others reach this peer */
+/** @param address this peer's advertised address */
 export function judgeFounding(
   own: Identity,
   address: Address,
@@ -54,7 +53,7 @@ export function judgeFounding(
   const obstacle = obstacleOf(own, address, others, rules);
   if (obstacle !== undefined) return wait(obstacle);
   const all = [own, ...known];
-  // Whoever has the state of a snapshot gives it to those who have nothing.
+  // A peer with a restored snapshot must bootstrap, so that the empty ones receive its state.
   const holders = all.filter(({ holds }) => holds === 'restored');
   const [first] = (holders.length > 0 ? holders : all).map(({ peer }) => peer).toSorted();
   if (first !== own.peer) return wait(undefined);
@@ -69,7 +68,7 @@ function wait(problem: string | undefined): Verdict {
   return { kind: 'wait', problem };
 }
 
-/** What keeps a group from being founded, and the way out. */
+/** What prevents bootstrapping a group, and how to fix it. */
 function obstacleOf(
   own: Identity,
   address: Address,
@@ -115,11 +114,11 @@ function obstacleOf(
   return undefined;
 }
 
-/** Nobody can add or remove peers any more. */
+/** Advice for a group that has lost its quorum, and so cannot add or remove peers. */
 export const WITHOUT_MAJORITY =
   'A majority of the meta peers has lost its data. To recover from the remaining data: stop all meta peers, run cachectl meta snapshot save FILE --data-dir DIRECTORY for each, and restore the file with the highest revision: cachectl meta snapshot restore';
 
-/** How a peer whose disk is new becomes a member again. */
+/** Advice for re-adding a peer whose disk was replaced. */
 export function wayBack(name: string, address: Address): string {
   const add = `cachectl meta add ${name} ${formatAddress(address)}`;
   return `If its disk was lost: cachectl meta remove ${name}, then ${add}`;

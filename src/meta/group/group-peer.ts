@@ -1,6 +1,6 @@
 /**
- * A meta peer's part in its group, whoever keeps the log: the peers themselves (`src/raft`), or a store
- * that others run (`src/meta/external`).
+ * A meta peer's interface to its group, whether the log is replicated by the peers (`src/raft`) or
+ * kept in an external store (`src/meta/external`).
  */
 import type { PeerId, RaftPeer } from '../../raft/index.ts';
 import type { Identity } from './identity.ts';
@@ -11,14 +11,14 @@ export type GroupPeer = Pick<
   'propose' | 'read' | 'status' | 'change' | 'transferLeadership' | 'takeSnapshot' | 'stop'
 >;
 
-/** Whether the peer has its part, and who it is. */
+/** The peer's identity and membership status. */
 export interface GroupMembership {
-  /** Why it has none, or the group does not work as it should, and the way out. */
+  /** Why the peer is not a member or the group is unhealthy, and how to fix that. */
   readonly problem: string | undefined;
-  /** Members that were found elsewhere, and that the configuration still has at the old place. */
+  /** Members found at a new address, for which the configuration still has the old one. */
   readonly moved: ReadonlyMap<PeerId, Moved>;
   identity(): Identity;
-  /** Sees to it that nobody leads here any more who has not read the end of the log. */
+  /** Fences any leader that has not read the end of the log. */
   seal(done: (error: Error | undefined) => void): void;
   stop(): void;
 }

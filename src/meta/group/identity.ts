@@ -1,11 +1,11 @@
 /**
- * Who a meta peer is: its name, and the disk that it keeps its data on.
+ * A meta peer's identity: its name, and the disk that holds its data.
  *
- * A peer's word counts in votes and commits because it remembers what it has said before. An empty
- * disk remembers nothing, so it is another member, though name and address are the same: each gets
- * an id of its own, `m3:0f1e2d3c4b5a6978`, which is durable before the peer says anything, and which
- * the group's configuration names. Members of groups that an earlier release founded are called by
- * their names alone; no empty disk ever takes such an id.
+ * Votes and acknowledgements are safe only if a peer remembers them. So an empty disk is a new
+ * member, even with the same name and address: it gets a unique ID, such as `m3:0f1e2d3c4b5a6978`,
+ * which is durable before the peer sends anything and is listed in the group's configuration.
+ * Members of groups bootstrapped by an earlier release have their bare names as IDs, which no empty
+ * disk gets.
  */
 import { z } from 'zod';
 import { certificateDatesSchema, type CachectlError, type ErrorCode } from '../../cluster/index.ts';
@@ -28,36 +28,36 @@ export function nameOf(peer: PeerId): string {
   return peer.split(':', 1)[0];
 }
 
-/** What a peer says of itself. A later release may say more. */
+/** The identity that a peer reports. Later releases may add fields. */
 const identitySchema = z.object({
   peer: z.string().regex(/^[a-z0-9][a-z0-9_-]*(:[0-9a-f]+)?$/),
-  /** The group's name, as of `MetaPeerOptions`. */
+  /** The group's name, as in `MetaPeerOptions`. */
   cluster: z.string(),
-  /** `restored`: the state of a snapshot file, of which no group has been made yet. */
+  /** `restored`: it has a snapshot's state, but no group has been bootstrapped from it yet. */
   holds: z.enum(['nothing', 'restored', 'group']),
-  /** The id of the cluster that its metadata are of; null where it has none. */
+  /** The ID of the cluster whose metadata it has; null if it has none. */
   clusterId: z.string().nullable(),
   /** The ids of the group's members, as far as it knows. */
   members: z.array(z.string()),
   /** The names in its `--peers`. */
   founders: z.array(z.string()),
-  /** The store that has its metadata, where that is not its disk. */
+  /** The external store that has its metadata, if any. */
   store: z.string().optional(),
-  /** Why it does not reach the store that it was asked about; empty: it does. */
+  /** Why it cannot reach the store that it was asked about; empty if it can. */
   reach: z.string().optional(),
-  /** The member that it is to be there, where its own directory is to have the metadata. */
+  /** Its member ID after a migration to the peers' own directories. */
   member: z.string().optional(),
-  /** Version of cachectl. A peer of an earlier release does not tell it. */
+  /** The cachectl version. Earlier releases do not report it. */
   version: z.string().optional(),
-  /** The newest that it supports. Absent: the first. */
+  /** The newest feature version that it supports. Default: the first. */
   featureVersion: z.int().optional(),
   /** Absent: its release does not report it. */
   certificate: certificateDatesSchema.optional(),
 });
 
-/** What is asked of a peer beside who it is. */
+/** Optional questions in an identity call. */
 export const identityCallSchema = z.object({
-  /** Whether it reaches this store. */
+  /** Asks whether the peer can reach this store. */
   reach: z.string().optional(),
 });
 
@@ -65,14 +65,14 @@ export type Identity = Readonly<z.infer<typeof identitySchema>>;
 
 export type IdentityAnswer =
   | { readonly kind: 'identity'; readonly identity: Identity }
-  /** A meta peer of a release that does not know the question. */
+  /** A meta peer of a release that has no identity call. */
   | { readonly kind: 'older' }
   | { readonly kind: 'silent'; readonly words: string };
 
-/** Errors that the one asked has sent itself, so that somebody is there. */
+/** Errors sent by the server itself, which show that something is listening. */
 const REFUSALS: ReadonlySet<ErrorCode> = new Set(['ERR_CACHECTL_AUTH', 'ERR_CACHECTL_FAILED']);
 
-/** Asks whoever listens at `address` who it is, for `timeoutMs` at most. */
+/** Requests the identity of the server at `address`, within `timeoutMs`. */
 export function askIdentity(
   runtime: Runtime,
   {

@@ -1,10 +1,11 @@
 /**
- * The meta peers as a group: who they are, where they are, and how a group begins.
+ * Membership of the meta peer group: bootstrapping, adding and removing peers, and address changes.
  *
- * Reading order: `group-peer.ts` (what a group is to a peer), `identity.ts` (what a peer says of itself), `founding.ts` (whether it may found a
- * group), `whereabouts.ts` (members that have moved), `membership.ts` (puts these together),
- * `peer-group.ts` (members come and go), `introductions.ts` (nodes hear where the peers are).
- * `peer-certificates.ts` asks the peers when their certificates expire.
+ * A member is identified by its disk, not by its name or address, so a peer that has lost its data
+ * cannot vote as its former self. A group is bootstrapped only when all its peers confirm that none
+ * has one already.
+ *
+ * Start with `identity.ts`, `founding.ts` and `membership.ts`.
  */
 export { FOUNDING_RULES, type FoundingRules } from './founding.ts';
 export {

@@ -1,21 +1,21 @@
 /**
- * Tells callers who the meta peers are now: before the first answer that the leader gives in a
- * session, and with the next call after the peers have changed. So those find the group again that
- * were told of peers long gone, and notice where another group has taken its addresses.
+ * Pushes the cluster ID and the meta peers' addresses to callers: before the leader's first reply
+ * in a session, and on the next call after the peers change. So a caller can still find the group
+ * after its original peers are gone, and notices if another group takes over their addresses.
  */
 import { GROUP_TOPIC, type RpcSession, type ServerGroup } from '../../rpc/index.ts';
 import type { PeerGroup } from './peer-group.ts';
 
 export class Introductions {
   readonly #group: Pick<PeerGroup, 'voterAddresses'>;
-  /** What each session was told last. */
+  /** The addresses last sent to each session. */
   readonly #told = new WeakMap<RpcSession, ServerGroup['addresses']>();
 
   constructor(group: Pick<PeerGroup, 'voterAddresses'>) {
     this.#group = group;
   }
 
-  /** @param cluster its id; undefined: it is being created */
+  /** @param cluster the cluster's ID; undefined while it is being created */
   introduce(session: RpcSession, cluster: string | undefined): void {
     const { voterAddresses: addresses } = this.#group;
     if (cluster === undefined || this.#told.get(session) === addresses) return;

@@ -1,10 +1,10 @@
 /**
- * Whether a peer has a part in its group, and if not, why, and what to do.
+ * Monitors this peer's membership, and diagnoses why it has no working group.
  *
- * It looks now and then. While there is a leader all is well. A peer without a part asks the others
- * of `--peers`, and founds the group where it may (`founding.ts`). A member that hears of no leader
- * asks the members who they are: their disks may be new ones, or they are elsewhere by now
- * (`whereabouts.ts`). A leader asks those that it does not hear.
+ * It checks periodically. A non-member queries the others in `--peers`, and bootstraps the group if
+ * it may (`founding.ts`). A member without a leader asks the members for their identities, in case
+ * their disks were replaced or their addresses changed (`whereabouts.ts`). A leader does so when a
+ * silent member may have moved.
  */
 import { formatAddress } from '../../cluster/index.ts';
 import {
@@ -30,15 +30,15 @@ import { findMoved, isSamePlace, type Moved } from './whereabouts.ts';
 export interface MembershipOptions {
   readonly name: string;
   readonly cluster: string;
-  /** Where the others reach this peer. */
+  /** This peer's advertised address. */
   readonly address: Address;
-  /** Peers that `--peers` names; empty where it was not given. */
+  /** The peers in `--peers`; empty if it was not given. */
   readonly founders: ReadonlyMap<string, Address>;
   readonly token: string | undefined;
   readonly rules: Partial<FoundingRules>;
-  /** The other members have their metadata in this store by now. */
+  /** Called when the other members have migrated the metadata to this store. */
   readonly onMoved: (store: string) => void;
-  /** Id of the cluster whose metadata are here. */
+  /** The ID of the cluster whose metadata this peer has. */
   readonly clusterId: () => string | undefined;
   readonly transport: Pick<PeerTransport, 'announcedBy' | 'foundAt'>;
 }
@@ -47,7 +47,7 @@ const ANSWER_MS = 1000;
 const SOON_MS = 200;
 const LOOK_MS = 1000;
 const STAND_MS = 50;
-/** An election takes less. */
+/** Longer than an election takes. */
 const LEADERLESS_US = 3_000_000;
 
 export class Membership {
@@ -71,12 +71,12 @@ export class Membership {
     this.#look();
   }
 
-  /** Why this peer has no part in a group that works, and the way out. */
+  /** Why this peer is not part of a working group, and how to fix that. */
   get problem(): string | undefined {
     return this.#problem;
   }
 
-  /** Members that were found elsewhere, and that the configuration still has at the old place. */
+  /** Members found at a new address, for which the configuration still has the old one. */
   get moved(): ReadonlyMap<PeerId, Moved> {
     const { addresses } = this.#raft.status().configuration;
     this.#moved = new Map(
@@ -101,7 +101,10 @@ export class Membership {
     };
   }
 
-  /** A member reads no end of the log that the leader does not know, or a majority has another one. */
+  /**
+   * A no-op with Raft: an entry that a member has applied is known to the leader, or it was
+   * deposed.
+   */
   seal(done: (error: undefined) => void): void {
     this.#runtime.timers.defer(() => done(undefined));
   }
@@ -125,7 +128,7 @@ export class Membership {
     } else if (nowUs - this.#leaderSeenAtUs >= LEADERLESS_US) {
       this.#seekMembers(status);
     } else if (isHandedOver(status)) {
-      // Nodes wait for whoever leads first.
+      // Nodes are waiting for the first leader, so start an election at once.
       this.#raft.stand();
       this.#later(STAND_MS + (this.#runtime.random.uint32() % STAND_MS));
     } else {
@@ -155,7 +158,7 @@ export class Membership {
     });
   }
 
-  /** Whether this peer leads, and does not hear a member that may be elsewhere. */
+  /** Whether this peer leads and a silent member may have changed its address. */
   #missesMoved({ id, leader, followers, configuration }: PeerStatus): boolean {
     if (leader !== id) return false;
     return followers.some(({ peer, heardAgoMs }) => {
@@ -165,7 +168,7 @@ export class Membership {
     });
   }
 
-  /** Where `--peers` has the member, and where it says that it is, beside the configuration. */
+  /** The member's other possible addresses: the one in `--peers` and the one it announced. */
   #otherPlaces(peer: PeerId, address: Address): readonly Address[] {
     const { founders, transport } = this.#options;
     const places = [founders.get(nameOf(peer)), transport.announcedBy(peer)];
@@ -174,7 +177,7 @@ export class Membership {
     );
   }
 
-  /** Members whose disks are new do not count; and others may be elsewhere. */
+  /** Asks the members for their identities, to find replaced disks and changed addresses. */
   #seekMembers({ id, leader, configuration }: PeerStatus): void {
     const members = configuration.addresses;
     const places = new Map(
@@ -194,7 +197,7 @@ export class Membership {
           ({ answer }) => answer.kind === 'identity' && !known.has(answer.identity.peer),
         );
         const own = this.identity();
-        // One that was started anew does not know what was committed, nor so the cluster's id.
+        // A restarted peer does not know its commit index, and so may not know the cluster ID.
         const gone = lost.flatMap(({ answer }) =>
           answer.kind === 'identity' &&
           answer.identity.cluster === own.cluster &&
@@ -235,7 +238,7 @@ export class Membership {
     if (whom.length === 0) done(answers);
   }
 
-  /** Who is a member is settled when a group is founded: later `--peers` only say where to look. */
+  /** After bootstrap, `--peers` is used only for discovery and does not change the membership. */
   #warnOfOtherPeers(status: PeerStatus): void {
     const { founders } = this.#options;
     if (founders.size === 0 || !isMember(status)) return;
@@ -253,7 +256,7 @@ export class Membership {
     this.#runtime.log.write('warn', words, { given, known, hint });
   }
 
-  /** Each problem once, until it is gone. */
+  /** Logs each problem once, and its resolution. */
   #tell(problem: string | undefined): void {
     if (problem === this.#problem) return;
     this.#problem = problem;
@@ -270,7 +273,7 @@ function isMember({ id, configuration }: PeerStatus): boolean {
   return configuration.addresses.has(id);
 }
 
-/** The group has its state from elsewhere, and nobody has led it. */
+/** Whether the group got its state from a migration and has had no leader yet. */
 function isHandedOver({ lastIndex, snapshotIndex }: PeerStatus): boolean {
   return lastIndex === HANDED_OVER_INDEX && snapshotIndex === HANDED_OVER_INDEX;
 }

@@ -4,7 +4,7 @@ import type { PeerId, PeerStatus } from '../../raft/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { nameOf, type IdentityAnswer } from './identity.ts';
 
-/** Between two questions to a peer that has answered. */
+/** Ticks between two requests to a peer that has answered. */
 const PAUSE_TICKS = 5;
 
 interface Host {
@@ -14,7 +14,7 @@ interface Host {
 
 interface Asked {
   dates: CertificateDates | undefined;
-  /** Until the next question; Infinity while one is open. */
+  /** Ticks until the next request; Infinity while one is in flight. */
   ticksLeft: number;
 }
 
@@ -37,7 +37,7 @@ export class PeerCertificates {
     return new Map([...configuration.addresses.keys()].map((it) => [nameOf(it), datesOf(it)]));
   }
 
-  /** To be called by the leader once a second. */
+  /** The leader must call this once per second. */
   tick(): void {
     if (this.#host.certificate().certificateEndsMs === undefined) return;
     const { id, term, configuration } = this.#status();

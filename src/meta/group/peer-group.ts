@@ -1,4 +1,4 @@
-/** The members of the metadata group, as one of them knows them; and changes to who they are. */
+/** Lists and changes the members of the meta peer group. */
 import {
   CachectlError,
   FEATURE_VERSION,
@@ -24,9 +24,9 @@ export interface MetaPeerView {
   readonly address: string;
   readonly role: 'leader' | 'follower' | 'learner';
   readonly isVoter: boolean;
-  /** The leader has heard of it in the last second. */
+  /** The leader has heard from it in the last second. */
   readonly isReachable: boolean;
-  /** Null where this peer does not lead, or has not heard of it. */
+  /** Null if this peer does not lead, or has not heard from it. */
   readonly heardAgoMs: number | null;
   /** Entries of the log that it is not known to have. */
   readonly behind: number;
@@ -40,15 +40,15 @@ interface Members {
 }
 
 const REACHABLE_MS = 1000;
-/** Pause between two attempts while another change is under way. */
+/** Retry interval while another membership change is in progress. */
 const CHANGE_MS = 50;
 const CHANGE_ATTEMPTS = 40;
 
-/** What the group needs of the peer that it is seen from. */
+/** What `PeerGroup` needs from the local peer. */
 interface GroupHost {
   identity(): Identity;
   certificate(): CertificateDates;
-  /** Asks whoever listens there who it is, for a few seconds at most. */
+  /** Requests the identity of the server at `address`, with a timeout of a few seconds. */
   ask(address: Address, done: (answer: IdentityAnswer) => void): void;
   after(delayMs: number, run: () => void): void;
 }
@@ -86,7 +86,7 @@ export class PeerGroup {
     });
   }
 
-  /** Of each member, by name. Undefined: it has not reported. Only the leader asks. */
+  /** Certificate dates by member name; undefined if not reported. Only the leader collects them. */
   certificates(): ReadonlyMap<string, CertificateDates | undefined> {
     return this.#certificates.all();
   }
@@ -96,7 +96,7 @@ export class PeerGroup {
     return [...configuration.addresses].filter(([peer]) => peer !== id).map(([, at]) => at);
   }
 
-  /** Where those are that may lead. Another array where they are others, and only then. */
+  /** The voters' addresses. The array keeps its identity until the configuration changes. */
   get voterAddresses(): readonly Address[] {
     const { configuration } = this.#raft.status();
     if (configuration !== this.#seen) {
@@ -128,8 +128,8 @@ export class PeerGroup {
   }
 
   /**
-   * It learns first, and votes once it has caught up. Whoever listens there is asked who it is: the
-   * name alone does not tell one disk from another.
+   * Adds a peer as a learner, which becomes a voter once it has caught up. Its identity is
+   * requested first, because a name does not identify a disk.
    *
    * @param beforeChange called once all checks have passed
    */
@@ -151,16 +151,15 @@ export class PeerGroup {
         done(new CachectlError('ERR_CACHECTL_CONFLICT', words));
         return;
       }
-      // An earlier release goes by its name.
+      // A peer of an earlier release uses its name as its ID.
       const peer = asPeerId(answer.kind === 'identity' ? answer.identity.peer : name);
       beforeChange(() => this.#change(({ voters }) => void voters.set(peer, address), done));
     });
   }
 
   /**
-   * Has those vote that have learnt enough, and writes down where members are by now. To be called
-   * from time to time by the leader: what it wanted of a peer that was added is known to itself alone,
-   * and ends with its lead.
+   * Promotes learners that have caught up, and stores changed addresses. The leader must call this
+   * periodically, because a pending promotion is kept only in memory and is lost with leadership.
    */
   seeToMembers(moved: ReadonlyMap<PeerId, Moved>): void {
     this.#certificates.tick();
@@ -168,7 +167,7 @@ export class PeerGroup {
     if (learners.size + moved.size === 0) return;
     const all = new Map([...voters, ...learners]);
     for (const [peer, { to }] of moved) all.set(peer, to);
-    // Where another change is under way, there is a next time.
+    // If another change is in progress, the next call retries.
     this.#raft.change({ voters: all, learners: new Map() }, () => {});
   }
 
@@ -186,8 +185,7 @@ export class PeerGroup {
   }
 
   /**
-   * Has the group be as `edit` makes it. One change comes after another: where the last is not over,
-   * which takes a moment, it is waited for.
+   * Applies `edit` to the membership. Changes are serialized, so it retries while one is pending.
    */
   #change(
     edit: (members: Members) => CachectlError | undefined,
@@ -207,7 +205,7 @@ export class PeerGroup {
     });
   }
 
-  /** @param to undefined: the one that is furthest */
+  /** @param to default: the most up-to-date voter */
   transferLeader(to: string | undefined, done: Settled): void {
     const peer = to === undefined ? undefined : this.#idOf(to);
     if (to !== undefined && (peer === undefined || !this.#members().voters.has(peer))) {
@@ -234,7 +232,7 @@ export class PeerGroup {
   }
 }
 
-/** Why whoever answered cannot become a member as `name`; undefined where it can. */
+/** Why the peer that answered cannot be added as `name`; undefined if it can. */
 function faultOf(answer: IdentityAnswer, name: string, own: Identity): string | undefined {
   if (answer.kind === 'older') return undefined;
   if (answer.kind === 'silent') return `must be a running meta peer (${answer.words})`;
@@ -242,7 +240,7 @@ function faultOf(answer: IdentityAnswer, name: string, own: Identity): string | 
   const called = nameOf(asPeerId(peer));
   if (cluster !== own.cluster) return `belongs to cluster ${cluster}, not ${own.cluster}`;
   if (called !== name) return `is called '${called}'`;
-  // Until it hears of its group again, a peer that was started anew may not know the cluster's id.
+  // A restarted peer may not know the cluster ID until it hears from its group.
   const isOurs = members.some((one) => own.members.includes(one));
   const isOther = clusterId !== null && clusterId !== own.clusterId;
   if (holds === 'nothing' || (isOurs && !isOther)) return undefined;
@@ -256,7 +254,7 @@ function unknownPeer(name: string): CachectlError {
 function errorOf(outcome: AdministrationOutcome): CachectlError | undefined {
   if (outcome.accepted) return undefined;
   const words = `the membership is unchanged: ${outcome.words}`;
-  // Whoever asks goes on to the next leader.
+  // This error makes the caller retry at the next leader.
   const isForAnother = outcome.refused === 'notLeader' || outcome.refused === 'transferring';
   return isForAnother
     ? new CachectlError('ERR_CACHECTL_NOT_LEADER', words, { details: { leader: null } })

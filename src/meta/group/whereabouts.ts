@@ -1,9 +1,8 @@
 /**
- * Members of the group that are not where its configuration has them: their machines have other
- * addresses by now, and their disks are whole. Pure.
+ * Finds members whose address has changed while their disk is intact. Pure.
  *
- * An address says where to dial, and never who is a member: a place counts as a member's only where
- * whoever answers there has that member's disk, and nobody with that disk answers at the old place.
+ * An address never determines membership. A new address is accepted only if the peer there has the
+ * member's disk, and no peer with that disk answers at the old address.
  */
 import { formatAddress } from '../../cluster/index.ts';
 import type { PeerId } from '../../raft/index.ts';
@@ -11,7 +10,7 @@ import type { Address } from '../../runtime/index.ts';
 import type { Identity, IdentityAnswer } from './identity.ts';
 
 export interface Moved {
-  /** Where the configuration has it. */
+  /** Its address in the configuration. */
   readonly from: Address;
   readonly to: Address;
 }
@@ -21,7 +20,7 @@ export interface Place {
   readonly answer: IdentityAnswer;
 }
 
-/** @param others where else each member may be */
+/** @param others each member's other possible addresses */
 export function findMoved(
   own: Identity,
   members: ReadonlyMap<PeerId, Address>,
@@ -41,7 +40,7 @@ export function findMoved(
   return moved;
 }
 
-/** An id of an earlier release is a name, which peers of other groups have as well. */
+/** An earlier release's ID is only a name, which a peer of another group can have too. */
 function isMember(own: Identity, peer: PeerId, answer: IdentityAnswer): boolean {
   if (answer.kind !== 'identity') return false;
   const { identity } = answer;

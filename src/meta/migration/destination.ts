@@ -1,4 +1,6 @@
-/** Where the metadata are by now: the last word that is written at the place that they have left. */
+/**
+ * The record of a migration's destination: the last write to the store that the metadata leaves.
+ */
 import { z } from 'zod';
 import { formatAddress, METADATA_KEYS, parseAddress } from '../../cluster/index.ts';
 import { asPeerId, type PeerId } from '../../raft/index.ts';
@@ -6,22 +8,22 @@ import { invariant, type Address } from '../../runtime/index.ts';
 import { formatStoreAddress, parseStoreAddress, type StoreAddress } from '../external/index.ts';
 import type { StoreView } from '../store/index.ts';
 
-/** What people write for the peers' own directories. */
+/** The destination name for the peers' own directories. */
 export const EMBEDDED = 'embedded';
 
 const movedSchema = z.object({
   /** As `formatStoreAddress` writes it, or `embedded`. */
   to: z.string(),
-  /** They were there before this was written: there is nothing to bring. */
+  /** The metadata is already at the destination, so nothing needs copying. */
   isThere: z.boolean().default(false),
-  /** Of `embedded`: the members by their ids, and where they are. */
+  /** For `embedded`: the members' addresses, by ID. */
   members: z.record(z.string(), z.string()).default({}),
 });
 
 export type Destination =
   | {
       readonly kind: 'store';
-      /** Without the user. */
+      /** Without credentials. */
       readonly address: StoreAddress;
       readonly isThere: boolean;
     }
@@ -38,7 +40,7 @@ export function encodeDestination(to: Destination): string {
   return JSON.stringify(moved);
 }
 
-/** Undefined: they are here. */
+/** Undefined if the metadata has not been migrated. */
 export function movedTo(view: StoreView): Destination | undefined {
   const entry = view.get(METADATA_KEYS.moved);
   if (entry === undefined) return undefined;

@@ -1,13 +1,13 @@
 /**
- * What one peer has kept in its directory. Metadata that come back from a store are another group's, so they
- * get a directory of their own in it, which is called by a number. The newest one counts: it was prepared
- * before they came, and says until then where they are.
+ * Numbered subdirectories of a peer's data directory. Metadata that is migrated back from an
+ * external store forms a new group, so it gets a new subdirectory. The highest number is current:
+ * it is prepared before the migration, and points to the external store until then.
  */
 import type { Disk, Done } from '../../runtime/index.ts';
 
 const NUMBER = /^[1-9]\d*$/;
 
-/** @param done gets the one that counts */
+/** @param done gets the current directory */
 export function currentDirectory(
   disk: Pick<Disk, 'list'>,
   directory: string,
@@ -18,7 +18,7 @@ export function currentDirectory(
   );
 }
 
-/** @param done gets one that has not been used */
+/** @param done gets the path of the next, unused directory */
 export function nextDirectory(
   disk: Pick<Disk, 'list'>,
   directory: string,

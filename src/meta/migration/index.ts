@@ -1,9 +1,11 @@
 /**
- * Moves the metadata of a running cluster: from the peers' own directories to a store that others run, from
- * there to another, and back.
+ * Migrates the metadata of a running cluster: from the peers' own directories to an external store,
+ * between external stores, and back.
  *
- * Reading order: `destination.ts` (where they are by now), `directories.ts` (what a peer has kept in its own),
- * `targets.ts` (what is written at the new place, and by whom), `migration.ts` (puts these in their order).
+ * A single commit in the old store marks the cutover and blocks all later commits there. Each peer
+ * then copies the same state to the destination, idempotently, and reopens on it.
+ *
+ * Start with `migration.ts`, then `targets.ts`.
  */
 export { currentDirectory } from './directories.ts';
 export { movedTo, nameOfDestination, type Destination } from './destination.ts';

@@ -1,11 +1,11 @@
 /**
- * Moves the metadata of a running cluster to another place, from wherever they are.
+ * Migrates the metadata of a running cluster to another store.
  *
- * The leader sees that every peer reaches the new place, and that all can be written there. Then one commit
- * says that the metadata have moved. That is the one moment: after it no commit goes through here, and no
- * heartbeat is answered. Each peer that has applied it sees to it that nobody can lead here any more, brings
- * the state to the new place, where it is the same whoever does it, and goes on there. So a peer that is
- * stopped in between, or that is started with its old settings, goes there as well.
+ * The leader checks that every peer reaches the destination, and that the state can be written
+ * there. Then one commit marks the metadata as moved. That is the cutover: afterwards no commit
+ * succeeds here, and no heartbeat is answered. Each peer that applies it fences the old leader,
+ * copies the state (which is the same on every peer) and continues at the destination. So a peer
+ * that is interrupted, or restarted with its old settings, also ends up there.
  */
 import { CachectlError, formatAddress, METADATA_KEYS } from '../../cluster/index.ts';
 import { asPeerId, type PeerId } from '../../raft/index.ts';
@@ -34,17 +34,17 @@ import {
 
 type Settled = (error: CachectlError | undefined) => void;
 
-/** What a peer says to the question whether it can go to a place. */
+/** A peer's answer to whether it can migrate to a destination. */
 export type Reach = Required<Pick<Identity, 'reach'>> & Pick<Identity, 'member'>;
 
 export interface MigrationHost extends Origin {
-  /** The store that has the metadata now; undefined: the peers' own directories. */
+  /** The external store that has the metadata now; undefined for the peers' own directories. */
   readonly keptIn: string | undefined;
   readonly token: string | undefined;
   readonly self: PeerId;
-  /** The members of the group, and where they are. */
+  /** The members' addresses. */
   members(): ReadonlyMap<PeerId, Address>;
-  /** Sees to it that nobody leads here any more, whatever a leader has not heard yet. */
+  /** Fences the current leader, even if it has not seen the cutover yet. */
   seal(done: (error: Error | undefined) => void): void;
   /** Called once. */
   onMoved(to: Destination): void;
@@ -57,39 +57,40 @@ export class Migration {
   readonly #host: MigrationHost;
   #to: Destination | undefined;
   #isBrought = false;
-  /** The member that this peer's directory was prepared for. */
+  /** The member ID for which this peer's directory was prepared. */
   #member: PeerId | undefined;
-  /** Who waits for that. */
+  /** Callbacks waiting for that preparation. */
   #waiting: Array<(reach: Reach) => void> = [];
-  /** Those that this peer was asked about, with their users, which are never written down. */
+  /** The stores that this peer was asked about, with credentials, which are never persisted. */
   readonly #stores = new Map<string, StoreAddress>();
 
   constructor(host: MigrationHost) {
     this.#host = host;
   }
 
-  /** The metadata are elsewhere, as far as this peer has read. */
+  /** Whether this peer knows that the metadata has moved. */
   get isOver(): boolean {
     return this.#to !== undefined;
   }
 
-  /** To be called after each change of the metadata. */
+  /** Must be called after each change of the metadata. */
   look(): void {
     const to = movedTo(this.#host.store.view());
     if (to !== undefined) this.#leaveFor(to);
   }
 
-  /** The others have gone over without this peer, and have brought the metadata there. */
+  /** Called when the other peers have migrated the metadata to `store` without this one. */
   isElsewhere(store: string): void {
     const address = parseStoreAddress(store);
     if (address !== undefined) this.#leaveFor({ kind: 'store', address, isThere: true });
   }
 
   /**
-   * To be asked of the leader. `done` comes once it is settled, one way or the other.
+   * Runs a migration, on the leader. `done` is called after the cutover or a failure.
    *
    * @param to a store, or `embedded`
-   * @param beforeChange called once all checks have passed, with the destination but not its credentials
+   * @param beforeChange called once all checks have passed, with the destination but not its
+   * credentials
    */
   migrate(
     to: string,
@@ -123,7 +124,7 @@ export class Migration {
     });
   }
 
-  /** Whether this peer can go there; it is ready for that from then on. */
+  /** Checks that this peer can migrate to `to`, and prepares it to. */
   reach(to: string, done: (reach: Reach) => void): void {
     const { runtime, keptIn } = this.#host;
     const address = parseStoreAddress(to);
@@ -153,9 +154,9 @@ export class Migration {
   }
 
   /**
-   * Brings what was committed here to where it has moved.
+   * Copies the committed state to the destination.
    *
-   * @param done an error is a `CachectlError` where this peer cannot go there, whatever it tries
+   * @param done gets a `CachectlError` if retrying cannot help
    */
   bring(done: (error: Error | undefined) => void): void {
     const to = this.#to;
@@ -181,7 +182,9 @@ export class Migration {
     this.#host.onMoved(this.#to);
   }
 
-  /** @param done gets the members of a group in the peers' directories, and who cannot go there */
+  /**
+   * @param done gets the new members for `embedded`, and the errors of peers that cannot migrate
+   */
   #askAll(
     to: string,
     done: (members: ReadonlyMap<PeerId, Address>, faults: readonly string[]) => void,

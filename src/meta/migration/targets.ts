@@ -1,6 +1,6 @@
 /**
- * What a peer writes at a place that is to have the metadata, or has just got them. All peers write the same,
- * and whoever is late changes nothing.
+ * Writes the metadata to a migration's destination. All peers write the same state, so a late
+ * writer changes nothing.
  */
 import { CachectlError, METADATA_KEYS } from '../../cluster/index.ts';
 import {
@@ -22,36 +22,36 @@ import { StoreMachine, type MetadataStore } from '../store/index.ts';
 import { encodeDestination, type Destination } from './destination.ts';
 import { currentDirectory, nextDirectory } from './directories.ts';
 
-/** Retried, unless it is a `CachectlError`: that says what an operator is to do. */
+/** An error is retried, unless it is a `CachectlError`, which needs an operator's action. */
 type Written = (error: Error | undefined) => void;
 
 export interface Origin {
   readonly runtime: Runtime;
-  /** By which stores are reached. */
+  /** The network for reaching external stores. */
   readonly storeNetwork: ClientRuntime['network'];
   readonly store: MetadataStore;
   readonly name: string;
   /** The group's name. */
   readonly cluster: string;
-  /** Of this peer alone; undefined: it has none. */
+  /** This peer's own data directory, if it has one. */
   readonly directory: string | undefined;
 }
 
-/** @param done gets why the store is not reached; empty: it is */
+/** @param done gets why the store is unreachable; empty if it is reachable */
 export function tryStore(
   { runtime: { timers }, storeNetwork: network }: Origin,
   address: StoreAddress,
   done: (words: string) => void,
 ): void {
   const store = connectStore({ timers, network }, address);
-  // Whatever is there, or nothing: an answer is enough.
+  // Any answer is enough, even that the key is absent.
   store.read('identity', (error) => {
     store.close();
     done(error === undefined ? '' : error.message);
   });
 }
 
-/** @param isRehearsal the state may still change */
+/** @param isRehearsal a dry run before the cutover, while the state may still change */
 export function bringToStore(
   origin: Origin,
   address: StoreAddress,
@@ -79,10 +79,10 @@ export function bringToStore(
 }
 
 /**
- * Makes a new directory for metadata that may come back, and tries whether they fit.
+ * Creates a directory for a migration back from an external store, and checks that the state fits.
  *
- * @param from where they are until then
- * @param done gets the member that its disk is, or why there is none
+ * @param from the store that has the metadata until the cutover
+ * @param done gets the directory's member ID, or an error
  */
 export function prepareDirectory(
   origin: Origin,
@@ -141,7 +141,7 @@ export function bringToDirectory(
   });
 }
 
-/** The same at all peers that have read the same. */
+/** The state to copy, identical on all peers at the same revision. */
 function stateOf(
   { runtime, store }: Pick<Origin, 'runtime' | 'store'>,
   moved: Destination | undefined,

@@ -1,7 +1,6 @@
 /**
- * A snapshot of the metadata as a file: one line of JSON that describes it, then one line for each
- * record. The description has the number of the records and the checksum of their lines, so that a
- * file that was cut or changed is found out before anything is made of it.
+ * The snapshot file format: a JSON header line, then one line per record. The header has the record
+ * count and a checksum of their lines, so a truncated or modified file is detected before use.
  */
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
@@ -32,7 +31,7 @@ export type SnapshotHead = Readonly<z.infer<typeof headSchema>>;
 
 export interface Snapshot {
   readonly head: SnapshotHead;
-  /** In the order of their keys. */
+  /** Sorted by key. */
   readonly entries: readonly Entry[];
 }
 
@@ -54,7 +53,7 @@ export function encodeSnapshotFile(
   return `${JSON.stringify(head)}\n${body}`;
 }
 
-/** @returns what is wrong with it, in words, where it cannot be used */
+/** @returns the snapshot, or a message that says why it cannot be used */
 export function decodeSnapshotFile(text: string): Snapshot | { readonly fault: string } {
   const end = text.indexOf('\n');
   const head = headSchema.safeParse(parseJson(text.slice(0, end < 0 ? undefined : end)));

@@ -1,7 +1,8 @@
 /**
- * Snapshots of the metadata as files: taken of a running cluster, and restored into a new one.
- * Read `file.ts`, then `restore.ts`;
- * `stopped.ts` reads the data of a peer that does not run.
+ * Metadata backups: a snapshot file is saved from a running cluster or from a stopped peer's data,
+ * and restored as a new cluster with its own ID.
+ *
+ * Start with `file.ts`, then `restore.ts`.
  */
 export {
   decodeSnapshotFile,

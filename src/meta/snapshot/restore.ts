@@ -1,10 +1,9 @@
 /**
- * Makes a new cluster's state of a snapshot, and the data of one of its peers from it.
+ * Builds a new cluster's state from a snapshot, and seeds a peer's data with it.
  *
- * The state is the same wherever it is made, since each peer of the new cluster makes its own. It
- * is ahead of all that the old cluster can have come to since: nodes that still know a later epoch
- * or revision of that one would otherwise take the restored ones for old. `RestoreLoop`
- * completes the restore.
+ * The state is deterministic, because each peer of the new cluster builds its own. Its epoch and
+ * revision skip ahead of any that the old cluster can have reached, or nodes would consider them
+ * stale. `RestoreLoop` completes the restore.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -27,12 +26,12 @@ import { seedStore, type StoreSeed } from '../external/index.ts';
 import { StoreMachine, type Entry } from '../store/index.ts';
 import type { Snapshot } from './file.ts';
 
-/** Further than a cluster gets between a snapshot and its restoring. */
+/** More epochs and revisions than a cluster uses between a snapshot and its restore. */
 const AHEAD = 2 ** 24;
-/** The same for tenants and namespaces, of which only two million can be numbered. */
+/** The skip for tenant and namespace numbers, of which there are only two million. */
 const NUMBERS_AHEAD = 2 ** 14;
 
-/** The same, in a store that keeps the metadata of all peers. */
+/** Restores a snapshot into an external store, for all peers at once. */
 export function restoreToStore(
   runtime: Pick<Runtime, 'clock' | 'timers'>,
   { store, cluster }: Pick<StoreSeed, 'store' | 'cluster'>,
@@ -48,9 +47,9 @@ export function restoreToStore(
 }
 
 export interface RestoreOptions {
-  /** The group's name, as of `MetaPeerOptions`. */
+  /** The group's name, as in `MetaPeerOptions`. */
   readonly cluster: string;
-  /** Below the disk's root; it must be empty. */
+  /** Relative to the disk's root; it must be empty. */
   readonly directory: string;
   /** All peers of the new group. */
   readonly peers: ReadonlyMap<string, Address>;

@@ -1,4 +1,4 @@
-/** All metadata that the data directory of a stopped peer has. */
+/** The metadata in a stopped peer's data directory. */
 import { storedSettingsSchema, METADATA_KEYS, type Revision } from '../../cluster/index.ts';
 import { readStoppedPeer } from '../../raft/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
@@ -11,7 +11,7 @@ export interface StoppedState {
   readonly entries: readonly Entry[];
 }
 
-/** @param done gets an error that says what is in the way */
+/** @param done gets the state, or an error that says why it cannot be read */
 export function readStoppedState(
   runtime: Runtime,
   directory: string,

@@ -1,8 +1,8 @@
 /**
- * The bytes of commands and of their answers, as they stand in the log.
+ * The log encoding of store commands and their results.
  *
- * Numbers are big-endian; a string is its length in bytes and its UTF-8. Both sides are the same
- * program, so bytes that make no sense are a broken invariant, not bad input.
+ * Numbers are big-endian; a string is its byte length followed by its UTF-8. Only this program
+ * writes them, so malformed bytes are a broken invariant, not bad input.
  */
 import { asRevision, type Revision } from '../../cluster/index.ts';
 import { invariant } from '../../runtime/index.ts';
@@ -126,7 +126,7 @@ function readChange(reader: RecordReader): KeyChange {
   return { kind: 'deletePrefix', prefix: reader.text() };
 }
 
-/** Writes into one buffer that grows. */
+/** Writes into a growable buffer. */
 export class RecordWriter {
   #bytes = Buffer.allocUnsafe(256);
   #length = 0;
@@ -165,7 +165,7 @@ export class RecordWriter {
     this.uint53(modRevision);
   }
 
-  /** What was written, in bytes of its own; the writer begins anew. */
+  /** Returns a copy of the written bytes, and resets the writer. */
   finish(): Uint8Array {
     const bytes = new Uint8Array(this.#bytes.subarray(0, this.#length));
     this.#length = 0;

@@ -1,9 +1,10 @@
 /**
- * The metadata store: its face, and the implementation over Raft.
+ * The metadata store: a transactional key-value store with revisions and watches.
  *
- * Read `metadata-store.ts` (what it promises), `keyspace.ts` with `sorted-map.ts` (the state),
- * `watches.ts` (who follows it), then how it is replicated: `codec.ts`, `snapshot-codec.ts`,
- * `store-machine.ts`, `raft-store.ts`.
+ * A commit is proposed to the log as a command. Every peer applies it to a deterministic keyspace,
+ * whose recent history serves watches and is included in snapshots.
+ *
+ * Start with `metadata-store.ts` (the guarantees), `keyspace.ts` and `raft-store.ts`.
  */
 export type {
   KeyChange,

@@ -1,9 +1,9 @@
 /**
- * The state that the peers agree on: the entries, and the changes that led to the last revisions.
+ * The replicated state: the entries, and the history of recent revisions.
  *
- * Pure and deterministic: everything here follows from the commands alone, the bound of the history
- * too, which each command brings along. So all peers can serve a watch from the same revisions, and
- * a peer that was sent a snapshot as well, since that holds the history.
+ * Pure and deterministic: everything follows from the commands, including the history limit, which
+ * each command carries. So all peers can serve a watch from the same revisions, even one that was
+ * restored from a snapshot, which includes the history.
  *
  * Invariants: the history holds one commit for each revision after `compactRevision` through
  * `revision`; an entry's `createRevision` ≤ `modRevision` ≤ `revision`.
@@ -20,14 +20,14 @@ import type {
 } from './metadata-store.ts';
 import { SortedMap, type SortedView } from './sorted-map.ts';
 
-/** How much of the past is kept for watches. */
+/** Limits on the history that is kept for watches. */
 export interface HistoryBound {
   readonly revisionsMax: number;
-  /** Length of the keys and values in it, in UTF-16 units. */
+  /** Total length of its keys and values, in UTF-16 units. */
   readonly lengthMax: number;
 }
 
-/** What became of a key: its entry, or no more than the key where that was deleted. */
+/** A key's new entry, or only the key if it was deleted. */
 export type Changed = Entry | { readonly key: string; readonly value: undefined };
 
 /** All changes of one revision, each key once. */
@@ -45,7 +45,7 @@ export type Applied =
       readonly failed: ReadonlyArray<{ readonly key: string; readonly current: Entry | undefined }>;
     };
 
-/** Everything that a snapshot holds, at one moment, never to change again. */
+/** An immutable view of everything that a snapshot holds. */
 export interface FrozenKeyspace {
   readonly revision: Revision;
   readonly entries: SortedView<Entry>;
@@ -56,7 +56,7 @@ export interface FrozenKeyspace {
 export class Keyspace {
   #entries = new SortedMap<Entry>();
   #revision = asRevision(0);
-  /** From `#historyStart` on; what is before that is dropped now and then, all at once. */
+  /** Valid from `#historyStart` on. The earlier part is removed in batches. */
   #history: HistoricCommit[] = [];
   #historyStart = 0;
   #historyLength = 0;
@@ -69,7 +69,7 @@ export class Keyspace {
     return this.#entries.size;
   }
 
-  /** Changes through this one are no longer known. */
+  /** Changes up to and including this revision have been compacted. */
   get compactRevision(): Revision {
     return asRevision(this.#revision - (this.#history.length - this.#historyStart));
   }
@@ -124,7 +124,7 @@ export class Keyspace {
     return this.compactRevision;
   }
 
-  /** The commits after revision `after`, oldest first, or `undefined` where some are forgotten. */
+  /** The commits after revision `after`, oldest first; undefined if some were compacted. */
   since(after: Revision): Iterable<HistoricCommit> | undefined {
     if (after < this.compactRevision) return undefined;
     return this.#commitsAfter(after);
@@ -140,8 +140,8 @@ export class Keyspace {
   }
 
   /**
-   * Takes the place of everything.
-   * @param entries in the order of their keys
+   * Replaces the whole state.
+   * @param entries sorted by key
    * @param history the commits of the last revisions, without a gap
    */
   replace(revision: Revision, entries: Iterable<Entry>, history: readonly HistoricCommit[]): void {
@@ -169,7 +169,7 @@ export class Keyspace {
     return (entry?.modRevision ?? 0) === compare.modRevision;
   }
 
-  /** @returns what is different now, each key once, in the order in which they were first touched */
+  /** @returns the net changes, one per key, in the order in which the keys were first touched */
   #carryOut(changes: readonly KeyChange[]): Changed[] {
     const before = new Map<string, Entry | undefined>();
     for (const change of changes) {
@@ -211,7 +211,7 @@ export class Keyspace {
     this.#historyLength += length;
   }
 
-  /** The last commit is kept in any case: that one everybody may still want. */
+  /** Always keeps the last commit, which even up-to-date watches still need. */
   #trim({ revisionsMax, lengthMax }: HistoryBound): void {
     const max = Math.max(1, revisionsMax);
     for (let count = this.#history.length - this.#historyStart; count > 1; count--) {

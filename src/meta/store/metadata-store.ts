@@ -1,28 +1,27 @@
 /**
- * What the control plane needs of a store: a small, strongly consistent space of keys and values.
+ * The store interface of the control plane: a small, strongly consistent key-value space.
  *
- * - Keys are strings, ordered by their UTF-16 units, which for ASCII is byte order; values are JSON
- *   text that the store does not look into.
- * - Each commit that changes something makes one new revision; all its changes carry that one.
- *   Revisions are counted from 1 without gaps, and never reused. Revision 0 is the empty store.
- * - A commit is applied whole or not at all, and a committed one is never lost.
- * - A watch is told each change once and in order, whatever happens to the peer's log meanwhile, or
- *   it is told that the changes it asks for are no longer kept.
+ * - Keys are strings, ordered by UTF-16 units (byte order for ASCII); values are opaque JSON text.
+ * - Each commit that changes something creates one revision, shared by all its changes. Revisions
+ *   count from 1 without gaps, and are never reused. Revision 0 is the empty store.
+ * - A commit is atomic and durable.
+ * - A watch receives each change once and in order, whatever happens to the peer's log, or is
+ *   notified that the changes it needs were compacted.
  *
- * No word of consensus is in here, so that etcd could stand behind it as well.
+ * The interface does not expose consensus, so etcd could implement it too.
  */
 import type { Revision } from '../../cluster/index.ts';
 
 export interface Entry {
   readonly key: string;
   readonly value: string;
-  /** At which the key came into being, since it was last absent. */
+  /** The revision at which the key was last created. */
   readonly createRevision: Revision;
-  /** At which the value was last put. */
+  /** The revision of the last put. */
   readonly modRevision: Revision;
 }
 
-/** What must be true of a key for a commit to go through. */
+/** A condition on a key that must hold for a commit to succeed. */
 export type Compare =
   /** The key's last change has this revision; 0: the key is absent. */
   { readonly key: string; readonly modRevision: Revision } | IsPresent;
@@ -32,7 +31,7 @@ interface IsPresent {
   readonly isPresent: true;
 }
 
-/** Carried out in their order: of two puts of one key, the later one's value stays. */
+/** Applied in order: of two puts to one key, the later wins. */
 export type KeyChange =
   | { readonly kind: 'put'; readonly key: string; readonly value: string }
   /** If the key is absent, nothing changes. */
@@ -46,28 +45,28 @@ export interface Transaction {
 }
 
 /**
- * Why nothing was done.
+ * Why a request was refused, without any effect.
  *
  * - `unavailable`: no majority of peers could be reached; try again.
- * - `overloaded`: too much is under way here; try again later.
- * - `tooLarge`: the transaction is longer than one may be.
+ * - `overloaded`: too many requests are in flight; try again later.
+ * - `tooLarge`: the transaction exceeds the size limit.
  * - `stopped`: this peer has stopped.
  */
 export type StoreRefusal = 'unavailable' | 'overloaded' | 'tooLarge' | 'stopped';
 
 export type CommitOutcome =
-  /** `revision` is the store's after the commit: the same as before where nothing changed. */
+  /** `revision` is the store's after the commit; unchanged if the commit changed nothing. */
   | { readonly kind: 'committed'; readonly revision: Revision }
   /** Some compares did not hold, at `revision`. Nothing was changed. */
   | {
       readonly kind: 'conflict';
       readonly revision: Revision;
-      /** Those that did not hold, in their order, with what is there. */
+      /** The failed compares, in order, with each key's current entry. */
       readonly failed: ReadonlyArray<{ readonly key: string; readonly current: Entry | undefined }>;
     }
-  /** Surely not applied, and never will be. */
+  /** Not applied, and never will be. */
   | { readonly kind: 'refused'; readonly reason: StoreRefusal }
-  /** Time is up: it may be applied, now or later, or never. */
+  /** Timed out: it may have been applied, or may still be. */
   | { readonly kind: 'unknown' };
 
 export type ReadQuery =
@@ -76,13 +75,13 @@ export type ReadQuery =
       readonly prefix: string;
       /** The first entry of the page is the one after this key. */
       readonly after?: string;
-      /** Entries at most; all without it. */
+      /** The maximum number of entries. Default: all. */
       readonly limit?: number;
     };
 
 export interface ReadPage {
   readonly revision: Revision;
-  /** In the order of their keys. */
+  /** Sorted by key. */
   readonly entries: readonly Entry[];
   /** There are more entries after the last one. */
   readonly isMore: boolean;
@@ -92,11 +91,11 @@ export type ReadOutcome =
   | ({ readonly kind: 'read' } & ReadPage)
   | { readonly kind: 'refused'; readonly reason: StoreRefusal };
 
-/** The state at one moment: good until control goes back to the event loop. */
+/** A consistent view of the state, valid until control returns to the event loop. */
 export interface StoreView {
   readonly revision: Revision;
   get(key: string): Entry | undefined;
-  /** In the order of the keys. */
+  /** Sorted by key. */
   list(prefix: string): readonly Entry[];
 }
 
@@ -111,19 +110,19 @@ export type WatchEvent =
 
 export interface WatchHandler {
   /**
-   * All changes of one or more whole revisions, in order; never empty. `revision` is that of the
-   * last: to go on elsewhere, watch from there. A key changed twice by one commit comes once.
+   * All changes of one or more complete revisions, in order; never empty. `revision` is the last of
+   * them, from which another watch can resume. A key changed twice by one commit appears once.
    */
   onEvents(revision: Revision, events: readonly WatchEvent[]): void;
   /**
-   * Changes after the revision asked for are no longer kept: they begin after `compactRevision`.
-   * The watch has ended. Read anew, and watch from the revision of what was read.
+   * The requested changes were compacted: the history now starts after `compactRevision`. The watch
+   * has ended. Read the state again, and watch from the revision of that read.
    */
   onCompacted(compactRevision: Revision): void;
 }
 
 export interface Watch {
-  /** No call of the handler comes after this. */
+  /** The handler is never called after this. */
   cancel(): void;
 }
 
@@ -133,15 +132,15 @@ export type CompactOutcome =
   | { readonly kind: 'refused'; readonly reason: StoreRefusal }
   | { readonly kind: 'unknown' };
 
-/** Every `done` and every handler is called later, never within the call that it was given to. */
+/** Callbacks and handlers are always called asynchronously. */
 export interface MetadataStore {
   /** Linearizable: sees every commit that was acknowledged before the call. */
   read(query: ReadQuery, done: (outcome: ReadOutcome) => void): void;
-  /** What has reached this peer, which may be old. */
+  /** This peer's local state, which may be stale. */
   view(): StoreView;
   commit(transaction: Transaction, timeoutMs: number, done: (outcome: CommitOutcome) => void): void;
   /** Changes after revision `from`, of keys that begin with `prefix`, as they reach this peer. */
   watch(prefix: string, from: Revision, handler: WatchHandler): Watch;
-  /** Forgets the changes through `through`; what has been put and not deleted stays. */
+  /** Discards the history up to and including `through`. Current entries are kept. */
   compact(through: Revision, done: (outcome: CompactOutcome) => void): void;
 }

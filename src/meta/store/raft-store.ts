@@ -1,9 +1,8 @@
 /**
- * The metadata store that comes with cachectl: a Raft state machine, reached through one peer.
+ * The built-in metadata store: a Raft state machine, accessed through one peer.
  *
- * Any peer will do, also one that does not lead: it passes commits on and asks the leader how far
- * it must have applied before it answers a read. A commit is proposed in a session until its
- * outcome is known, and applied once.
+ * That peer may be a follower: it forwards commits, and gets a read index from the leader before it
+ * answers a read. A commit is retried in a session until its outcome is known, and is applied once.
  */
 import { asRevision, METADATA_KEYS, type Revision } from '../../cluster/index.ts';
 import type { RaftPeer, RefusalReason } from '../../raft/index.ts';
@@ -26,11 +25,11 @@ import type {
 import type { StoreMachine } from './store-machine.ts';
 
 export interface RaftStoreOptions {
-  /** Revisions that a watch can go back to. Each costs the memory of what it changed. */
+  /** How many revisions a watch can go back. Each costs the memory of its changes. */
   readonly historyRevisionsMax: number;
-  /** Their keys and values in all, in characters: the memory that the history may take. */
+  /** Limits the history's memory: the total length of its keys and values, in characters. */
   readonly historyLengthMax: number;
-  /** How long a compaction may take. */
+  /** Timeout for a compaction. */
   readonly compactTimeoutMs: number;
 }
 
@@ -104,7 +103,7 @@ export class RaftMetadataStore implements MetadataStore {
   }
 }
 
-/** Once the metadata are elsewhere, nothing here changes any more: see `src/meta/migration`. */
+/** Added to every commit, so that none succeeds after a migration: see `src/meta/migration`. */
 const NOT_MOVED: Compare = { key: METADATA_KEYS.moved, modRevision: asRevision(0) };
 
 function unlessMoved(outcome: Applied): CommitOutcome {
@@ -113,7 +112,7 @@ function unlessMoved(outcome: Applied): CommitOutcome {
   return hasMoved ? { kind: 'refused', reason: 'unavailable' } : outcome;
 }
 
-/** Text that is no Unicode would come back from the log as something else. */
+/** Ill-formed UTF-16 would not survive the log's UTF-8 encoding. */
 function checkStrings({ compares, changes }: Transaction): void {
   for (const { key } of compares) invariant(key.isWellFormed(), 'a key is Unicode');
   for (const change of changes) {

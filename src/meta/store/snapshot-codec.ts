@@ -1,10 +1,9 @@
 /**
- * A snapshot of the keyspace as a stream of blocks, each with its length before it: the head (the
- * format, the revision, how many entries and commits follow), then the entries in the order of
- * their keys, then the history. A block holds as many records as fit into `BLOCK_BYTES`, and one
- * longer record on its own, so neither side ever holds the whole of it in one buffer.
+ * Encodes a snapshot of the keyspace as a stream of length-prefixed blocks: the header (format,
+ * revision, number of entries and commits), the entries sorted by key, then the history. A block
+ * ends once it reaches `BLOCK_BYTES`, so neither side needs the whole snapshot in one buffer.
  *
- * A change in the history whose value is still the key's value is written without it.
+ * A change in the history omits its value if that is still the key's current one.
  */
 import type { Revision } from '../../cluster/index.ts';
 import { PieceReader } from '../../raft/sessions.ts';
@@ -38,7 +37,7 @@ export function* encodeSnapshot(frozen: FrozenKeyspace): Generator<Uint8Array> {
   if (writer.length > 0) yield* block(writer);
 }
 
-/** @param pieces of what `encodeSnapshot` has made, cut anywhere */
+/** @param pieces the output of `encodeSnapshot`, split at any points */
 export function decodeSnapshot(pieces: Iterable<Uint8Array>): {
   readonly revision: Revision;
   readonly entries: readonly Entry[];

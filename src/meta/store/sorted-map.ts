@@ -1,11 +1,10 @@
 /**
- * A map from string keys to values, in the order of its keys, that can be frozen in no time.
+ * A sorted map with string keys and cheap copy-on-write snapshots.
  *
- * The entries lie in chunks of at most `CHUNK_ITEMS`, each sorted, and the chunks in one array: two
- * binary searches find a key, a prefix is a run of neighbours, and an insertion moves one chunk's
- * worth of pointers. `freeze` shares all chunks with a view that never changes again; from then on
- * a chunk is copied before the first write to it. So a snapshot of a large store can be written
- * while commits go on, at the price of copying what they touch.
+ * Entries are stored in an array of sorted chunks of at most `CHUNK_ITEMS`: two binary searches
+ * find a key, a prefix is a contiguous run, and an insertion shifts only one chunk. `freeze` shares
+ * all chunks with an immutable view, after which a chunk is copied before its first write. So a
+ * snapshot of a large store can be written while commits continue.
  *
  * Invariants: keys ascend strictly over all chunks; no chunk is empty.
  */
@@ -16,7 +15,7 @@ const CHUNK_ITEMS = 256;
 interface Chunk<Value> {
   readonly keys: string[];
   readonly values: Value[];
-  /** The map's when the chunk was made: an older one may be shared with a view. */
+  /** The map's generation when the chunk was created. An older chunk may be shared with a view. */
   readonly generation: number;
 }
 
@@ -24,7 +23,7 @@ interface Chunk<Value> {
 export interface SortedView<Value> {
   readonly size: number;
   get(key: string): Value | undefined;
-  /** In the order of the keys: those not before `from`. */
+  /** Iterates in key order, starting at the first key ≥ `from`. */
   from(from: string): Generator<readonly [string, Value]>;
 }
 
@@ -41,7 +40,7 @@ export class SortedMap<Value> implements SortedView<Value> {
     return find(this.#chunks, key);
   }
 
-  /** Good until the next change. */
+  /** The iterator is valid until the next change. */
   from(from: string): Generator<readonly [string, Value]> {
     return walk(this.#chunks, from);
   }
@@ -65,7 +64,7 @@ export class SortedMap<Value> implements SortedView<Value> {
     if (chunk.keys.length > CHUNK_ITEMS) this.#split(place, chunk);
   }
 
-  /** @returns whether it was there */
+  /** @returns whether the key existed */
   delete(key: string): boolean {
     if (find(this.#chunks, key) === undefined) return false;
     const place = chunkOf(this.#chunks, key);
@@ -95,7 +94,7 @@ export class SortedMap<Value> implements SortedView<Value> {
     };
   }
 
-  /** The chunk at `place`, to be written to. */
+  /** Returns the chunk at `place` for writing, copying it if it may be shared. */
   #own(place: number): Chunk<Value> {
     const chunk = this.#chunks[place];
     if (chunk.generation === this.#generation) return chunk;
@@ -109,7 +108,7 @@ export class SortedMap<Value> implements SortedView<Value> {
   }
 
   #split(place: number, chunk: Chunk<Value>): void {
-    // A key that ends the map is likely to be one of many that ascend: leave full chunks behind.
+    // Inserts into the last chunk are probably ascending, so leave it nearly full.
     const isLast = place === this.#chunks.length - 1;
     const cut = isLast ? CHUNK_ITEMS - 1 : CHUNK_ITEMS / 2;
     const keys = chunk.keys.splice(cut);
@@ -117,7 +116,7 @@ export class SortedMap<Value> implements SortedView<Value> {
     this.#chunks.splice(place + 1, 0, { keys, values, generation: this.#generation });
   }
 
-  /** Puts a small chunk and the one after it together, if they are one chunk's worth. */
+  /** Merges a small chunk with its neighbor, if together they fill at most half a chunk. */
   #join(place: number): void {
     const first = place + 1 < this.#chunks.length ? place : place - 1;
     if (first < 0) return;
@@ -151,7 +150,7 @@ function* walk<Value>(
   }
 }
 
-/** The last chunk that does not begin after `key`; the first where all do. */
+/** The index of the last chunk whose first key is ≤ `key`, or 0 if there is none. */
 function chunkOf(chunks: readonly Chunk<unknown>[], key: string): number {
   let low = 0;
   let high = chunks.length - 1;
@@ -163,7 +162,7 @@ function chunkOf(chunks: readonly Chunk<unknown>[], key: string): number {
   return low;
 }
 
-/** The first place whose key is not before `key`. */
+/** The index of the first key ≥ `key`. */
 function lowerBound(keys: readonly string[], key: string): number {
   let low = 0;
   let high = keys.length;

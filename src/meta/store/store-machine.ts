@@ -1,4 +1,4 @@
-/** The metadata store as what a Raft log drives: commands in, answers out, snapshots of it all. */
+/** The Raft state machine of the metadata store. */
 import type { StateMachine } from '../../raft/index.ts';
 import type { Timers } from '../../runtime/index.ts';
 import { decodeStoreCommand, encodeApplied } from './codec.ts';

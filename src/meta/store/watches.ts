@@ -1,24 +1,24 @@
 /**
- * Who watches what, and how far each one has been told.
+ * Delivers changes to watches.
  *
- * A watch is a position in the history, so nothing is queued for it: it is told what lies between
- * its position and the newest revision, a bounded number of changes a turn of the event loop, at
- * its own pace. A watch that falls out of the history hears of that instead.
+ * A watch is a position in the history, so nothing is queued for it. It receives the changes
+ * between its position and the newest revision, a limited number per event loop turn. A watch whose
+ * position has been compacted is notified and ends.
  */
 import type { Revision } from '../../cluster/index.ts';
 import type { Timers } from '../../runtime/index.ts';
 import type { Changed, Keyspace } from './keyspace.ts';
 import type { Watch, WatchEvent, WatchHandler } from './metadata-store.ts';
 
-/** Told to one watch in one turn, unless one commit alone has more. */
+/** Events per watch and turn. A commit is never split, so it can exceed this. */
 const EVENTS_MAX = 1000;
-/** Commits looked at for one watch in one turn. */
+/** Commits scanned per watch and turn. */
 const COMMITS_MAX = 4096;
 
 interface Watcher {
   readonly prefix: string;
   readonly handler: WatchHandler;
-  /** Has been told all through here. */
+  /** All changes up to this revision have been delivered. */
   told: Revision;
   isOver: boolean;
 }
@@ -41,7 +41,7 @@ export class Watches {
     return { cancel: () => this.#end(watcher) };
   }
 
-  /** The keyspace is not what it was. */
+  /** Schedules delivery after the keyspace has changed. */
   changed(): void {
     if (this.#isDue || this.#watchers.size === 0) return;
     this.#isDue = true;
