@@ -158,6 +158,12 @@ export class Fleet {
     return member === undefined || this.#nowUs >= (member.awaitedUntilUs ?? Infinity);
   }
 
+  /** When this leader saw it declared dead. Now, if that has not been committed yet. */
+  downSinceUs(node: NodeId): number {
+    const untilUs = this.members.get(node)?.awaitedUntilUs;
+    return untilUs === undefined ? this.#nowUs : untilUs - GONE_AFTER_MS * 1000;
+  }
+
   /** Whether it is considered dead, although its process may still run with all its data. */
   mayHaveSurvived(node: NodeId): boolean {
     return !this.isLive(node) && this.members.get(node)?.hasLeft === false;

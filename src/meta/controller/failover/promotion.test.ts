@@ -426,7 +426,8 @@ describe('a promotion', () => {
         modRevision: asRevision(2),
       },
     ]);
-    expect(promoted(failover.step(GONE_AFTER_MS - 201))).toEqual([]);
+    expect(promoted(failover.step())).toEqual([]);
+    expect(promoted(failover.step(GONE_AFTER_MS - 1))).toEqual([]);
     const step = failover.step(1);
     expect(promoted(step)).toEqual([replicas[1]]);
     expect(step.commit?.events[0].words).toContain('may lack writes that replicas acknowledged');

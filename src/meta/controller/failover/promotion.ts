@@ -149,8 +149,10 @@ export class PromotionLoop implements ControllerLoop {
       const candidates = candidatesFor(shard, fleet, this.#rules);
       const positions = positionsOf(fleet, shard, candidates, seal);
       const isProven = proofs.isProven(shard, (node) => positions.get(node));
-      const isInWait = nowUs - (this.#lostSinceUs.get(shard.id) ?? nowUs) < waitUs;
-      const isWaiting = isInWait && proofs.survivors(shard).length > 0;
+      const lostAtUs = this.#lostSinceUs.get(shard.id) ?? nowUs;
+      const isWaiting = proofs
+        .survivors(shard)
+        .some((node) => nowUs < Math.max(lostAtUs, fleet.downSinceUs(node)) + waitUs);
       const asked = { shard, candidates, positions, isProven, isWaiting };
       const owesProof = (node: NodeId): boolean => !fleet.isDown(node) && !positions.has(node);
       const mayPromote = isProven || !(isWaiting || proofs.acknowledgers(shard).some(owesProof));
