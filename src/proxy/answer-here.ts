@@ -1,4 +1,4 @@
-/** For commands whose reply is made of the proxy's own and those of others. */
+/** For commands whose reply merges the proxy's own with those of other processes. */
 import type { Call, Command } from '../node/index.ts';
 
 /** Executes the command at this proxy, and returns the reply without sending it. */

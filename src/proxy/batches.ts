@@ -116,7 +116,7 @@ export class Batches {
     }
   }
 
-  /** `joins` has, for each command, how its replies from several parts become one. */
+  /** `joins` has, for each command, the function that merges its replies from several parts. */
   #split({ session, domain, nowMs }: Call, transaction: Transaction) {
     const { node, spaces, nears } = this.#host;
     const { shardBySlot } = spaces.routing;

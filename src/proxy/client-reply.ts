@@ -1,4 +1,4 @@
-/** What the proxy has to do for a client when a node's reply arrives, besides passing it on. */
+/** Extra work for a client when a node's reply arrives, besides relaying it. */
 import type { Arguments, Command, NodeParts, Session } from '../node/index.ts';
 import { give, takerFor, whenWhole, type ReplyTaker } from './request.ts';
 import type { Script } from './script-texts.ts';
@@ -11,7 +11,7 @@ export interface ReplyWork {
   readonly onWhole?: ((reply: Uint8Array, done: (reply: Uint8Array) => void) => void) | undefined;
 }
 
-/** @param number by which the client knows the reply */
+/** @param number the reply's sequence number at the client */
 export function takerWith(session: Session, number: number, work: ReplyWork): ReplyTaker {
   const { scripts = [], onReply, onWhole } = work;
   const client = takerFor(session);

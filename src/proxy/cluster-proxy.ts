@@ -1,9 +1,9 @@
 /**
- * Carries out what clients ask about keys at the nodes that have them.
+ * Executes clients' commands at the nodes that own their keys.
  *
- * A client's requests go out together and its replies come back in order. What could overtake another of
- * them waits: `isTurnOf` says which. All else that a connection is, from its name to its transaction, the
- * proxy has itself, as any node.
+ * A client's requests are pipelined, and its replies return in order. A request that could overtake
+ * an earlier one waits: see `isTurnOf`. Connection state, such as the name or an open transaction,
+ * is kept at the proxy, as at any node.
  */
 import type { MapNode } from '../cluster/index.ts';
 import {
@@ -40,9 +40,9 @@ import { askParts, partsOf } from './shard-parts.ts';
 import { Transactions } from './transactions.ts';
 
 const LOOK_MS = 250;
-/** The same while requests wait for a shard. */
+/** The tick interval while requests wait for a shard. */
 const LOOK_HOLDING_MS = 5;
-/** The same while requests await their replies: a connection may stall. */
+/** The tick interval while requests are in flight, to detect stalled connections. */
 const LOOK_BUSY_MS = 50;
 const TIDY_US = 15_000_000;
 
@@ -68,9 +68,9 @@ export class ClusterProxy implements Front {
   readonly #nears: NearCaches;
   readonly #feeds: Feeds;
   readonly #probes: NodeProbes;
-  /** Connections with something to be sent. */
+  /** Connections with output to flush. */
   #written: Link[] = [];
-  /** The time of this turn of the event loop; 0: nobody has looked. */
+  /** The cached time of this turn of the event loop; 0: not read yet. */
   #turnUs = 0;
   #timer: Timer | undefined;
   #lookMs = Infinity;
@@ -78,7 +78,7 @@ export class ClusterProxy implements Front {
   #tidiedUs = 0;
   #isClosed = false;
   #isDraining = false;
-  /** One request that has no way yet. */
+  /** Encodes a request that has no route yet. */
   readonly #scratch = new OutputBuffer(1024);
 
   constructor(node: NodeParts) {
@@ -148,7 +148,7 @@ export class ClusterProxy implements Front {
     return cluster.routing;
   }
 
-  /** Whether it knows who serves what, and in which key spaces its clients are. */
+  /** Whether it has received the shard map and the tenants. */
   #isInformed(): boolean {
     return this.#routing().map.shards.length > 0 && this.#node.cluster?.hasTenants === true;
   }
@@ -169,14 +169,14 @@ export class ClusterProxy implements Front {
     return false;
   }
 
-  /** Whether it may be carried out before others of its client are answered. */
+  /** Whether the command may execute before the client's earlier ones are answered. */
   #isInOrder(session: Session, command: Command): boolean {
     switch (this.#handlingOf(command)) {
       case 'key':
       case 'slot':
       case 'shards':
       case 'script':
-        // By the same connections, which keep the order.
+        // Requests of one key space share connections, which keep their order.
         return session.askedSpace === this.#spaces.of(session).id;
       case 'here':
         return command.spec.group === 'connection' || command.spec.group === 'transactions';
@@ -198,7 +198,7 @@ export class ClusterProxy implements Front {
       const { message } = outlive(this.#node.runtime, error, command.fullName);
       out.length = replyStart;
       call.fail(`ERR the request failed in the proxy: ${message}`);
-      // It may wait for a reply that nobody will give.
+      // The client might otherwise wait forever for a reply.
       if (session.isBehindOthers) session.destroy();
       return false;
     }
@@ -208,17 +208,18 @@ export class ClusterProxy implements Front {
     const handling = this.#handlingOf(command);
     const { session } = call;
     const isQueued = session.transaction !== undefined && !command.isAtOnce;
-    // The client may be in another key space once there is a map: what it has queued would be of the first.
+    // The first map may change the client's key space, so `MULTI` must not queue commands before
+    // it.
     const isBegin = command.fullName === 'multi';
     if (!this.#isInformed() && !isQueued && (isBegin || !NEEDS_NO_MAP.has(handling))) {
       if (waitsForMap(call)) return false;
       if (isBegin) return true;
-      // Else what follows would be queued, too.
+      // Otherwise the following commands would be queued too.
       if (handling === 'exec') session.endTransaction();
       call.fail(ERRORS.down);
       return false;
     }
-    // Another proxy asks about what is here.
+    // Requests from another proxy are answered locally.
     if (session.origin.kind === 'proxy') {
       if (handling === 'scripts') this.#scripts.hear(call, command);
       return handling !== 'scripts';
@@ -227,7 +228,7 @@ export class ClusterProxy implements Front {
     if (isQueued) return this.#transactions.mayQueue(call, command, handling);
     if (handling === 'exec') return this.#transactions.exec(call, this.#nowUs());
     if (handling === 'unwatch') this.#ownLinks.unwatch(session);
-    // What comes at once within a transaction is refused by the command itself.
+    // A command that is not queued inside a transaction reports that error itself.
     if (this.#isHere(handling) || session.transaction !== undefined) return true;
     command.calls++;
     session.lastCommand = command.fullName;
@@ -254,13 +255,13 @@ export class ClusterProxy implements Front {
     );
   }
 
-  /** Whether all is ready for what the client wants to be told; otherwise it is blocked until then. */
+  /** Whether the feeds that the command needs are ready. If not, the client is blocked. */
   #isHeard(call: Call, command: Command): boolean {
     if (command.fullName === 'client|tracking' && !this.redirects.isLookedUp(call)) return false;
     return this.#feeds.isHeard(call, command);
   }
 
-  /** One of the keys in this slot is read so much that its value may be known here. */
+  /** Reads from a slot with a hot key, whose value may be in the near cache. */
   #readHot(call: Call, command: Command, slot: number, near: NearCache): void {
     const { session } = call;
     const shard = this.#routing().shardBySlot[slot];
@@ -353,7 +354,7 @@ export class ClusterProxy implements Front {
     return handling;
   }
 
-  /** Has the primary of the slot answer. */
+  /** Sends the request to the slot's primary. */
   #send(call: Call, command: Command, slot: number, scripts?: readonly Script[]): void {
     const effect = command.isWrite ? CHANGES : READS;
     const { session } = call;
@@ -387,13 +388,13 @@ export class ClusterProxy implements Front {
     space.submit({ taker, number, shard, effect, replies: 1, sinceUs: nowUs, bytes });
   }
 
-  /** What is written must not be read from memory. */
+  /** Invalidates the near cache for a slot that is being written. */
   #wrote({ session, nowMs }: Call, slot: number, isHeld = false): void {
     const near = this.#nears.of(session);
     if (near?.concerns(slot) === true) near.wrote(slot, nowMs, isHeld);
   }
 
-  /** Who takes the reply to a request that needs scripts, or whose client tracks what it reads. */
+  /** The reply taker for a request that needs scripts, or whose client tracks its reads. */
   #takerWith(
     call: Call,
     command: Command,
@@ -455,11 +456,11 @@ export class ClusterProxy implements Front {
 
   #onWritten(link: Link): void {
     this.#written.push(link);
-    // The turn has an end that it is told of.
+    // This also schedules the flush at the end of the turn.
     this.#nowUs();
   }
 
-  /** What clients have asked in this turn of the event loop leaves together. */
+  /** Flushes all requests of this turn of the event loop together. */
   readonly #sendWritten = (): void => {
     const links = this.#written;
     this.#written = [];

@@ -21,7 +21,7 @@ const FOR_PROXIES: ReadonlySet<string> = new Set([
   ...[SECRET, 'maxclients', 'timeout', 'request-timeout', 'output-timeout', 'output-pause'],
   ...['output-max', 'maxmemory-clients'],
 ]);
-/** A request or a tracked key passes a proxy and a node. */
+/** Limits that both apply, since a request or tracked key passes through a proxy and a node. */
 const FOR_BOTH: ReadonlySet<string> = new Set([
   ...['input-max', 'proto-max-bulk-len', 'max-key-size', 'tracking-table-max-keys'],
 ]);
@@ -84,7 +84,7 @@ export class Config {
     }
   };
 
-  /** The nodes go first: they know best what is valid, and nothing is changed here if they refuse. */
+  /** Applies it at the nodes first: they validate it, and nothing changes here if they refuse. */
   #set(call: Call, command: Command): void {
     const { session } = call;
     if (call.count % 2 !== 0) {
@@ -150,7 +150,7 @@ export class Config {
   }
 
   #problemHere(name: string, value: string): string | undefined {
-    // A process that starts later would let everybody in.
+    // A process that starts later would not require the secret.
     if (name === SECRET && value !== this.#node.settings.secret) {
       return 'cannot be changed through a proxy: start a standalone node with CACHECTL_SECRET, or in a cluster run: cachectl tenant rotate-secret default';
     }

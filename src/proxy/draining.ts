@@ -1,17 +1,17 @@
 /**
- * The end of a proxy: each client is let go once it has nothing under way. Those that come meanwhile are
- * served, since a balancer takes a moment to notice.
+ * A proxy's graceful shutdown: each client is disconnected once it has nothing in flight. New
+ * clients are still served, since a load balancer takes a moment to notice.
  */
 import type { NodeParts, Session } from '../node/index.ts';
 
 const LOOK_MS = 50;
-/** A client that was silent for so long waits for nothing, and is not about to ask. */
+/** A client that has been silent this long is considered idle. */
 const SILENT_MS = 250;
-/** From then on a client goes as soon as it was answered; and by the end all have to. */
+/** After this, clients are disconnected once answered. Draining ends at `PATIENCE_MS`. */
 const POLITE_MS = 1500;
 const PATIENCE_MS = 3000;
 
-/** Calls back once all have left. */
+/** Calls back once all clients have left, or at the timeout. */
 export function drain(node: NodeParts, done: () => void): void {
   const { clock, timers } = node.runtime;
   const sinceUs = clock.monotonicUs();

@@ -1,4 +1,4 @@
-/** What clients are told in several places. */
+/** Error replies that several files use. */
 export const ERRORS = Object.freeze({
   apart:
     "CROSSSLOT Keys in request don't hash to the same slot: use a common hash tag, such as {user:1} in {user:1}:name, or log in to a one-shard namespace: cachectl namespace create TENANT NAME --one-shard",

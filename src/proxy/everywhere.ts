@@ -1,4 +1,4 @@
-/** What is asked of whole nodes, and not of keys: all of them answer, and one reply is made of that. */
+/** Fans commands out to all nodes, and merges their replies into one. */
 import { isProxy, type MapNode } from '../cluster/index.ts';
 import {
   describeNode,
@@ -37,53 +37,53 @@ import { readCursor, stopsOf } from './scan-cursor.ts';
 import { Scan } from './scan.ts';
 
 const DOWN = 'CLUSTERDOWN a shard has no primary: not all keys can be reached';
-/** How soon nodes are asked anew where one was lost. */
+/** The retry delay after a node was unavailable. */
 const AGAIN_MS = 20;
 const SLOW_LOG_COUNT_DEFAULT = 10;
 const NULL = /^(?:_|\$-1)\r\n/;
 
-/** How a request to all nodes differs from what its command's hints say. */
+/** Overrides the fan-out that the command's tips describe. */
 export interface SurveyOptions {
   readonly links?: NodeLinks;
-  /** Whether also those are asked that lead no shard. */
+  /** Whether to include nodes that lead no shard. */
   readonly isOfNodes?: boolean;
   readonly join?: Join;
   readonly requestFor?: (node: MapNode, nodes: readonly MapNode[]) => Uint8Array;
-  /** A question that the same nodes are asked before. Its joined reply is dropped, also if it is an error. */
+  /** A request sent to the same nodes first. Its merged reply is dropped, even an error. */
   readonly first?: Pick<Survey, 'requestsFor' | 'join'>;
-  /** Follows when all have succeeded. The client gets its reply, or a failure, when `done` is called. */
+  /** Runs after all have succeeded. The client gets its reply, or a failure, on `done`. */
   readonly onSuccess?: (done: (failure?: Uint8Array) => void) => void;
 }
 
-/** A request to several nodes, of whose replies one is made. */
+/** A request to several nodes, whose replies are merged. */
 interface Survey {
   readonly taker: ReplyTaker;
   readonly number: number;
-  /** Whom to ask, as things are; none: it is not known yet. */
+  /** The nodes to ask now. Empty if they are not known yet. */
   readonly nodes: () => readonly MapNode[];
   readonly links: NodeLinks;
-  /** What each of them is sent. */
+  /** The requests for one node. */
   readonly requestsFor: (node: MapNode, nodes: readonly MapNode[]) => readonly Uint8Array[];
   readonly join: Join;
-  /** Then it is sent once: part of it may have been carried out. */
+  /** Whether it writes. Then it is not retried, since it may have partly executed. */
   readonly changes: boolean;
   readonly isWanted: () => boolean;
-  /** It is begun again until then, and once more afterwards; µs of the monotonic clock. */
+  /** It is retried until this monotonic time, and once more afterwards. */
   readonly untilUs: number;
 }
 
-/** What nodes have replied while another one did not serve. */
+/** Replies already collected while another node was unavailable. */
 interface Heard {
-  /** Of the map: with another one, keys may be elsewhere. */
+  /** The map's epoch. Keys may have moved in another one. */
   readonly epoch: number;
-  /** By the life of the node: to each of the requests. */
+  /** By boot id, with one reply for each request. */
   readonly replies: ReadonlyMap<string, readonly Uint8Array[]>;
 }
 
 export class Everywhere {
   readonly #node: NodeParts;
   readonly #spaces: KeySpaces;
-  /** Connections by which clients wait for replicas, or did last. */
+  /** The connections of each client's current or last `WAIT`. */
   readonly #waits = new Map<Session, NodeLinks>();
 
   constructor(node: NodeParts, spaces: KeySpaces) {
@@ -91,7 +91,7 @@ export class Everywhere {
     this.#spaces = spaces;
   }
 
-  /** The same for `WAIT`, which may take without end: by connections that nobody else uses. */
+  /** Fans out `WAIT` on dedicated connections, because it may block indefinitely. */
   wait(call: Call, command: Command): void {
     const { session } = call;
     this.forget(session);
@@ -100,13 +100,13 @@ export class Everywhere {
     this.askAll(call, command, { links });
   }
 
-  /** The client is gone, or goes on: what it waited for is given up. */
+  /** Abandons a client's `WAIT`, when it disconnects or sends another. */
   forget(session: Session): void {
     this.#waits.get(session)?.close();
     this.#waits.delete(session);
   }
 
-  /** Has all nodes answer that the command is for; the client's next requests wait for the reply. */
+  /** Sends the command to all relevant nodes. The client's next requests wait for the reply. */
   askAll(call: Call, command: Command, options: SurveyOptions = {}): void {
     const { session } = call;
     const { tips = [] } = command.spec;
@@ -127,7 +127,7 @@ export class Everywhere {
     this.askAll(call, command, { join: joinSlowLogs(count) });
   }
 
-  /** Begins one, and goes on with it for as long as requests for keys would wait. */
+  /** Starts a fan-out, and retries it for as long as a keyed request would be held. */
   #survey(
     call: Call,
     question: Omit<Survey, 'taker' | 'number' | 'isWanted' | 'untilUs'>,
@@ -154,7 +154,9 @@ export class Everywhere {
     else this.#look({ ...survey, ...first, taker: whenWhole(taker, () => this.#look(survey)) });
   }
 
-  /** Asks those nodes that have not replied yet: on a busy machine they may never serve all at once. */
+  /**
+   * Asks only the nodes that have not replied: on a busy machine they may never all serve at once.
+   */
   #look(survey: Survey, heard?: Heard): void {
     const { links, join, changes, requestsFor, taker, number } = survey;
     const { clock, timers } = this.#node.runtime;
@@ -194,7 +196,7 @@ export class Everywhere {
     }
   }
 
-  /** What the proxy knows, and what the nodes say in sum: as many of them as answer. */
+  /** Merges the proxy's own `INFO` with that of the nodes that answer. */
   info(call: Call, siblings: readonly MapNode[]): void {
     const { session, version } = call;
     const asked = Array.from({ length: call.count - 1 }, (_, index) => call.word(index + 1));
@@ -222,7 +224,7 @@ export class Everywhere {
     }
   }
 
-  /** Subscribers are at this proxy, at others, and at the nodes: those count that can be asked. */
+  /** Merges `PUBSUB` replies of this proxy and all reachable proxies and nodes. */
   channels(call: Call, command: Command): void {
     const own = answerHere(call, command);
     const { self, nodes } = this.#cluster.routing;
@@ -250,12 +252,12 @@ export class Everywhere {
     }
   }
 
-  /** Of the random keys of all nodes one: the more a node has, the more often its own. */
+  /** Picks one node's random key, weighted by the nodes' key counts. */
   randomKey(call: Call): void {
     const { version } = call;
     const { random } = this.#node.runtime;
     const join: Join = (out, replies) => {
-      // A node may have keys, and none that the user may see.
+      // A node may have keys, but none that the user may see.
       const sizes = replies.map((reply, at) =>
         at % 2 === 1 || isNull(replies[at + 1]) ? 0 : Math.max(1, integerIn(reply) ?? 0),
       );
@@ -317,7 +319,7 @@ export class Everywhere {
     );
   }
 
-  /** Those that have all keys between them; none where some of these are not to be had. */
+  /** The primaries that cover the client's keys. Empty if any shard has none. */
   #primaries({ domain }: Session): MapNode[] {
     const { routing } = this.#cluster;
     const { nodes } = routing;
@@ -330,7 +332,7 @@ export class Everywhere {
   }
 }
 
-/** Those of nodes that have replied to all they were asked; each was asked the same number of things. */
+/** The replies of the nodes that answered without error. Each got the same number of requests. */
 function repliesByNode(
   nodes: readonly MapNode[],
   replies: readonly Uint8Array[],

@@ -1,6 +1,6 @@
 /**
- * What all primaries tell one database, or one tenant, unasked: that keys have changed, or Redis' events of
- * keys. One connection to each of them is kept for as long as a client wants to hear of it.
+ * Receives invalidations for one database, or keyspace events for one tenant, from all primaries.
+ * It keeps one connection to each while any client listens.
  */
 import type { MapNode } from '../cluster/index.ts';
 import { INCOMPLETE, PROTOCOL_ERROR, ReplyParser, type Reply } from '../resp/index.ts';
@@ -9,7 +9,7 @@ import { Dialer } from '../sdk/nodes/index.ts';
 import type { Destination } from './link.ts';
 
 const CONNECT_TIMEOUT_MS = 1000;
-/** Clients that want to hear wait so long for a primary that cannot be reached, and go on. */
+/** How long clients wait for an unreachable primary before they continue. */
 const PATIENCE_MS = 2000;
 
 export interface FeedHost {
@@ -18,7 +18,7 @@ export interface FeedHost {
   sources(): readonly MapNode[];
   destinationOf(node: MapNode): Destination;
   onMessage(message: Reply): void;
-  /** A connection was lost: what its node would have told is not known. */
+  /** A connection was lost, so messages may have been missed. */
   onDeaf(): void;
 }
 
@@ -38,14 +38,14 @@ export class Feed {
     this.look();
   }
 
-  /** Whether all primaries are heard. */
+  /** Whether all primaries are connected. */
   get isWhole(): boolean {
     const { length } = this.#host.sources();
     const open = [...this.#ears.values()].filter(({ connection }) => connection !== undefined);
     return length > 0 && open.length >= length;
   }
 
-  /** Calls once all primaries are heard, or after a while without. */
+  /** Calls back once all primaries are connected, or after a timeout. */
   whenWhole(done: () => void): void {
     let isOver = false;
     const once = (): void => {
@@ -56,7 +56,7 @@ export class Feed {
     this.#host.runtime.timers.after(PATIENCE_MS, once);
   }
 
-  /** Connects where it is not: to be called with each map, and some times a second. */
+  /** Opens missing connections. To be called with each map, and several times a second. */
   look(): void {
     const primaries = this.#host.sources();
     const wanted = new Set(primaries.map(({ bootId }) => bootId));
@@ -99,7 +99,7 @@ export class Feed {
         this.#listen(bootId, ear, connection);
         if (this.isWhole) for (const done of this.#waiting.splice(0)) done();
       },
-      // The next look tries again, at the address that the node has then.
+      // The next tick retries, at the node's current address.
       onFailed: () => this.#end(bootId, ear),
     });
   }

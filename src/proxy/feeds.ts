@@ -1,7 +1,7 @@
 /**
- * Which clients want to hear of keys that they have not read: by `CLIENT TRACKING ... BCAST`, or as
- * subscribers to Redis' events of keys. Before such a command is answered, all primaries are heard. The same
- * goes for `MONITOR` and the proxies that share this one's port.
+ * Tracks the clients that listen for changes to keys that they have not read: with `CLIENT TRACKING
+ * ... BCAST`, or by subscribing to keyspace events. Such a command is answered once its feed is
+ * connected to all primaries. `MONITOR` does the same with sibling proxies.
  */
 import type { MapNode } from '../cluster/index.ts';
 import type { Domain } from '../engine/index.ts';
@@ -12,7 +12,7 @@ import type { KeySpaces } from './key-spaces.ts';
 import type { Destination } from './link.ts';
 import type { OtherProxies } from './other-proxies.ts';
 
-/** Channels of events begin so. */
+/** The prefix of keyspace event channels. */
 const EVENTS = '__key';
 const KEYSPACE = '__keyspace@';
 const COLON = 0x3a;
@@ -22,7 +22,7 @@ const ALL_CHANGES = ['CLIENT', 'TRACKING', 'ON', 'BCAST'];
 interface Hearing {
   readonly feed: Feed;
   readonly listeners: Set<Session>;
-  /** Whether it is still for the client. */
+  /** Whether the client still needs this feed. */
   readonly isFor: (session: Session) => boolean;
 }
 
@@ -44,13 +44,13 @@ export class Feeds {
     this.#spaces = spaces;
   }
 
-  /** Whether a command may be carried out now; else it is held back until what it wants is heard. */
+  /** Whether the command may execute now. If not, it is blocked until its feed is connected. */
   isHeard(call: Call, command: Command): boolean {
     const { session } = call;
     const hearing = this.#hearingFor(call, command);
     if (hearing === undefined) return true;
     hearing.listeners.add(session);
-    // In any case: its next command waits for a feed of its own.
+    // Always clear the mark, so that its next command waits for its own feed.
     const hasWaited = this.#haveWaited.delete(session);
     if (hasWaited || hearing.feed.isWhole) return true;
     session.block({ reason: 'feed', request: call.keep() });
@@ -61,7 +61,7 @@ export class Feeds {
     return false;
   }
 
-  /** To be called with each map, and some times a second. */
+  /** To be called with each map, and several times a second. */
   look(): void {
     for (const all of [this.#changes, this.#events, this.#commands]) {
       for (const [key, { feed, listeners, isFor }] of all as Map<unknown, Hearing>) {
@@ -154,7 +154,7 @@ export class Feeds {
       const feed = this.#open(session, [['PSUBSCRIBE', EVENTS_PATTERN]], (message) => {
         const [, , channel, text] = listOf(message);
         if (!(channel instanceof Uint8Array) || !(text instanceof Uint8Array)) return;
-        // Users hear only of keys that they may see.
+        // Users get events only for keys that they may see.
         const key = isOfKeyspace(channel) ? channel.subarray(channel.indexOf(COLON) + 1) : text;
         this.#node.pubSub.tell(tenant, 'channel', channel, text, key);
       });
@@ -180,11 +180,11 @@ export class Feeds {
   }
 }
 
-/** Whether the key is in the channel's name, and the event in the message; else it is the other way round. */
+/** Whether the channel names the key and the message the event, rather than the reverse. */
 const isOfKeyspace = (channel: Uint8Array): boolean =>
   Buffer.from(channel).toString('latin1', 0, KEYSPACE.length) === KEYSPACE;
 
-/** Whether a channel, or a pattern of them, can be of events. */
+/** Whether a channel or pattern can match keyspace events. */
 function mayBeOfEvents(name: string): boolean {
   const plain = /^[^*?[\\]*/.exec(name)?.[0] ?? '';
   return plain.startsWith(EVENTS) || (plain !== name && EVENTS.startsWith(plain));

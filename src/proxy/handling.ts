@@ -1,23 +1,23 @@
 /**
- * What a proxy does with each command. All of it follows from the one table of commands, so that what a node
- * learns later works by itself.
+ * How a proxy handles each command. It is derived from the command table, so new commands usually
+ * need no change here.
  */
 import type { Command } from '../node/index.ts';
 
 export type Handling =
-  /** The proxy answers itself: it has the client's connection, and channels. */
+  /** Answered locally: the proxy has the client's connection state and channels. */
   | 'here'
   /** It has one key. */
   | 'key'
   /** One node has all keys, which must share a slot. */
   | 'slot'
-  /** Keys may be anywhere: what comes from several shards is put together. */
+  /** The keys may be in any shards, and the replies are merged. */
   | 'shards'
-  /** As `slot`, for keys that follow on their number. */
+  /** Like `slot`, for keys that follow a key count. */
   | 'script'
-  /** All primaries are asked, and what they say is put together. */
+  /** Sent to all primaries, and the replies are merged. */
   | 'everywhere'
-  /** The proxy answers itself, once it hears what the client wants to be told of. */
+  /** Answered locally, once the feed that it needs is connected. */
   | 'listen'
   /** It is about clients, or counts them: proxies that share a port answer together. */
   | 'clients'
@@ -25,7 +25,7 @@ export type Handling =
   | 'config'
   /** Manages the scripts that nodes and proxies know. */
   | 'scripts'
-  /** The proxy answers itself, once it has the libraries: they come with the map. */
+  /** Answered locally, once the libraries have arrived with the map. */
   | 'functions'
   | 'slowlog'
   | 'scan'
@@ -34,17 +34,17 @@ export type Handling =
   /** About channels, whose subscribers may be anywhere. */
   | 'channels'
   | 'watch'
-  /** The node may have the client wait. */
+  /** May block at the node, so it needs a dedicated connection. */
   | 'own'
-  /** All nodes may. */
+  /** May block at all nodes. */
   | 'wait'
   | 'exec'
-  /** Ends what is watched, and goes on here. */
+  /** Ends the client's watches, and is then answered locally. */
   | 'unwatch'
-  /** For cluster clients, to whom the proxy is none. */
+  /** A cluster command, which is refused because the proxy appears standalone. */
   | 'no-cluster';
 
-/** Those about which their flags and groups do not say enough. */
+/** Commands whose handling does not follow from their flags and group. */
 const SPECIAL: Readonly<Record<string, Handling>> = {
   exec: 'exec',
   discard: 'unwatch',
@@ -65,7 +65,7 @@ const SPECIAL: Readonly<Record<string, Handling>> = {
   'pubsub|shardchannels': 'channels',
   'pubsub|shardnumsub': 'channels',
   ping: 'here',
-  // Between nodes, of which a proxy is one.
+  // Internal commands between nodes, which include proxies.
   carry: 'here',
   'carry.again': 'here',
   deliver: 'here',
@@ -83,7 +83,7 @@ const SPECIAL: Readonly<Record<string, Handling>> = {
   monitor: 'listen',
 };
 
-/** What several nodes say about themselves cannot be put together for these. */
+/** Commands whose replies from several nodes cannot be merged. */
 const isOfOneNode = ({ spec: { tips = [], isAtOnce } }: Command): boolean =>
   isAtOnce === true || tips.includes('response_policy:special');
 
@@ -108,8 +108,8 @@ export function handlingOf(command: Command): Handling {
 }
 
 /**
- * Whether it does the same in parts: all that follows on its name are keys, or keys and values, and no part
- * depends on another.
+ * Whether the command can be split by shard: its arguments are only keys, or keys and values, and
+ * no part depends on another.
  */
 function canBeSplit({ spec: { keys = [], tips = [] } }: Command): boolean {
   const isOnKeysAlone = keys.length === 1 && keys[0].first === 1 && keys[0].last === -1;

@@ -1,25 +1,25 @@
 /**
- * Requests for one shard while nobody carries them out: it is on its way to another node, or its primary is
- * gone. They leave in the order in which they came, and each waits for a bounded time.
+ * Queues the requests for a shard that is being handed over or has lost its primary. They are sent
+ * in arrival order, and each waits for a limited time.
  */
 import type { Link } from './link.ts';
 import { giveError, type Request } from './request.ts';
 
-/** For so long at most a request waits. A promotion takes about one second. */
+/** The longest that a request is held. A promotion takes about one second. */
 export const HOLD_MS = 3000;
-/** Ends what a client is told after that. */
+/** The suffix of the error after that timeout. */
 export const HELD_IN_VAIN = `, for ${HOLD_MS} ms`;
 
-/** What all shards together keep, and may. */
+/** The usage and limits of the queues of all shards. */
 export class HoldBudget {
   static readonly requestsMax = 10_000;
   static readonly bytesMax = 64 * 1024 * 1024;
   requests = 0;
   bytes = 0;
-  /** Requests that were answered with an error for want of a node. */
+  /** Requests that failed because no node served them. */
   failed = 0;
 
-  /** Whether there is room for one more. */
+  /** Whether the queues are full. */
   get isSpent(): boolean {
     return this.requests >= HoldBudget.requestsMax || this.bytes >= HoldBudget.bytesMax;
   }
@@ -28,14 +28,14 @@ export class HoldBudget {
 export class HeldShard {
   readonly #budget: HoldBudget;
   readonly #sinceBusyUs: () => number;
-  /** Sent in vain, in order: they come before the others. */
+  /** Requests that were sent and returned, in order. They precede the others. */
   readonly #sentBack: Request[] = [];
   readonly #others: Request[] = [];
-  /** Since when nobody has served it. */
+  /** Since when the shard has been unserved. */
   readonly sinceUs: number;
-  /** When it is tried again, unless there is a new map before. */
+  /** The time of the next retry, unless a new map arrives first. */
   againAtUs = 0;
-  /** From where requests have come back: more may be on their way from there. */
+  /** The link that returned requests, and may return more. */
   from: Link | undefined;
   /** Why it is held. */
   reason = '';
@@ -51,7 +51,7 @@ export class HeldShard {
     return this.#sentBack.length + this.#others.length === 0;
   }
 
-  /** Why no more is to be kept; undefined: there is room, and hope. */
+  /** The error for a new request if the wait has timed out or the queues are full. */
   refusal(nowUs: number): string | undefined {
     if (this.#isOverdue(this.sinceUs, nowUs)) return this.#trouble() + HELD_IN_VAIN;
     if (!this.#budget.isSpent) return undefined;
@@ -60,7 +60,7 @@ export class HeldShard {
     return `${this.#trouble()}, and ${bound}`;
   }
 
-  /** Keeps a request. One that has been on its way already is kept in any case. */
+  /** Queues a request. The caller checks `refusal` only for those that were not sent before. */
   add(request: Request, wasSent: boolean): void {
     const budget = this.#budget;
     budget.requests++;
@@ -68,7 +68,7 @@ export class HeldShard {
     (wasSent ? this.#sentBack : this.#others).push(request);
   }
 
-  /** Answers those that have waited for long enough. */
+  /** Fails the requests that have timed out. */
   expire(nowUs: number, onFailed: () => void): void {
     for (const list of [this.#sentBack, this.#others]) {
       let overdue = 0;
@@ -93,7 +93,7 @@ export class HeldShard {
     return Math.min(nowUs - sinceUs, this.#sinceBusyUs()) > HOLD_MS * 1000;
   }
 
-  /** What clients are told. */
+  /** The error for clients. */
   #trouble(): string {
     return `CLUSTERDOWN no node serves the shard of this key (${this.reason})`;
   }

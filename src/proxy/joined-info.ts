@@ -1,9 +1,9 @@
 /**
- * What `INFO` tells: of its clients and itself the proxy knows; keys, hits and memory are those of all nodes
- * together. Pure.
+ * Merges `INFO`: client and server fields are the proxy's, and keys, hits and memory are summed
+ * over all nodes. Pure.
  */
 
-/** Fields that are what the nodes say in sum. */
+/** Fields summed over the nodes. */
 const SUMMED: ReadonlySet<string> = new Set([
   ...['used_memory', 'used_memory_dataset', 'used_memory_overhead', 'used_memory_startup'],
   ...['used_memory_rss', 'used_memory_peak'],
@@ -11,13 +11,13 @@ const SUMMED: ReadonlySet<string> = new Set([
   ...['expired_keys', 'evicted_keys', 'keyspace_hits', 'keyspace_misses'],
   'number_of_cached_scripts',
 ]);
-/** Fields that are those of this proxy and its siblings in sum. */
+/** Fields summed over this proxy and its siblings. */
 const OF_CLIENTS: ReadonlySet<string> = new Set([
   'connected_clients',
   'blocked_clients',
   'tracking_clients',
 ]);
-/** Sums of the nodes, written for people. */
+/** Human-readable forms of summed fields. */
 const HUMAN = /^(used_memory(?:_rss|_peak)?|maxmemory)_human$/;
 /** Ratios of two sums. */
 const RATIOS: ReadonlyMap<string, readonly [part: string, whole: string]> = new Map([
@@ -30,9 +30,9 @@ const DATABASE = /^(db\d+):keys=(\d+),expires=(\d+),avg_ttl=(\d+)$/gm;
 const UNITS = ['B', 'K', 'M', 'G', 'T'];
 
 /**
- * @param own what the proxy says
- * @param nodes what each node says to the same question
- * @param siblings the same of the proxies that share its port
+ * @param own the proxy's reply
+ * @param nodes each node's reply to the same request
+ * @param siblings the replies of the proxies that share its port
  */
 export function joinInfo(
   own: string,

@@ -1,22 +1,22 @@
-/** One reply put together from those of several nodes. */
+/** Merges the replies of several nodes into one. */
 import { ReplySkimmer, writeArrayHeader, writeInteger } from '../resp/index.ts';
 import { copyBytes, invariant, newBytes, OutputBuffer } from '../runtime/index.ts';
 import { HELD_IN_VAIN } from './held-shard.ts';
 import { clientsOf, giveError, type ReplyTaker } from './request.ts';
 
-/** Writes the reply that follows from those of all parts, none of which is an error. */
+/** Writes the merged reply. It gets no errors unless `takesErrors` is set. */
 export type Join = (out: OutputBuffer, replies: readonly Uint8Array[]) => void;
 
-/** What is said of a node that is gone, or by one that is not to answer now. */
+/** Errors which mean that a node is unreachable or not serving now. */
 const NOT_SERVED = /^(CLUSTERDOWN|LOADING|MOVED|TRYAGAIN) /;
 
-/** The least that is worth borrowing. */
+/** The smallest buffer that is worth borrowing. */
 const JOINED_BYTES_MIN = 4096;
 const ERROR_MARK = 0x2d;
 const INTEGER_MARK = 0x3a;
 const ARRAY_MARK = 0x2a;
 
-/** What a node has said makes no sense for the command. */
+/** A node's reply has the wrong shape for the command. */
 class UnexpectedReply extends Error {}
 
 export interface JoinOptions {
@@ -24,15 +24,15 @@ export interface JoinOptions {
   readonly number: number;
   readonly parts: number;
   readonly join: Join;
-  /** Whether a part that was carried out stays so though another was not: then an error says so. */
+  /** Whether the parts write. If only some succeed, the error says how many. */
   readonly changes: boolean;
-  /** Told of each part that is there as a whole. */
+  /** Called when a part's reply is complete. */
   readonly onPart?: ((part: number) => void) | undefined;
-  /** Whether `join` makes something of errors, too. */
+  /** Whether `join` handles errors too. */
   readonly takesErrors?: boolean;
   /**
-   * Asks anew where a node does not serve at the moment; `replies` are those of all parts. False: there is no time
-   * for it.
+   * Retries when a node is not serving, given the replies of all parts. Returns false if the time
+   * is up.
    */
   readonly askAgain?: ((replies: readonly Uint8Array[]) => boolean) | undefined;
 }
@@ -54,7 +54,7 @@ export class JoinedReply implements ReplyTaker {
   }
 
   giveReply(part: number, bytes: Uint8Array, start: number, end: number, isWhole: boolean): void {
-    invariant(!(this.#replies[part] instanceof Uint8Array), 'each part has one reply');
+    invariant(!(this.#replies[part] instanceof Uint8Array), 'a part has two replies');
     const begun = this.#begun[part];
     if (!isWhole || begun !== undefined) {
       const whole = (this.#begun[part] ??= new OutputBuffer((end - start) * 2));
@@ -83,7 +83,7 @@ export class JoinedReply implements ReplyTaker {
       try {
         join(out, this.#replies);
       } catch (error) {
-        // Whatever a node says, it cannot end the proxy.
+        // A malformed reply must not crash the proxy.
         const words = error instanceof UnexpectedReply ? `: ${error.message}` : '';
         giveError({ taker, number }, `ERR a node sent an unexpected reply${words}`);
         return;
@@ -103,13 +103,13 @@ export class JoinedReply implements ReplyTaker {
   }
 }
 
-/** The first of them, where all say the same. */
+/** Uses the first reply, for commands that all nodes answer alike. */
 const joinSame: Join = (out, replies) => {
   kindOf(replies);
   out.append(replies[0]);
 };
 
-/** The first byte of all of them: a node that has another one answers something else. */
+/** The RESP type byte of the replies, which must all have the same. */
 function kindOf(replies: readonly Uint8Array[]): number {
   const [[kind]] = replies;
   for (const reply of replies) {
@@ -118,7 +118,7 @@ function kindOf(replies: readonly Uint8Array[]): number {
   return kind;
 }
 
-/** The elements of a list, which has to have so many; undefined: that is not known. */
+/** The elements of an array, which must number `count` if that is given. */
 function listOf(reply: Uint8Array, count?: number): Uint8Array[] {
   const elements = reply[0] === ARRAY_MARK ? elementsOf(reply) : undefined;
   if (elements === undefined || elements.length !== (count ?? elements.length)) {
@@ -130,7 +130,7 @@ function listOf(reply: Uint8Array, count?: number): Uint8Array[] {
 const beginningOf = (reply: Uint8Array): string =>
   Buffer.from(reply.subarray(0, 100)).toString('latin1').split('\r\n')[0];
 
-/** Their sum, the least, or the smallest of each place, as they are integers or lists of these. */
+/** Combines integers, or arrays of integers element by element. */
 function joinNumbers(combine: (one: number, other: number) => number): Join {
   return (out, replies) => {
     if (kindOf(replies) === INTEGER_MARK) {
@@ -149,7 +149,7 @@ function joinNumbers(combine: (one: number, other: number) => number): Join {
   };
 }
 
-/** The elements of all, one after another; or what the first says, where it is no list. */
+/** Concatenates arrays. For any other type, uses the first reply. */
 export const joinLists: Join = (out, replies) => {
   if (kindOf(replies) !== ARRAY_MARK) {
     joinSame(out, replies);
@@ -162,7 +162,7 @@ export const joinLists: Join = (out, replies) => {
   for (const reply of replies) out.append(reply, headerEnd(reply));
 };
 
-/** Elements in the order of the keys; `places[part]` are those of its keys. */
+/** Restores the order of the keys. `places[part]` has the positions of that part's keys. */
 export function joinInPlaces(places: ReadonlyArray<readonly number[]>): Join {
   return (out, replies) => {
     const ordered: Uint8Array[] = [];
@@ -176,9 +176,7 @@ export function joinInPlaces(places: ReadonlyArray<readonly number[]>): Join {
   };
 }
 
-/**
- * What `PUBSUB` says: names of channels, each once; or names and numbers, which add up; or a number.
- */
+/** Merges `PUBSUB` replies: deduplicates channel names, and sums counts. */
 export const joinChannels: Join = (out, replies) => {
   if (replies[0][0] === INTEGER_MARK) {
     writeInteger(
@@ -221,7 +219,7 @@ export function joinSlowLogs(count: number): Join {
   };
 }
 
-/** By the command's hints, as Redis describes them for proxies. */
+/** Chooses the merge by the command's `response_policy` tip, as Redis defines it. */
 export function joinBy(tips: readonly string[] | undefined = []): Join {
   const policy = tips.find((tip) => tip.startsWith('response_policy:'))?.split(':')[1];
   switch (policy) {
@@ -244,12 +242,12 @@ function integerOf(reply: Uint8Array): number {
   return value;
 }
 
-/** Undefined: the reply is no integer. */
+/** Undefined if the reply is not an integer. */
 export function integerIn(reply: Uint8Array): number | undefined {
   return reply[0] === INTEGER_MARK ? Number(Buffer.from(reply).toString('latin1', 1)) : undefined;
 }
 
-/** Of a string, its bytes. */
+/** The contents of a bulk string. */
 export function contentOf(element: Uint8Array): Uint8Array {
   return element.subarray(headerEnd(element), -LINE_END_BYTES);
 }
@@ -265,7 +263,7 @@ function countOf(reply: Uint8Array): number {
   return integerOf(reply.subarray(0, headerEnd(reply)));
 }
 
-/** The elements of an array, as the bytes they are. */
+/** The elements of an array, still encoded. */
 export function elementsOf(reply: Uint8Array): Uint8Array[] {
   const skimmer = new ReplySkimmer();
   const elements: Uint8Array[] = [];

@@ -19,8 +19,8 @@ export function commonSlot(call: Call, command: Command): number {
 }
 
 /**
- * For a script without keys any node will do, and for one client always the same, so that it keeps its order.
- * But where all keys are in one slot, a script may use them unnamed.
+ * The slot for a script without keys. It is fixed per client, to keep that client's order. In a
+ * single-slot namespace it is that slot, since the script may use undeclared keys.
  */
 export function slotWithoutKeys({ domain, session }: Call): number {
   return domain.slot < 0 ? session.id % SLOT_COUNT : domain.slot;

@@ -1,13 +1,13 @@
 /**
- * The way to the keys of one database, in one version of the protocol: by one connection to each node,
- * which all clients in it share. The connection itself is in the database, so that no mix-up could show
- * one tenant what another has.
+ * Routes the requests of one database and protocol version, over one shared connection to each
+ * node. The connection itself is bound to the database, so a mix-up of replies cannot leak data
+ * between tenants.
  *
- * - Requests for a shard go to its primary in the order in which they came, whatever happens on the way.
- * - Where nobody serves a shard, its requests wait, and no others: see `held-shard.ts`.
- * - What may have been carried out when its connection was lost is sent again only if it changes nothing.
- *   A write that came late could replace what others have written since.
- * - A slow command delays its own client only: see `stalls.ts`.
+ * - Requests for a shard reach its primary in arrival order, even across retries.
+ * - An unserved shard blocks only its own requests: see `held-shard.ts`.
+ * - After a lost connection, a request that may have executed is retried only if it is a read. A
+ *   repeated write could overwrite newer writes of other clients.
+ * - A slow command delays only its own client: see `stalls.ts`.
  */
 import type { MapNode, NodeId } from '../cluster/index.ts';
 import { CARRY_AGAIN, type Routing } from '../node/index.ts';
@@ -20,12 +20,12 @@ import { giveError, isAbandoned, NO_SHARD, NOBODY, READS, type Request } from '.
 import type { UnderWay } from './sent-requests.ts';
 import { Stalls } from './stalls.ts';
 
-/** How soon a shard is tried again whose primary has refused, and one whose primary was lost. */
+/** Retry delays after a primary has refused a request, and after its connection was lost. */
 const REFUSED_AGAIN_US = 5000;
 const LOST_AGAIN_US = 50_000;
 
 const NO_PRIMARY = 'it has no primary';
-/** A shard that is held again so soon was not served in between. */
+/** A shard that is held again within this time counts as the same outage. */
 const SAME_TROUBLE_US = 1_000_000;
 
 export interface KeySpaceHost {
@@ -36,27 +36,27 @@ export interface KeySpaceHost {
   readonly underWay: UnderWay;
   /** For connections in this database. */
   destinationOf(node: MapNode): Destination;
-  /** There is something to be sent by `flush` of the link, at the end of this turn of the event loop. */
+  /** The link has output, and must be flushed at the end of this turn of the event loop. */
   onWritten(link: Link): void;
-  /** Requests wait: `look` is to be called until none does. */
+  /** Requests are held: `look` is to be called until none are. */
   onHeld(): void;
   /** A request has failed because its node did not serve it. */
   onFailed(waitedUs?: number): void;
-  /** A connection was lost: what its node would have told unasked is not known. */
+  /** A connection was lost, so pushes may have been missed. */
   onDeaf?(): void;
 }
 
 export class KeySpace implements LinkOwner {
-  /** Differs from that of all others. */
+  /** Unique within the proxy. */
   readonly id: number;
-  /** So far. */
+  /** Requests so far. */
   requests = 0;
   readonly #host: KeySpaceHost;
   readonly #links = new Map<string, Link>();
-  /** By shard: where its requests go. Undefined: that is not known, or they wait. */
+  /** Cached routes by shard. Undefined: not looked up yet, or the shard is held. */
   #routes: Array<Link | undefined> = [];
   readonly #held = new Map<number, HeldShard>();
-  /** By shard: since when it was held, and until when. */
+  /** By shard: the start and end of its last hold. */
   readonly #troubles = new Map<number, { readonly sinceUs: number; readonly untilUs: number }>();
   readonly #stalls = new Stalls({
     newLink: (bootId) => {
@@ -81,12 +81,12 @@ export class KeySpace implements LinkOwner {
     return this.#host.underWay;
   }
 
-  /** When something was last asked. */
+  /** The time of the last request. */
   get usedUs(): number {
     return Math.max(0, ...[...this.#links.values()].map((link) => link.usedUs));
   }
 
-  /** Where a request for the shard can be written; undefined: it is to be held. */
+  /** The link for a shard's requests, or undefined if they must be held. */
   routeTo(shard: number): Link | undefined {
     return this.#routes[shard] ?? this.#findRoute(shard);
   }
@@ -98,7 +98,7 @@ export class KeySpace implements LinkOwner {
     return link;
   }
 
-  /** Why a request for the shard would be in vain; to be asked before `submit`. */
+  /** The error for a request to the shard, if it cannot be taken. Check before `submit`. */
   refusalOf(shard: number, nowUs: number): string | undefined {
     const link = this.routeTo(shard);
     if (link?.isFull === false) return undefined;
@@ -110,14 +110,14 @@ export class KeySpace implements LinkOwner {
     return refusal;
   }
 
-  /** Sends a request, or keeps it for now. */
+  /** Sends a request, or holds it. */
   submit(request: Request): void {
     const link = this.routeTo(request.shard);
     if (link === undefined) this.#heldShard(request.shard, NO_PRIMARY).add(request, false);
     else link.submit(request);
   }
 
-  /** The same for one that a node has left unread: it goes before those that were held since. */
+  /** Resubmits a request that a node left unread, ahead of those held since. */
   #resend(request: Request): void {
     if (request.shard === NO_SHARD || isAbandoned(request)) return;
     const again = { ...request, sinceUs: this.#host.runtime.clock.monotonicUs() };
@@ -126,7 +126,7 @@ export class KeySpace implements LinkOwner {
     else link.submit(again);
   }
 
-  /** Connects to all primaries, and hears from those that it is connected to. */
+  /** Pings all primaries, connecting where necessary. */
   touch(nowUs: number): void {
     const primaries = new Set(this.#host.routing.map.shards.map(({ primary }) => primary));
     for (const id of primaries) {
@@ -147,20 +147,20 @@ export class KeySpace implements LinkOwner {
     return this.#stalls.isWaiting || [...this.#links.values()].some((link) => !link.isIdle);
   }
 
-  /** To be called some times a second, and more often while it holds requests. */
+  /** To be called several times a second, and more often while it holds requests. */
   look(nowUs: number): void {
     const lookedUs = this.#lookedUs;
     this.#lookedUs = nowUs;
     for (const link of this.#links.values()) link.look(nowUs);
     this.#stalls.look(this.#links, nowUs);
     for (const [shard, held] of this.#held) {
-      // A proxy that has stood still since then tries once more.
+      // Expire by the previous tick's time, so that a stalled proxy retries once more.
       held.expire(lookedUs, () => this.#host.onFailed(HOLD_MS * 1000));
       if (nowUs >= held.againAtUs) this.#tryAgain(shard, held);
     }
   }
 
-  /** There is a new map: shards may be elsewhere, and nodes gone. */
+  /** Resets the routes and closes the links to nodes that are gone. */
   mapChanged(): void {
     this.#routes = [];
     const living = livingAmong(this.#host.routing.nodes);
@@ -231,7 +231,7 @@ export class KeySpace implements LinkOwner {
     return held;
   }
 
-  /** Sends what was held, if it is known to whom, and all that was sent before has come back. */
+  /** Sends the held requests once there is a primary and all earlier ones have been returned. */
   #tryAgain(shard: number, held: HeldShard): void {
     const { from } = held;
     if (from?.has(shard) === true) return;

@@ -1,4 +1,4 @@
-/** The key spaces that clients of this proxy are in. One that nobody uses for a while has no connections. */
+/** The key spaces of this proxy's clients. One that stays unused has its connections closed. */
 import type { MapNode } from '../cluster/index.ts';
 import type { Domain } from '../engine/index.ts';
 import { CARRY, type NodeParts, type Routing, type Session } from '../node/index.ts';
@@ -21,37 +21,37 @@ export const TRACKING = ['CLIENT', 'TRACKING', 'ON'];
 export interface KeySpacesHost {
   readonly node: NodeParts;
   readonly underWay: UnderWay;
-  /** There is something to be sent by `flush` of the link, at the end of this turn of the event loop. */
+  /** The link has output, and must be flushed at the end of this turn of the event loop. */
   onWritten(link: Link): void;
-  /** Requests wait: `look` is to be called more often. */
+  /** Requests are held: `look` is to be called more often. */
   onHeld(): void;
 }
 
-/** What nodes are to tell by the connections of a key space, and who hears it. */
+/** The commands that enable pushes on a key space's connections, and their handlers. */
 export interface Hearing {
   readonly orders: ReadonlyArray<readonly string[]>;
   onPush(bootId: string, push: Uint8Array): void;
-  /** A connection was lost: what its node would have told is not known. */
+  /** A connection was lost, so pushes may have been missed. */
   onDeaf(): void;
 }
 
-/** A database of a namespace, as one of its users sees it; undefined: the tenant itself. */
+/** A database of a namespace, and the user who accesses it (undefined: the tenant itself). */
 export interface Sight {
   readonly domain: Domain;
   readonly user: string | undefined;
 }
 
 interface Database extends Sight {
-  /** For each version of the protocol, and then the same for clients that track what they read; then all again for `CLIENT NO-TOUCH`. */
+  /** By protocol version, then again for tracking clients, then all again for `NO-TOUCH`. */
   readonly spaces: Array<KeySpace | undefined>;
-  /** By version, less 2. */
+  /** Indexed by protocol version minus 2. */
   readonly nodeLinks: Array<NodeLinks | undefined>;
 }
 
 export class KeySpaces {
   readonly #host: KeySpacesHost;
   readonly budget = new HoldBudget();
-  /** By domain: no other is ever the same object, while its number may be used again. */
+  /** Keyed by the domain object, because domain numbers can be reused. */
   readonly #databases = new Map<Domain, Database[]>();
   #last: Database | undefined;
   #nextId = 1;
@@ -60,7 +60,7 @@ export class KeySpaces {
     this.#host = host;
   }
 
-  /** That of the client now. Nodes remember what is read by clients that track it, and nothing else. */
+  /** The client's current key space. Tracking clients have their own, so nodes track only those. */
   of(session: Session): KeySpace {
     const { version, isTracking, noTouch } = session;
     const database = this.#databaseOf(session);
@@ -73,13 +73,13 @@ export class KeySpaces {
     ));
   }
 
-  /** For what is asked of whole nodes. */
+  /** The shared connections for fan-out commands. */
   nodeLinksOf(session: Session): NodeLinks {
     const { nodeLinks } = this.#databaseOf(session);
     return (nodeLinks[session.version - 2] ??= this.newNodeLinks(session));
   }
 
-  /** The same, for one client alone. */
+  /** Fan-out connections for one client alone. */
   newNodeLinks(session: Session): NodeLinks {
     const { version } = session;
     const database = this.#databaseOf(session);
@@ -102,7 +102,7 @@ export class KeySpaces {
     const { tenants, routing, busyNodes } = this.#cluster();
     const space = String(tenants.numberOf(domain));
     const greeting = [CARRY, node.bootId, space, String(version), 'PROXY'];
-    // Its rules are looked at there, too: for what scripts ask for, and which keys it is shown.
+    // The node applies the user's ACL too: to commands in scripts, and to the keys that it lists.
     if (user !== undefined) greeting.push('USER', user);
     const sinceBusyUs = (): number => busyNodes.sinceBusyUs(node.id);
     return { way: routing.endpoints.wayTo(node), greeting: [greeting], sinceBusyUs };
@@ -119,7 +119,7 @@ export class KeySpaces {
     return [...ids].flatMap((id) => (id === null ? [] : (nodes.get(id) ?? [])));
   }
 
-  /** How much was asked in each database so far. */
+  /** The request count of each database so far. */
   *requests(): Iterable<readonly [Domain, number]> {
     for (const [domain, databases] of this.#databases) {
       const spaces = databases.flatMap((database) => database.spaces);
@@ -127,7 +127,7 @@ export class KeySpaces {
     }
   }
 
-  /** One more key space, beside those that clients are in. */
+  /** Opens a key space for the proxy's own use. */
   openOwn(domain: Domain, hearing: Hearing): KeySpace {
     return this.#open({ domain, user: undefined }, 3, hearing);
   }
@@ -140,12 +140,12 @@ export class KeySpaces {
     return this.#spaces().some((space) => space.isHolding);
   }
 
-  /** To be called some times a second, and more often while requests are held. */
+  /** To be called several times a second, and more often while requests are held. */
   look(nowUs: number): void {
     for (const space of this.#spaces()) space.look(nowUs);
   }
 
-  /** Closes what was not used for a while: to be called now and then. */
+  /** Closes unused key spaces. To be called periodically. */
   tidy(nowUs: number): void {
     const { tracking } = this.#host.node;
     for (const [domain, databases] of this.#databases) {
@@ -188,7 +188,7 @@ export class KeySpaces {
   }
 
   #databaseOf({ domain, user: known }: Session): Database {
-    // Also for one who may do anything now: a node has to apply new rules to a blocked command.
+    // Even for an unrestricted user: a node must apply new rules to a blocked command.
     const user = known?.record.name;
     const last = this.#last;
     if (last?.domain === domain && last.user === user) return last;
@@ -202,7 +202,7 @@ export class KeySpaces {
     return database;
   }
 
-  /** Tells clients that track what they read. */
+  /** Relays invalidations to tracking clients. */
   #trackingIn(domain: Domain): Hearing {
     const { tracking } = this.#host.node;
     const forget = (): void => tracking.forgetAll((session) => session.domain === domain);
@@ -262,7 +262,7 @@ function isUsed({ spaces, nodeLinks }: Database, nowUs: number, isTracked: boole
   );
 }
 
-/** The strings that a push names; undefined: it names none. */
+/** The strings in a push's array, or undefined if it has no array. */
 export function listIn(push: Uint8Array): Uint8Array[] | undefined {
   const [, keys] = elementsOf(push);
   return keys?.[0] === ARRAY_MARK ? elementsOf(keys).map(contentOf) : undefined;

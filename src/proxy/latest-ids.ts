@@ -1,7 +1,6 @@
 /**
- * `XREAD … STREAMS key $` asks for what comes after the last entry that there is. Whoever is asked later, because
- * the shard has gone to another node, would take that for a later one. So the proxy finds out first which it is,
- * and names it.
+ * Resolves `$` in `XREAD … STREAMS key $` to the stream's last id before the read is sent.
+ * Otherwise a retry after a failover would resolve it again, and skip the entries in between.
  */
 import type { Call, Command } from '../node/index.ts';
 import { encoded } from './request.ts';
@@ -9,20 +8,20 @@ import { encoded } from './request.ts';
 const LAST = '$';
 const NONE = '0-0';
 const ERROR = 0x2d;
-/** The beginning of a reply with one entry, which begins with its id. */
+/** Matches the start of a reply with one entry, and captures its id. */
 const ONE_ENTRY = /^\*1\r\n\*2\r\n\$\d+\r\n(\d+-\d+)\r\n/;
 const BEGINNING_BYTES = 64;
 
 interface Asking {
   /** Sends a request about a stream of the client's. */
   ask(request: Uint8Array, done: (reply: Uint8Array) => void): void;
-  /** Goes on with the request that names all ids. */
+  /** Continues with the request in which all ids are resolved. */
   goOn(request: Uint8Array): void;
   /** A node has replied with this error. */
   fail(reply: Uint8Array): void;
 }
 
-/** Finds out what the request leaves to the first node; false where that is nothing. */
+/** Resolves each `$` in the request. Returns false if there is none. */
 export function nameLatestIds(call: Call, command: Command, asking: Asking): boolean {
   if (command.spec.keys?.[0].behind === undefined) return false;
   const { first, count } = command.keysOf(call);

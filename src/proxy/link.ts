@@ -1,12 +1,12 @@
 /**
- * A connection to one node, for requests of many clients in one database and one version of the protocol.
+ * A connection to one node, shared by many clients of one database and protocol version.
  *
- * - Only what leaves nothing behind at the connection may go by it, or what is said in `own-links.ts`.
- * - Replies are passed on as the bytes they are, to whoever is next. One that nobody has asked for, or that
- *   is none, ends the connection: nothing is ever given to the one after.
- * - A client that does not read never holds it up.
- * - Whoever cannot take a reply is let go, and nobody else.
- * - It connects when there is something to send. What it cannot get an answer to goes back to its owner.
+ * - It carries only stateless requests, except as described in `own-links.ts`.
+ * - Replies are relayed undecoded, in request order. An unexpected or invalid reply closes the
+ *   connection, so a reply never reaches the wrong client.
+ * - A client that does not read never blocks it.
+ * - An exception while delivering a reply disconnects only that client.
+ * - It connects on demand. If it is lost, unanswered requests are returned to its owner.
  */
 import type { CachectlError } from '../cluster/index.ts';
 import { isSentBack } from '../node/index.ts';
@@ -25,39 +25,39 @@ import { CHANGES, NOBODY, READS, type Effect, type ReplyTaker, type Request } fr
 import type { Script } from './script-texts.ts';
 import { SentRequests, type UnderWay } from './sent-requests.ts';
 
-/** What could not be answered when a connection was lost, in order. */
+/** The unanswered requests of a lost connection, in order. */
 export interface LostRequests {
-  /** They may have been carried out. */
+  /** These may have been executed. */
   readonly sent: readonly Request[];
-  /** They were not. */
+  /** These were not. */
   readonly unsent: readonly Request[];
 }
 
 /** Where a connection goes. */
 export interface Destination {
   readonly way: readonly [Address, Security];
-  /** What makes it one of this proxy, in one database. */
+  /** The commands that identify the proxy and select the database. */
   readonly greeting: ReadonlyArray<readonly string[]>;
   /** How long ago the node was last inside a long script or transaction: no timeout runs during one. */
   readonly sinceBusyUs: () => number;
-  /** Told of what the node says unasked. */
+  /** Receives the node's pushes. */
   readonly onPush?: (push: Uint8Array) => void;
 }
 
-/** Who has the connection. */
+/** The owner of a link. */
 export interface LinkOwner {
   readonly underWay: UnderWay;
-  /** There is something to be sent by `flush`. */
+  /** The link has output to `flush`. */
   onWritten(link: Link): void;
-  /** The node does not carry a request out at the moment; `refusal` is its error. */
+  /** The node returned a request unexecuted, with the error `refusal`. */
   onSentBack(link: Link, request: Request, refusal: string): void;
   onLost(link: Link, requests: LostRequests, reason: string): void;
 }
 
 const CONNECT_TIMEOUT_MS = 1000;
-/** A node that has something to answer and is silent for so long is given up. */
+/** The connection is closed if a node with requests in flight is silent for this long. */
 const SILENCE_US = 4_000_000;
-/** What may be on its way by one connection, and what it may have of all that is. */
+/** Requests in flight per link, and the bytes it may always have despite the shared limit. */
 const REQUESTS_MAX = 200_000;
 const BYTES_FREE = 1024 * 1024;
 /** Longer replies are passed on in parts. */
@@ -77,14 +77,14 @@ export class Link implements ConnectionHandler {
   readonly #sinceBusyUs: () => number;
   #skimmer = new ReplySkimmer({ reportsPushes: true });
   #connection: Connection | undefined;
-  /** The beginning of a reply whose end has not come. */
+  /** The start of an incomplete reply. */
   readonly #begun = OutputBuffer.borrowing(1024, 4096);
-  /** Whether a part of it was passed on. */
+  /** Whether part of that reply has been relayed. */
   #isInParts = false;
-  /** Why a transaction is not carried out, as the reply to one of its requests has said. */
+  /** The first error for a queued command of the current transaction. */
   #refusal = '';
   #heardUs = 0;
-  /** Scripts that the node has been sent by this connection. */
+  /** Scripts that were sent on this connection. */
   #scripts = new WeakSet<Script>();
   /** The node's id for this connection; undefined: not connected, or the node cannot detach it. */
   clientId: number | undefined;
@@ -119,7 +119,7 @@ export class Link implements ConnectionHandler {
     );
   }
 
-  /** Whether it may take no more: its node is behind, and the others are to have room. */
+  /** Whether it must refuse requests, so that a slow node does not use up the shared limit. */
   get isFull(): boolean {
     const { count, bytes } = this.#sent;
     if (bytes < BYTES_FREE) return count >= REQUESTS_MAX;
@@ -127,7 +127,7 @@ export class Link implements ConnectionHandler {
     return count >= REQUESTS_MAX || underWay.bytes >= underWay.bytesMax;
   }
 
-  /** Whether it is unused and outdated: the TLS port of a node is learnt after its address. */
+  /** Whether it is unused and outdated: a node's TLS port is learned after its address. */
   isReplacedBy({ way: [{ host, port }, security] }: Destination): boolean {
     const isSame = this.name === `${host}:${port}` && this.#security === security;
     return !isSame && this.#connection === undefined && this.isIdle;
@@ -137,12 +137,12 @@ export class Link implements ConnectionHandler {
     return this.#sent.count === 0;
   }
 
-  /** Requests are written here; `add` is to follow on each. */
+  /** Requests are written here, each followed by a call of `add`. */
   get out(): OutputBuffer {
     return this.#sent.out;
   }
 
-  /** What has been written is a request; see `Errand`. */
+  /** Registers the bytes just written as a request; see `Errand`. */
   add(
     taker: ReplyTaker,
     number: number,
@@ -151,8 +151,8 @@ export class Link implements ConnectionHandler {
     replies: number,
     sinceUs: number,
   ): void {
-    invariant(!this.#isDetached, 'a detached connection takes no requests');
-    // A request that was held is older than its wait for this node.
+    invariant(!this.#isDetached, 'a request was added to a detached connection');
+    // Start the silence timeout now: `sinceUs` includes any time that the request was held.
     if (this.#sent.count === 0) this.#heardUs = this.#runtime.clock.monotonicUs();
     this.usedUs = sinceUs;
     this.#sent.add(taker, number, shard, effect, replies, sinceUs);
@@ -178,7 +178,7 @@ export class Link implements ConnectionHandler {
     }
   }
 
-  /** Who waits for each request, in order. */
+  /** The taker of each request, in order. */
   waiting(): ReturnType<SentRequests['waiting']> {
     return this.#sent.waiting();
   }
@@ -189,16 +189,16 @@ export class Link implements ConnectionHandler {
   }
 
   /**
-   * The node has read so many requests, and will read no more.
+   * Stops using the connection, after the node has read `requestsRead` requests and no more.
    *
-   * @returns the others, which it never executes
+   * @returns the unread requests, which the node never executes
    */
   detach(requestsRead: number): readonly Request[] {
     this.#isDetached = true;
     return this.#sent.takeAfter(requestsRead - this.replies);
   }
 
-  /** Whether any request of a shard is on its way. */
+  /** Whether any request for the shard is in flight. */
   has(shard: number): boolean {
     return this.#sent.has(shard);
   }
@@ -209,14 +209,14 @@ export class Link implements ConnectionHandler {
     else if (!this.#dialer.isDialing && this.#sent.count > 0) this.#dial();
   }
 
-  /** To be called some times a second. */
+  /** To be called several times a second. */
   look(nowUs: number): void {
     if (this.#connection === undefined || this.#sent.count === 0) return;
     const silentUs = Math.min(nowUs - this.#heardUs, this.#sinceBusyUs());
     if (silentUs > SILENCE_US) this.lose('stopped responding');
   }
 
-  /** Ends the connection; what is under way goes back to the owner. */
+  /** Closes the connection and returns the unanswered requests to the owner. */
   lose(reason: string): void {
     const connection = this.#connection;
     this.#connection = undefined;
@@ -227,7 +227,7 @@ export class Link implements ConnectionHandler {
     this.clientId = undefined;
     this.#refusal = '';
     const requests = this.#sent.takeAll();
-    // What is given up must not be carried out after what its client sends next.
+    // Reset it, so that an abandoned write cannot execute after its client's next request.
     if (requests.sent.some(({ effect }) => effect === CHANGES)) connection?.reset();
     else connection?.destroy();
     const [first, ...others] = requests.sent;
@@ -301,7 +301,7 @@ export class Link implements ConnectionHandler {
     if (!isBegun) this.lose(reasonOf(this.#dialer.lastError));
   }
 
-  /** Gives a reply, or a part of one, to whoever has asked. */
+  /** Delivers a reply, or a part of one, to its taker. */
   #give(
     taker: ReplyTaker | undefined,
     number: number,
@@ -318,7 +318,7 @@ export class Link implements ConnectionHandler {
     }
   }
 
-  /** Without anybody to tell, what a node says unasked is passed over. */
+  /** Pushes are dropped if there is no handler. */
   #pushed(bytes: Uint8Array, start: number, end: number): void {
     this.#begun.append(bytes, start, end);
     const push = this.#begun.bytes.slice(0, this.#begun.length);
@@ -326,7 +326,7 @@ export class Link implements ConnectionHandler {
     this.#onPush?.(push);
   }
 
-  /** A reply has come whole. */
+  /** Handles a complete reply. */
   #replied(bytes: Uint8Array, start: number, end: number): void {
     const sent = this.#sent;
     const isError = this.#skimmer.kind === SKIMMED_ERROR;
@@ -363,7 +363,7 @@ export class Link implements ConnectionHandler {
     }
   }
 
-  /** Keeps the beginning of a reply, or passes it on where it is long. */
+  /** Buffers an incomplete reply, or relays it in parts if it is long. */
   #begin(bytes: Uint8Array, start: number, end: number): void {
     const begun = this.#begun;
     const { taker, number } = this.#sent;
@@ -374,7 +374,7 @@ export class Link implements ConnectionHandler {
     begun.append(bytes, start, end);
     const [mark] = begun.bytes;
     if (taker === undefined && mark !== PUSH_MARK) {
-      // Whoever asks next would get it.
+      // It would be delivered for the next request.
       this.lose('started an unexpected reply');
       return;
     }

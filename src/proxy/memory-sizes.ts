@@ -31,7 +31,7 @@ export class MemorySizes {
   /** A node's part of the total. The parts add up exactly. */
   shareOf(value: string, node: MapNode, nodes: readonly MapNode[]): string {
     const total = parseMemory(value);
-    // The node says what is wrong with it.
+    // Let the node report the invalid value.
     if (total === undefined) return value;
     const memoryOf = (some: readonly MapNode[]): number =>
       some.reduce((sum, { id, memoryBytes }) => sum + (this.#bytes.get(id) ?? memoryBytes), 0);

@@ -1,24 +1,23 @@
 /**
- * Values of the few keys that are read most, of one database. Nodes say which keys these are, and when one
- * changes.
+ * Caches the values of one database's hottest keys. Nodes push the hot keys and invalidations.
  *
- * - What a client has written by this proxy it reads from the node: from the moment at which the write leaves
- *   the slot's keys are not answered here, nor kept, for a while.
- * - What others write is known here a moment later. Should the word of it be lost, a value is old for no
- *   longer than `AGE_MS_MAX`.
- * - Reads that leave in one turn of the event loop become one. What came later might follow on a write that
- *   the first did not see.
+ * - Clients read their own writes: once a write through this proxy is sent, its slot is neither
+ *   served from the cache nor filled for a while.
+ * - Other writes are seen after a short delay. If an invalidation is lost, a value is stale for at
+ *   most `AGE_MS_MAX`.
+ * - Identical reads are coalesced only within one turn of the event loop. A later read might follow
+ *   a write that the first did not see.
  */
 import { SLOT_COUNT } from '../cluster/index.ts';
 import type { Call } from '../node/index.ts';
 import type { ReplyTaker } from './request.ts';
 
 const AGE_MS_MAX = 1000;
-/** Longer than a reply to what was sent before the write can take to come. */
+/** How long a write blocks fills. Longer than the reply to an earlier read can take. */
 const BLOCKED_MS = 1000;
-/** The same where the write waits for its shard first. */
+/** The same for a write that is first held for its shard. */
 const HELD_MS = 5000;
-/** Reads between two looks that keep a key here: its node sees few of them, and does not call it hot. */
+/** Reads per tick that keep a key cached. Its node sees few of them, so no longer calls it hot. */
 const BUSY_READS = 50;
 const VALUE_BYTES_MAX = 64 * 1024;
 const BYTES_MAX = 16 * 1024 * 1024;
@@ -30,25 +29,25 @@ const MINUS = 0x2d;
 interface HotKey {
   readonly name: string;
   readonly slot: number;
-  /** The reply to `GET`; undefined: it is not known, or may be old. */
+  /** The reply to `GET`, or undefined if it is not cached or was invalidated. */
   reply: Uint8Array | undefined;
-  /** Until when it may be given; ms of the wall clock. */
+  /** The reply's expiry, on the wall clock. */
   untilMs: number;
-  /** From when on it is kept: what was written before it was hot has arrived by then. 0: not read yet. */
+  /** When fills may start, so that writes from before it was hot have landed. 0: not read yet. */
   fromMs: number;
-  /** Its value is being asked for. */
+  /** The fill in flight. */
   fill: Fill | undefined;
-  /** Reads since the last look, and whether there were many before it. */
+  /** Reads since the last tick, and whether the previous tick had many. */
   reads: number;
   isBusy: boolean;
 }
 
-/** Asks a node for the key's value, and then for how long that lives, by a connection that tells of changes. */
+/** Requests a key's value and then its TTL, on a connection that receives invalidations. */
 export type AskForKey = (key: Uint8Array, slot: number, taker: ReplyTaker) => void;
 
-/** A value on its way. */
+/** A cache fill in flight. */
 class Fill implements ReplyTaker {
-  /** The key has changed since. */
+  /** The key has changed since the fill began. */
   isOld = false;
   /** The end of a value that comes in parts could be mistaken for a whole reply. */
   #isInParts = false;
@@ -79,7 +78,7 @@ class Fill implements ReplyTaker {
   }
 }
 
-/** One read of several clients. */
+/** One read that is coalesced for several clients. */
 export class SharedRead implements ReplyTaker {
   readonly clients: ReplyTaker[] = [];
   readonly #numbers: number[] = [];
@@ -101,18 +100,18 @@ export class SharedRead implements ReplyTaker {
 }
 
 export class NearCache {
-  /** Answers given from here, and reads that have joined another. */
+  /** Reads served from the cache, and reads that were coalesced. */
   hits = 0;
   joined = 0;
   readonly #ask: AskForKey;
   readonly #slotOf: (key: Uint8Array) => number;
-  /** By name; a character for each byte. */
+  /** By key, decoded as Latin-1. */
   #keys = new Map<string, HotKey>();
-  /** By node: the keys that it has named. */
+  /** The hot keys that each node has reported. */
   readonly #named = new Map<string, readonly string[]>();
-  /** By slot: whether any of them is in it. */
+  /** By slot: whether it has a hot key. */
   readonly #isHot = new Uint8Array(SLOT_COUNT);
-  /** By slot: until when nothing is kept of it; ms of the wall clock. */
+  /** By slot: until when fills are blocked, on the wall clock. */
   readonly #blockedMs = new Float64Array(SLOT_COUNT);
   readonly #reads = new Map<string, SharedRead>();
   #bytes = 0;
@@ -123,24 +122,24 @@ export class NearCache {
     this.#slotOf = slotOf;
   }
 
-  /** Whether any of the keys in this slot is hot: all else is skipped where none is. */
+  /** Whether the slot has a hot key. If not, the cache is bypassed. */
   concerns(slot: number): boolean {
     return this.#isHot[slot] === 1;
   }
 
-  /** A node has said which of its keys are hot now. */
+  /** Replaces the hot keys that a node has reported. */
   takeHotKeys(node: string, names: readonly string[]): void {
     this.#named.set(node, names);
     this.#gather();
   }
 
-  /** Only these nodes are left. */
+  /** Forgets the hot keys of all other nodes. */
   keepNodes(nodes: ReadonlySet<string>): void {
     for (const node of this.#named.keys()) if (!nodes.has(node)) this.#named.delete(node);
     this.#gather();
   }
 
-  /** To be called some times a second. */
+  /** To be called several times a second. */
   look(): void {
     if (this.#keys.size === 0) return;
     for (const key of this.#keys.values()) {
@@ -150,7 +149,7 @@ export class NearCache {
     this.#gather();
   }
 
-  /** Keys are those that nodes have named, and those that are read here as much. */
+  /** Rebuilds the key set from the keys that nodes reported and those that are busy here. */
   #gather(): void {
     const before = this.#keys;
     this.#keys = new Map();
@@ -184,10 +183,10 @@ export class NearCache {
   }
 
   /**
-   * A read of the key in argument 1 by which others of this turn may be answered, too.
+   * Coalesces reads of the key in argument 1 within this turn.
    *
-   * @param space by whose connections it goes: another's would not keep the client's order
-   * @returns whether it is one that is on its way: else the caller sends it, for `read`
+   * @param space the key space's id. Sharing across spaces would not keep a client's order.
+   * @returns the read, and whether it is already being sent. If not, the caller must send it.
    */
   share(
     call: Call,
@@ -204,12 +203,12 @@ export class NearCache {
     return { read, isOnItsWay: known !== undefined };
   }
 
-  /** What was asked in this turn of the event loop has left. */
+  /** Ends coalescing, because this turn's requests have been sent. */
   endTurn(): void {
     if (this.#reads.size > 0) this.#reads.clear();
   }
 
-  /** @param isHeld whether the write does not leave yet */
+  /** @param isHeld whether the write may be held before it is sent */
   wrote(slot: number, nowMs: number, isHeld = false): void {
     this.#reads.clear();
     this.#blockedMs[slot] = nowMs + (isHeld ? HELD_MS : BLOCKED_MS);
@@ -222,13 +221,13 @@ export class NearCache {
     this.forgetAll();
   }
 
-  /** A node has said that the key has changed. */
+  /** Handles a node's invalidation of a key. */
   changed(key: Uint8Array): void {
     const known = this.#keys.get(Buffer.from(key).toString('latin1'));
     if (known !== undefined) this.#drop(known);
   }
 
-  /** Changes may have come that nobody has told. */
+  /** Drops all values, because invalidations may have been missed. */
   forgetAll(): void {
     this.#reads.clear();
     for (const key of this.#keys.values()) this.#drop(key);

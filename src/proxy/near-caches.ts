@@ -1,4 +1,4 @@
-/** The near caches of databases in which much is asked. Others have none, and no connections for it. */
+/** Manages the near caches. Only busy databases have one, with its connections. */
 import type { Domain } from '../engine/index.ts';
 import { slotIn, type NodeParts, type Session } from '../node/index.ts';
 import { encodeRequest } from '../resp/index.ts';
@@ -8,10 +8,10 @@ import { listIn, TRACKING, type KeySpaces } from './key-spaces.ts';
 import { NearCache } from './near-cache.ts';
 import { READS, type ReplyTaker } from './request.ts';
 
-/** Requests between two looks from which on a database has one, and how long it keeps that with fewer. */
+/** Requests per tick that open a cache, and the quiet ticks after which it is closed. */
 const BUSY_REQUESTS = 250;
 const QUIET_LOOKS_MAX = 240;
-/** How many looks lie between two words to nodes that say nothing. */
+/** Ticks between pings to the nodes. */
 const TOUCH_LOOKS = 4;
 
 interface Near {
@@ -26,7 +26,7 @@ export class NearCaches {
   readonly #nears = new Map<Domain, Near>();
   readonly #requests = new Map<Domain, number>();
   #looks = 0;
-  /** Of caches that were closed: the total must not fall. */
+  /** Hits of closed caches, so that the total never decreases. */
   #closedHits = 0;
 
   constructor(node: NodeParts, spaces: KeySpaces) {
@@ -68,7 +68,7 @@ export class NearCaches {
     );
   }
 
-  /** What was asked in this turn of the event loop has left. */
+  /** Ends coalescing, because this turn's requests have been sent. */
   endTurn(): void {
     for (const { cache } of this.#nears.values()) cache.endTurn();
   }
@@ -135,7 +135,7 @@ export class NearCaches {
     return near;
   }
 
-  /** Asks for a value, and then for how long it lives. */
+  /** Requests a value and then its TTL. */
   #ask(space: KeySpace, key: Uint8Array, slot: number, taker: ReplyTaker): void {
     const shard = this.#node.cluster?.routing.shardBySlot[slot] ?? 0;
     const sinceUs = this.#node.runtime.clock.monotonicUs();

@@ -1,6 +1,6 @@
 /**
- * Connections for what a node is asked about all that it has. That may take it long, and must not hold up
- * requests for single keys, so there are a few to each node. Nothing is tried again: whoever asks is told what went wrong.
+ * Separate connections for fan-out commands, which can be slow and must not block keyed requests.
+ * There are a few to each node. Nothing is retried here: errors go to the caller.
  */
 import type { MapNode } from '../cluster/index.ts';
 import type { OutputBuffer } from '../runtime/index.ts';
@@ -15,7 +15,7 @@ export interface NodeLinksHost {
   onWritten(link: Link): void;
 }
 
-/** The lives of those that are not down. */
+/** The boot ids of the nodes that are not down. */
 export function livingAmong(nodes: ReadonlyMap<unknown, MapNode>): ReadonlySet<string> {
   return new Set(
     [...nodes.values()].filter(({ state }) => state !== 'down').map(({ bootId }) => bootId),
@@ -39,7 +39,7 @@ export class NodeLinks implements LinkOwner {
     return this.#host.underWay;
   }
 
-  /** Whether the node is so far behind that it is to be asked nothing more. */
+  /** Whether the node is too far behind to take more requests. */
   isFull({ bootId }: MapNode): boolean {
     return this.#linksTo(bootId).some((link) => link.isFull);
   }
@@ -77,7 +77,7 @@ export class NodeLinks implements LinkOwner {
     );
   }
 
-  /** Nodes that have gone answer nothing more, even where their connections stand. */
+  /** Closes the links to nodes that are gone, whose connections may still appear open. */
   mapChanged(nodes: ReadonlyMap<unknown, MapNode>): void {
     const living = livingAmong(nodes);
     for (const [link, bootId] of [...this.#links]) {
@@ -85,7 +85,7 @@ export class NodeLinks implements LinkOwner {
     }
   }
 
-  /** Closes those that nobody uses. */
+  /** Closes the idle links. */
   tidy(): void {
     for (const link of [...this.#links.keys()]) if (link.isIdle) link.lose('is no longer used');
   }

@@ -1,6 +1,6 @@
 /**
- * Finds the shards that a proxy cannot serve, by asking their primaries regularly. Client traffic cannot
- * tell that: a load balancer sends none to a proxy that is not ready.
+ * Finds the shards that a proxy cannot serve, by probing their primaries regularly. Client traffic
+ * cannot show that, because a load balancer sends none to a proxy that is not ready.
  */
 import { HEALTH_COMMAND, parseHealth, type MapNode, type NodeId } from '../cluster/index.ts';
 import type { Routing } from '../node/index.ts';
@@ -31,7 +31,7 @@ class Probe implements LinkOwner {
   readonly underWay: UnderWay;
   /** Infinity: all shards of the node. */
   #unserved = 0;
-  /** When the trouble began. One that has never served gets no grace. */
+  /** When the outage began. A node that has never served gets no grace period. */
   #troubleSinceUs: number | undefined = -Infinity;
   #askedAtUs = -Infinity;
   /** When the oldest probe since the last answer was sent. */
@@ -125,7 +125,7 @@ export class NodeProbes {
     });
   }
 
-  /** To be called some times a second. */
+  /** To be called several times a second. */
   look(nowUs: number): void {
     const primaries = this.#primaries();
     const everyUs = EVERY_US * Math.max(1, primaries.length / PROBES_PER_SECOND);
@@ -145,7 +145,7 @@ export class NodeProbes {
     for (const probe of this.#probes.values()) probe.close();
   }
 
-  /** Each with the number of its shards. Undefined: they have none. */
+  /** Each primary with its shard count. Undefined stands for shards without a primary. */
   #primaries(): Array<readonly [MapNode | undefined, number]> {
     const { map, nodes } = this.#host.routing;
     const counts = new Map<NodeId | null, number>();

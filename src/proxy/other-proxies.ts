@@ -17,7 +17,7 @@ import { contentOf, integerIn, isError, JoinedReply } from './joined-reply.ts';
 import type { KeySpaces } from './key-spaces.ts';
 import { bytesOf, encoded, give, NOBODY, takerFor, whenWhole } from './request.ts';
 
-/** In place of a key space: the client waits for nothing but the counts of what it has published. */
+/** Replaces a key space id while the client awaits only the replies to its publishes. */
 export const PUBLISHING = -1;
 const VERBATIM_MARK = 0x3d;
 const VERBATIM_PREFIX = 'txt:';
@@ -104,7 +104,7 @@ export class OtherProxies {
     });
   }
 
-  /** Asks the siblings how many of their clients hear a channel. */
+  /** Asks the siblings how many of their clients subscribe to a channel. */
   countListeners(
     session: Session,
     isOfShard: boolean,

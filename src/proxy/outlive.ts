@@ -1,11 +1,11 @@
-/** What throws ends the request that has caused it, and nobody else's. */
+/** An exception fails only the request that caused it. */
 import { InvariantError, type ClientRuntime, type Runtime } from '../runtime/index.ts';
 
 export type ProxyRuntime = ClientRuntime & Pick<Runtime, 'log'>;
 
 /**
- * Notes in the log that the work on something has failed. A core that has broken its own rules must stop all
- * the same, and so its error is thrown on.
+ * Logs an exception and returns it. A violated invariant must still stop the process, so it is
+ * rethrown.
  */
 export function outlive({ log }: ProxyRuntime, error: unknown, work: string): Error {
   if (error instanceof InvariantError || !(error instanceof Error)) throw error;

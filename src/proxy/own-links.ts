@@ -1,9 +1,9 @@
 /**
- * Connections to nodes that a client has for itself, as long as the node keeps something for it: keys that
- * it watches, or a request that may wait there. A connection is free for others once nothing is left of that.
+ * Dedicated connections, which a client holds while the node keeps state for it: watched keys, or a
+ * request that may block. A connection is reused once that state is gone.
  *
- * Whoever watches keys may always be told that its transaction has failed. So it is where the node is lost, or
- * the shard has gone elsewhere, and `WATCH` itself never fails.
+ * A watching client must always expect its transaction to abort. So a lost node or a moved shard
+ * aborts the transaction, and `WATCH` itself never fails.
  */
 import type { MapNode } from '../cluster/index.ts';
 import { CARRY_AGAIN, type Call, type Session } from '../node/index.ts';
@@ -28,22 +28,22 @@ import {
 import type { UnderWay } from './sent-requests.ts';
 
 const SPARE_MAX = 64;
-/** A request that a node has kept for so long was blocked there. */
+/** A request that stayed at a node this long is assumed to have blocked there. */
 const BLOCKED_MS = 100;
 /** A node replies to a command that it does not block within this time of its reply to `MARKER`. */
 const REPLY_MS = 2;
 /** Has no effect, and needs no rights. Its reply shows that the node has read what follows it. */
 const MARKER = encoded([CARRY_AGAIN, '0']);
-/** How soon it is looked again who serves a slot. */
+/** The delay before a slot's primary is looked up again. */
 const AGAIN_MS = 20;
 
 export interface OwnLinksHost extends NodeLinksHost {
   destinationOf(node: MapNode, session: Session): Destination;
-  /** Undefined: nobody serves the slot at the moment. */
+  /** Undefined while the slot is unserved. */
   primaryOf(slot: number): MapNode | undefined;
 }
 
-/** What is known of a connection. */
+/** A connection's node, and the greeting that is its pool key. */
 interface Kind {
   readonly key: string;
   readonly node: MapNode;
@@ -51,27 +51,27 @@ interface Kind {
 
 /** The connection of a client that watches keys. */
 export interface OwnLink {
-  /** Undefined: it is still looked for. */
+  /** Undefined while waiting for a primary. */
   link: Link | undefined;
   /** The slot of the keys that are watched. */
   readonly slot: number;
-  /** Whether the node may have forgotten what it kept. */
+  /** Whether the node may have lost the watches. */
   isLost: boolean;
-  /** Whom the client was logged in as. */
+  /** The client's login at `WATCH`. */
   readonly login: Pick<Session, 'namespace' | 'user'>;
-  /** The greeting that the connection has had last. */
+  /** The connection's latest greeting. */
   greeting: string;
 }
 
-/** Whose a request is, and what follows on each end that it may come to. */
+/** A request's taker, and a callback for each outcome. */
 interface Errand {
   readonly taker: ReplyTaker;
   readonly number: number;
   /** The whole reply has come; `isRefused`: it is an error. */
   onAnswered?(isRefused: boolean): void;
-  /** The node has not carried it out. */
+  /** The node did not execute it. */
   onRefused(bytes: Uint8Array): void;
-  /** Nobody knows. */
+  /** The outcome is unknown. */
   onLost(words: string): void;
 }
 
@@ -88,7 +88,7 @@ export interface LongRequest {
   readonly number: number;
 }
 
-/** Somebody who waits for a slot to be served. */
+/** A client that waits for a slot to be served. */
 interface Waiting {
   readonly session: Session;
   readonly slot: number;
@@ -119,10 +119,10 @@ class OwnReply implements ReplyTaker {
 export class OwnLinks implements LinkOwner {
   readonly #host: OwnLinksHost;
   readonly #bySession = new Map<Session, OwnLink>();
-  /** Those that are free, by whom they greet and as what. */
+  /** Idle connections, by greeting. */
   readonly #spare = new Map<string, Link[]>();
   readonly #kinds = new Map<Link, Kind>();
-  /** Connections that clients have until one reply has come. */
+  /** Connections that clients hold for a single request. */
   readonly #once = new Map<Session, Link>();
   #isClosed = false;
 
@@ -139,7 +139,7 @@ export class OwnLinks implements LinkOwner {
     return this.#once.size;
   }
 
-  /** Keys that were watched under another login are watched no more. */
+  /** The client's watching connection. Watches from another login are dropped. */
   of(session: Session): OwnLink | undefined {
     const own = this.#bySession.get(session);
     if (own === undefined) return undefined;
@@ -148,7 +148,7 @@ export class OwnLinks implements LinkOwner {
     return undefined;
   }
 
-  /** Has the client's keys watched, which are in this slot, by a connection that it has from now on. */
+  /** Watches keys of this slot, on a connection that the client then keeps. */
   watch(session: Session, slot: number, call: Call, taker: ReplyTaker, number: number): void {
     const login = { namespace: session.namespace, user: session.user };
     const own = this.of(session) ?? { link: undefined, slot, isLost: false, login, greeting: '' };
@@ -171,8 +171,8 @@ export class OwnLinks implements LinkOwner {
   }
 
   /**
-   * Sends a request that may take long: the client has a connection for it until the reply. What only reads is
-   * asked again where nobody knows what became of it.
+   * Sends a possibly slow request on a connection that the client holds until the reply. If the
+   * outcome is unknown, only a read is retried.
    */
   askOnce(long: LongRequest): void {
     const { session, slot, taker, number } = long;
@@ -190,7 +190,7 @@ export class OwnLinks implements LinkOwner {
       if (mayBlock) this.#leaveWhenEnded(session, link, isRead);
       const askAgain = (): void => {
         this.#once.delete(session);
-        // Who has waited there has had no trouble until now.
+        // Time spent blocked at the node does not count toward the timeout.
         const wasThere = this.#nowUs() - sinceUs > BLOCKED_MS * 1000;
         const untilUs = wasThere ? this.#patienceUs() : waiting.untilUs;
         const again = { ...waiting, untilUs };
@@ -214,7 +214,7 @@ export class OwnLinks implements LinkOwner {
     });
   }
 
-  /** The client watches nothing any more. */
+  /** Ends the client's watches. */
   unwatch(session: Session): void {
     const own = this.#bySession.get(session);
     this.#bySession.delete(session);
@@ -229,7 +229,7 @@ export class OwnLinks implements LinkOwner {
   /** Sends the transaction of a client that watches keys; then the connection is free. */
   exec({ session, request, replies, taker, number }: LongRequest, isStateless: boolean): void {
     const own = this.#bySession.get(session);
-    invariant(own?.link !== undefined, 'a client that watches keys has a connection');
+    invariant(own?.link !== undefined, 'a watching client has no connection');
     const { link } = own;
     this.#bySession.delete(session);
     const errand: Errand = {
@@ -264,7 +264,7 @@ export class OwnLinks implements LinkOwner {
     };
     const leaveIfBlocked = (): void => {
       if (readAtUs === undefined) return;
-      // A read takes nothing away, and may run in steps.
+      // A read consumes nothing, and may run in steps.
       const leftMs = (isRead ? BLOCKED_MS : REPLY_MS) - (this.#nowUs() - readAtUs) / 1000;
       if (leftMs > 0) timers.after(leftMs, leave);
       else leave();
@@ -278,7 +278,7 @@ export class OwnLinks implements LinkOwner {
     link.add({ ...NOBODY, giveReply: onRead }, 0, 0, CHANGES, 1, this.#nowUs());
   }
 
-  /** The client is gone: what waits for it at the node is given up. */
+  /** Closes a disconnected client's connections, which cancels its state at the node. */
   forget(session: Session): void {
     const once = this.#once.get(session);
     this.#once.delete(session);
@@ -288,7 +288,7 @@ export class OwnLinks implements LinkOwner {
     own?.link?.lose('is no longer used');
   }
 
-  /** Nodes that have gone answer nothing more, even where their connections stand. */
+  /** Closes the links to nodes that are gone, whose connections may still appear open. */
   mapChanged(nodes: ReadonlyMap<unknown, MapNode>): void {
     const living = livingAmong(nodes);
     for (const [link, { node }] of [...this.#kinds]) {
@@ -296,7 +296,7 @@ export class OwnLinks implements LinkOwner {
     }
   }
 
-  /** Closes those that nobody uses: to be called now and then. */
+  /** Closes the idle connections. To be called periodically. */
   tidy(): void {
     const spare = [...this.#spare.values()].flat();
     this.#spare.clear();
@@ -313,7 +313,7 @@ export class OwnLinks implements LinkOwner {
     this.#host.onWritten(link);
   }
 
-  /** The shard is elsewhere. What follows by this connection would come back, too, so it is nobody's. */
+  /** The shard has moved. Later requests would be returned too, so the link is closed. */
   onSentBack(link: Link, { taker, bytes }: Request): void {
     link.lose('no longer serves the shard');
     errandOf(taker)?.onRefused(bytes);
@@ -379,7 +379,7 @@ export class OwnLinks implements LinkOwner {
   }
 
   #later({ session, untilUs, giveUp }: Waiting, goOn: () => void): void {
-    // A proxy that has stood still tries once more.
+    // Check before the delay, so that a stalled proxy retries once more.
     const isOver = this.#nowUs() >= untilUs;
     this.#host.runtime.timers.after(AGAIN_MS, () => {
       if (session.closed || this.#isClosed) return;
@@ -388,7 +388,7 @@ export class OwnLinks implements LinkOwner {
     });
   }
 
-  /** Until when requests for keys would wait that come now. */
+  /** The deadline of a keyed request that arrives now. */
   #patienceUs(): number {
     return this.#nowUs() + HOLD_MS * 1000;
   }
@@ -401,7 +401,7 @@ export class OwnLinks implements LinkOwner {
     return link;
   }
 
-  /** @param isClean whether it is certain that the node keeps nothing of its last client */
+  /** @param isClean whether the node certainly has no state left from its last client */
   #release(link: Link, isClean: boolean): void {
     const { key } = this.#kinds.get(link) ?? {};
     // It was lost meanwhile.

@@ -8,7 +8,7 @@ import { integerIn } from './joined-reply.ts';
 import type { OtherProxies } from './other-proxies.ts';
 import { encoded } from './request.ts';
 
-/** Each start of each proxy has its own range of so many client ids. */
+/** Each start of a proxy has its own range of this many client ids. */
 const IDS = 2 ** 32;
 const RANGES = 2 ** 20;
 
@@ -21,9 +21,9 @@ const rangeOf = (clientId: number): number => Math.floor(clientId / IDS);
 export class Redirects {
   readonly #node: NodeParts;
   readonly #proxies: OtherProxies;
-  /** By range of ids, as far as listeners were found there. */
+  /** The proxy of each id range in which a listener was found. */
   readonly #owners = new Map<number, MapNode>();
-  /** What the other proxies have said of the id that a client has named last. */
+  /** The lookup result for each client's last redirect id. */
   readonly #lookups = new WeakMap<Session, { readonly id: number; readonly isFound: boolean }>();
 
   constructor(node: NodeParts, proxies: OtherProxies) {

@@ -1,26 +1,26 @@
-/** A request on its way from a client to a node, and who gets the reply. */
+/** Types and helpers for a forwarded request and the receiver of its reply. */
 import { encodeRequest, writeArrayHeader, writeBulk } from '../resp/index.ts';
 import { OutputBuffer } from '../runtime/index.ts';
 import type { Script } from './script-texts.ts';
 
 /**
- * Whoever is answered: a client, or what puts several answers together for one. It is this client's alone
- * for as long as it lives, so that a late reply can reach nobody else.
+ * Receives a reply: a client, or an object that merges replies for one. A taker is never reused for
+ * another client, so a late reply cannot reach the wrong one.
  */
 export interface ReplyTaker {
-  /** A reply, or a part of it, is `bytes[start, end)`: valid during the call alone. */
+  /** `bytes[start, end)` is a reply or a part of it, and is valid only during the call. */
   giveReply(number: number, bytes: Uint8Array, start: number, end: number, isWhole: boolean): void;
-  /** A reply of which parts were given does not come to its end. */
+  /** A partly delivered reply will not be completed. */
   loseReply(): void;
   /** The clients on whose behalf it waits; absent: it is a client itself. */
   readonly clients?: readonly ReplyTaker[];
-  /** Of a client: whether it has disconnected. */
+  /** For a client: whether it has disconnected. */
   readonly closed?: boolean;
   /** Scripts that the request calls by digest. Whichever node gets it is sent them first. */
   readonly scripts?: readonly Script[];
 }
 
-/** For what nobody waits for. */
+/** Discards the reply. */
 export const NOBODY: ReplyTaker = { giveReply() {}, loseReply() {}, clients: [] };
 
 export const clientsOf = (taker: ReplyTaker): readonly ReplyTaker[] => taker.clients ?? [taker];
@@ -52,7 +52,7 @@ export function encoded(words: ReadonlyArray<string | Uint8Array>): Uint8Array {
 
 const NOTHING = new Uint8Array(0);
 
-/** A client that wants no replies for now: its requests keep their order all the same. */
+/** Drops the replies of a client that has turned them off, but keeps its requests in order. */
 class Unheard implements ReplyTaker {
   readonly #client: ReplyTaker;
 
@@ -73,34 +73,34 @@ class Unheard implements ReplyTaker {
   }
 }
 
-/** Who takes the reply to what the client asks now. */
+/** The taker for the client's current request. */
 export function takerFor(client: ReplyTaker & { readonly replyMode: string }): ReplyTaker {
   return client.replyMode === 'on' ? client : new Unheard(client);
 }
 
-/** What it may do if it is carried out twice. */
+/** Whether a request writes, which decides whether it is safe to retry. */
 export type Effect = typeof CHANGES | typeof READS;
 export const CHANGES = 0;
 /** It changes nothing. */
 export const READS = 1;
 
-/** In place of a shard, for a request to a node as such: it is never held, nor sent again. */
+/** Replaces the shard in a request for a node itself, which is never held or retried. */
 export const NO_SHARD = -1;
 
-/** What is known of a request beside its bytes. */
+/** A request's metadata. */
 export interface Errand {
   readonly taker: ReplyTaker;
-  /** By which the taker knows it. */
+  /** Identifies the request to its taker. */
   readonly number: number;
   readonly shard: number;
   readonly effect: Effect;
-  /** How many replies come to it: a transaction has several, of which the last counts. */
+  /** The number of replies. A transaction has several, and only the last is delivered. */
   readonly replies: number;
-  /** When it came: µs of the monotonic clock. */
+  /** Its arrival, on the monotonic clock. */
   readonly sinceUs: number;
 }
 
-/** One that waits to be sent again. */
+/** A request with its bytes, so that it can be held or sent again. */
 export interface Request extends Errand {
   readonly bytes: Uint8Array;
 }
@@ -115,7 +115,7 @@ export function giveError(to: Pick<Errand, 'taker' | 'number'>, text: string): v
   give(to, Buffer.from(`-${text.replaceAll(/[\r\n]/g, ' ')}\r\n`, 'latin1'));
 }
 
-/** Where the arguments of a request lie: that number `i` is `bytes[starts[i], ends[i])`. */
+/** A request's arguments: argument `i` is `bytes[starts[i], ends[i])`. */
 export interface Arguments {
   readonly bytes: Uint8Array;
   readonly starts: Int32Array;
@@ -123,11 +123,11 @@ export interface Arguments {
   readonly count: number;
 }
 
-/** Arguments that came in binary form have five bytes or more between them. */
+/** RESP-encoded arguments are at least five bytes apart, which identifies that encoding. */
 const GAP_BYTES_MIN = 5;
 const LINE_END = Buffer.from('\r\n');
 
-/** Writes a request as its client has sent it, or nothing: its end would be taken for the next one's. */
+/** Writes the whole request or nothing, since a partial one would corrupt the next. */
 export function writeRequest(out: OutputBuffer, request: Arguments): void {
   const before = out.length;
   try {
@@ -138,7 +138,7 @@ export function writeRequest(out: OutputBuffer, request: Arguments): void {
   }
 }
 
-/** In one piece, where it lies so. */
+/** Copies the original encoding in one piece if possible. */
 function writeWhole(out: OutputBuffer, { bytes, starts, ends, count }: Arguments): void {
   writeArrayHeader(out, count);
   const isAsSent = count > 1 && starts[1] - ends[0] >= GAP_BYTES_MIN;
@@ -147,7 +147,7 @@ function writeWhole(out: OutputBuffer, { bytes, starts, ends, count }: Arguments
     return;
   }
   writeBulk(out, bytes, starts[0], ends[0]);
-  // What follows on the first line end is all the rest, headers included.
+  // Everything after the first argument's line end is already encoded, headers included.
   out.append(bytes, ends[0] + LINE_END.length, ends[count - 1]);
   out.append(LINE_END);
 }

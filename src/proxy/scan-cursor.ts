@@ -28,7 +28,7 @@ export const POSITION_UNIT = 2 ** 6;
 export interface ShardPlace {
   readonly slot: number;
   readonly position: number;
-  /** Tells one node from most others. */
+  /** A short hash of the node's fingerprint. */
   readonly mark: number;
 }
 
@@ -74,9 +74,9 @@ export function nodeCursor({ hash }: Stop, position: number): number {
 }
 
 /**
- * Any number is a place, as with Redis; undefined: the text is no number.
+ * Decodes a cursor. As in Redis, any number is accepted. Undefined if it is not a number.
  *
- * @param stops undefined: the scan has to go shard by shard
+ * @param stops undefined if the scan must go shard by shard
  */
 export function readCursor(
   text: string,
@@ -98,7 +98,7 @@ export function readCursor(
   };
 }
 
-/** Of a node's fingerprint, which is a number in base 36. */
+/** Hashes a node's fingerprint, which is a number in base 36. */
 export function markOf(fingerprint: string): number {
   return parseInt(fingerprint, 36) % MARKS;
 }

@@ -25,10 +25,10 @@ const UNKNOWN_OPTION = 'ERR syntax error';
 export interface ScanRequest {
   readonly space: KeySpace;
   readonly shardOf: (slot: number) => number;
-  /** Of the map by which the cursor was read. */
+  /** The epoch of the map that the cursor was decoded with. */
   readonly epoch: number;
   readonly nowUs: () => number;
-  /** What follows on the cursor, and the `COUNT` in it. */
+  /** The arguments after the cursor, and their `COUNT`. */
   readonly options: readonly Uint8Array[];
   readonly count: number;
   readonly taker: ReplyTaker;
@@ -40,7 +40,7 @@ type Next = ReturnType<typeof readClusterCursor>;
 
 export class Scan {
   readonly #request: ScanRequest;
-  /** One after another, as the bytes that they are. */
+  /** Runs of keys, still encoded. */
   readonly #keys: Uint8Array[] = [];
   #found = 0;
   #steps = 0;
@@ -69,7 +69,7 @@ export class Scan {
       } else if (Math.floor(next.position / POSITION_UNIT) > Math.floor(position / POSITION_UNIT)) {
         this.#finish(nodeCursor(stop, next.position));
       } else {
-        // The cursor would be the same again.
+        // The rounded cursor would not advance.
         this.#walkNode({ stops, position: next.position });
       }
     };
@@ -119,7 +119,7 @@ export class Scan {
     space.submit({ ...errand, sinceUs: nowUs(), bytes });
   }
 
-  /** Returns the cursor; undefined: that is no reply to `CLUSTERSCAN`. */
+  /** Collects the keys and returns the cursor, or undefined if the reply is malformed. */
   #takeKeys(reply: Uint8Array): string | undefined {
     const [cursor, keys, ...rest]: ReadonlyArray<Uint8Array | undefined> =
       reply[0] === ARRAY_MARK ? elementsOf(reply) : [];

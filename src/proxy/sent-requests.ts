@@ -1,39 +1,39 @@
 /**
- * The requests that one connection has to send, or waits for answers to, in their order. Their bytes are
- * kept until the answer has come, to be sent again where a node does not carry them out.
+ * The queue of one connection's unsent and unanswered requests. Their bytes are kept until the
+ * reply, so that they can be resent if the node does not execute them.
  *
- * A request lies in arrays that all of them share, and costs no object. Its bytes are sent from where they
- * were written, and stay there: an array for each write would have V8 collect garbage ten times a second.
+ * Requests are stored in parallel arrays, with no object each. Their bytes are sent from the buffer
+ * that they were written to: an array per write would make V8 collect garbage ten times a second.
  */
 import { invariant, OutputBuffer, SharedOutput, type Connection } from '../runtime/index.ts';
 import { CHANGES, READS, type Effect, type ReplyTaker, type Request } from './request.ts';
 
 const REQUESTS_INITIAL = 64;
 const BYTES_INITIAL = 4 * 1024;
-/** Memory that is kept though nothing is on its way. */
+/** The buffer size that is kept while idle. */
 const BYTES_KEPT = 1024 * 1024;
-/** Shows each connection what it is to send. */
+/** A shared view of the bytes that a connection is to send. */
 const view = new SharedOutput();
 
-/** What all connections of a proxy have sent and got no answer to. */
+/** The bytes in flight on all of a proxy's connections. */
 export interface UnderWay {
   bytes: number;
-  /** Past it, only connections go on that have little of it. */
+  /** Beyond it, only connections with few bytes in flight accept requests. */
   readonly bytesMax: number;
 }
 
 export class SentRequests {
-  /** Requests are written at its end, and then added. Those without an answer begin at `#start`. */
+  /** Requests are appended here and then added. Unanswered ones begin at `#start`. */
   readonly out = new OutputBuffer(BYTES_INITIAL, BYTES_KEPT);
   #start = 0;
-  /** Up to where it was sent. */
+  /** The end of the sent bytes in `out`. */
   #sentLength = 0;
-  /** Whether the network may still read what was sent: it is not to be written over. */
+  /** Whether the network may still read the sent bytes, so that they must not be overwritten. */
   #isBeingRead = false;
-  /** Requests are counted on without end; the place of one is its number modulo the size. */
+  /** Sequence numbers. A request's index in the arrays is its number modulo the size. */
   #first = 0;
   #end = 0;
-  /** Those before it were sent. */
+  /** The number of the first unsent request. */
   #sentEnd = 0;
   #size = REQUESTS_INITIAL;
   #takers: Array<ReplyTaker | undefined> = Array.from({ length: REQUESTS_INITIAL });
@@ -43,9 +43,9 @@ export class SentRequests {
   #replies = new Int32Array(REQUESTS_INITIAL);
   #repliesLeft = new Int32Array(REQUESTS_INITIAL);
   #sinceUs = new Float64Array(REQUESTS_INITIAL);
-  /** Where each ends in all that was ever sent. */
+  /** Each request's end offset in the connection's whole output. */
   #ends = new Float64Array(REQUESTS_INITIAL);
-  /** How much was sent and answered. */
+  /** The total bytes of answered requests. */
   #answeredBytes = 0;
   readonly #underWay: UnderWay;
 
@@ -61,7 +61,7 @@ export class SentRequests {
     return this.out.length - this.#start;
   }
 
-  /** What has been written since the last one is a request. */
+  /** Registers the bytes written since the last request as a new one. */
   add(
     taker: ReplyTaker,
     number: number,
@@ -73,7 +73,7 @@ export class SentRequests {
     if (this.count === this.#size) this.#grow();
     const last =
       this.count === 0 ? this.#answeredBytes : this.#ends[(this.#end - 1) & (this.#size - 1)];
-    invariant(this.#answeredBytes + this.bytes > last, 'a request is written before it is added');
+    invariant(this.#answeredBytes + this.bytes > last, 'a request was added without any bytes');
     const at = this.#end++ & (this.#size - 1);
     this.#takers[at] = taker;
     this.#numbers[at] = number;
@@ -99,7 +99,7 @@ export class SentRequests {
     this.#sentLength = this.out.length;
   }
 
-  /** Makes room where answered requests were. */
+  /** Reclaims the space of answered requests. */
   #moveToFront(): void {
     const { out } = this;
     const { bytes, length } = out;
@@ -114,7 +114,7 @@ export class SentRequests {
     this.#sentLength = out.length;
   }
 
-  /** Takes all of them out: those that may have been carried out, and those that were never sent. */
+  /** Removes all requests: those that may have been executed, and those never sent. */
   takeAll(): { readonly sent: readonly Request[]; readonly unsent: readonly Request[] } {
     this.#countSent();
     const sent: Request[] = [];
@@ -132,7 +132,7 @@ export class SentRequests {
     this.#countSent();
     let cut = this.#first;
     for (let left = replies; left > 0; cut++) {
-      invariant(cut < this.#sentEnd, 'a node reads only what was sent');
+      invariant(cut < this.#sentEnd, 'the node read more requests than were sent');
       left -= this.#repliesLeft[cut & (this.#size - 1)];
     }
     const taken: Request[] = [];
@@ -144,7 +144,7 @@ export class SentRequests {
     return taken;
   }
 
-  /** Who waits for each request, in order. */
+  /** The taker of each request, in order. */
   *waiting(): Iterable<Pick<Request, 'taker' | 'effect'>> {
     for (let request = this.#first; request < this.#end; request++) {
       const at = request & (this.#size - 1);
@@ -153,7 +153,7 @@ export class SentRequests {
     }
   }
 
-  /** Whether any of a shard is on its way. */
+  /** Whether any request for the shard is in the queue. */
   has(shard: number): boolean {
     for (let request = this.#first; request < this.#end; request++) {
       if (this.#shards[request & (this.#size - 1)] === shard) return true;
@@ -161,7 +161,7 @@ export class SentRequests {
     return false;
   }
 
-  /** Who gets the next reply; undefined: nothing was sent that one could be to. */
+  /** The taker of the next reply, or undefined if no reply is expected. */
   get taker(): ReplyTaker | undefined {
     return this.#first < this.#sentEnd ? this.#takers[this.#first & (this.#size - 1)] : undefined;
   }
@@ -183,13 +183,10 @@ export class SentRequests {
     return this.#repliesLeft[this.#first & (this.#size - 1)];
   }
 
-  /** A reply to the first request has come; says whether it was the last one. */
+  /** Counts a reply to the first request, and returns whether it was the last. */
   isAnswered(): boolean {
     const left = --this.#repliesLeft[this.#first & (this.#size - 1)];
-    invariant(
-      left >= 0 && this.#first < this.#sentEnd,
-      'a reply belongs to a request that was sent',
-    );
+    invariant(left >= 0 && this.#first < this.#sentEnd, 'a reply has no matching request');
     return left === 0;
   }
 
@@ -208,7 +205,7 @@ export class SentRequests {
     else this.out.clear();
   }
 
-  /** Takes the first request out, which has been sent, to be sent again. */
+  /** Removes the first request and returns a copy for resending. */
   take(): Request {
     const request = this.#copyOf(this.#first);
     this.drop();
@@ -224,7 +221,7 @@ export class SentRequests {
   #copyOf(request: number): Request {
     const at = request & (this.#size - 1);
     const taker = this.#takers[at];
-    invariant(taker !== undefined, 'a request is taken out once');
+    invariant(taker !== undefined, 'a request was taken out twice');
     return {
       taker,
       number: this.#numbers[at],

@@ -1,4 +1,4 @@
-/** Requests whose keys may be in several shards: each shard is asked for its own, and one reply is made. */
+/** Splits a multi-key request by shard, and merges the replies. */
 import type { Call, Command } from '../node/index.ts';
 import { writeArrayHeader, writeBulk } from '../resp/index.ts';
 import { OutputBuffer } from '../runtime/index.ts';
@@ -12,7 +12,7 @@ interface Part {
   readonly places: number[];
 }
 
-/** By shard. The keys are the arguments from 1 on, in steps. */
+/** Groups the keys by shard. They start at argument 1 and are `step` apart. */
 export function partsOf(
   call: Call,
   command: Command,
@@ -40,7 +40,7 @@ export interface PartsRequest {
   readonly taker: ReplyTaker;
   readonly number: number;
   readonly nowUs: number;
-  /** Told of each key that was read, as soon as its value is known. */
+  /** Called for each key that was read, as soon as its value has arrived. */
   readonly onRead?: ((key: Uint8Array) => void) | undefined;
 }
 

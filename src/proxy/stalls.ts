@@ -26,7 +26,7 @@ import {
 
 /** A stall that delays other clients is reported after this time, and again whenever it has doubled. */
 const STALL_US = 40_000;
-/** The same where it delays nobody else. A detached connection is not given up for its silence. */
+/** The same if it delays no other client. A detached connection has no silence timeout. */
 const STALL_ALONE_US = 1_000_000;
 
 export interface StallsHost {
@@ -51,7 +51,7 @@ export class Stalls {
   readonly #progress = new WeakMap<Link, Progress>();
   /** By the node's boot id. */
   readonly #spares = new Map<string, Link>();
-  /** With the requests that have to follow their last reply. */
+  /** Detached connections, with the requests that must wait for their last reply. */
   readonly #detached = new Map<Link, { readonly bootId: string; readonly later: Request[] }>();
 
   constructor(host: StallsHost) {
@@ -141,7 +141,7 @@ export class Stalls {
         this.#host.resend(request);
         continue;
       }
-      // A read that several clients share holds back all of them.
+      // A coalesced read blocks all of its clients.
       for (const client of clients) waiting.add(client);
       later.push(request);
     }

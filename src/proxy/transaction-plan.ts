@@ -1,4 +1,4 @@
-/** What the proxy has to know of a transaction before it sends it to a node. */
+/** Analyzes a transaction before the proxy sends it to a node. */
 import { Arguments, type Session } from '../node/index.ts';
 import { encodeRequest } from '../resp/index.ts';
 import { OutputBuffer } from '../runtime/index.ts';
@@ -19,7 +19,7 @@ export interface Publication {
 export interface TransactionPlan {
   /** From `MULTI` to `EXEC`. */
   readonly request: Uint8Array;
-  /** Whether it may go by a connection that clients share. */
+  /** Whether it may use a shared connection. */
   readonly isStateless: boolean;
   readonly scripts: readonly Script[];
   readonly trackedKeys: readonly Uint8Array[];
@@ -48,7 +48,7 @@ export function hasScript(transaction: Transaction): boolean {
   return false;
 }
 
-/** @param isTracked whether the client is to be told of changes to what it reads */
+/** @param isTracked whether the client gets invalidations for the keys that it reads */
 export function planOf(
   session: Session,
   transaction: Transaction,

@@ -1,6 +1,6 @@
 /**
- * `MULTI` to `EXEC`: the proxy gathers the requests, as a node does, and sends them in one piece to the node
- * of their slot. A client that watches keys has a connection to that node for itself until then.
+ * `MULTI` to `EXEC`: the proxy queues the commands, as a node does, and sends them together to the
+ * primary of their slot. A client that watches keys has a dedicated connection until then.
  */
 import type { Call, Command, NodeParts, Session } from '../node/index.ts';
 import { NO_SLOT } from '../node/index.ts';
@@ -59,7 +59,7 @@ export class Transactions {
     this.batches = new Batches(host);
   }
 
-  /** Whether a request may be a part of one; else it is answered with an error. */
+  /** Whether a command may be queued. If not, it is answered with an error. */
   mayQueue(call: Call, command: Command, handling: Handling): boolean {
     switch (handling) {
       case 'here':
@@ -73,7 +73,7 @@ export class Transactions {
       case 'shards':
       case 'own':
       case 'script': {
-        // What may wait does not within a transaction.
+        // Blocking commands do not block inside a transaction.
         const slot = commonSlot(call, command);
         if (slot === NO_KEYS) return true;
         if (slot === APART) return this.#mayQueueApart(call, command);
@@ -81,7 +81,7 @@ export class Transactions {
         return true;
       }
       default:
-        // They are for one node where that has all keys.
+        // In a single-slot namespace, commands on all keys go to one node.
         if (call.domain.slot >= 0 && command.isOnAllKeys && handling !== 'scan') return true;
         call.fail(
           `ERR ${command.fullName} is not allowed in a transaction through a proxy: it runs on several nodes`,
@@ -104,7 +104,7 @@ export class Transactions {
     return true;
   }
 
-  /** Whether the proxy carries `EXEC` out itself, since no key is concerned; else it is answered. */
+  /** Returns true if `EXEC` must run locally, as without keys. Otherwise this handles it. */
   exec(call: Call, nowUs: number): boolean {
     const { session } = call;
     const { transaction } = session;
@@ -117,7 +117,7 @@ export class Transactions {
     const { commonSlot: named } = transaction;
     const local = connectionCommandIn(transaction);
     const isKeyless = own === undefined && named === NO_SLOT;
-    // Nodes know the scripts, and the proxy the connection.
+    // Scripts must run at a node, and connection commands at the proxy.
     if (isKeyless && (local !== undefined || !hasScript(transaction))) return true;
     const slot = named === NO_SLOT ? (own?.slot ?? slotWithoutKeys(call)) : named;
     if (transaction.isAcrossSlots || (own !== undefined && own.slot !== slot)) {
@@ -180,7 +180,7 @@ export class Transactions {
       });
   }
 
-  /** What is left to the proxy after the node has executed the transaction; undefined: nothing. */
+  /** The proxy's remaining work after the node has executed the transaction, if any. */
   #completion(
     session: Session,
     { selections, publications }: TransactionPlan,
@@ -239,7 +239,7 @@ export class Transactions {
     oneDone();
   }
 
-  /** Asks by the client's own connection, which it keeps for the keys that it watches. */
+  /** Sends `WATCH` on the client's dedicated connection. */
   watch(call: Call, command: Command): void {
     const { session } = call;
     const slot = commonSlot(call, command);
@@ -251,11 +251,11 @@ export class Transactions {
       this.#host.ownLinks.watch(session, slot, call, takerFor(session), session.expectReply(true));
   }
 
-  /** Asks for what may take the node long by a connection that the client has until the reply. */
+  /** Sends a command that may block, on a connection that the client holds until the reply. */
   askOnce(call: Call, command: Command): void {
     const { session } = call;
     const common = commonSlot(call, command);
-    // Any node can say what is wrong with a request that has no keys.
+    // Any node can report the error for a request without keys.
     const slot = common === NO_KEYS ? 0 : common;
     if (slot === APART) {
       call.failCrossSlot(ERRORS.apart, command.fullName);

@@ -44,7 +44,7 @@ export class RaftState {
   #leader: PeerId | undefined;
   /** The time of the current step. */
   nowUs: number;
-  /** When the leader was last heard from, or this peer resumed after being unable to listen. */
+  /** When the leader was last heard from. */
   leaderHeardAtUs = 0;
   /** When this peer last heard from a leader or stopped being one. Undefined: not since it started. */
   leaderContactAtUs: number | undefined;
