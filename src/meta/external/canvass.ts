@@ -1,13 +1,13 @@
 /**
- * Whether the leader is gone, as far as this peer and the others can tell.
+ * Decides whether the leader is gone, before a takeover.
  *
- * A majority that does not hear it is enough. A peer that reaches no majority may be cut off itself, so
- * it asks by way of the store, where the leader leaves a sign. Without one for a while it may take over,
- * too, so the last peer of a group is enough.
+ * It is enough that a majority does not hear the leader. A peer that reaches no majority may itself
+ * be cut off, so it asks through the store, where a live leader responds. Without a response for a
+ * while it may take over too, so a single surviving peer can lead.
  */
 import type { Configuration, PeerId, Term } from '../../raft/index.ts';
 
-/** So often a leader looks whether somebody seeks it. */
+/** How often the leader checks the store for peers that are looking for it. */
 export const SIGN_MS = 400;
 const NO_SIGN_MS = 1500;
 
@@ -15,7 +15,7 @@ export class Canvass {
   /** The term that the answers are for. */
   readonly nextTerm: Term;
   readonly endsAtUs: number;
-  /** Somebody hears the leader. */
+  /** Some peer still hears the leader. */
   isRefused = false;
   readonly #configuration: Configuration;
   readonly #agreeing = new Set<PeerId>();
@@ -27,7 +27,7 @@ export class Canvass {
     this.agrees(self);
   }
 
-  /** It does not hear the leader either. */
+  /** Records that this peer does not hear the leader either. */
   agrees(peer: PeerId): void {
     if (this.#configuration.voters.includes(peer)) this.#agreeing.add(peer);
   }
@@ -37,7 +37,7 @@ export class Canvass {
   }
 }
 
-/** What was last seen of a leader in the store. */
+/** Tracks the leader's signs of life in the store. */
 export class Signs {
   #soughtAtUs = -Infinity;
   #last = '';
@@ -50,7 +50,7 @@ export class Signs {
     return true;
   }
 
-  /** @returns whether there was no new sign for so long that there is no leader */
+  /** @returns whether the sign has been unchanged for so long that the leader is presumed dead */
   look(sign: string, nowUs: number): boolean {
     if (sign !== this.#last) {
       this.#last = sign;

@@ -51,7 +51,7 @@ export class ConsulStore implements ExternalStore {
     this.#members = new HttpMembers(runtime, members);
   }
 
-  /** No release is known to lose data, and asking for it would need more permissions. */
+  /** No release is known to lose data, and reading the version would need more permissions. */
   examine(done: (fault: string | undefined) => void): void {
     this.#timers.defer(() => done(undefined));
   }
@@ -151,7 +151,7 @@ function errorOf(response: HttpResponse): SystemError {
   return new SystemError(code, `Consul returned ${quoteResponse(response)}`);
 }
 
-/** Undefined unless the response has this status and this form. */
+/** The parsed body; undefined unless the response matches the status and the schema. */
 function bodyOf<T>(response: HttpResponse, status: number, schema: z.ZodType<T>): T | undefined {
   if (response.status !== status) return undefined;
   try {

@@ -1,7 +1,7 @@
 /**
- * etcd as an external store, by its JSON gateway (`/v3/…`): keys and values are base64, long numbers are
- * strings, and what is zero is left out. https://etcd.io/docs/v3.5/dev-guide/api_grpc_gateway/
- * A read that fails is repeated at the next member.
+ * etcd as an external store, through its JSON gateway (`/v3/…`): keys and values are base64, 64-bit
+ * numbers are strings, and zero values are omitted. A failed read is retried at the next member.
+ * https://etcd.io/docs/v3.5/dev-guide/api_grpc_gateway/
  */
 import { z } from 'zod';
 import { formatAddress } from '../../cluster/index.ts';
@@ -13,20 +13,20 @@ import { HttpMembers, quoteResponse } from './http-members.ts';
 
 export interface EtcdOptions {
   readonly members: readonly Address[];
-  /** Before each key. */
+  /** Prepended to each key. */
   readonly prefix: string;
   readonly user?: { readonly name: string; readonly password: string } | undefined;
 }
 
-/** A read of a member that is well takes far less, and nodes wait for some. */
+/** A healthy member answers far sooner, and heartbeat replies wait for some reads. */
 const READ_MS = 200;
 const WRITE_MS = 1000;
-/** etcd makes passwords slow to check. */
+/** etcd's password check is slow by design. */
 const AUTHENTICATE_MS = 3000;
-/** Nodes may wait: whoever has not answered by then is taken as it is. */
+/** Short, because nodes may be waiting. A member that does not answer in time is accepted. */
 const EXAMINE_MS = 200;
 
-/** Codes of gRPC that say that nothing was done. */
+/** gRPC status codes for rejected requests. */
 const INVALID_ARGUMENT = 3;
 const PERMISSION_DENIED = 7;
 const RESOURCE_EXHAUSTED = 8;
@@ -60,9 +60,9 @@ export class EtcdStore implements ExternalStore {
   readonly place: string;
   readonly #options: EtcdOptions;
   readonly #members: HttpMembers;
-  /** Undefined: one is to be fetched. Empty: etcd's authentication is off. */
+  /** The auth token. Undefined if one must be fetched; empty if etcd's authentication is off. */
   #token: string | undefined;
-  /** Who waits for one. */
+  /** Calls waiting for a token. */
   #waiting: Array<(error: SystemError | undefined, refusal: Answer | undefined) => void> = [];
 
   constructor(runtime: Pick<ClientRuntime, 'network' | 'timers'>, options: EtcdOptions) {
@@ -72,7 +72,7 @@ export class EtcdStore implements ExternalStore {
     this.#members = new HttpMembers(runtime, members);
   }
 
-  /** Asks all members: one that was not updated is enough to lose data. */
+  /** Checks every member's version, because one outdated member is enough to lose data. */
   examine(done: (fault: string | undefined) => void): void {
     const faults: Array<string | undefined> = [];
     const request = { method: 'GET', path: '/version', headers: {}, body: '' } as const;
@@ -148,7 +148,7 @@ export class EtcdStore implements ExternalStore {
     done: Done<WriteOutcome>,
   ): void {
     if (code === RESOURCE_EXHAUSTED) {
-      // etcd says so after the change, too: what is there now tells whether it was made.
+      // etcd can return this error after applying the change, so read the key to find out.
       this.read(key, (error, value) => {
         const isMade =
           bytes === undefined
@@ -164,7 +164,9 @@ export class EtcdStore implements ExternalStore {
     } else done(new SystemError('EIO', words), CONFLICT);
   }
 
-  /** Asks the member that answered last. A token lasts some minutes: then a new one is fetched. */
+  /**
+   * Sends a request to the member that answered last, and renews the auth token if it has expired.
+   */
   #ask(path: string, body: object, timeoutMs: number, done: Done<Answer>, mayRenew = true): void {
     const { user } = this.#options;
     if (user !== undefined && this.#token === undefined) {
@@ -189,7 +191,7 @@ export class EtcdStore implements ExternalStore {
     this.#post('/v3/auth/authenticate', user, AUTHENTICATE_MS, (error, answer) => {
       const { data } = tokenSchema.safeParse(answer.kind === 'answer' ? answer.body : undefined);
       const fault = answer.kind === 'fault' ? answer : NO_TOKEN;
-      // Peers get their user first, so that authentication can be enabled without an outage.
+      // Peers get their credentials first, so that authentication can be enabled without an outage.
       this.#token = fault.words.includes('authentication is not enabled') ? '' : data?.token;
       const refusal = this.#token === undefined ? fault : undefined;
       for (const go of this.#waiting.splice(0)) go(error, refusal);
@@ -216,7 +218,7 @@ const isForbidden = (code: number): boolean =>
 const errorOf = ({ code, words }: Fault): SystemError =>
   new SystemError(isForbidden(code) ? 'EACCES' : 'EIO', words);
 
-/** Users were changed since the token was given, or it has ended. */
+/** Whether the token has expired, or was invalidated by a change of users. */
 const isOfToken = ({ code, words }: Fault): boolean =>
   code === UNAUTHENTICATED || /auth store is old|user name is empty/.test(words);
 
@@ -230,7 +232,7 @@ const NO_TOKEN: Fault = { kind: 'fault', code: UNAUTHENTICATED, words: 'etcd ret
 
 const nonsense = (): SystemError => new SystemError('EIO', 'the server is not etcd');
 
-/** Of an absent key, the version is 0. */
+/** An absent key has version 0. */
 const isOfVersion = (key: string, version: string) => ({
   key,
   target: 'MOD',

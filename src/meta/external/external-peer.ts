@@ -1,14 +1,14 @@
 /**
- * A meta peer's part in a group whose log is kept in an external store. It has the face of a Raft peer.
+ * A meta peer whose log is kept in an external store. It has the same interface as a Raft peer.
  *
- * - Anyone may lead: `takeover.ts` puts a name into the leader record, whose version is then part of
- *   every write. So a leader that was replaced writes nothing, whatever it believes.
- * - Peers tell each other, by the messages that Raft peers use, who leads and how far the log is. All of
- *   that is about speed: what is safe rests on the store alone.
- * - A leader is sure that it leads by reading the record: `read` answers by a look that began after it was
- *   asked. docs/one-primary.md says what rests on that.
+ * - Any peer may lead: `takeover.ts` writes its name into the leader record, and all its writes are
+ *   conditional on that record's version. So a deposed leader cannot write.
+ * - Peers announce the leader and the log's position with Raft's messages. That is only for speed:
+ *   safety depends on the store alone.
+ * - A leader confirms its leadership with a read of the record that starts after `read` was called.
+ *   See docs/one-primary.md.
  *
- * Nothing is kept on a disk: a peer that starts reads all from the store.
+ * Nothing is kept on disk: a starting peer reads everything from the store.
  */
 import {
   RAFT_LIMITS,
@@ -56,7 +56,7 @@ import { Succession } from './succession.ts';
 import { replaceLeader } from './takeover.ts';
 import { Troubles } from './troubles.ts';
 
-/** Proposals that wait for their outcome. */
+/** Limit on pending proposals. */
 const PROPOSALS_MAX = 16_384;
 const NUMBERS_PER_LIFE = 2 ** 21;
 
@@ -73,11 +73,13 @@ export class ExternalPeer implements Host {
   readonly #proposals = new PendingProposals();
   readonly #proposer: Proposer;
   readonly #reading: Rounds<SystemError | undefined>;
-  /** That the transport knows. */
+  /** The configuration last passed to the transport. */
   #configuration: Configuration | undefined;
   #lead: Lead | undefined;
   #lastNumber: number;
-  /** The transport has lost the leader since its last word: then it is more likely dead than late. */
+  /**
+   * The leader, if it has become unreachable since its last message: it is likely dead, not late.
+   */
   #unreachableLeader: PeerId | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
@@ -106,7 +108,7 @@ export class ExternalPeer implements Host {
     this.#reading = new Rounds(runtime, 0, (done) => this.run(this.log.catchUp(), done));
   }
 
-  /** Begins to take part, once the log was read. */
+  /** Joins the group. Call it after the log has been read. */
   start(): void {
     this.options.transport.start({
       onMessage: (message) => this.#take(message),
@@ -134,7 +136,7 @@ export class ExternalPeer implements Host {
     return this.#succession.isTakingOver ? 'candidate' : 'follower';
   }
 
-  /** What keeps this peer, or the group, from working as it should. */
+  /** The most important current problem of this peer or its group. */
   get problem(): string | undefined {
     return this.troubles.first;
   }
@@ -143,7 +145,9 @@ export class ExternalPeer implements Host {
     this.#proposer.propose(command, timeoutMs, done);
   }
 
-  /** A linearizable read: `done` is called when the state machine may be read, and must be. */
+  /**
+   * A linearizable read: `done` is called once the state machine is current, and must read it then.
+   */
   read(done: (outcome: ReadOutcome) => void): void {
     const answer = (refused: RefusalReason | undefined): void =>
       done(refused === undefined ? { kind: 'ready' } : { kind: 'refused', reason: refused });
@@ -152,7 +156,7 @@ export class ExternalPeer implements Host {
     else {
       this.#lead.confirm((leads) => {
         if (!leads) answer('notLeader');
-        // Others may have read what is being written, before this peer hears that it is there.
+        // Other peers may already have read a record whose write is still in flight here.
         else if (this.#lead?.isWriting === true) this.#catchUpFor(answer);
         else answer(undefined);
       });
@@ -163,7 +167,7 @@ export class ExternalPeer implements Host {
     this.#reading.ask((error) => answer(error === undefined ? undefined : 'noLeader'));
   }
 
-  /** Members take part at once: what they need is in the store. */
+  /** New members vote at once, without a learner phase, because the log is in the store. */
   change(
     { voters, learners }: ConfigurationChange,
     done: (outcome: AdministrationOutcome) => void,
@@ -180,7 +184,7 @@ export class ExternalPeer implements Host {
     });
   }
 
-  /** @param to `undefined`: the one that is furthest */
+  /** @param to default: the most up-to-date peer */
   transferLeadership(to: PeerId | undefined, done: (outcome: AdministrationOutcome) => void): void {
     this.#later(() => {
       if (this.#lead === undefined) {
@@ -202,8 +206,8 @@ export class ExternalPeer implements Host {
   }
 
   /**
-   * Replaces whoever leads, so that it answers no heartbeat any more: its last record may be there before
-   * it knows. Who leads next has read that record.
+   * Deposes the leader, so that it answers no more heartbeats: its last record may be in the log
+   * before it knows. The next leader will have read that record.
    */
   seal(done: (error: SystemError | undefined) => void): void {
     const { store, peer, address } = this.options;
@@ -228,7 +232,7 @@ export class ExternalPeer implements Host {
       appliedIndex: index,
       lastIndex: index,
       snapshotIndex: this.log.base?.index,
-      // Whoever has no part in the group sends nobody to it.
+      // A peer that is not a member must not redirect callers to the group.
       configuration: isIn ? this.log.configuration : EMPTY_CONFIGURATION,
       followers: [...(this.#lead?.followers ?? [])].map(([peer, { atUs, match }]) => ({
         peer,
@@ -266,7 +270,7 @@ export class ExternalPeer implements Host {
     });
   }
 
-  /** What stands in the store makes no sense, so this peer takes no part any more. */
+  /** Stops this peer permanently, because the store's contents are invalid. */
   fail(error: unknown): void {
     if (!(error instanceof Error)) throw error;
     if (this.#isStopped) return;
@@ -326,7 +330,7 @@ export class ExternalPeer implements Host {
         break;
       }
       case 'preVoteResponse':
-        // The last ones come when a majority has agreed, and this peer leads.
+        // Late responses can arrive after a majority has agreed and this peer leads.
         if (this.#lead !== undefined) break;
         this.#succession.answered(from, message.nextTerm, message.granted);
         break;
@@ -345,7 +349,7 @@ export class ExternalPeer implements Host {
         }
         break;
       default:
-        // The other messages are about logs on disks.
+        // The other messages apply only to logs on disk.
         break;
     }
   }
@@ -422,7 +426,7 @@ export class ExternalPeer implements Host {
     return this.#proposals.size >= PROPOSALS_MAX ? 'overloaded' : undefined;
   }
 
-  /** @param from whose proposal it is */
+  /** @param from the peer that proposed the command */
   #append(proposal: number, command: Uint8Array, from: PeerId): void {
     const refuse = (refused: RefusalReason): void => {
       if (from === this.id) this.#proposals.proposed({ proposal, refused });

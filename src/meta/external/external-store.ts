@@ -1,17 +1,15 @@
 /**
- * What is asked of a store that others run, such as etcd: few enough calls that any store with a
- * quorum can answer them.
+ * The interface to an external store such as etcd, small enough for any quorum-based store.
  *
  * - Reads are linearizable: they see every write that was acknowledged before the call.
- * - A write changes one key or nothing, and what it demands is checked by the store in that same step.
- * - A call that ends with an error was not answered in time. A write of which that is said may have been
- *   made, may be made later, or never.
- * - The error has the code `EACCES` where the store refuses the user.
- * - Nobody is told of changes: peers tell each other when there is something to read.
+ * - A write changes one key or nothing, and its conditions are checked atomically with it.
+ * - After an error, the outcome of a write is unknown: it may have been applied, or may still be.
+ * - The error's code is `EACCES` if the store rejects the credentials.
+ * - There are no watches: peers notify each other when there is something to read.
  */
 import type { Done } from '../../runtime/index.ts';
 
-/** Names one state of a key: as long as the key is never deleted, no two of them are called the same. */
+/** Identifies one state of a key. Versions never repeat, unless the key is deleted. */
 export type Version = string;
 
 export interface StoredValue {
@@ -20,13 +18,13 @@ export interface StoredValue {
 }
 
 export interface ExternalWrite {
-  /** A name, or two with a slash between them. */
+  /** One name, or two separated by a slash. */
   readonly key: string;
-  /** Undefined: the key is to go. */
+  /** Undefined deletes the key. */
   readonly bytes: Uint8Array | undefined;
-  /** What the key must be: `absent`, of this version, or anything. */
+  /** The condition on the key: absent, at this version, or none. */
   readonly expected: 'absent' | 'any' | { readonly version: Version };
-  /** Other keys, which must have these versions; two at most. */
+  /** Required versions of up to two other keys. */
   readonly demands: readonly Demand[];
 }
 
@@ -37,24 +35,24 @@ export interface Demand {
 
 export type WriteOutcome =
   | { readonly kind: 'written'; readonly version: Version }
-  /** The key, or one of the others, is not what it must be. Nothing was written. */
+  /** A condition failed. Nothing was written. */
   | { readonly kind: 'conflict' }
-  /** The store takes no such write. Nothing was written. */
+  /** The store rejected the write. Nothing was written. */
   | {
       readonly kind: 'refused';
-      /** `full`: none for now. `forbidden`: none of this user. */
+      /** `full`: the store is out of space. `forbidden`: this user may not write. */
       readonly reason: 'full' | 'forbidden';
       readonly words: string;
     };
 
 export interface ExternalStore {
-  /** For people: where it is, without secrets. */
+  /** The store's address for messages, without credentials. */
   readonly place: string;
-  /** Why a release that answers there cannot be trusted with metadata; undefined: nothing is known against it. */
+  /** Checks the store's release. Reports why it is unsafe, or undefined if no problem is known. */
   examine(done: (fault: string | undefined) => void): void;
-  /** Undefined where the key is absent. */
+  /** Yields undefined if the key is absent. */
   read(key: string, done: Done<StoredValue | undefined>): void;
   write(write: ExternalWrite, done: Done<WriteOutcome>): void;
-  /** Calls that are under way end with an error. */
+  /** Calls in flight end with an error. */
   close(): void;
 }

@@ -1,4 +1,4 @@
-/** What the parts of a peer share whose log an external store keeps. */
+/** The options and shared state of a peer whose log is in an external store. */
 import type {
   ClusterId,
   PeerId,
@@ -22,19 +22,19 @@ export interface ExternalPeerOptions {
   readonly store: ExternalStore;
   readonly cluster: ClusterId;
   readonly peer: PeerId;
-  /** Where the other peers reach this one. */
+  /** This peer's advertised address. */
   readonly address: Address;
   readonly stateMachine: StateMachine;
   readonly transport: Pick<PeerTransport, 'start' | 'send' | 'setPeers' | 'stop' | 'announcedBy'>;
   readonly limits: Partial<RaftLimits>;
-  /** A snapshot is written after so many records. Default: 1000. */
+  /** Records between two snapshots. Default: 1000. */
   readonly snapshotRecords?: number;
   readonly rules?: Partial<ExternalRules>;
-  /** To be told when it changes who leads, as far as this peer knows. */
+  /** Called when this peer learns of a leadership change. */
   readonly onChange: (role: Role, term: Term) => void;
-  /** Told what the store took to write a record. */
+  /** Called with the duration of each log write. */
   readonly onWrite: (durationUs: number) => void;
-  /** The peer has stopped by itself, for good. */
+  /** Called when the peer has stopped permanently after a failure. */
   readonly onFailure: (error: Error) => void;
 }
 
@@ -46,19 +46,19 @@ export interface Host {
   readonly machine: SessionStateMachine;
   readonly troubles: Troubles;
   readonly term: number;
-  /** That of the limits, and more while this peer's machine is busy. */
+  /** The configured timeout, extended while this peer's machine is overloaded. */
   readonly electionTimeoutUs: number;
-  /** Reads all that is in the log by now; one at a time, for all who ask. */
+  /** Reads the log to its current end. Concurrent callers share one pass. */
   catchUp(): Steps<void>;
   send(to: PeerId, body: MessageBody): void;
-  /** Carries the steps out; what no store does ends the peer. `done` gets what the store did. */
+  /** Runs the steps. Store errors go to `done`; any other exception stops the peer. */
   run(steps: Steps<void>, done: (error: SystemError | undefined) => void): void;
   fail(error: unknown): void;
 }
 
 export const nowUsOf = ({ options }: Host): number => options.runtime.clock.monotonicUs();
 
-/** Who takes part beside this peer, and where. */
+/** The other members' addresses. */
 export function othersOf({ log, options }: Host): ReadonlyMap<PeerId, Address> {
   return new Map([...log.configuration.addresses].filter(([peer]) => peer !== options.peer));
 }

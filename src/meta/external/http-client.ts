@@ -1,6 +1,6 @@
 /**
- * As much HTTP/1.1 as a store needs that speaks JSON: one request after another on a connection, which is
- * kept. A call ends by its deadline; its connection is then given up, since an answer may still come.
+ * A minimal HTTP/1.1 client for JSON stores, with keep-alive and no pipelining. A call that times
+ * out closes its connection, because its response may still arrive.
  */
 import {
   OutputBuffer,
@@ -25,7 +25,7 @@ export interface HttpRequest {
   readonly body: string;
 }
 
-/** What answers may be no store at all. */
+/** Size limits, because the server may not be a store at all. */
 const RESPONSE_BYTES_MAX = 16 * 1024 * 1024;
 const HEAD_BYTES_MAX = 64 * 1024;
 const END_OF_HEAD = '\r\n\r\n';
@@ -81,7 +81,7 @@ export class HttpClient {
 type Settle = (
   error: SystemError | undefined,
   response: HttpResponse,
-  /** It may serve another request. */
+  /** The connection, if it can be reused. */
   connection: Connection | undefined,
 ) => void;
 
@@ -98,7 +98,7 @@ class Exchange {
   #connection: Connection | undefined;
   #received: Uint8Array[] = [];
   #receivedBytes = 0;
-  /** Fewer cannot be the whole response. */
+  /** A lower bound on the size of the complete response. */
   #neededBytes = 0;
   #isSettled = false;
 

@@ -1,7 +1,6 @@
 /**
- * The members of a store that speaks HTTP. Calls go to the member that answered last. One that does not
- * answer in time may be cut off from the others, so the next call goes to another. The same
- * applies to one that is at its rate limit.
+ * Selects among the members of an HTTP store. Calls go to the member that answered last. After a
+ * timeout, which may mean a partition, or a rate limit, the next call goes to another member.
  */
 import type { Address, ClientRuntime, Done } from '../../runtime/index.ts';
 import { HttpClient, type HttpRequest, type HttpResponse } from './http-client.ts';

@@ -1,18 +1,17 @@
 /**
- * The metadata in a store that others run, such as etcd, in the place of the peers' disks.
+ * Keeps the metadata in an external store (etcd, ZooKeeper or Consul) instead of on the peers'
+ * disks.
  *
- * The log of the group is kept there, with a record of who leads. docs/one-primary.md has the argument
- * why a leader that was replaced does no harm, and `rules.ts` what it rests on.
+ * The store holds the group's log, its snapshots and a leader record. A peer becomes leader by a
+ * compare-and-swap on that record, and each of its writes is conditional on the record's version,
+ * so a deposed leader cannot write. Followers read the log from the store. docs/one-primary.md has
+ * the safety argument.
  *
- * Reading order: `external-store.ts` (what is asked of a store), `records.ts` (what stands in it),
- * `log-follower.ts`, `log-writer.ts`, `snapshot-writer.ts`, `takeover.ts`, then who does all this:
- * `host.ts`, `lead.ts` with `rounds.ts`, `succession.ts` with `canvass.ts` and `newcomers.ts`, `external-peer.ts`, `open.ts`,
- * `membership.ts`; `troubles.ts` is for operators, and `seed.ts` for backups. Stores: `stores.ts`, `etcd.ts` and `consul.ts` with `http-members.ts` and `http-client.ts`,
- * `zookeeper.ts` with `zookeeper-session.ts`, `zookeeper-codec.ts` and `zookeeper-version.ts`; `versions.ts` says which releases will not do.
+ * Start with `external-store.ts`, `records.ts` and `external-peer.ts`.
  */
 import type { ExternalPeerOptions } from './host.ts';
 
-/** How a peer keeps its metadata elsewhere. */
+/** A peer's options for using an external store. */
 export type ExternalKeeping = Pick<ExternalPeerOptions, 'store' | 'snapshotRecords' | 'rules'>;
 
 export type { ExternalStore } from './external-store.ts';

@@ -1,8 +1,9 @@
 /**
- * What a peer does while it leads: it writes the log, tells the others that it is there, and looks into
- * the store whether it still leads.
+ * The leader role: writes the log, sends heartbeats, and reads the leader record to confirm its
+ * leadership.
  *
- * A leader that reaches the others but not the store is silent, so that one of them takes over.
+ * A leader that reaches its peers but not the store stops its heartbeats, so that another takes
+ * over.
  */
 import { encodeConfiguration, initialConfiguration } from '../../raft/configuration.ts';
 import type { Index, PeerId, Term } from '../../raft/index.ts';
@@ -30,9 +31,9 @@ interface Heard {
 const SNAPSHOT_RECORDS = 1000;
 const LOOK_INTERVAL_MS = 25;
 const LOOKS_MISSED_MAX = 4;
-/** One that takes longer leaves too little of the time that the leases of nodes last. */
+/** A slower read uses up too much of the nodes' leases. */
 const SLOW_US = 100_000;
-/** A leader that has not seen for so long that it leads gives up. */
+/** A leader that cannot confirm its leadership for this long steps down. */
 const UNSEEN_US = 3_000_000;
 
 export class Lead {
@@ -44,11 +45,11 @@ export class Lead {
   readonly #writer: LogWriter;
   readonly #snapshots: SnapshotWriter;
   readonly #looks: Rounds<Look>;
-  /** Who waits for each command that is not written yet. */
+  /** The callbacks of each command that is not written yet. */
   readonly #unwritten = new Map<string, Array<(outcome: AppendOutcome) => void>>();
-  /** When the last look began that has shown that this peer leads. */
+  /** When the last read that confirmed this peer's leadership started. */
   #seenAtUs: number;
-  /** What the last one took. */
+  /** The duration of the last answered read. */
   #lookUs = 0;
   #lookedAroundAtUs = -Infinity;
   #isLookingAround = false;
@@ -56,7 +57,7 @@ export class Lead {
   #isChangingMembers = false;
   #isOver = false;
 
-  /** @param onOver called once, where it turns out that this peer leads no more */
+  /** @param onOver called once, when this peer finds that it no longer leads */
   constructor(host: Host, leadership: Leadership, onOver: () => void) {
     const { runtime, store, snapshotRecords = SNAPSHOT_RECORDS } = host.options;
     const { rules } = host;
@@ -92,7 +93,7 @@ export class Lead {
     );
   }
 
-  /** Something may be in the log that this peer has not applied. */
+  /** Whether a write is in flight, so that the log may have a record that is not applied here. */
   get isWriting(): boolean {
     return this.#writer.isWriting;
   }
@@ -101,16 +102,16 @@ export class Lead {
     return this.#isChangingMembers;
   }
 
-  /** Whether it has been seen of late that this peer leads, so that nobody has to take over. */
+  /** Whether leadership was confirmed recently, so that no takeover is needed. */
   get isSeen(): boolean {
-    // A store that is slow all the time is no reason for others to take over: they would fare no better.
+    // A store that is always slow is no reason for a takeover: another peer would do no better.
     const patienceUs = Math.max(this.#host.electionTimeoutUs, LOOKS_MISSED_MAX * this.#lookUs);
     return nowUsOf(this.#host) - this.#seenAtUs < patienceUs;
   }
 
   /**
-   * A command that is proposed again shares the write of the earlier attempt. Otherwise one that takes
-   * longer than an attempt would fill the queue with its copies, ahead of any failover.
+   * A retried command shares the write of its earlier attempt. Otherwise a slow command would fill
+   * the queue with duplicates, and delay failovers.
    */
   append(command: Uint8Array, done: (outcome: AppendOutcome) => void): void {
     const key = keyOfCommand(decodeCommand(command));
@@ -127,7 +128,7 @@ export class Lead {
     this.#snapshots.write();
   }
 
-  /** Whether this peer leads, by a look into the store that begins now or later. */
+  /** Confirms leadership with a read of the store that starts after this call. */
   confirm(done: (leads: boolean) => void): void {
     if (this.#isOver) done(false);
     else this.#looks.ask((look) => done(look === 'leads' && !this.#isOver));
@@ -142,7 +143,7 @@ export class Lead {
     });
   }
 
-  /** A peer asks to take part: it is new, or elsewhere than before. */
+  /** Adds a peer that asks to join, or updates its address. */
   admit(peer: PeerId): void {
     const { log, options } = this.#host;
     const address = options.transport.announcedBy(peer);
@@ -157,13 +158,13 @@ export class Lead {
     this.followers.set(peer, { atUs: nowUsOf(this.#host), match });
   }
 
-  /** To be called all the time. */
+  /** Must be called periodically. */
   tick(): void {
     this.confirm(() => undefined);
     this.tellOthers();
     this.#lookAround();
     const isUnseen = nowUsOf(this.#host) - this.#seenAtUs >= UNSEEN_US;
-    // Nobody can take over at a store that refuses writes.
+    // No peer can take over while the store rejects writes.
     if (isUnseen && !this.#host.troubles.has('refusal')) this.#end();
   }
 
@@ -213,7 +214,7 @@ export class Lead {
     });
   }
 
-  /** Now and then: whether somebody seeks a leader, and whether the log is what was written. */
+  /** Periodically responds to peers that look for a leader, and checks that the log is intact. */
   #lookAround(): void {
     const nowUs = nowUsOf(this.#host);
     if (this.#isLookingAround || nowUs - this.#lookedAroundAtUs < SIGN_MS * 1000) return;

@@ -1,8 +1,8 @@
 /**
- * Reads the log that is kept in an external store, and has the state machine follow it.
+ * Reads the log from an external store, and applies it to the state machine.
  *
- * The log ends where the next record is absent. A record may also be absent because a snapshot has
- * taken its place, so `base` is looked at after it: what it covers, and nothing else, is ever removed.
+ * The log ends at the first absent record. A record can also be absent because it was compacted, so
+ * `base` is read afterwards: only records that it covers are ever deleted.
  */
 import { crc32 } from 'node:zlib';
 import { decodeConfiguration, EMPTY_CONFIGURATION } from '../../raft/configuration.ts';
@@ -21,7 +21,7 @@ import {
   type Base,
 } from './records.ts';
 
-/** How far the state machine is. */
+/** The state machine's position in the log. */
 export interface Place {
   readonly record: number;
   readonly index: Index;
@@ -30,24 +30,24 @@ export interface Place {
 
 export interface FollowerHandler {
   onAnswer(answer: SessionAnswer): void;
-  /** `isRestored` where a snapshot has taken the state's place. */
+  /** `isRestored` if the state was replaced by a snapshot. */
   onApplied(isRestored: boolean): void;
 }
 
-/** Reads under way at a time while there is much to catch up with. */
+/** Concurrent reads while catching up. */
 const READS_MAX = 32;
 
 export class LogFollower {
   readonly #store: ExternalStore;
   readonly #machine: SessionStateMachine;
   readonly #handler: FollowerHandler;
-  /** After the last batch that is whole. */
+  /** The position after the last complete batch. */
   #place: Place = { record: 0, index: asIndex(0), term: asTerm(0) };
   #configuration = EMPTY_CONFIGURATION;
   #lastRecord = 0;
   #lastVersion: Version | undefined;
   #lastChecksum = 0;
-  /** Pieces of a batch whose last one has not come. */
+  /** The pieces of an incomplete batch. */
   #pieces: Uint8Array[] = [];
   #base: Base | undefined;
 
@@ -70,23 +70,25 @@ export class LogFollower {
     return this.#lastRecord;
   }
 
-  /** What must be there for the next record to be right; nothing is known after a snapshot. */
+  /**
+   * The condition that the previous record still exists, for the next write. None after a snapshot.
+   */
   get lastDemand(): Demand | undefined {
     const version = this.#lastVersion;
     return version === undefined ? undefined : { key: KEYS.record(this.#lastRecord), version };
   }
 
-  /** Of the last record; 0 before the first. */
+  /** Checksum of the last record; 0 before the first. */
   get lastChecksum(): number {
     return this.#lastChecksum;
   }
 
-  /** As it was when it was last looked at. */
+  /** The `base` record as last read. */
   get base(): Base | undefined {
     return this.#base;
   }
 
-  /** Reads all that was in the log when this began; one at a time. Throws a `SystemError` where the store fails. */
+  /** Reads the log to its end. Not reentrant. Throws a `SystemError` if the store fails. */
   *catchUp(): Steps<void> {
     for (let count = 1; ; count = Math.min(count * 2, READS_MAX)) {
       if (yield* this.#readNext(count)) continue;
@@ -122,7 +124,7 @@ export class LogFollower {
     return read(this.#store, key);
   }
 
-  /** Takes the record after the last one; one that was taken before changes nothing. */
+  /** Applies the next record. Any other number is ignored, so duplicates are harmless. */
   take(number: number, { bytes, version }: StoredValue): void {
     if (number !== this.#lastRecord + 1) return;
     const record = decodeRecord(number, bytes);
@@ -134,7 +136,7 @@ export class LogFollower {
     this.#lastRecord = number;
     this.#lastVersion = version;
     this.#lastChecksum = crc32(bytes);
-    // Whoever wrote the pieces so far was replaced before the last.
+    // Discard the incomplete batch of a leader that was deposed while writing it.
     if (record.piece === 0) this.#pieces = [];
     this.#pieces.push(record.bytes);
     if (!record.isLast) return;
@@ -171,7 +173,7 @@ export class LogFollower {
     }
     const checksum = pieces.reduce((sum, piece) => crc32(piece, sum), 0);
     if (checksum !== base.checksum) {
-      // Another one has taken its place, where this took very long.
+      // A newer snapshot may have replaced this one while it was being read.
       const now = yield* this.readBase();
       if (now?.record !== base.record) return;
       throw new SystemError('EIO', 'the metadata snapshot is corrupt');
@@ -192,7 +194,7 @@ export class LogFollower {
 export const read = (store: ExternalStore, key: string): Steps<StoredValue | undefined> =>
   waitFor<StoredValue | undefined>((done) => store.read(key, done));
 
-/** Throws where the release of the store loses data. */
+/** Throws if the store's release is too old or known to lose data. */
 export function* refuseUnfit(store: ExternalStore): Steps<void> {
   const fault = yield* waitFor<string | undefined>((done) =>
     store.examine((found) => done(undefined, found)),
@@ -200,7 +202,7 @@ export function* refuseUnfit(store: ExternalStore): Steps<void> {
   if (fault !== undefined) throw new Error(fault);
 }
 
-/** All at once, in the order of their keys. */
+/** Reads concurrently, and returns the values in the order of `keys`. */
 function readAll(
   store: ExternalStore,
   keys: readonly string[],

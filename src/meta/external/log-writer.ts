@@ -1,9 +1,9 @@
 /**
- * Writes the log, while this peer leads. Each write demands that the leader record still has the version
- * that this peer gave it, so nothing of a leader that was replaced comes after its successor.
+ * Writes the log on the leader. Each write is conditional on this peer's version of the leader
+ * record, so a deposed leader cannot write after its successor.
  *
- * One record is under way at a time. Where its answer is lost it is written again until its fate is
- * known: the key is the same, so it is there once.
+ * One record is in flight at a time. If the response is lost, the write is retried until its
+ * outcome is known. The key is the same, so the record is stored only once.
  */
 import { invariant, SystemError, type Runtime } from '../../runtime/index.ts';
 import { runSteps, waitFor, type Steps } from '../../raft/steps.ts';
@@ -33,13 +33,13 @@ interface Replaced {
 
 export type AppendOutcome =
   | { readonly kind: 'written' }
-  /** Surely not written. */
+  /** Certainly not written. */
   | { readonly kind: 'refused'; readonly words: string }
-  /** Another peer leads: it may have been written, or not. */
+  /** This peer was deposed, and the outcome is unknown. */
   | Replaced;
 
 export interface WriterHandler {
-  /** Records were added, and the store took so long for it. */
+  /** Called after a batch was written, with the time that it took. */
   onWritten(durationUs: number): void;
   onReplaced(): void;
   onRefused(words: string): void;
@@ -52,18 +52,18 @@ interface Waiting {
   readonly done: (outcome: AppendOutcome) => void;
 }
 
-/** Written together at most, unless one alone has more. */
+/** Batch size limit. A single larger append is written alone. */
 const BATCH_BYTES_MAX = 1024 * 1024;
-/** Beyond, nothing more is taken on: what is asked again while the store is slow would pile up. */
+/** Queue limit, so that retries do not pile up while the store is slow. */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024;
 const AGAIN_MS = 20;
 
 interface LeaderWrite extends Omit<ExternalWrite, 'demands'> {
-  /** Must be there, too. */
+  /** A further condition: the previous record's version. */
   readonly after?: Demand | undefined;
 }
 
-/** What a leader writes with. */
+/** The fencing token for a leader's writes. */
 export interface Leadership {
   readonly term: Term;
   readonly version: Version;
@@ -115,16 +115,16 @@ export class LogWriter {
     if (!this.#isWriting) this.#writeNext();
   }
 
-  /** This peer leads no more. */
+  /** Call when this peer no longer leads. Fails the queued appends. */
   stop(): void {
     this.#isOver = true;
     for (const { done } of this.#waiting.splice(0)) done({ kind: 'replaced' });
   }
 
   /**
-   * Writes until the outcome is known.
+   * Retries a write until its outcome is known.
    *
-   * @returns `conflict` where the key is not what it must be, though this peer leads
+   * @returns `conflict` if a condition failed although this peer still leads
    */
   *write(change: LeaderWrite): Steps<WriteOutcome | Replaced> {
     const { version } = this.#leadership;
@@ -220,9 +220,9 @@ export class LogWriter {
     const outcome = yield* this.write({ key, bytes, expected: 'absent', after });
     if (outcome.kind !== 'conflict') return outcome;
     const there = yield* this.#readSurely(key);
-    // The record before it is gone: nobody can lead on that.
+    // The previous record is gone, so this log cannot be continued.
     if (there === undefined) return { kind: 'replaced' };
-    // An earlier attempt, whose answer was lost.
+    // An earlier attempt succeeded, but its response was lost.
     if (Buffer.compare(there.bytes, bytes) === 0)
       return { kind: 'written', version: there.version };
     const words = `its key '${key}' was written by another client: give the cluster a prefix of its own`;

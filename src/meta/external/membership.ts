@@ -1,9 +1,9 @@
-/** Who a peer is whose group keeps its log in an external store: nothing of it rests on its own disk. */
+/** Membership of a peer on an external store. Its identity does not depend on a local disk. */
 import type { ExternalPeer } from './external-peer.ts';
 import type { GroupMembership, Identity } from '../group/index.ts';
 
 export class ExternalMembership implements GroupMembership {
-  /** Members say themselves where they are. */
+  /** Always empty: members announce their own addresses. */
   readonly moved: GroupMembership['moved'] = new Map();
   readonly #peer: ExternalPeer;
   readonly #cluster: string;
@@ -38,6 +38,6 @@ export class ExternalMembership implements GroupMembership {
   }
 
   stop(): void {
-    // It waits for nothing.
+    // There are no timers to cancel.
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Opens a peer whose log an external store keeps: finds out whether the store may be used, and waits for
- * one that does not answer.
+ * Opens a peer on an external store: checks that the store is usable, and waits while it is
+ * unreachable.
  */
 import { runSteps, waitFor, type Steps } from '../../raft/steps.ts';
 import { SystemError } from '../../runtime/index.ts';
@@ -12,7 +12,7 @@ import { decodeIdentity, encodeIdentity, KEYS } from './records.ts';
 
 export type ExternalPeerOpening =
   | { readonly error: undefined; readonly peer: ExternalPeer }
-  /** The message says what is wrong, and the way out. */
+  /** The message names the problem and the fix. */
   | { readonly error: Error };
 
 const AGAIN_MS = 500;
@@ -22,7 +22,7 @@ export function openExternalPeer(
   done: (opening: ExternalPeerOpening) => void,
 ): void {
   const { runtime, store } = options;
-  // One for all attempts: what was applied to the state machine stays so.
+  // Shared by all attempts, because entries applied to the state machine stay applied.
   const peer = new ExternalPeer(options);
   let hasWarned = false;
   const attempt = (): void => {
@@ -60,7 +60,7 @@ function* openSteps(
   yield* peer.log.catchUp();
 }
 
-/** One prefix is for one cluster. Whoever finds another one's name there changes nothing. */
+/** Claims the prefix for this cluster. Fails without a write if it belongs to another one. */
 function* identify(store: ExternalStore, cluster: string, nowMs: number): Steps<void> {
   let found = yield* read(store, KEYS.identity);
   if (found === undefined) {
@@ -70,7 +70,7 @@ function* identify(store: ExternalStore, cluster: string, nowMs: number): Steps<
       expected: 'absent',
       demands: [],
     });
-    // Somebody else may have been faster.
+    // Another peer may have won the race.
     found = yield* read(store, KEYS.identity);
   }
   const identity = found && decodeIdentity(found.bytes);
@@ -81,15 +81,15 @@ function* identify(store: ExternalStore, cluster: string, nowMs: number): Steps<
   if (identity?.isWhole === false) {
     throw new SystemError('EAGAIN', 'the metadata is still being copied to it');
   }
-  // Whoever may not write here could never lead: that is known now, and not when it has to.
+  // Check write access now, not when this peer has to take over.
   yield* demand(store, { key: KEYS.probe, bytes: new Uint8Array(1), expected: 'any', demands: [] });
 }
 
-/** A store that is full may be read, and have room again. */
+/** A required write. A full store is tolerated, because it is readable and may get space again. */
 function* demand(store: ExternalStore, write: ExternalWrite): Steps<void> {
   const outcome = yield* waitFor<WriteOutcome>((done) => store.write(write, done));
   if (outcome.kind !== 'refused') return;
   if (outcome.reason === 'forbidden') throw new Error(outcome.words);
-  // Without its name there, a prefix is anybody's.
+  // Without the identity record, another cluster could claim the prefix.
   if (write.key === KEYS.identity) throw new SystemError('ENOSPC', outcome.words);
 }

@@ -1,20 +1,20 @@
 /**
- * The bytes of what cachectl keeps in an external store.
+ * The keys and record formats in an external store.
  *
- * | key            | what it is                                                          |
- * | -------------- | ------------------------------------------------------------------- |
- * | `identity`     | whose this is, written once                                         |
- * | `leader`       | who leads; its version is what every other write demands            |
- * | `log/<number>` | a record: what was committed together, or a piece of it             |
- * | `base`         | which records are covered by a snapshot, and which one              |
- * | `snapshot/<n>` | a piece of a snapshot, named after the last record in it            |
- * | `draft`        | the snapshot that is being written                                  |
- * | `seek`         | changes while a peer asks for the leader that it cannot hear        |
- * | `alive`        | changes when the leader has seen that                               |
- * | `probe`        | shows a peer that starts that it may write                          |
+ * | key            | content                                                     |
+ * | -------------- | ----------------------------------------------------------- |
+ * | `identity`     | the cluster that owns the prefix                            |
+ * | `leader`       | the leader, whose writes are conditional on its version     |
+ * | `log/<number>` | a log record: a batch of entries, or a piece of one         |
+ * | `base`         | the current snapshot, and the records that it covers        |
+ * | `snapshot/<n>` | a piece of a snapshot, named after the last record in it    |
+ * | `draft`        | the snapshot that is being written                          |
+ * | `seek`         | changed by a peer that cannot hear the leader               |
+ * | `alive`        | changed by the leader in response                           |
+ * | `probe`        | written by a starting peer to check its write access        |
  *
- * All but the last three begin with a checksum and the format, so that what somebody else has written there is
- * noticed and not applied.
+ * The first four begin with a checksum and a format version, and `base` has the snapshot's
+ * checksum, so foreign data is detected and not applied.
  */
 import { crc32 } from 'node:zlib';
 import { ByteReader, ByteWriter } from '../../raft/bytes.ts';
@@ -45,17 +45,17 @@ export const KEYS = Object.freeze({
   piece: (record: number, piece: number) => `snapshot/${record}-${piece}`,
 });
 
-/** What an etcd of default settings takes is 48 times as much; some are set to take little. */
+/** 1/48 of etcd's default request limit, because some stores are configured far lower. */
 export const PIECE_BYTES = 32 * 1024;
 
 export interface StoreIdentity {
-  /** The group's name, as of `MetaPeerOptions`. */
+  /** The group's name, as in `MetaPeerOptions`. */
   readonly cluster: string;
-  /** Names the state that the store was begun with; empty: none. */
+  /** Identifies the state that the store was seeded with; empty if none. */
   readonly origin: string;
   /** False while that state is still being written: see `seed.ts`. */
   readonly isWhole: boolean;
-  /** By the wall clock, when it was written. */
+  /** Wall-clock time when it was written. */
   readonly foundedAtMs: number;
 }
 
@@ -63,18 +63,18 @@ export interface LeaderRecord {
   readonly term: Term;
   readonly peer: PeerId;
   readonly address: Address;
-  /** Drawn for each attempt to lead, so that one whose answer was lost is known again. */
+  /** Random per takeover, so that a peer recognizes its own write if the response was lost. */
   readonly attempt: string;
 }
 
-/** A batch of entries is cut into pieces, each a record of its own; the first one begins a batch anew. */
+/** One piece of a batch of entries. Piece 0 starts a new batch. */
 export interface LogRecord {
   readonly term: Term;
   readonly piece: number;
   readonly isLast: boolean;
   /** Checksum of the record before this one. */
   readonly after: number;
-  /** The leader's attempt to lead, so that no two leaders write the same. */
+  /** The leader's takeover ID, so that no two leaders write identical records. */
   readonly attempt: string;
   readonly bytes: Uint8Array;
 }
@@ -85,20 +85,20 @@ export interface LogEntry {
 }
 
 export interface Base {
-  /** All through this record is in the snapshot. */
+  /** The last record that the snapshot covers. */
   readonly record: number;
   readonly index: Index;
   readonly term: Term;
   readonly configuration: Configuration;
-  /** Of the record. */
+  /** Checksum of that record. */
   readonly recordChecksum: number;
   readonly sizeBytes: number;
   readonly checksum: number;
-  /** Records before this one are gone, surely. */
+  /** Records before this one have certainly been deleted. */
   readonly oldest: number;
 }
 
-/** What stands in the store was not written by cachectl, or by a later release. */
+/** The store has data that was written by another program, or by a later release. */
 export class ForeignRecordError extends Error {
   override readonly name = 'ForeignRecordError';
 }
@@ -212,7 +212,7 @@ export function decodeBase(bytes: Uint8Array): Base {
   }));
 }
 
-/** `checksum u32 · format u8 · …`; the checksum is of all that follows it. */
+/** `checksum u32 · format u8 · …`; the checksum covers everything after it. */
 function sealed(write: (writer: ByteWriter) => void): Uint8Array {
   const content = new ByteWriter();
   content.uint8(FORMAT);

@@ -1,6 +1,6 @@
 /**
- * One question for all who ask it at about the same time. Whoever asks is answered by a round that
- * began after that, so one that is under way serves nobody who comes later.
+ * Coalesces concurrent requests into rounds. Each request is answered by a round that started after
+ * it, never by one that was already in flight.
  */
 import type { Runtime } from '../../runtime/index.ts';
 
@@ -14,8 +14,8 @@ export class Rounds<T> {
   #begunAtUs = -Infinity;
 
   /**
-   * @param intervalMs between the beginnings of two rounds, at least
-   * @param beginsAnew false is a mistake that tests make
+   * @param intervalMs minimum time between the starts of two rounds
+   * @param beginsAnew false only in a test's mutant
    */
   constructor(
     runtime: Pick<Runtime, 'clock' | 'timers'>,

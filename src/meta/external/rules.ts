@@ -1,10 +1,10 @@
-/** What one primary a shard rests on where an external store keeps the log: docs/one-primary.md. */
+/** The rules that prevent split-brain with an external store: see docs/one-primary.md. */
 
-/** Replaced by tests, which put mistakes in the place of single rules. */
+/** For tests, which replace single rules with mutants. */
 export interface ExternalRules {
-  /** A leader's write demands that the leader record is still its own. */
+  /** A leader's writes are conditional on its version of the leader record. */
   demandsLead(): boolean;
-  /** Who asks whether this peer leads is answered by a look that began after that. */
+  /** Leadership is confirmed only by a read that started after the request. */
   looksAnew(): boolean;
 }
 

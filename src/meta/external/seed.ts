@@ -1,9 +1,9 @@
 /**
- * Begins the metadata of a cluster in an external store with a state in place of an empty one: a backup, or
- * what another store had.
+ * Seeds an external store with an initial state, from a backup or a migration.
  *
- * Until all of it is there, `identity` says so, and nobody leads on it. Every write demands that version of
- * `identity`: so several may do this at a time for one origin, and whoever is late changes nothing.
+ * `identity` marks the state as incomplete until all of it is written, and no peer leads before
+ * then. Every write is conditional on that version of `identity`, so several peers may seed the
+ * same origin concurrently, and a late one changes nothing.
  */
 import { crc32 } from 'node:zlib';
 import { EMPTY_CONFIGURATION } from '../../raft/configuration.ts';
@@ -16,20 +16,20 @@ import { read, refuseUnfit } from './log-follower.ts';
 import { decodeIdentity, encodeBase, encodeIdentity, KEYS } from './records.ts';
 import { inPieces } from './snapshot-writer.ts';
 
-/** The record that the snapshot takes the place of. */
+/** The record number that the seed snapshot covers. */
 const SEED_RECORD = 1;
 
 export interface StoreSeed {
   readonly store: ExternalStore;
-  /** The group's name, as of `MetaPeerOptions`. */
+  /** The group's name, as in `MetaPeerOptions`. */
   readonly cluster: string;
-  /** Names the state: who brings the same one goes on where another has stopped. */
+  /** Identifies the state, so that a peer with the same one can finish an interrupted seeding. */
   readonly origin: string;
   /** Holds the state. */
   readonly stateMachine: StateMachine;
-  /** By the wall clock. */
+  /** Wall-clock time. */
   readonly nowMs: number;
-  /** Writes all, and leaves it at that: to see that it can be done. */
+  /** A dry run: writes everything, but does not mark the state as complete. */
   readonly isRehearsal?: boolean;
 }
 
@@ -79,8 +79,8 @@ function* seedSteps(seed: StoreSeed): Steps<void> {
 }
 
 /**
- * @returns the version of `identity` to write with; undefined where somebody else has brought all of the
- *   origin
+ * @returns the version of `identity` that writes must be conditional on; undefined if another peer
+ * has completed the seeding
  */
 function* claim({
   store,

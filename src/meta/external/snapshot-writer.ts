@@ -1,10 +1,10 @@
 /**
- * Keeps the log short, while this peer leads: now and then a snapshot takes the place of what came
- * before. Records go one snapshot later, so that who is a little behind needs no snapshot.
+ * Compacts the log on the leader by writing periodic snapshots. Records are deleted one snapshot
+ * later, so a follower that is slightly behind needs no snapshot.
  *
- * Its pieces are named after the last record in it. So a write that comes late, after it was given up,
- * writes what is there already, or what nobody reads. `draft` names the snapshot that is being written:
- * the next leader clears what is left of it.
+ * A snapshot's pieces are named after its last record. So a delayed write either repeats what is
+ * there or writes a key that is never read. `draft` names the snapshot in progress, so that the
+ * next leader can clean it up.
  */
 import { crc32 } from 'node:zlib';
 import { runSteps, type Steps } from '../../raft/steps.ts';
@@ -21,10 +21,10 @@ export class SnapshotWriter {
   readonly #recordsMax: number;
   readonly #onFailure: (error: unknown) => void;
   #isWriting = false;
-  /** Records before this one are gone; undefined: the base has it. */
+  /** Records before this one are deleted. If undefined, `base` has the number. */
   #oldest: number | undefined;
 
-  /** @param recordsMax after so many records a snapshot is due */
+  /** @param recordsMax records between two snapshots */
   constructor(
     log: LogFollower,
     writer: LogWriter,
@@ -39,7 +39,7 @@ export class SnapshotWriter {
     this.#onFailure = onFailure;
   }
 
-  /** To be called after each record. */
+  /** Must be called after each record. */
   writeIfDue(): void {
     const { place, base } = this.#log;
     if (place.record - (base?.record ?? 0) >= this.#recordsMax) this.write();
@@ -51,7 +51,7 @@ export class SnapshotWriter {
     this.#isWriting = true;
     runSteps(this.#steps(), (outcome) => {
       this.#isWriting = false;
-      // Where the store did not answer, the next record is another occasion.
+      // After a store error, the next record triggers a retry.
       const isFault = 'thrown' in outcome && !(outcome.thrown instanceof SystemError);
       if (isFault) this.#onFailure(outcome.thrown);
     });
@@ -59,9 +59,9 @@ export class SnapshotWriter {
 
   *#steps(): Steps<void> {
     const { place, configuration, lastRecord, lastChecksum } = this.#log;
-    // In the middle of a batch there is no state to go on from.
+    // A snapshot cannot be taken in the middle of a batch.
     if (place.record !== lastRecord) return;
-    // Begun now, before anything else is applied.
+    // Serialize now, before anything else is applied.
     const pieces = [...inPieces(this.#machine.snapshot())];
     const before = yield* this.#log.readBaseValue();
     yield* this.#clearDraft(place.record, before?.base.record);
@@ -88,7 +88,7 @@ export class SnapshotWriter {
     yield* this.#forget(oldest, before.base.record);
   }
 
-  /** Notes which snapshot is being written, and clears one that was begun before and not finished. */
+  /** Records which snapshot is in progress, and deletes an earlier unfinished one. */
   *#clearDraft(record: number, inForce: number | undefined): Steps<void> {
     const draft = yield* this.#log.read(KEYS.draft);
     const left = draft === undefined ? undefined : Number(Buffer.from(draft.bytes).toString());
@@ -110,7 +110,7 @@ export class SnapshotWriter {
     return outcome.kind === 'written';
   }
 
-  /** In their order, so that what is left is without gaps. */
+  /** Deletes records in order, so that the remaining log has no gaps. */
   *#forget(from: number, through: number): Steps<void> {
     for (let number = from; number <= through; number++) {
       if (!(yield* this.#put(KEYS.record(number), undefined))) return;
@@ -119,7 +119,7 @@ export class SnapshotWriter {
   }
 }
 
-/** The same bytes, cut into pieces of one length; the last one may be shorter. */
+/** Re-chunks the bytes into pieces of `PIECE_BYTES`; the last may be shorter. */
 export function* inPieces(source: Iterable<Uint8Array>): Generator<Uint8Array> {
   let piece = new Uint8Array(PIECE_BYTES);
   let filled = 0;

@@ -1,4 +1,4 @@
-/** The stores that metadata can be kept in. */
+/** The supported external stores. */
 import { formatAddress, parseAddress } from '../../cluster/index.ts';
 import type { Address, ClientRuntime } from '../../runtime/index.ts';
 import { ConsulStore } from './consul.ts';
@@ -11,7 +11,7 @@ const STORES = ['etcd', 'zookeeper', 'consul'] as const;
 export interface StoreAddress {
   readonly kind: (typeof STORES)[number];
   readonly members: readonly Address[];
-  /** What this cluster has of the store; without a slash at either end. */
+  /** This cluster's key prefix, without a leading or trailing slash. */
   readonly prefix: string;
   readonly user: { readonly name: string; readonly password: string } | undefined;
 }
@@ -22,7 +22,7 @@ const FORM =
 export const STORE_FORM =
   "the address of a store with a prefix for this cluster, such as 'etcd://10.0.0.1:2379,10.0.0.2:2379/cachectl/shop'";
 
-/** Undefined where the text is not of `STORE_FORM`. */
+/** Undefined if the text does not match `STORE_FORM`. */
 export function parseStoreAddress(text: string): StoreAddress | undefined {
   const { kind, name, password, members = '', prefix = '' } = FORM.exec(text.trim())?.groups ?? {};
   const known = STORES.find((one) => one === kind);
@@ -43,7 +43,7 @@ export function parseStoreAddress(text: string): StoreAddress | undefined {
   return { kind: known, members: sound, prefix, user };
 }
 
-/** Without the user. */
+/** Omits the credentials. */
 export function formatStoreAddress({ kind, members, prefix }: StoreAddress): string {
   return `${kind}://${members.map((member) => formatAddress(member)).join()}/${prefix}`;
 }

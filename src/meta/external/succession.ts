@@ -1,12 +1,12 @@
 /**
- * A peer that does not lead: whom it follows, and when it takes over.
+ * The follower role: tracks the leader, and decides when to take over.
  *
- * It hears the leader's heartbeats. After some silence it asks the others (`canvass.ts`), and takes the
- * leader record over once none of a majority hears anybody. One that is no member yet looks into the
- * record for the leader, and asks it to be let in.
+ * When the leader's heartbeats stop, the follower polls the other peers (`canvass.ts`), and claims
+ * the leader record if a majority hears no leader. A peer that is not a member yet finds the leader
+ * in that record, and asks to join.
  *
- * A store that is full refuses every takeover. If the leader record is still this process's own, nobody
- * else has led since it was written, so the process leads again under that record, without a write.
+ * A full store rejects every takeover. If the leader record is still this process's own, no other
+ * peer has led since it was written, so the process leads again under that record, without a write.
  */
 import { formatAddress } from '../../cluster/index.ts';
 import { asTerm, isSilent, type PeerId, type Term } from '../../raft/index.ts';
@@ -23,7 +23,7 @@ import { refusedChanges } from './troubles.ts';
 
 const ATTEMPT_BYTES = 8;
 const OWN_ATTEMPTS_MAX = 16;
-/** A peer that has moved is let in sooner. */
+/** A peer whose address has changed is admitted well within this time. */
 const LEFT_OUT_US = 5_000_000;
 
 export class Succession {
@@ -32,18 +32,18 @@ export class Succession {
   readonly #signs = new Signs();
   #term = asTerm(0);
   #leader: PeerId | undefined;
-  /** The last word of a leader. */
+  /** When the last heartbeat of a leader arrived. */
   #leaderAtUs = -Infinity;
-  /** Since when this peer waits for one. */
+  /** When the election timer was last reset. */
   #waitsSinceUs = -Infinity;
-  /** For how many election timeouts: from one to two. */
+  /** The randomized wait, between one and two election timeouts. */
   #waitsTimeouts = 0;
   #canvass: Canvass | undefined;
-  /** Asks the store, or takes over. */
+  /** A store query or a takeover is in progress. */
   #isBusy = false;
   #wasMember = false;
   readonly #startedAtUs: number;
-  /** There was another one of its name all the time, so it is not that one, and does not take its place. */
+  /** Another peer with this name is still active, so this one must not replace it. */
   #isDouble = false;
   /** Recent takeovers by this process that may have been written, and under which it may lead again. */
   #ownAttempts: readonly string[] = [];
@@ -55,7 +55,7 @@ export class Succession {
     this.#startedAtUs = nowUsOf(host);
   }
 
-  /** The last that this peer has heard of. */
+  /** The newest term that this peer knows. */
   get term(): Term {
     return this.#term;
   }
@@ -68,14 +68,14 @@ export class Succession {
     return this.#isBusy && this.#canvass !== undefined;
   }
 
-  /** It is a member, where it is now. */
+  /** Whether this peer is a member at its current address. */
   get isSettled(): boolean {
     const { log, options } = this.#host;
     const at = log.configuration.addresses.get(options.peer);
     return at?.host === options.address.host && at.port === options.address.port;
   }
 
-  /** Whether somebody was heard to lead of late. */
+  /** Whether a leader's heartbeat has arrived recently. */
   get hearsLeader(): boolean {
     const isRecent = nowUsOf(this.#host) - this.#leaderAtUs < this.#host.electionTimeoutUs;
     return this.#leader !== undefined && isRecent;
@@ -88,14 +88,14 @@ export class Succession {
     return isSilent(limits, nowUsOf(this.#host) - this.#leaderAtUs);
   }
 
-  /** Waits for a word of the leader from now on, be there one or not. */
+  /** Resets the election timer. */
   beginWaiting(): void {
     this.#waitsSinceUs = nowUsOf(this.#host);
     this.#waitsTimeouts = 1 + this.#host.options.runtime.random.uint32() / 2 ** 32;
     this.#canvass = undefined;
   }
 
-  /** @returns false where it was replaced, as far as this peer knows */
+  /** Records a leader's heartbeat. Returns false if its term is outdated. */
   heard(leader: PeerId, term: Term): boolean {
     if (term < this.#term) return false;
     this.#term = term;
@@ -112,7 +112,7 @@ export class Succession {
     this.beginWaiting();
   }
 
-  /** When its patience with a silent leader ends, in milliseconds from now; undefined: it has. */
+  /** Milliseconds until the election timer expires; undefined if it has. */
   get patienceMs(): number | undefined {
     const leftUs = this.#waitsSinceUs + this.#patienceUs - nowUsOf(this.#host);
     return leftUs > 0 ? Math.ceil(leftUs / 1000) : undefined;
@@ -122,7 +122,7 @@ export class Succession {
     return this.#waitsTimeouts * this.#host.electionTimeoutUs;
   }
 
-  /** To be called all the time while this peer does not lead. */
+  /** Must be called periodically while this peer does not lead. */
   tick(): void {
     const { log, options, troubles } = this.#host;
     const isMember = log.configuration.voters.includes(options.peer);
@@ -143,7 +143,7 @@ export class Succession {
     else this.#lookForSigns();
   }
 
-  /** What another peer says to the question whether this one may take over. */
+  /** Handles another peer's pre-vote response. */
   answered(peer: PeerId, term: Term, agrees: boolean): void {
     const canvass = this.#canvass;
     if (canvass?.nextTerm !== term || this.#isBusy) return;
@@ -208,7 +208,7 @@ export class Succession {
     this.#host.send(record.peer, { kind: 'readIndex', readContext: 0 });
   }
 
-  /** One that has another cluster's prefix by mistake changes nothing there. */
+  /** Whether this peer must stay out, so that one with another cluster's prefix changes nothing. */
   *#isStranger(): Steps<boolean> {
     const { log, options, troubles } = this.#host;
     const { store, peer, address, runtime } = options;
@@ -247,7 +247,7 @@ export class Succession {
       else troubles.clear('refusal');
       this.#term = leadership.term;
       this.#leader = undefined;
-      // Nothing of an earlier leader can come after what is there now.
+      // Earlier leaders are fenced now, so this reads all that they wrote.
       yield* this.#host.catchUp();
       if (this.#term === leadership.term && this.#leader === undefined) {
         this.#leader = peer;
@@ -279,7 +279,7 @@ export class Succession {
         'silence',
         `the store at ${options.store.place} does not answer: ${error.message}`,
       );
-      // Where the store was silent, so was the leader.
+      // The leader may be silent only because the store is, so restart the wait.
       this.beginWaiting();
     });
   }

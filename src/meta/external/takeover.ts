@@ -1,9 +1,9 @@
 /**
- * Becoming the leader: one write that puts this peer's name into the leader record, in the place of the
- * record that it has read. Anyone may do that at any time, so a leader that has died holds nobody up.
+ * Leader election: one compare-and-swap writes this peer's name into the leader record. Any peer
+ * may do so at any time, so a dead leader delays no one.
  *
- * The record's version is what the leader shows from then on. It is a new one at each takeover, also
- * where the same peer leads again.
+ * The record's version is the new leader's fencing token. Each takeover creates a new one, even if
+ * the same peer leads again.
  */
 import { asTerm, type PeerId, type Term } from '../../raft/index.ts';
 import { waitFor, type Steps } from '../../raft/steps.ts';
@@ -15,7 +15,7 @@ import { decodeLeader, encodeLeader, KEYS, type LeaderRecord } from './records.t
 
 export type Takeover =
   | { readonly kind: 'leads'; readonly leadership: Leadership }
-  /** Somebody else was faster. */
+  /** Another peer won the race. */
   | { readonly kind: 'late' }
   | { readonly kind: 'refused'; readonly words: string }
   | { readonly kind: 'lostHistory' };
@@ -24,14 +24,14 @@ interface Candidate {
   readonly peer: PeerId;
   readonly address: Address;
   readonly attempt: string;
-  /** The last term that it has heard of. */
+  /** The newest term that it knows. */
   readonly term: Term;
 }
 
 /**
- * Throws a `SystemError` where the store does not answer.
+ * Throws a `SystemError` if the store does not answer.
  *
- * @param before the leader record as it was when this was decided
+ * @param before the leader record on which the decision to take over was based
  */
 export function* takeOver(
   store: ExternalStore,
@@ -60,15 +60,15 @@ export function* takeOver(
   }
   if (outcome?.kind === 'refused') return outcome;
   if (outcome?.kind === 'written') return leads({ term, attempt, version: outcome.version });
-  // The answer was lost, or belongs to an earlier attempt to send it: the record tells.
+  // The response was lost, or the conflict is with a resend of this write. Check the record.
   const now = yield* read(store, KEYS.leader);
   const isOwn = now !== undefined && recordOf(now)?.attempt === attempt;
   return isOwn ? leads({ term, attempt, version: now.version }) : { kind: 'late' };
 }
 
 /**
- * Gives the leader record a new version, so that whoever leads is replaced. Where somebody else was faster,
- * that was done. Throws a `SystemError` where it is not certain.
+ * Deposes the leader by giving its record a new version. Losing the race has the same effect.
+ * Throws a `SystemError` if the outcome is uncertain.
  */
 export function* replaceLeader(store: ExternalStore, by: Omit<LeaderRecord, 'term'>): Steps<void> {
   const before = yield* read(store, KEYS.leader);

@@ -1,7 +1,7 @@
-/** What is wrong with an external store, in words for operators: each is told once, and when it is over. */
+/** Operator-facing problems of an external store. Each is logged once, and again when resolved. */
 import type { Log } from '../../runtime/index.ts';
 
-/** In the order in which they matter. */
+/** In order of importance. */
 const KINDS = ['history', 'membership', 'silence', 'refusal', 'slowness'] as const;
 
 type Kind = (typeof KINDS)[number];
@@ -18,7 +18,7 @@ export class Troubles {
     this.#log = log;
   }
 
-  /** The one that matters most. */
+  /** The most important current problem. */
   get first(): string | undefined {
     for (const kind of KINDS) {
       const words = this.#words.get(kind);

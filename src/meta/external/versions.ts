@@ -1,8 +1,8 @@
-/** Releases of stores that lose what they have confirmed, or lack what is asked of them. Pure. */
+/** Rejects store releases that lose acknowledged writes or lack required features. Pure. */
 
 type Version = readonly [major: number, minor: number, patch: number];
 
-/** @returns why a store of this release has no metadata of ours; undefined where it may, or nobody knows it */
+/** @returns why this release is unsupported; undefined if it is supported or unrecognized */
 export function faultOfVersion(kind: 'etcd' | 'ZooKeeper', text: string): string | undefined {
   const [, major, minor, patch] = /(\d+)\.(\d+)\.(\d+)/.exec(text) ?? [];
   if (major === undefined) return undefined;

@@ -1,7 +1,7 @@
 /**
- * As much of ZooKeeper's protocol as a store needs: big-endian numbers, and byte strings with their length
- * before them ("jute"). Each message has its length before it, too. `zookeeper.jute` of ZooKeeper's
- * sources has the records, `ZooDefs.java` and `KeeperException.java` the numbers.
+ * The subset of ZooKeeper's protocol ("jute") that a store needs: big-endian numbers, and
+ * length-prefixed byte strings and messages. In ZooKeeper's sources, `zookeeper.jute` defines the
+ * records, and `ZooDefs.java` and `KeeperException.java` the constants.
  */
 import { ByteReader, ByteWriter } from '../../raft/bytes.ts';
 
@@ -18,13 +18,13 @@ export const TYPES = Object.freeze({
   error: -1,
 });
 
-/** Numbers of requests that are answered out of turn. */
+/** Reserved IDs of requests that are answered out of order. */
 const PING_XID = -2;
 const AUTH_XID = -4;
 
 export const FAULTS = Object.freeze({
   none: 0,
-  /** Of an operation that was not reached, or is undone. */
+  /** The operation was not attempted, or was rolled back. */
   undone: -2,
   noNode: -101,
   noAuthority: -102,
@@ -41,14 +41,14 @@ export type ZooKeeperOperation =
       readonly kind: 'setData';
       readonly path: string;
       readonly bytes: Uint8Array;
-      /** -1: whichever. */
+      /** -1 matches any version. */
       readonly version: number;
     }
   | { readonly kind: 'delete'; readonly path: string };
 
 export interface OperationResult {
   readonly fault: number;
-  /** The node's, after a `setData`; 0 otherwise. */
+  /** The znode's version after a `setData`; 0 otherwise. */
   readonly version: number;
 }
 
@@ -68,7 +68,7 @@ export function encodeConnect(timeoutMs: number): Uint8Array {
   return framed(writer);
 }
 
-/** @returns how long the session lasts without a word, in milliseconds; 0: there is none */
+/** @returns the session timeout in milliseconds; 0 if no session was opened */
 export function decodeConnected(bytes: Uint8Array): number {
   const reader = new ByteReader(bytes);
   reader.uint32();
@@ -93,7 +93,7 @@ export function encodeGetData(xid: number, path: string): Uint8Array {
   return framed(writer);
 }
 
-/** @param isOwned only this user may use what is created */
+/** @param isOwned restricts the created znodes to this user */
 export function encodeMulti(
   xid: number,
   operations: readonly ZooKeeperOperation[],
@@ -141,7 +141,7 @@ export function decodeData(body: ByteReader): {
   return { bytes, version: readStatVersion(body) };
 }
 
-/** One for each operation, in their order. */
+/** One result per operation, in order. */
 export function decodeMulti(body: ByteReader): OperationResult[] {
   const results: OperationResult[] = [];
   for (;;) {

@@ -1,6 +1,6 @@
 /**
- * A connection to one ZooKeeper server, with the session that it wants. Answers come in the order of the
- * requests, so a request that is not answered in time ends the connection. Nothing rests on the session.
+ * A connection and session to one ZooKeeper server. Replies arrive in request order, so a timeout
+ * closes the connection. No guarantee depends on the session.
  */
 import { ByteReader } from '../../raft/bytes.ts';
 import {
@@ -29,7 +29,7 @@ interface Waiting {
   readonly timer: Timer;
 }
 
-/** A wrong port answers with anything. */
+/** A size limit, because the server may not be ZooKeeper. */
 const FRAME_BYTES_MAX = 4 * 1024 * 1024;
 const SESSION_MS = 10_000;
 const NO_REPLY: Reply = { xid: 0, fault: 0, body: new ByteReader(new Uint8Array(0)) };
@@ -53,7 +53,7 @@ export class ZooKeeperSession {
   #lastXid = 0;
   #pinger: Timer | undefined;
 
-  /** @param onEnd called once, before the requests that wait are told */
+  /** @param onEnd called once, before the pending requests fail */
   constructor(
     runtime: Pick<ClientRuntime, 'network' | 'timers'>,
     address: Address,
@@ -69,7 +69,7 @@ export class ZooKeeperSession {
     });
   }
 
-  /** @param encode the request, with its number */
+  /** @param encode encodes the request with the given ID */
   call(encode: (xid: number) => Uint8Array, timeoutMs: number, done: Done<Reply>): void {
     this.#lastXid++;
     const xid = this.#lastXid;
@@ -82,7 +82,7 @@ export class ZooKeeperSession {
     else this.#early.push(bytes);
   }
 
-  /** In order: the server forgets the session at once. */
+  /** Closes gracefully, so that the server drops the session at once. */
   close(): void {
     if (this.#isOpen) this.#send(encodeClose(this.#lastXid + 1));
     this.#connection?.close();
@@ -158,7 +158,7 @@ export class ZooKeeperSession {
 
   #takeReply(frame: Uint8Array): void {
     const reply = decodeReply(frame);
-    // Answers to pings and the like.
+    // Replies to pings and authentication.
     if (reply.xid < 0) {
       if (reply.fault !== 0) this.end('EACCES', 'the server rejected the user');
       return;

@@ -1,10 +1,12 @@
-/** Asks a ZooKeeper server for its release, by the one word that all of them answer on the client port. */
+/**
+ * Gets a ZooKeeper server's version with `srvr`, the only four-letter command enabled by default.
+ */
 import { OutputBuffer, type Address, type ClientRuntime } from '../../runtime/index.ts';
 
 const QUESTION = Buffer.from('srvr');
 const ANSWER_BYTES_MAX = 4096;
 
-/** @param done gets what the server says; empty where it says nothing */
+/** @param done gets the version text; empty if the server reports none */
 export function askZooKeeperVersion(
   { network, timers }: Pick<ClientRuntime, 'network' | 'timers'>,
   address: Address,

@@ -1,9 +1,9 @@
 /**
- * ZooKeeper as an external store. Each key is a node that lasts; sessions, watches and nodes that end with
- * a session are not used.
+ * ZooKeeper as an external store. Each key is a persistent znode; watches and ephemeral znodes are
+ * not used.
  *
- * A server answers reads from its own memory, which may be old. Writes go through a quorum, and a session
- * sees its own. So before each read goes a transaction that changes nothing; reads of one moment share it.
+ * A server answers reads from its own state, which may be stale. But writes go through a quorum,
+ * and a session sees its own writes. So each batch of reads is preceded by a no-op transaction.
  */
 import { formatAddress } from '../../cluster/index.ts';
 import { SystemError, type Address, type Done, type ClientRuntime } from '../../runtime/index.ts';
@@ -30,7 +30,7 @@ export interface ZooKeeperOptions {
 
 const READ_MS = 300;
 const WRITE_MS = 1000;
-/** Nodes may wait: whoever has not answered by then is taken as it is. */
+/** Short, because nodes may be waiting. A member that does not answer in time is accepted. */
 const EXAMINE_MS = 200;
 const SLOWNESS_MAX = 8;
 const ANY_VERSION = -1;
@@ -89,7 +89,7 @@ export class ZooKeeperStore implements ExternalStore {
 
   #readAll(): void {
     const readings = this.#readings.splice(0);
-    // Where there is no such node, that was found out by a quorum as well.
+    // This goes through the quorum even if the check fails.
     const nothing: ZooKeeperOperation = { kind: 'check', path: '/', version: ANY_VERSION };
     this.#call(
       (xid) => encodeMulti(xid, [nothing], false),
@@ -117,8 +117,8 @@ export class ZooKeeperStore implements ExternalStore {
   }
 
   /**
-   * @param creates the node is thought to be absent
-   * @param mayMakeParents once
+   * @param creates the znode is assumed to be absent
+   * @param mayMakeParents false once missing parents have been created
    */
   #write(
     write: ExternalWrite,
@@ -160,7 +160,7 @@ export class ZooKeeperStore implements ExternalStore {
     });
   }
 
-  /** The change itself did not fit what is there. */
+  /** Handles a failure of the change itself, after its checks have passed. */
   #afterFault(
     fault: number,
     write: ExternalWrite,
@@ -195,7 +195,7 @@ export class ZooKeeperStore implements ExternalStore {
       const path = `/${parts.slice(0, count).join('/')}`;
       // Nodes above the prefix are shared with other clusters, which may have other users.
       const isOwned = count >= this.#options.prefix.split('/').length;
-      // It may exist already, even where its creation is refused: the write that follows tells.
+      // It may exist even if its creation is refused. The write that follows will show.
       this.#transact([{ kind: 'create', path, bytes: new Uint8Array(0) }], isOwned, (error) => {
         if (error === undefined) makeNext(count + 1);
         else done(error);

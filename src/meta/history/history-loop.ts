@@ -1,6 +1,6 @@
 /**
- * Keeps how busy the cluster was: the last minutes in memory, and the last day in the store, a sample
- * for ten minutes. A new leader goes on with the day, and begins the minutes anew.
+ * Records the cluster's load: the last minutes in memory, and the last day in the store, with one
+ * sample per ten minutes. A new leader continues the day, but starts the minutes empty.
  */
 import { METADATA_KEYS, type LoadSample } from '../../cluster/index.ts';
 import type { ClusterState, Fleet } from '../fleet/index.ts';
@@ -20,7 +20,7 @@ export class HistoryLoop implements ControllerLoop {
   readonly name = 'history';
   readonly #sampler = new LoadSampler();
   #recent: readonly LoadSample[] = [];
-  /** Those that are not in the store yet. */
+  /** Samples that are not stored yet. */
   #unwritten: readonly LoadSample[] = [];
   #dueAtUs = 0;
 
@@ -41,7 +41,7 @@ export class HistoryLoop implements ControllerLoop {
     return { wakeAtUs: this.#dueAtUs, commit: this.#write(state, wallMs) };
   }
 
-  /** Once a span is over. A clock that is set back loses no more than what it goes back by. */
+  /** Stores an interval once it has ended. A clock set back loses only the repeated time. */
   #write(state: ClusterState, wallMs: number): LoopStep['commit'] {
     const known = state.loadHistory?.samples ?? [];
     const writtenMs = known.at(-1)?.atMs ?? -1;

@@ -1,9 +1,8 @@
 /**
- * What the cluster did in the last minutes and over the last day, so that whoever opens the console
- * sees how it came to what is now.
+ * Load history for the console, and each tenant's daily usage.
  *
- * Reading order: `load-sampler.ts` (a sample out of what nodes tell), `history-loop.ts` (what is kept);
- * `usage-loop.ts` (what each tenant has used, day by day).
+ * Both are computed from heartbeats and stored periodically, so a change of leader loses only what
+ * was not stored yet. Start with `history-loop.ts` or `usage-loop.ts`.
  */
 export { HistoryLoop } from './history-loop.ts';
 export { UsageLoop } from './usage-loop.ts';

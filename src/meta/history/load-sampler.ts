@@ -1,4 +1,4 @@
-/** Makes samples of what nodes tell with their heartbeats. Pure. */
+/** Builds load samples from heartbeats. Pure. */
 import {
   LAG_UNKNOWN_MS,
   type HeartbeatCall,
@@ -12,10 +12,10 @@ const COUNTED = ['hits', 'misses', 'evicted'] as const;
 type Counts = Record<(typeof COUNTED)[number], number>;
 
 export class LoadSampler {
-  /** Nodes count from their start, so only what has grown since is told. */
+  /** Each node's previous counters. They are cumulative, so a sample has only their growth. */
   readonly #before = new Map<NodeId, Counts & { readonly bootId: string }>();
 
-  /** @param heartbeats the last of each node that lives */
+  /** @param heartbeats the last heartbeat of each live node */
   sample(atMs: number, heartbeats: readonly HeartbeatCall[]): LoadSample {
     const sum = { opsPerSecond: 0, hits: 0, misses: 0, evicted: 0, usedBytes: 0, lagMs: 0 };
     for (const { id, bootId, tenants, shards, usedBytes } of heartbeats) {
@@ -39,7 +39,7 @@ export class LoadSampler {
   }
 }
 
-/** One sample in the place of several that follow each other. There is at least one. */
+/** Merges consecutive samples into one. `samples` must not be empty. */
 export function merged(samples: readonly LoadSample[]): LoadSample {
   const [first] = samples;
   const last = samples[samples.length - 1];

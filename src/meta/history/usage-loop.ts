@@ -1,6 +1,6 @@
 /**
- * Adds up what each tenant uses, and writes it down every minute or few. Nodes count from their start, so it is
- * what has grown that counts; what a leader has not written down is lost with it.
+ * Sums each tenant's usage from the growth of the nodes' cumulative counters, and stores it every
+ * minute or few. Usage that was not stored yet is lost with the leader.
  */
 import {
   dayOf,
@@ -16,7 +16,7 @@ import type { ClusterState, Fleet } from '../fleet/index.ts';
 
 const EVERY_US = 5_000_000;
 const WRITTEN_MS = 60_000;
-/** The same where there are more tenants than one record has. */
+/** The write interval when the tenants need more than one record. */
 const WRITTEN_OF_MANY_MS = 300_000;
 const TENANTS_A_PART = 200;
 const HOUR_US = 3_600_000_000;
@@ -32,26 +32,26 @@ interface Seen {
 }
 
 interface Tenant {
-  /** The number of the record that it is in. */
+  /** The number of the record that holds this tenant. */
   readonly part: number;
   amounts: Amounts;
 }
 
-/** What this leader has added up on one day. */
+/** This leader's totals for one day. */
 interface Day {
   readonly tenants: Map<string, Tenant>;
-  /** Parts with anything new. */
+  /** Parts with changes that are not stored yet. */
   readonly unwritten: Set<number>;
 }
 
 export class UsageLoop implements ControllerLoop {
   readonly name = 'usage';
-  /** What nodes had counted when they were last looked at. */
+  /** Each node's counters at the previous step. */
   readonly #seen = new Map<NodeId, Seen>();
-  /** Boots that ran before it led: what they had counted by then, another has written down. */
+  /** Boot IDs from before this leader. Their earlier counts were its predecessor's to store. */
   #inherited: ReadonlySet<string> | undefined;
   readonly #days = new Map<string, Day>();
-  /** Tells its records from those of other leaders. */
+  /** Distinguishes this leader's records from those of others. */
   #leader = '';
   #lookedAtUs: number | undefined;
   #writtenAtMs = 0;
@@ -94,7 +94,7 @@ export class UsageLoop implements ControllerLoop {
     const before = seen.counts.get(tenant);
     seen.counts.set(tenant, now);
     if (before === undefined) return this.#inherited?.has(seen.bootId) === true ? NOTHING : now;
-    // Less than before: there is another tenant of that name.
+    // A counter that went down belongs to a recreated tenant of the same name.
     const growth = (name: keyof Counts): number =>
       now[name] < before[name] ? now[name] : now[name] - before[name];
     return {
@@ -128,7 +128,7 @@ export class UsageLoop implements ControllerLoop {
 
   #write(state: ClusterState, wallMs: number): LoopStep['commit'] {
     const isMany = [...this.#days.values()].some(({ tenants }) => tenants.size > TENANTS_A_PART);
-    // A clock that is set back holds nothing up.
+    // Use the absolute value, so that a clock that is set back does not delay writes.
     const sinceMs = Math.abs(wallMs - this.#writtenAtMs);
     if (sinceMs < (isMany ? WRITTEN_OF_MANY_MS : WRITTEN_MS)) return undefined;
     this.#writtenAtMs = wallMs;

@@ -1,9 +1,8 @@
 /**
- * The console: the page at `/`, as `npm run build` made it of `src/console`. It is read once, and
- * holds no secret: whoever opens it sees nothing until the admin API answers.
+ * Serves the console at `/`, as `npm run build` bundled it from `src/console`. The files are read
+ * once and hold no secrets: all data comes from the admin API.
  *
- * The page may load its own files and ask its own peer, and nothing else, and no other site may
- * show it in a frame.
+ * The page may load only its own files and call only its own peer, and no site may frame it.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -23,7 +22,7 @@ const TYPES: Readonly<Record<string, string>> = {
 const POLICY = [
   "default-src 'none'",
   ...["script-src 'self'", "style-src 'self'", "img-src 'self'", "connect-src 'self'"],
-  // No text ever becomes markup or code, whatever names and keys it has in it.
+  // Prevents names and keys from ever being interpreted as markup or code.
   ...["require-trusted-types-for 'script'", "trusted-types 'none'"],
   ...["base-uri 'none'", "form-action 'none'", "frame-ancestors 'none'"],
 ].join('; ');
@@ -36,7 +35,7 @@ const HEADERS = {
   'x-content-type-options': 'nosniff',
 };
 
-/** Names of these carry a hash of what is in them. */
+/** The directory of assets whose names contain a content hash. */
 const ASSETS = 'console';
 
 interface PageFile {
@@ -46,7 +45,7 @@ interface PageFile {
   readonly caching: string;
 }
 
-/** Needs no token: it is the same for everybody. */
+/** Console routes need no token, because they serve only static files. */
 export const isOfConsole = (route: string): boolean =>
   route === '/' || route.startsWith(`/${ASSETS}/`);
 
@@ -70,7 +69,7 @@ export function serveConsole(server: FastifyInstance): void {
   });
 }
 
-/** By their paths; none in a checkout where the page was not built. */
+/** The console's files by path; none if it was not built. */
 function readFiles(): ReadonlyMap<string, PageFile> {
   const files = new Map<string, PageFile>();
   if (!existsSync(join(BUNDLE, 'index.html'))) return files;

@@ -1,7 +1,9 @@
 /**
- * The HTTP side of a meta peer: the admin API, metrics and the console.
+ * The HTTP server of a meta peer: the admin API, metrics and the console.
  *
- * Reading order: `server.ts`, `access.ts` (who may call what), `request-bodies.ts`, `watch-stream.ts`,
- * then `console.ts` (its files) and `key-routes.ts` (its key browser).
+ * Routes are generated from the table of admin operations. Any peer authenticates a request and
+ * passes it to the leader as an RPC, so both transports run the same code.
+ *
+ * Start with `server.ts`, then `access.ts`.
  */
 export { startHttp } from './server.ts';

@@ -9,7 +9,7 @@ import { z } from 'zod';
 import { CachectlError } from '../../cluster/index.ts';
 
 const login = { login: z.string().min(1).max(200), secret: z.string().min(1).max(512) };
-/** Where a page begins: empty for the first. */
+/** The page cursor; empty for the first page. */
 const cursor = z.string().max(200).default('');
 
 const listSchema = z.strictObject({ ...login, pattern: z.string().min(1).max(1000), cursor });
@@ -23,7 +23,7 @@ export interface ListedKey {
   readonly id: string;
   readonly name: string;
   readonly node: string;
-  /** Null where the login may not ask; `ttlMs` is -1 without an expiry. */
+  /** Null if the login lacks permission. `ttlMs` is -1 for a key without an expiry. */
   readonly type: string | null;
   readonly ttlMs: number | null;
   readonly bytes: number | null;

@@ -1,4 +1,4 @@
-/** Bodies of requests: JSON, or nothing at all, whatever type that is said to be of. */
+/** Parses request bodies: JSON, or an empty body of any content type. */
 import type { FastifyInstance } from 'fastify';
 
 const JSON_TYPE = 'application/json';
@@ -18,7 +18,7 @@ export function takeJsonBodies(server: FastifyInstance): void {
 }
 
 function unsupported(type: string | undefined): Error {
-  // What curl says of `-d` by itself.
+  // A common mistake: `curl -d` sends a form content type by default.
   const given = type === undefined ? 'has no content-type' : `has content-type ${type}`;
   const words = `the body ${given}; send it with the header 'content-type: ${JSON_TYPE}'`;
   return Object.assign(new Error(words), { statusCode: UNSUPPORTED });

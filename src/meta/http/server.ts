@@ -1,7 +1,6 @@
 /**
- * The admin API over HTTP, at any meta peer: routes, checks of what comes in, and statuses, all
- * from the table of operations. It lives in the real process only; what it does goes through the
- * same calls as the RPC.
+ * The admin API over HTTP, on any meta peer. Routes, input parsing and status codes all come from
+ * the table of operations. It runs only in real processes, and uses the same handlers as the RPC.
  */
 import type { Server } from 'node:http';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
@@ -18,17 +17,17 @@ import { serveKeys, type KeyBrowser } from './key-routes.ts';
 import { takeJsonBodies } from './request-bodies.ts';
 import { headOfChanges, streamChanges } from './watch-stream.ts';
 
-/** Longest body of a request. A config document with a thousand settings is a tenth of it. */
+/** Request body limit. A config document with a thousand settings takes a tenth of it. */
 const BODY_BYTES_MAX = 1024 * 1024;
-/** A call to the leader by way of this peer takes a little longer than there. */
+/** Extra time for forwarding a call to the leader. */
 const FORWARD_MS = 1000;
 
-/** The meta peer, as far as it matters here. */
+/** What the HTTP server needs from the meta peer. */
 export interface HttpPeer extends TokenSource {
   readonly name: string;
   readonly isLeading: boolean;
   readonly leaderAddress: Address | undefined;
-  /** Why it has no part in a group that works. */
+  /** Why the peer is not part of a working group. */
   readonly problem: string | undefined;
   readonly store: MetadataStore;
   call(method: string, body: unknown, timeoutMs: number, done: (outcome: RpcOutcome) => void): void;
@@ -36,9 +35,9 @@ export interface HttpPeer extends TokenSource {
 
 /** What `/metrics` answers. */
 export interface MetricsSource {
-  /** Whether an `Authorization` header lets its sender read metrics, and nothing else. */
+  /** Whether an `Authorization` header has the metrics-only token. */
   admits(authorization: string | undefined): boolean;
-  /** @param accept the header of the request */
+  /** @param accept the request's `Accept` header */
   answer(
     accept: string | undefined,
   ): Promise<{ readonly contentType: string; readonly text: string }>;
@@ -51,7 +50,7 @@ export interface HttpOptions {
   /** Version of cachectl. */
   readonly version: string;
   readonly keyBrowser?: KeyBrowser | undefined;
-  /** Has the server speak HTTPS. */
+  /** Enables HTTPS on the server. */
   readonly secure?: ((server: Server) => void) | undefined;
 }
 
@@ -130,7 +129,7 @@ function addRoute(
   operation: Operation,
   access: HttpAccess,
 ): void {
-  // Made when it is first asked for: those of all would take a fifth of a peer's start.
+  // Built lazily: building all shapes would take a fifth of a peer's start-up time.
   let shape: HttpShape | undefined;
   server.route({
     method: operation.method,
@@ -149,7 +148,7 @@ function addRoute(
   });
 }
 
-/** One object of what is in the path, the query and the body. */
+/** Merges the path parameters, the query and the body into one input object. */
 function inputOf(
   request: FastifyRequest,
   { isWrite }: Operation,
@@ -179,7 +178,7 @@ function inputOf(
   return input;
 }
 
-/** Value of a field that is no string: a number, or true or false. */
+/** Parses a parameter that is not a string: an integer or a boolean. */
 function parsed(name: string, text: string): unknown {
   if (/^-?\d{1,16}$/.test(text)) return Number(text);
   if (text === 'true' || text === 'false') return text === 'true';
@@ -191,7 +190,7 @@ function badValue(words: string): CachectlError {
   return new CachectlError('ERR_CACHECTL_VALUE', words, { hint });
 }
 
-/** A path that is known under another method is told apart from one that is not. */
+/** Answers 405 if the path exists for another method, and otherwise 404. */
 async function refuseUnknown(
   server: FastifyInstance,
   request: FastifyRequest,
@@ -223,7 +222,7 @@ const ROUTES = [
   ...OPERATIONS.map(({ path }) => path),
 ];
 
-/** The route, as it was added, that the path would be of. */
+/** The registered route that matches the path. */
 function routeOf(path: string): string | undefined {
   const route = ROUTES.find((one) => {
     const pattern = one.replaceAll('.', '\\.').replaceAll(/\{\w+\}/g, '[^/]+');
@@ -232,7 +231,7 @@ function routeOf(path: string): string | undefined {
   return route === undefined ? undefined : routeOfPath(route);
 }
 
-/** Statuses of fastify that say more than the one of the error's code. */
+/** Fastify's statuses that are kept, because they are more specific than the error code's. */
 const STATUSES: ReadonlySet<number> = new Set([400, 408, 413, 414, 415, 431]);
 
 class HttpError extends CachectlError {

@@ -1,12 +1,12 @@
-/** Changes of records as server-sent events, from what reaches this peer. */
+/** Streams changes of records as server-sent events, from this peer's local state. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { asRevision, CachectlError, METADATA_KEYS, type Revision } from '../../cluster/index.ts';
 import { withoutSecrets } from '../admin/redaction.ts';
 import type { MetadataStore, WatchEvent } from '../store/index.ts';
 
-/** A client that leaves so much unread is let go: it can go on from where it was. */
+/** A client with this much unread data is disconnected. It can resume from its last event. */
 const UNREAD_BYTES_MAX = 8 * 1024 * 1024;
-/** Proxies end connections on which nothing is said. */
+/** HTTP proxies close idle connections. */
 const KEEP_ALIVE_MS = 15_000;
 
 /** How soon an idle stream ends after its token was deleted or has expired. */
@@ -41,14 +41,14 @@ export function streamChanges(
   const { prefix, from } = startOf(store, request);
   reply.hijack();
   const { raw } = reply;
-  // A client that goes away in the middle of a write.
+  // The client may disconnect during a write.
   raw.on('error', () => raw.destroy());
   raw.writeHead(200, HEADERS);
   const write = (text: string) => {
     raw.write(text);
     if (raw.writableLength > UNREAD_BYTES_MAX) raw.destroy();
   };
-  // An id without data is no event, but a client that comes back goes on from there.
+  // An id without data is not an event, but sets the point from which a client resumes.
   write(`: changes after revision ${from}\nid: ${from}\n\n`);
   const watch = store.watch(prefix, from, {
     onEvents: (_revision, events) => {
@@ -57,7 +57,7 @@ export function streamChanges(
     },
     onCompacted: (compactRevision) => {
       stop();
-      // Whoever reads anew now has all through this revision, and can come back for what follows.
+      // A client that reloads now has everything up to this revision, and can resume from it.
       const { revision } = store.view();
       raw.end(
         `id: ${revision}\nevent: compacted\ndata: ${JSON.stringify({ compactRevision })}\n\n`,
@@ -77,7 +77,7 @@ export function streamChanges(
     clearInterval(keepAlive);
     watch.cancel();
   };
-  // An answer that waits behind another one on its connection ends long before it closes.
+  // Not the only call of `stop`: a pipelined response can end long before it closes.
   raw.on('close', stop);
 }
 
@@ -103,8 +103,7 @@ function startOf(
 }
 
 /**
- * The id comes with the last event of its revision only: whoever goes on after it has seen the whole
- * of the revision.
+ * Only the last event of a revision carries the id, so a client never resumes in the middle of one.
  */
 function eventText(event: WatchEvent, next: WatchEvent | undefined): string {
   const { kind, key, modRevision: revision } = event;

@@ -1,20 +1,20 @@
-/** An alert that begins or ends: as others are told, and as the audit log has it. */
+/** The start or end of an alert, as sent to the sink and recorded in the audit log. */
 import { formatDuration, formatShare, type Objective } from '../../cluster/index.ts';
 import type { NewEvent } from '../change/index.ts';
 import type { ObjectiveStatus } from './tenant-book.ts';
 
-/** `isAlerting`: it begins; else it ends. */
+/** `isAlerting` is true at the start of an alert, and false at its end. */
 export interface Alert extends Objective, ObjectiveStatus {
   readonly clusterId: string;
   readonly tenant: string;
-  /** When it began or ended: milliseconds since 1970. */
+  /** When it started or ended, in Unix milliseconds. */
   readonly atMs: number;
 }
 
-/** Who passes alerts on. Nothing waits for it. */
+/** Delivers alerts in the background. */
 export interface AlertSink {
   send(alert: Alert): void;
-  /** Alerts that have arrived, and those that never will. */
+  /** Counts of delivered and of abandoned alerts. */
   readonly delivered: number;
   readonly lost: number;
 }

@@ -1,21 +1,21 @@
 /**
- * Which nodes are to be told what to count. Pure.
+ * Decides which nodes need the list of tenants with objectives. Pure.
  *
- * A node that reports of just what is asked for knows it. Others are told again, more and more
- * seldom: a node of an earlier release never reports, and writes a line into its log each time.
+ * A node whose report covers exactly those tenants has it. The others are sent it again with
+ * exponential backoff: a node of an earlier release never reports, and logs a line for each push.
  */
 import type { NodeId } from '../../cluster/index.ts';
 
 const AGAIN_US = 2_000_000;
 const AGAIN_US_MAX = 300_000_000;
-/** Answers come every second. */
+/** Nodes report every second. */
 const SILENT_US = 5_000_000;
 
 interface Told {
   toldUs: number;
   againUs: number;
   heardUs: number;
-  /** It has reported of just what is asked for. */
+  /** Its last report covered exactly the wanted tenants. */
   isRight: boolean;
 }
 
@@ -30,7 +30,7 @@ export class Asking {
     node.againUs = AGAIN_US;
   }
 
-  /** @param wanted what is asked for, the same text for the same; empty: nothing */
+  /** @param wanted a canonical text for the wanted tenants; empty if there are none */
   due(alive: ReadonlySet<NodeId>, wanted: string, nowUs: number): NodeId[] {
     for (const id of this.#nodes.keys()) if (!alive.has(id)) this.#nodes.delete(id);
     if (wanted !== this.#wanted) {

@@ -1,11 +1,12 @@
 /**
- * The error budget of one objective: what was good and what was not, over several windows. Pure.
+ * The error budget of one objective: total and bad events over several windows. Pure.
  *
- * A target of 99.9 % leaves a budget of 0.1 % of the period's traffic. The burn rate of a window is
- * how many times as fast as allowed the budget is spent: at 1 it lasts for just the period.
+ * A target of 99.9% leaves a budget of 0.1% of the period's traffic. A window's burn rate is the
+ * speed at which the budget is spent: at 1 it lasts exactly for the period.
  *
- * Alerts follow chapter 5 of Google's "Site Reliability Workbook": each pair of windows has a rate
- * that both must reach. The long one shows that it matters, the short one that it goes on.
+ * Alerts follow chapter 5 of Google's "Site Reliability Workbook": both windows of a pair must
+ * reach its threshold. The long one shows that the burn is significant, the short one that it
+ * continues.
  */
 import type { BudgetRecord, Objective, ServiceCounts } from '../../cluster/index.ts';
 import { LATENCY_BOUNDS_MS } from '../../cluster/index.ts';
@@ -15,7 +16,7 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
-/** In the order in which they are written down. */
+/** The order is part of the stored format. */
 export const WINDOWS_MS = Object.freeze([
   5 * MINUTE_MS,
   30 * MINUTE_MS,
@@ -27,7 +28,7 @@ const BUCKETS = 12;
 /** Length of the longest period. */
 const DAYS = 90;
 
-/** An alert begins where so much of the budget would be spent in the long window, and goes on. */
+/** An alert fires at a burn rate that spends `share` of the budget within the long window. */
 const PAIRS = Object.freeze([
   { shortMs: 5 * MINUTE_MS, longMs: HOUR_MS, share: 0.02 },
   { shortMs: 30 * MINUTE_MS, longMs: 6 * HOUR_MS, share: 0.05 },
@@ -57,7 +58,7 @@ export class Budget {
     for (const ring of this.#rings()) ring.add(elapsedMs, sum);
   }
 
-  /** Rate of the last minutes, by which it is reckoned what an outage costs. */
+  /** The recent event rate, from which the cost of an outage is estimated. */
   perMs(elapsedMs: number): number {
     const [ring] = this.#windows;
     const spanMs = ring.spanMs(elapsedMs);
@@ -68,7 +69,7 @@ export class Budget {
     return this.#windows[0].sum(elapsedMs).all === 0;
   }
 
-  /** 1: nothing is spent; below 0: more than there was. */
+  /** The remaining fraction of the budget; negative if it is overspent. */
   left({ target, periodMs }: Pick<Objective, 'target' | 'periodMs'>, elapsedMs: number): number {
     const sum = this.#days.sum(elapsedMs, periodMs / DAY_MS);
     return 1 - rateOf(sum, target);
@@ -90,20 +91,20 @@ export class Budget {
   }
 }
 
-/** Whether the budget is spent so fast that somebody should know. */
+/** Whether the budget burns fast enough for an alert. */
 export function isBurning(
   { periodMs }: Pick<Objective, 'periodMs'>,
   rates: readonly BurnRate[],
 ): boolean {
   const rateIn = (ms: number) => rates.find(({ windowMs }) => windowMs === ms)?.rate ?? 0;
   return PAIRS.some(({ shortMs, longMs, share }) => {
-    // Below 1 the budget lasts.
+    // Below a rate of 1, the budget outlasts the period.
     const least = Math.max(1, (share * periodMs) / longMs);
     return rateIn(shortMs) >= least && rateIn(longMs) >= least;
   });
 }
 
-/** What some counts are to an objective. */
+/** Converts a node's counters into an objective's total and bad events. */
 export function sumFor({ kind, thresholdMs = 0 }: Promise, counts: ServiceCounts): Sum {
   switch (kind) {
     case 'availability':

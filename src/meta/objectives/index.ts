@@ -1,11 +1,11 @@
 /**
- * What tenants are promised, and how far it is kept: error budgets, burn rates and alerts.
+ * Service level objectives: error budgets, burn rates and alerts.
  *
- * Nodes count what they do for tenants with objectives (`src/node/tenants/service-levels.ts`); the
- * leader adds what they cannot see, and does the sums. What was spent is kept whoever leads.
+ * Nodes count the requests of tenants with objectives (`src/node/tenants/service-levels.ts`). The
+ * leader sums their counters, and adds an estimate for outages that nodes cannot see. Budgets are
+ * stored, so they survive a change of leader.
  *
- * Reading order: `ring.ts`, `budget.ts`, `tenant-book.ts`, `outages.ts`, `asking.ts`, `alert.ts`,
- * and `objective-loop.ts`, which puts them together.
+ * Start with `objective-loop.ts`, then `tenant-book.ts` and `budget.ts`.
  */
 export { WINDOWS_MS } from './budget.ts';
 export type { Alert, AlertSink } from './alert.ts';

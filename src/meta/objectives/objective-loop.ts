@@ -1,10 +1,9 @@
 /**
- * Keeps the books of all tenants with objectives, and says when a budget is spent too fast.
+ * Tracks the error budgets of all tenants with objectives, and alerts when one burns too fast.
  *
- * A loop of the controller: it has the nodes count, reckons what they cannot see, writes down a few
- * sums every minute, and puts the begin and the end of an alert into the audit log. Without
- * objectives it does nothing. What a leader has not written down, the next one takes from the counts
- * of the nodes, which go on.
+ * It asks nodes to count, estimates the cost of outages, stores the totals every minute, and
+ * records the start and end of each alert in the audit log. The nodes' counters are cumulative, so
+ * a new leader recovers what its predecessor had not stored.
  */
 import {
   METADATA_KEYS,
@@ -28,11 +27,11 @@ import { Outages } from './outages.ts';
 import { TenantBook, type ObjectiveStatus } from './tenant-book.ts';
 
 const LOOK_US = 250_000;
-/** Time that nobody looked at is no time in which anything was good or bad. */
+/** Limits the time counted per tick: unobserved time is neither good nor bad. */
 const PASSED_MS_MAX = 5000;
 const WRITE_US = 60_000_000;
 const ALERT_US_MIN = 60_000_000;
-/** Characters after which no other record goes into a commit: the rest are in the next. */
+/** Characters per commit; further records go into the next one. */
 const WRITTEN_LENGTH_MAX = 512 * 1024;
 
 /** A record that is to be written. */
@@ -48,20 +47,20 @@ export class ObjectiveLoop implements ControllerLoop {
   readonly #books = new Map<string, TenantBook>();
   readonly #asking = new Asking();
   readonly #alerts: Pick<AlertSink, 'send'> | undefined;
-  /** By tenant: alerts that others were told of, or that were on when this leader began. */
+  /** By tenant: the active alerts that were sent, or that this leader inherited. */
   readonly #told = new Map<string, ReadonlySet<ObjectiveKind>>();
   #outages: Outages | undefined;
   #lookedUs: number | undefined;
   #wroteUs = -Infinity;
-  /** By tenant: when an alert began last. */
+  /** When each tenant's last alert started. */
   readonly #begunUs = new Map<string, number>();
 
-  /** @param alerts gets each alert once the store has it */
+  /** @param alerts gets each alert after it is committed */
   constructor(alerts?: Pick<AlertSink, 'send'>) {
     this.#alerts = alerts;
   }
 
-  /** What a node has counted. */
+  /** Adds a node's report. */
   take({ id, bootId, levels }: ServiceLevelsCall, nowUs: number): void {
     const isKnown = this.#outages?.isRecent(nowUs) === true;
     let taken = 0;
@@ -75,7 +74,7 @@ export class ObjectiveLoop implements ControllerLoop {
     this.#asking.heard(id, isRight, nowUs);
   }
 
-  /** Undefined where this leader has no book of the tenant yet. */
+  /** Undefined if this leader does not track the tenant yet. */
   statusesOf(state: ClusterState, tenant: string): Map<ObjectiveKind, ObjectiveStatus> | undefined {
     return this.#books.get(tenant)?.statuses(alertingOf(state, tenant));
   }
@@ -143,11 +142,11 @@ export class ObjectiveLoop implements ControllerLoop {
     });
   }
 
-  /** Alerts that begin or end: in the store by the same commit as their events. */
+  /** Stores the alerts that start or end, in one commit with their events. */
   #changedAlerts(state: ClusterState, { nowUs, wallMs }: LoopTime): Change | undefined {
     const entries = [...this.#books].flatMap(([tenant, book]): Entry[] => {
       const before = alertingOf(state, tenant);
-      // One that is about to end and begin again stays.
+      // An alert stays on for a minimum time, to avoid flapping.
       const isFresh = nowUs - (this.#begunUs.get(tenant) ?? -Infinity) < ALERT_US_MIN;
       const alerting = new Set([...book.burning(), ...(isFresh ? before : [])]);
       const news = book.objectives.filter(({ kind }) => before.has(kind) !== alerting.has(kind));
@@ -170,7 +169,7 @@ export class ObjectiveLoop implements ControllerLoop {
       return [{ tenant, book, alerting: alertingOf(state, tenant), events: [] }];
     });
     if (entries.length > 0) this.#wroteUs = nowUs;
-    // Those that have waited longest.
+    // Least recently stored first.
     const revisionOf = ({ tenant }: Entry) => state.revisionOf(METADATA_KEYS.budget(tenant));
     return this.#changeOf(
       state,
@@ -185,7 +184,7 @@ export class ObjectiveLoop implements ControllerLoop {
       if (change.length > WRITTEN_LENGTH_MAX) break;
       book.forgetOthers(state.nodes);
       const key = METADATA_KEYS.budget(tenant);
-      // Who takes the objectives away takes the budget, too.
+      // Do not recreate a budget that was deleted together with its objectives.
       change.restsOn(key, METADATA_KEYS.objectivesOf(tenant));
       change.put(key, book.record(tenant, alerting));
       for (const event of events) change.event(event);

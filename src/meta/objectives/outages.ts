@@ -1,15 +1,15 @@
 /**
- * For how long slots had no primary that served them, as the leader saw it. Pure.
+ * Measures how long slots had no serving primary, as seen by the leader. Pure.
  *
- * A node is found dead some time after it has fallen silent: so from its last heartbeat on, its
- * shards count as not served. What a leader did not see counts for a few seconds at most.
+ * A node is declared dead some time after it falls silent, so its shards count as unserved from its
+ * last heartbeat. Time that the leader did not observe counts for a few seconds at most.
  */
 import { SLOT_COUNT, type NodeId, type Shard, type ShardMap } from '../../cluster/index.ts';
 import type { Fleet } from '../fleet/index.ts';
 
-/** More than it takes to find a node dead. */
+/** Longer than it normally takes to detect a dead node. */
 const LOOK_MS_MAX = 5000;
-/** Clients that were refused meanwhile are reported up to so long after. */
+/** Requests refused during an outage are reported up to this long after it. */
 const REPORTED_MS = 5000;
 
 type Nodes = Pick<Fleet, 'mayHoldLease' | 'heardAgoMs'>;
@@ -17,7 +17,7 @@ type Nodes = Pick<Fleet, 'mayHoldLease' | 'heardAgoMs'>;
 interface Seen {
   readonly primary: NodeId | null;
   readonly isServed: boolean;
-  /** Until when it is reckoned whether it was served. */
+  /** The time up to which the shard has been accounted for. */
   readonly untilUs: number;
 }
 
@@ -30,15 +30,15 @@ export class Outages {
     this.#startedUs = nowUs;
   }
 
-  /** Whether a part of the slots was not served a moment ago. */
+  /** Whether any slots were unserved recently. */
   isRecent(nowUs: number): boolean {
     return nowUs - this.#lastUs < REPORTED_MS * 1000;
   }
 
   /**
-   * To be called several times a second.
+   * Must be called several times per second.
    *
-   * @returns the time that was lost since the last call, times the share of the slots that lost it
+   * @returns the downtime since the last call, weighted by the fraction of slots affected
    */
   look({ shards }: ShardMap, fleet: Nodes, nowUs: number): number {
     let lostMs = 0;
@@ -60,13 +60,13 @@ export class Outages {
     const isServed = primary !== null && fleet.mayHoldLease(primary);
     if (!isServed) return { primary, isServed, untilUs: nowUs };
     const heardAgoMs = fleet.heardAgoMs(primary);
-    // A new leader has not heard of it yet: it is served for as long as nothing else is known.
+    // A new leader assumes that a primary without a heartbeat yet is serving.
     const heardUs = heardAgoMs === undefined ? this.#startedUs : nowUs - heardAgoMs * 1000;
     return { primary, isServed, untilUs: Math.max(heardUs, before?.untilUs ?? 0) };
   }
 }
 
-/** Whether the primary has died and was replaced between two looks. */
+/** Whether the primary died and was replaced between two ticks. */
 function wasFailedOver(before: Seen | undefined, { primary }: Shard, fleet: Nodes): boolean {
   if (before === undefined || before.primary === null) return false;
   return before.primary !== primary && !fleet.mayHoldLease(before.primary);

@@ -1,18 +1,18 @@
 /**
- * Sums over the newest span of time, in buckets: the one that time is in, and as many whole ones as
- * were asked for. So a sum is never of less than its span, and of one bucket more at most.
+ * A sliding window of bucketed sums: the current bucket plus a number of complete ones. So a sum
+ * covers at least its span, and at most one bucket more.
  */
 import type { RingRecord } from '../../cluster/index.ts';
 
 export interface Sum {
   readonly all: number;
-  /** How many of these were not good. */
+  /** How many of them were bad. */
   readonly bad: number;
 }
 
 export class Ring {
   readonly #bucketMs: number;
-  /** By the number of a bucket, modulo how many there are. */
+  /** Indexed by bucket number, modulo the length. */
   readonly #all: Float64Array;
   readonly #bad: Float64Array;
   #newest = 0;
@@ -31,7 +31,7 @@ export class Ring {
     }
   }
 
-  /** @param elapsedMs never less than in any call before */
+  /** @param elapsedMs must never decrease */
   add(elapsedMs: number, { all, bad }: Sum): void {
     this.#moveTo(elapsedMs);
     const at = this.#placeOf(this.#newest);
@@ -39,7 +39,7 @@ export class Ring {
     this.#bad[at] += bad;
   }
 
-  /** Sum of the newest buckets: the one that time is in, and so many before it. */
+  /** The sum of the current bucket and `buckets` earlier ones. */
   sum(elapsedMs: number, buckets = this.#all.length - 1): Sum {
     this.#moveTo(elapsedMs);
     let all = 0;
@@ -52,13 +52,13 @@ export class Ring {
     return { all, bad };
   }
 
-  /** How much time there is in a sum of all buckets. */
+  /** The time that all buckets cover. */
   spanMs(elapsedMs: number): number {
     const beforeMs = (this.#all.length - 1) * this.#bucketMs;
     return Math.min(elapsedMs, beforeMs + (elapsedMs % this.#bucketMs));
   }
 
-  /** The ring as it is stored, without the oldest buckets that have nothing. */
+  /** The stored form, without the oldest buckets if they are empty. */
   record(): RingRecord {
     const all: number[] = [];
     const bad: number[] = [];

@@ -1,9 +1,9 @@
 /**
- * What is known of one tenant's objectives: the budgets, and how much of each node's counts is in
- * them. Pure, and of a size that does not grow with time.
+ * One tenant's error budgets, and each node's counters as last added to them. Pure, and its size
+ * does not grow over time.
  *
- * It has a time of its own, which a leader moves on as it sees time pass. So no clock that is set,
- * and no time without a leader, makes anything older.
+ * It has its own clock, which the leader advances. So neither a change of the wall clock nor a
+ * period without a leader ages the data.
  */
 import type {
   BudgetRecord,
@@ -16,9 +16,9 @@ import type {
 import { Budget, isBurning, sumFor, type BurnRate } from './budget.ts';
 import type { Sum } from './ring.ts';
 
-/** How an objective is met. */
+/** The current status of an objective. */
 export interface ObjectiveStatus {
-  /** 1: whole; below 0: overspent. */
+  /** 1 if nothing is spent; negative if overspent. */
   readonly budgetLeft: number;
   readonly burnRates: readonly BurnRate[];
   readonly isAlerting: boolean;
@@ -42,12 +42,12 @@ export class TenantBook {
   #elapsedMs: number;
   readonly #nodes = new Map<NodeId, Taken>();
   readonly #budgets = new Map<ObjectiveKind, Kept>();
-  /** What is left of lost operations: less than one. */
+  /** The fractional remainder of the estimated lost operations. */
   #lostPart = 0;
   /** When something was last counted, in the book's own time. */
   #changedMs = -1;
 
-  /** @param before what was written down last, if it is of these objectives */
+  /** @param before the last stored budgets; ignored unless they belong to these objectives */
   constructor({ createdAtMs }: ObjectivesRecord, before: BudgetRecord | undefined) {
     this.createdAtMs = createdAtMs;
     const record = before?.createdAtMs === createdAtMs ? before : undefined;
@@ -58,12 +58,12 @@ export class TenantBook {
     }
   }
 
-  /** Whether there is anything that this record may not have. */
+  /** Whether there may be changes that this record lacks. */
   isNewerThan(record: BudgetRecord | undefined): boolean {
     return this.#changedMs >= (record?.elapsedMs ?? 0);
   }
 
-  /** What is promised from now on. Budgets go on, but where something else is counted. */
+  /** Sets the objectives. A budget is kept unless its kind or threshold has changed. */
   promise(objectives: readonly Objective[]): void {
     if (objectives === this.objectives) return;
     this.objectives = objectives;
@@ -81,9 +81,9 @@ export class TenantBook {
   }
 
   /**
-   * Takes what a node has counted since the last time.
+   * Adds the growth of a node's counters since its last report.
    *
-   * @param isKnown whether it is reckoned by `lose` what was refused for want of a primary
+   * @param isKnown whether `lose` already accounts for requests refused for lack of a primary
    */
   take(node: NodeId, { bootId, counts }: Taken, isKnown: boolean): void {
     const before = this.#nodes.get(node);
@@ -100,7 +100,7 @@ export class TenantBook {
     );
   }
 
-  /** All slots had no primary for so long, or a part of them for longer. */
+  /** Charges an outage to the availability budget. `lostMs` is weighted by the slots affected. */
   lose(lostMs: number): void {
     const availability = this.#budgets.get('availability')?.budget;
     if (availability === undefined || lostMs === 0) return;
@@ -112,7 +112,7 @@ export class TenantBook {
     this.#changedMs = this.#elapsedMs;
   }
 
-  /** @param alerting kinds of which an alert is on */
+  /** @param alerting the kinds with an active alert */
   statuses(alerting: ReadonlySet<ObjectiveKind>): Map<ObjectiveKind, ObjectiveStatus> {
     return new Map(
       this.objectives.flatMap((objective) => {
@@ -127,7 +127,7 @@ export class TenantBook {
     );
   }
 
-  /** Those of which an alert is due. */
+  /** The kinds whose budgets burn fast enough for an alert. */
   burning(): Set<ObjectiveKind> {
     const burning = this.objectives.filter((objective) => {
       const budget = this.#budgets.get(objective.kind)?.budget;
@@ -152,7 +152,7 @@ export class TenantBook {
     };
   }
 
-  /** Lets go of nodes that are no more: nothing more comes of them. */
+  /** Drops the counters of removed nodes. */
   forgetOthers(nodes: Pick<ReadonlySet<NodeId>, 'has'>): void {
     for (const node of this.#nodes.keys()) if (!nodes.has(node)) this.#nodes.delete(node);
   }
@@ -165,7 +165,7 @@ export class TenantBook {
   }
 }
 
-/** What was counted since `before`; undefined: nothing, or `now` is of an earlier moment. */
+/** The growth since `before`; undefined if there is none, or if `now` is the older report. */
 function growthOf(
   now: ServiceCounts,
   before: ServiceCounts | undefined,
