@@ -42,6 +42,10 @@ const INTRODUCED_IN = Object.freeze({
   dataPathReports: 3,
   /** A meta peer's vote says how long ago it last heard from a leader. */
   leaderSilence: 3,
+  /** Members send their usage in numbered batches, each of which is stored once: see `usage-record.ts`. */
+  usageBatches: 3,
+  /** Without a meta leader, nodes divide connection quotas and start proxies: see `node/outage`. */
+  standIns: 3,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

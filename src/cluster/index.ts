@@ -97,9 +97,17 @@ export {
   type LoadSample,
 } from './load-history.ts';
 export {
+  addUsage,
   dayOf,
   oldestDayAt,
   USAGE_DAYS_KEPT,
+  USAGE_BATCH_MAX,
+  usageAnswerSchema,
+  usageCallSchema,
+  usageSourceSchema,
+  type UsageAnswer,
+  type UsageCall,
+  type UsageSource,
   usagePartSchema,
   usagePlaceSchema,
   type TenantDay,

@@ -107,6 +107,9 @@ export const METADATA_KEYS = {
   /** `UsageDay`. */
   usages: 'usage/',
   usagePart: (day: string, part: string) => `usage/${day}/${part}`,
+  /** `UsageSource`. */
+  usageSources: 'usage-sources/',
+  usageSource: (boot: string) => `usage-sources/${boot}`,
   /** `LossRecord`. */
   losses: 'losses/',
   lossesOf: (tenant: string) => `losses/${tenant}/`,

@@ -1,8 +1,16 @@
-/** Daily usage per tenant, for billing. */
+/**
+ * Daily usage per tenant, for billing.
+ *
+ * Each node and proxy sends its usage in numbered batches, and keeps a batch until it is stored. The leader
+ * stores the totals together with the number of each process's last batch. So every batch counts once,
+ * whoever leads. If a process ends without a final batch, its last days are marked as incomplete.
+ */
 import { z } from 'zod';
-import { nameSchema } from './id-schemas.ts';
+import { nameSchema, nodeIdSchema } from './id-schemas.ts';
 
 const amount = z.number().min(0);
+const count = z.int().min(0);
+const daySchema = z.string().regex(/^\d{4}-\d{2}-\d{2}$/);
 
 const tenantDaySchema = z.strictObject({
   tenant: nameSchema,
@@ -20,10 +28,42 @@ const tenantDaySchema = z.strictObject({
  * may have several leaders, and one record for thousands of tenants would be too large.
  */
 export const usagePartSchema = z.strictObject({
-  day: z.string().regex(/^\d{4}-\d{2}-\d{2}$/),
+  day: daySchema,
   part: z.string().max(63),
   tenants: z.array(tenantDaySchema),
+  /** Members of which some usage may be missing. Absent: sampled from heartbeats, so any may be. */
+  missing: z.array(nameSchema).optional(),
 });
+
+/** How much of the usage of one process is stored. */
+export const usageSourceSchema = z.strictObject({
+  /** The fingerprint of its boot id. */
+  boot: z.string(),
+  name: nameSchema,
+  /** The number of its last batch that is stored. */
+  batch: count,
+  /** When this was written. */
+  atMs: count,
+  /** It has sent its final batch, or its days are marked as incomplete. */
+  isEnded: z.boolean(),
+});
+
+export const USAGE_BATCH_MAX = 1000;
+
+export const usageCallSchema = z.strictObject({
+  id: nodeIdSchema,
+  bootId: z.string(),
+  /** The process no longer has the batches up to this one: it was told that they are stored. */
+  stored: count,
+  /** From 1. A call without usage repeats the number of the last batch. */
+  batch: count,
+  usage: z.array(tenantDaySchema.extend({ day: daySchema })).max(USAGE_BATCH_MAX),
+  /** The process is stopping, and has no later batch. */
+  isFinal: z.boolean(),
+});
+
+/** The numbers of the last batch that this leader has, and of the last that is stored. */
+export const usageAnswerSchema = z.strictObject({ received: count, stored: count });
 
 /** Identifies a part. Its contents are read from the store on demand. */
 export const usagePlaceSchema = usagePartSchema.transform(({ day, part }) => ({ day, part }));
@@ -34,6 +74,19 @@ export const USAGE_DAYS_KEPT = 93;
 export type TenantDay = Readonly<z.infer<typeof tenantDaySchema>>;
 export type UsagePart = Readonly<z.infer<typeof usagePartSchema>>;
 export type UsagePlace = Readonly<z.infer<typeof usagePlaceSchema>>;
+export type UsageSource = Readonly<z.infer<typeof usageSourceSchema>>;
+export type UsageCall = Readonly<z.infer<typeof usageCallSchema>>;
+export type UsageAnswer = Readonly<z.infer<typeof usageAnswerSchema>>;
+
+export function addUsage<Sum extends TenantDay>(sum: Sum, more: TenantDay): Sum {
+  return {
+    ...sum,
+    operations: sum.operations + more.operations,
+    processorMs: sum.processorMs + more.processorMs,
+    byteHours: sum.byteHours + more.byteHours,
+    movedBytes: sum.movedBytes + more.movedBytes,
+  };
+}
 
 const DAY_MS = 86_400_000;
 

@@ -2,6 +2,7 @@ import { Flags } from '@oclif/core';
 import type { HotKeyView } from '../meta/admin/index.ts';
 import { AdminCommand, adminFlags } from './frame/admin/admin-command.ts';
 import { roughSize } from './frame/admin/admin-views.ts';
+import { silenceOf } from './frame/diagnostics/load-picture.ts';
 import { LiveRegion } from './frame/dev/live-region.ts';
 import { countFlag, durationFlag } from './frame/input/flags.ts';
 import { table, type Report } from './frame/output/output.ts';
@@ -40,13 +41,19 @@ export default class HotKeys extends AdminCommand {
     const { flags } = await this.parse(HotKeys);
     const { interval, watch, json, output } = flags;
     if (!watch) {
-      await this.print(await this.#look(flags));
+      await this.print(await this.#report(flags));
     } else if (!json && (output === 'table' || output === 'wide') && process.stdout.isTTY) {
       await this.#draw(flags, interval, output === 'wide');
     } else {
-      const next = async () => this.printNext(await this.#look(flags));
+      const next = async () => this.printNext(await this.#report(flags));
       await repeatedly(interval, next, ({ message }) => this.warn(`${message}; retrying`));
     }
+  }
+
+  async #report(flags: Given) {
+    const answer = await this.#look(flags);
+    for (const warning of silenceOf(answer)) this.warn(warning);
+    return hotKeyReport(answer.hotKeys);
   }
 
   async #look(flags: Given) {
@@ -56,7 +63,7 @@ export default class HotKeys extends AdminCommand {
       window: minute ? ('minute' as const) : ('recent' as const),
       ...(tenant === undefined ? {} : { tenant }),
     };
-    return hotKeyReport((await this.ask(flags, 'hotkey.list', wanted)).hotKeys);
+    return this.ask(flags, 'hotkey.list', wanted);
   }
 
   async #draw(flags: Given, interval: number, isWide: boolean) {
@@ -64,8 +71,12 @@ export default class HotKeys extends AdminCommand {
     // Made by the first look: what fails at once is told on a terminal that nobody has drawn on.
     let region: LiveRegion | undefined;
     const draw = async () => {
-      const { view } = await this.#look(flags);
-      lines = table(view.columns, view.rows, isWide).trimEnd().split('\n');
+      const answer = await this.#look(flags);
+      const { view } = hotKeyReport(answer.hotKeys);
+      lines = [
+        ...table(view.columns, view.rows, isWide).trimEnd().split('\n'),
+        ...silenceOf(answer),
+      ];
       region ??= new LiveRegion(process.stdout);
       region.draw(lines);
     };

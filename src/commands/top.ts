@@ -3,7 +3,7 @@ import { clock } from '../runtime/node/clock.ts';
 import { AdminCommand, adminFlags } from './frame/admin/admin-command.ts';
 import { LiveRegion } from './frame/dev/live-region.ts';
 import { countFlag, durationFlag } from './frame/input/flags.ts';
-import { loadReport, pictureOf, type Look } from './frame/diagnostics/load-picture.ts';
+import { loadReport, pictureOf, silenceOf, type Look } from './frame/diagnostics/load-picture.ts';
 import { table } from './frame/output/output.ts';
 import { pause } from './frame/output/pause.ts';
 import { repeatedly } from './frame/output/repeatedly.ts';
@@ -45,7 +45,9 @@ export default class Top extends AdminCommand {
     }
     const before = await this.#look(flags);
     await pause(interval);
-    await this.print(loadReport(pictureOf(before, await this.#look(flags), limit)));
+    const now = await this.#look(flags);
+    for (const warning of silenceOf(now.usage)) this.warn(warning);
+    await this.print(loadReport(pictureOf(before, now, limit)));
   }
 
   async #watch(flags: Flags, interval: number, limit: number): Promise<void> {
@@ -87,5 +89,9 @@ function linesOf(before: Look | undefined, now: Look, limit: number): string[] {
   );
   const isWide = process.stdout.columns >= WIDE_COLUMNS;
   const head = `${alive.length} of ${plural(nodes.length, 'node')} up, ${opsPerSecond} ops/s`;
-  return [head, '', ...table(view.columns, view.rows, isWide).trimEnd().split('\n')];
+  return [
+    head,
+    silenceOf(now.usage).join(),
+    ...table(view.columns, view.rows, isWide).trimEnd().split('\n'),
+  ];
 }

@@ -65,3 +65,4 @@ export type { ProcessFacts } from './process-facts.ts';
 export { WarmUp, type MakeNode } from './warm-up/warm-up.ts';
 export { NODE_SETTINGS, type NodeSettings } from './settings.ts';
 export { WITNESS_RULES, type WitnessRules } from './witness/index.ts';
+export { knownNodesSchema, type KnownNodes, type KnownNodesStore } from './outage/index.ts';

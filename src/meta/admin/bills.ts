@@ -1,30 +1,41 @@
-/** What tenants have used over days. */
-import { METADATA_KEYS, dayOf, usagePartSchema, type TenantDay } from '../../cluster/index.ts';
+/** What tenants have used over days, and on which days some of it may be missing. */
+import { addUsage, dayOf, few, METADATA_KEYS, usagePartSchema } from '../../cluster/index.ts';
 import type { ReadHandlers } from './handlers.ts';
 import { readTenant } from './tenants.ts';
+import type { TenantDayView } from './views.ts';
 
 export const billReads = {
   'tenant.usage': ({ draft, revision }, { tenant: wanted, sinceMs = 0 }) => {
     if (wanted !== undefined) readTenant(draft, wanted);
-    const days = new Map<string, TenantDay & { readonly day: string }>();
-    for (const { value } of draft.readAll(METADATA_KEYS.usages, usagePartSchema)) {
-      const { day, tenants } = value;
-      if (day < dayOf(sinceMs)) continue;
+    const parts = draft
+      .readAll(METADATA_KEYS.usages, usagePartSchema)
+      .map(({ value }) => value)
+      .filter(({ day }) => day >= dayOf(sinceMs));
+    const sampled = parts.filter(({ missing }) => missing === undefined);
+    const partial = parts.filter(({ missing = [] }) => missing.length > 0);
+    const incomplete = new Set([...sampled, ...partial].map(({ day }) => day));
+    const days = new Map<string, TenantDayView>();
+    for (const { day, tenants } of parts) {
+      const mark = incomplete.has(day) ? ({ isIncomplete: true } as const) : {};
       for (const one of tenants) {
         if (wanted !== undefined && one.tenant !== wanted) continue;
-        const before = days.get(`${day} ${one.tenant}`);
-        days.set(`${day} ${one.tenant}`, { day, ...(before ? sumOf(before, one) : one) });
+        const key = `${day} ${one.tenant}`;
+        const before = days.get(key);
+        days.set(key, before === undefined ? { day, ...one, ...mark } : addUsage(before, one));
       }
     }
-    return { days: [...days.values()], revision };
+    const members = unique(partial.flatMap(({ missing = [] }) => missing));
+    const warnings = [
+      ...warningFor(partial, `${few(members)} stopped or lost contact without a final report`),
+      ...warningFor(sampled, 'it was sampled, as it is until cachectl upgrade finalize'),
+    ];
+    return { days: [...days.values()], revision, warnings };
   },
 } satisfies Partial<ReadHandlers>;
 
-/** What several leaders have added up. */
-const sumOf = (one: TenantDay, other: TenantDay): TenantDay => ({
-  tenant: one.tenant,
-  operations: one.operations + other.operations,
-  processorMs: one.processorMs + other.processorMs,
-  byteHours: one.byteHours + other.byteHours,
-  movedBytes: one.movedBytes + other.movedBytes,
-});
+const unique = (names: readonly string[]): string[] => [...new Set(names)];
+
+function warningFor(parts: ReadonlyArray<{ readonly day: string }>, reason: string): string[] {
+  const days = unique(parts.map(({ day }) => day));
+  return days.length === 0 ? [] : [`the usage of ${few(days)} may be incomplete: ${reason}`];
+}

@@ -2,9 +2,11 @@
 import { METADATA_KEYS, nodeRecordSchema } from '../../cluster/index.ts';
 import type { ReadHandlers } from './handlers.ts';
 import { readTenant } from './tenants.ts';
+import { silentNodesOf } from './usage.ts';
 
 export const hotKeyReads = {
-  'hotkey.list': ({ draft, host, revision }, { tenant, window, limit }) => {
+  'hotkey.list': (context, { tenant, window, limit }) => {
+    const { draft, host, revision } = context;
     if (tenant !== undefined) readTenant(draft, tenant);
     const hotKeys = draft
       .readAll(METADATA_KEYS.nodes, nodeRecordSchema)
@@ -19,6 +21,6 @@ export const hotKeyReads = {
       .filter(({ opsPerSecond, isSpread }) => opsPerSecond > 0 || isSpread)
       .sort((one, other) => other.opsPerSecond - one.opsPerSecond)
       .slice(0, limit);
-    return { hotKeys, revision };
+    return { hotKeys, ...silentNodesOf(context), revision };
   },
 } satisfies Partial<ReadHandlers>;

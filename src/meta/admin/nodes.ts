@@ -136,6 +136,14 @@ function giveUp(context: Writing, node: NodeRecord, held: readonly Shard[]): num
       `${counted(lost.length, 'shard')} (${which}) had no other copy: their data is lost, and they restart empty on other nodes`,
     );
   }
+  const atRisk = held.filter(
+    (shard) => !isLost(shard) && without(replicaSet(shard)).every((other) => !fleet.isLive(other)),
+  );
+  if (atRisk.length > 0 && !fleet.state.isRestoring) {
+    warnings.push(
+      `the other copies of ${counted(atRisk.length, 'shard')} are on nodes that are down: unless those return with their data, it is lost`,
+    );
+  }
   return lost.length;
 }
 

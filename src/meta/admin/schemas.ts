@@ -35,6 +35,7 @@ import {
   receiptViewSchema,
   shardViewSchema,
   statusSchema,
+  silentNodesSchema,
   tenantLoadSchema,
   tenantViewSchema,
   usageSchema,
@@ -82,6 +83,7 @@ export const OPERATIONS = [
     z.strictObject({
       nodes: z.array(nodeUsageSchema),
       tenants: z.array(tenantLoadSchema),
+      silentNodes: silentNodesSchema,
       revision: revisionSchema,
     }),
   ),

@@ -7,10 +7,12 @@ import {
   hasFeature,
   isMoveOver,
   isProxy,
+  LEASE_TIMES,
   METADATA_KEYS,
   moveSchema,
   nodeRecordSchema,
   plural,
+  TIMING,
   type NodeRecord,
   type StopOrder,
 } from '../../cluster/index.ts';
@@ -75,7 +77,18 @@ const savesData = ({ host }: Reading, { id }: NodeRecord): boolean =>
 function* lossesOf(context: Reading, nodes: readonly NodeRecord[]): Iterable<string> {
   const { shards } = readMap(context.draft);
   const primaries = new Set(shards.map(({ primary }) => primary));
-  const unsaved = nodes.filter((node) => primaries.has(node.id) && !savesData(context, node));
+  const { fleet, host } = context;
+  const serving = nodes.filter(({ id }) => primaries.has(id));
+  // The stop removes their replicas, which would take over if they have failed.
+  const silentMs = (fleet.state.settings?.leaseMs ?? LEASE_TIMES.leaseMs) + TIMING.leaseDueMs;
+  const silent = serving.filter(
+    ({ id }) =>
+      host.accountOf(id)?.details === undefined || (fleet.heardAgoMs(id) ?? Infinity) > silentMs,
+  );
+  if (silent.length > 0) {
+    yield `there is no recent report from ${few(silent.map(({ name }) => name))}, which may have failed`;
+  }
+  const unsaved = serving.filter((node) => !silent.includes(node) && !savesData(context, node));
   if (unsaved.length > 0) {
     yield `--warm-restart is not enabled on ${few(unsaved.map(({ name }) => name))}`;
   }

@@ -103,7 +103,7 @@ export const tenantWrites = {
     const found = readGuarded(draft, name, ifRevision);
     refuseWhileRolling(draft, name);
     const { value: before } = found;
-    refuseBelowUse(context, name, changes);
+    refuseBelowUse(context, before, changes);
     const given = Object.entries(changes).filter(([, value]) => value !== undefined);
     const merged = { ...before, ...Object.fromEntries(given) };
     const kept = Object.entries(merged).filter(([, value]) => value !== null);
@@ -281,9 +281,25 @@ function settingsInWords(settings: Readonly<Record<string, unknown>>): string {
 
 type Limits = Pick<CheckedInput<'tenant.update'>, 'maxMemoryBytes' | 'maxConnections'>;
 
-function refuseBelowUse(context: Reading, name: string, limits: Limits): void {
+function refuseBelowUse(context: Reading, tenant: Tenant, limits: Limits): void {
+  const { name } = tenant;
   const { bytes, connections } = usageOf(context, name);
   const { maxMemoryBytes, maxConnections } = limits;
+  const { fleet } = context;
+  const unknown = fleet.state.map.shards.flatMap(({ primary }) => {
+    if (primary === null) return [];
+    const { life, heartbeat } = fleet.members.get(primary) ?? {};
+    return life === 'live' && heartbeat !== undefined && heartbeat.isLoading !== true
+      ? []
+      : fleet.nameOf(primary);
+  });
+  if (unknown.length > 0 && (maxMemoryBytes ?? Infinity) < (tenant.maxMemoryBytes ?? Infinity)) {
+    const message = `the memory use of tenant '${name}' is unknown, because there is no report from ${few([...new Set(unknown)])}`;
+    throw conflict(
+      message,
+      'A lower limit could evict its keys. Try again when all shards are served.',
+    );
+  }
   if (typeof maxMemoryBytes === 'number' && maxMemoryBytes < bytes) {
     const words = `tenant '${name}' has ${bytes} bytes in use, more than ${formatSize(maxMemoryBytes)}`;
     throw conflict(words, 'Delete some of its keys first, or choose a limit above what is in use.');

@@ -59,6 +59,15 @@ export function finalizeUpgrade(
 /** For `status`. The meta peers are only asked when the version is to be raised. */
 export function upgradeWarnings(context: Reading): string[] {
   const { settings, featureVersion } = context.fleet.state;
+  const older = [...runningVersions(context)].flatMap(([name, version = Infinity]) =>
+    version < featureVersion ? name : [],
+  );
+  // They were down or cut off when the version was raised.
+  if (older.length > 0) {
+    return [
+      `the release of ${few(older)} does not support the cluster's feature version ${featureVersion}. Upgrade it`,
+    ];
+  }
   if (settings === undefined || featureVersion >= FEATURE_VERSION) return [];
   if (obstaclesAmong('nodes', runningVersions(context)).length > 0) return [];
   return [

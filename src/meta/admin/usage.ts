@@ -41,7 +41,7 @@ export const usageReads = {
       .map(({ value: { name } }): TenantLoadView => {
         return { tenant: name, ...(byTenant.get(name) ?? nothing()) };
       });
-    return { nodes, tenants, revision };
+    return { nodes, tenants, ...silentNodesOf(context), revision };
   },
   'cluster.history': ({ draft, host }, { span }) => {
     if (span === 'minutes') return { samples: [...host.recentLoad()] };
@@ -55,6 +55,20 @@ export function usageOf(context: Reading, tenant: string): TenantUsageView {
   const usage = readUsage(context).byTenant.get(tenant) ?? nothing();
   const { bandwidthPerSecond: _bandwidth, processorUsPerSecond: _processor, ...sum } = usage;
   return sum;
+}
+
+/** Eight heartbeats. */
+const SILENT_MS = 2000;
+
+/** The members whose load is unknown: those that should report and do not, and primaries that are down. */
+export function silentNodesOf({ fleet }: Reading): { silentNodes?: string[] } {
+  const primaries = new Set(fleet.state.map.shards.map(({ primary }) => primary));
+  const silentNodes = [...fleet.members.values()]
+    .filter(({ record: { id }, heardAgoMs = Infinity }) =>
+      fleet.isDown(id) ? primaries.has(id) : heardAgoMs > SILENT_MS,
+    )
+    .map(({ record }) => record.name);
+  return silentNodes.length === 0 ? {} : { silentNodes: silentNodes.toSorted() };
 }
 
 function readUsage({ draft, fleet, host }: Reading) {

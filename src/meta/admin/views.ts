@@ -348,6 +348,9 @@ export const hotKeyViewSchema = hotKeySchema.extend({ node: z.string() });
 
 export const tenantDayViewSchema = usagePartSchema.shape.tenants.element.extend({
   day: z.string(),
+  isIncomplete: z.literal(true).optional().meta({
+    description: 'Some usage of this day may be missing, so the figures are lower bounds.',
+  }),
 });
 
 export const slowCommandViewSchema = slowCommandSchema.extend({ node: z.string() });
@@ -401,3 +404,7 @@ export type LatencyView = z.infer<typeof latencyViewSchema>;
 export type HotKeyView = z.infer<typeof hotKeyViewSchema>;
 export type TenantDayView = z.infer<typeof tenantDayViewSchema>;
 export type SlowCommandView = z.infer<typeof slowCommandViewSchema>;
+
+export const silentNodesSchema = z.array(z.string()).optional().meta({
+  description: 'Members that have not reported recently, so their load is unknown. Absent: none.',
+});

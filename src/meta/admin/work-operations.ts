@@ -7,6 +7,7 @@ import {
   hotKeyViewSchema,
   hotKeyWindowSchema,
   slowCommandViewSchema,
+  silentNodesSchema,
   tenantDayViewSchema,
 } from './views.ts';
 
@@ -20,6 +21,8 @@ export const WORK_OPERATIONS = [
     { tenant: nameSchema.optional(), sinceMs },
     z.strictObject({
       days: z.array(tenantDayViewSchema),
+      /** Days on which usage may be missing, also of tenants that have no entry. */
+      warnings: z.array(z.string()),
       revision: revisionSchema,
     }),
     GONE,
@@ -29,7 +32,11 @@ export const WORK_OPERATIONS = [
     'GET /v1/hotkeys',
     'List the hot keys of each node, hottest first.',
     { tenant: nameSchema.optional(), window: hotKeyWindowSchema, limit },
-    z.strictObject({ hotKeys: z.array(hotKeyViewSchema), revision: revisionSchema }),
+    z.strictObject({
+      hotKeys: z.array(hotKeyViewSchema),
+      silentNodes: silentNodesSchema,
+      revision: revisionSchema,
+    }),
     GONE,
   ),
   operation(

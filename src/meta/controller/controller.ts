@@ -27,6 +27,7 @@ import {
   reportCallSchema,
   requestTimesCallSchema,
   serviceLevelsCallSchema,
+  usageCallSchema,
   withLease,
   workCallSchema,
   type BusyCall,
@@ -150,6 +151,7 @@ export class Controller {
   readonly #toldTenants = new ToldTenants();
   readonly objectives: ObjectiveLoop;
   readonly #history = new HistoryLoop();
+  readonly #usage = new UsageLoop();
   readonly #hotKeys = new HotKeyReports();
   readonly #losses = new LossLoop();
   readonly #interruptions = new InterruptionLoop();
@@ -203,7 +205,7 @@ export class Controller {
       ...makeLoops({ ...options, times }, (node) => this.#feeds.get(node)?.details),
       ...[this.objectives, new HotKeyLoop(this.#hotKeys), this.#history, this.#losses],
       this.#interruptions,
-      ...[this.#guardrails, new UsageLoop()],
+      ...[this.#guardrails, this.#usage],
     ];
     this.#slots = loops.map((loop) => ({ loop, isCommitting: false, wakeAtUs: Infinity }));
     for (const { id, bootId, host: machine, state } of host.state.nodes.values()) {
@@ -379,6 +381,7 @@ export class Controller {
   /** Handles the reports that a node must send on its heartbeat session. */
   #takeOwn(method: string, session: RpcSession, body: unknown, answer: Answer): void {
     const nowUs = this.#nowUs();
+    let reply: unknown = null;
     const take = <Call extends { readonly id: NodeId }>(
       schema: z.ZodType<Call>,
       keep: (call: Call) => void,
@@ -386,10 +389,12 @@ export class Controller {
       const call = parsed(schema, body, answer);
       if (call === undefined || !this.#isOfNode(call.id, session, answer)) return;
       keep(call);
-      answer({ ok: true, body: null });
+      answer({ ok: true, body: reply });
     };
     if (method === 'node.busy') take(busyCallSchema, (it) => this.#takeBusy(session, it));
     else if (method === 'node.details') take(nodeDetailsCallSchema, (it) => this.#takeDetails(it));
+    else if (method === 'node.usage')
+      take(usageCallSchema, (it) => (reply = this.#usage.take(it, this.#host.state)));
     else if (method === 'node.hot-keys')
       take(hotKeysCallSchema, (it) => this.#hotKeys.take(it, nowUs));
     else if (method === 'node.losses') take(lossesCallSchema, (it) => this.#losses.take(it));

@@ -43,6 +43,7 @@ import {
   tenantRolloutSchema,
   tenantSchema,
   usagePlaceSchema,
+  usageSourceSchema,
   userSchema,
   witnessRecordSchema,
   type AdminToken,
@@ -73,6 +74,7 @@ import {
   type Tenant,
   type TenantRollout,
   type UsagePlace,
+  type UsageSource,
   type User,
   type WitnessRecord,
 } from '../../cluster/index.ts';
@@ -80,43 +82,8 @@ import { invariant } from '../../runtime/index.ts';
 import type { Log } from '../../runtime/index.ts';
 import type { Compare, StoreView, WatchEvent } from '../store/index.ts';
 import { ReceiptIndex } from './receipt-index.ts';
+import { Table } from './table.ts';
 import { TenantChanges } from './tenant-changes.ts';
-
-/** Parsed records of one kind. */
-class Table<Record, Key> {
-  readonly byKey = new Map<Key, Record>();
-  readonly #schema: z.ZodType<Record>;
-  readonly #keyOf: (record: Record) => Key;
-  readonly #keys = new Map<string, Key>();
-
-  constructor(schema: z.ZodType<Record>, keyOf: (record: Record) => Key) {
-    this.#schema = schema;
-    this.#keyOf = keyOf;
-  }
-
-  /**
-   * @returns the unknown fields, written by a newer release; undefined if the record cannot be
-   * parsed, in which case it is treated as absent
-   */
-  put(storeKey: string, value: string): readonly string[] | undefined {
-    const found = readKnown(this.#schema, JSON.parse(value));
-    if (!found.success) {
-      this.remove(storeKey);
-      return undefined;
-    }
-    const key = this.#keyOf(found.data);
-    this.#keys.set(storeKey, key);
-    this.byKey.set(key, found.data);
-    return found.passedOver;
-  }
-
-  remove(storeKey: string): void {
-    const key = this.#keys.get(storeKey);
-    if (key === undefined) return;
-    this.#keys.delete(storeKey);
-    this.byKey.delete(key);
-  }
-}
 
 export class ClusterState {
   /** A change counter for each part of the store. */
@@ -198,6 +165,7 @@ export class ClusterState {
   readonly #usages = new Table<UsagePlace, string>(usagePlaceSchema, ({ day, part }) =>
     METADATA_KEYS.usagePart(day, part),
   );
+  readonly #usageSources = new Table<UsageSource, string>(usageSourceSchema, ({ boot }) => boot);
   readonly #losses = new Table<LossRecord, string>(lossRecordSchema, ({ tenant, kind }) =>
     METADATA_KEYS.loss(tenant, kind),
   );
@@ -326,6 +294,10 @@ export class ClusterState {
   /** The locations of tenant usage records, by store key. */
   get usages(): ReadonlyMap<string, UsagePlace> {
     return this.#usages.byKey;
+  }
+
+  get usageSources(): ReadonlyMap<string, UsageSource> {
+    return this.#usageSources.byKey;
   }
 
   /** By document. */
@@ -539,6 +511,8 @@ export class ClusterState {
         return this.#histories;
       case METADATA_KEYS.usages:
         return this.#usages;
+      case METADATA_KEYS.usageSources:
+        return this.#usageSources;
       case METADATA_KEYS.losses:
         return this.#losses;
       default:

@@ -1,153 +1,180 @@
 /**
- * Sums each tenant's usage from the growth of the nodes' cumulative counters, and stores it every
- * minute or few. Usage that was not stored yet is lost with the leader.
+ * Adds up the usage that nodes and proxies send, stores it every minute or few, and marks the days on which
+ * some may be missing. `cluster/usage-record.ts` has the protocol.
  */
+import { isDeepStrictEqual } from 'node:util';
 import {
+  bootFingerprint,
   dayOf,
+  hasFeature,
   METADATA_KEYS,
   oldestDayAt,
-  type NodeId,
-  type TenantDay,
-  type TenantUsage,
-  type UsagePart,
+  USAGE_DAYS_KEPT,
+  type UsageAnswer,
+  type UsageCall,
+  type UsageSource,
 } from '../../cluster/index.ts';
 import { Change, type ControllerLoop, type LoopStep, type LoopTime } from '../change/index.ts';
 import type { ClusterState, Fleet } from '../fleet/index.ts';
+import { SampledUsage } from './sampled-usage.ts';
+import { UsageTotals } from './usage-totals.ts';
 
-const EVERY_US = 5_000_000;
-const WRITTEN_MS = 60_000;
-/** The write interval when the tenants need more than one record. */
-const WRITTEN_OF_MANY_MS = 300_000;
-const TENANTS_A_PART = 200;
-const HOUR_US = 3_600_000_000;
+const WRITE_US = 60_000_000;
+/** The same if there are more tenants than one record has. */
+const WRITE_MANY_US = 300_000_000;
+/** After an election, members need this long to send their batches again. */
+const FIRST_WRITE_US = 15_000_000;
+/** After the end of a process, which cannot send anything again. Its failover goes first. */
+const ENDED_WRITE_US = 3_000_000;
+/** A running member that sends no usage for this long runs an older release. */
+const SILENT_US = 120_000_000;
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
 
-type Amounts = Omit<TenantDay, 'tenant'>;
-type Counts = Omit<Amounts, 'byteHours'>;
-
-const NOTHING: Amounts = { operations: 0, processorMs: 0, byteHours: 0, movedBytes: 0 };
-
-interface Seen {
-  readonly bootId: string;
-  readonly counts: Map<string, Counts>;
-}
-
-interface Tenant {
-  /** The number of the record that holds this tenant. */
-  readonly part: number;
-  amounts: Amounts;
-}
-
-/** This leader's totals for one day. */
-interface Day {
-  readonly tenants: Map<string, Tenant>;
-  /** Parts with changes that are not stored yet. */
-  readonly unwritten: Set<number>;
+/** A process, as this leader knows it. */
+interface Source {
+  readonly name: string;
+  /** The number of its last batch in the totals. */
+  batch: number;
+  isEnded: boolean;
+  /** Batches were lost, as in a restore of the metadata. */
+  hasGap: boolean;
+  heardAtUs: number;
 }
 
 export class UsageLoop implements ControllerLoop {
   readonly name = 'usage';
-  /** Each node's counters at the previous step. */
-  readonly #seen = new Map<NodeId, Seen>();
-  /** Boot IDs from before this leader. Their earlier counts were its predecessor's to store. */
-  #inherited: ReadonlySet<string> | undefined;
-  readonly #days = new Map<string, Day>();
-  /** Distinguishes this leader's records from those of others. */
-  #leader = '';
-  #lookedAtUs: number | undefined;
-  #writtenAtMs = 0;
+  readonly #sampled = new SampledUsage();
+  readonly #sampledTotals = new UsageTotals(false);
+  readonly #totals = new UsageTotals(true);
+  /** By the fingerprint of the boot id. */
+  readonly #sources = new Map<string, Source>();
+  /** Processes that are registered and not down. */
+  #running: ReadonlySet<string> = new Set();
+  #nodesSeen = -1;
+  #nowUs = 0;
+  #writeAtUs: number | undefined;
+  #afterCommit: ((state: ClusterState) => void) | undefined;
 
-  step({ state, leaseholders }: Fleet, { nowUs, wallMs }: LoopTime): LoopStep {
-    const elapsedUs = this.#lookedAtUs === undefined ? 0 : nowUs - this.#lookedAtUs;
-    if (this.#lookedAtUs !== undefined && elapsedUs < EVERY_US) return {};
-    this.#lookedAtUs = nowUs;
-    if (this.#inherited === undefined) {
-      const told = leaseholders.map(({ heartbeat }) => heartbeat?.bootId ?? '');
-      this.#inherited = new Set([
-        ...told,
-        ...[...state.nodes.values()].map(({ bootId }) => bootId),
-      ]);
-      this.#leader = wallMs.toString(36);
-      this.#writtenAtMs = wallMs;
+  take({ id, bootId, stored, batch, usage, isFinal }: UsageCall, state: ClusterState): UsageAnswer {
+    const boot = bootFingerprint(bootId);
+    const source = this.#sourceOf(boot, state.nodes.get(id)?.name ?? id, state);
+    source.heardAtUs = this.#nowUs;
+    source.hasGap ||= stored > source.batch;
+    source.batch = Math.max(source.batch, stored);
+    if (usage.length > 0 && batch === source.batch + 1) {
+      for (const { day, ...own } of usage) this.#totals.add(day, own);
+      source.batch = batch;
     }
-    const day = dayOf(wallMs);
-    for (const { record, heartbeat } of leaseholders) {
-      if (heartbeat === undefined) continue;
-      const { bootId, tenants } = heartbeat;
-      let seen = this.#seen.get(record.id);
-      if (seen?.bootId !== bootId) {
-        seen = { bootId, counts: new Map() };
-        this.#seen.set(record.id, seen);
-      }
-      for (const { tenant, bytes, used } of tenants) {
-        if (!state.tenants.has(tenant)) continue;
-        const byteHours = (bytes * elapsedUs) / HOUR_US;
-        const growth = used === undefined ? NOTHING : this.#growthOf(tenant, seen, used);
-        this.#add(day, tenant, { ...growth, byteHours });
-      }
-    }
+    source.isEnded = isFinal && batch === source.batch;
+    if (source.isEnded) this.#writeSoon();
+    return { received: source.batch, stored: state.usageSources.get(boot)?.batch ?? 0 };
+  }
+
+  step(fleet: Fleet, { nowUs, wallMs }: LoopTime): LoopStep {
+    const { state } = fleet;
+    const isExact = hasFeature(state.featureVersion, 'usageBatches');
+    this.#nowUs = nowUs;
+    this.#writeAtUs ??= nowUs + (isExact ? FIRST_WRITE_US : WRITE_US);
+    // A loop is not stepped while its commit is in flight.
+    this.#afterCommit?.(state);
+    this.#afterCommit = undefined;
+    if (isExact) this.#followMembers(state, wallMs);
+    else
+      for (const it of this.#sampled.sample(fleet, nowUs))
+        this.#sampledTotals.add(dayOf(wallMs), it);
+    if (nowUs < this.#writeAtUs) return {};
+    const isMany = this.#totals.hasManyTenants || this.#sampledTotals.hasManyTenants;
+    this.#writeAtUs = nowUs + (isMany ? WRITE_MANY_US : WRITE_US);
     return { commit: this.#write(state, wallMs) };
   }
 
-  #growthOf(tenant: string, seen: Seen, used: NonNullable<TenantUsage['used']>): Counts {
-    const { operations, processorMs, movedBytes } = used;
-    const now = { operations, processorMs, movedBytes };
-    const before = seen.counts.get(tenant);
-    seen.counts.set(tenant, now);
-    if (before === undefined) return this.#inherited?.has(seen.bootId) === true ? NOTHING : now;
-    // A counter that went down belongs to a recreated tenant of the same name.
-    const growth = (name: keyof Counts): number =>
-      now[name] < before[name] ? now[name] : now[name] - before[name];
-    return {
-      operations: growth('operations'),
-      processorMs: growth('processorMs'),
-      movedBytes: growth('movedBytes'),
-    };
+  /** Finds the processes that have ended without a final batch. */
+  #followMembers(state: ClusterState, wallMs: number): void {
+    if (state.changes.nodes === this.#nodesSeen) return;
+    if (this.#nodesSeen === -1) {
+      for (const { boot, name } of state.usageSources.values()) this.#sourceOf(boot, name, state);
+    }
+    this.#nodesSeen = state.changes.nodes;
+    const running = new Set<string>();
+    for (const { bootId, name, state: life, downSinceMs = wallMs } of state.nodes.values()) {
+      const boot = bootFingerprint(bootId);
+      if (life !== 'down') running.add(boot);
+      // The record of one that has been down for longer is deleted.
+      if (wallMs - downSinceMs < HOUR_MS) this.#sourceOf(boot, name, state);
+    }
+    for (const [boot, source] of this.#sources) {
+      if (running.has(boot) || source.isEnded) continue;
+      source.isEnded = true;
+      this.#markMissing(boot, source, state, wallMs);
+      this.#writeSoon();
+    }
+    this.#running = running;
   }
 
-  #add(name: string, tenant: string, more: Amounts): void {
-    if (more.operations + more.movedBytes + more.byteHours === 0) return;
-    let day = this.#days.get(name);
-    if (day === undefined) {
-      day = { tenants: new Map(), unwritten: new Set() };
-      this.#days.set(name, day);
-    }
-    let own = day.tenants.get(tenant);
-    if (own === undefined) {
-      own = { part: Math.floor(day.tenants.size / TENANTS_A_PART), amounts: NOTHING };
-      day.tenants.set(tenant, own);
-    }
-    const { part, amounts } = own;
-    own.amounts = {
-      operations: amounts.operations + more.operations,
-      processorMs: amounts.processorMs + more.processorMs,
-      byteHours: amounts.byteHours + more.byteHours,
-      movedBytes: amounts.movedBytes + more.movedBytes,
-    };
-    day.unwritten.add(part);
+  #sourceOf(boot: string, name: string, { usageSources }: ClusterState): Source {
+    const { batch = 0, isEnded = false } = usageSources.get(boot) ?? {};
+    const heardAtUs = this.#nowUs;
+    const source = this.#sources.get(boot) ?? { name, batch, isEnded, hasGap: false, heardAtUs };
+    this.#sources.set(boot, source);
+    return source;
   }
 
-  #write(state: ClusterState, wallMs: number): LoopStep['commit'] {
-    const isMany = [...this.#days.values()].some(({ tenants }) => tenants.size > TENANTS_A_PART);
-    // Use the absolute value, so that a clock that is set back does not delay writes.
-    const sinceMs = Math.abs(wallMs - this.#writtenAtMs);
-    if (sinceMs < (isMany ? WRITTEN_OF_MANY_MS : WRITTEN_MS)) return undefined;
-    this.#writtenAtMs = wallMs;
+  /** Marks the days since the last record of the process. */
+  #markMissing(boot: string, { name }: Source, state: ClusterState, wallMs: number): void {
+    const sinceMs = (state.usageSources.get(boot)?.atMs ?? wallMs) - WRITE_US / 1000;
+    const firstMs = Math.max(sinceMs, wallMs - USAGE_DAYS_KEPT * DAY_MS);
+    for (let atMs = firstMs; atMs < wallMs; atMs += DAY_MS)
+      this.#totals.markMissing(dayOf(atMs), name);
+    this.#totals.markMissing(dayOf(wallMs), name);
+  }
+
+  #writeSoon(): void {
+    this.#writeAtUs = Math.min(this.#writeAtUs ?? Infinity, this.#nowUs + ENDED_WRITE_US);
+  }
+
+  #write(state: ClusterState, wallMs: number): Change | undefined {
     const change = new Change(state, wallMs);
-    for (const [day, { tenants, unwritten }] of this.#days) {
-      const byPart = new Map<number, TenantDay[]>(Array.from(unwritten, (part) => [part, []]));
-      for (const [tenant, { part, amounts }] of tenants) {
-        const byteHours = Math.round(amounts.byteHours);
-        byPart.get(part)?.push({ tenant, ...amounts, byteHours });
+    const records = this.#writeSources(change, state, wallMs);
+    const oldestDay = oldestDayAt(wallMs);
+    const confirmations = [this.#sampledTotals, this.#totals].map((totals, at) => {
+      totals.forgetBefore(oldestDay);
+      return totals.write(change, `${wallMs.toString(36)}-${state.revision}-${at}`);
+    });
+    for (const [key, { day }] of state.usages) if (day < oldestDay) change.delete(key);
+    if (change.isEmpty) return undefined;
+    const { revision } = state;
+    this.#afterCommit = (now) => {
+      const isStored = (record: UsageSource) =>
+        isDeepStrictEqual(now.usageSources.get(record.boot), record);
+      if (now.revision === revision || !records.every(isStored)) this.#writeSoon();
+      else for (const confirm of confirmations) confirm();
+    };
+    return change;
+  }
+
+  /** @returns the records that it puts */
+  #writeSources(change: Change, state: ClusterState, atMs: number): UsageSource[] {
+    const records: UsageSource[] = [];
+    for (const [boot, source] of this.#sources) {
+      const { name, batch, isEnded } = source;
+      const key = METADATA_KEYS.usageSource(boot);
+      const stored = state.usageSources.get(boot);
+      const isMissing = source.hasGap || (!isEnded && this.#nowUs > source.heardAtUs + SILENT_US);
+      if (isMissing) this.#markMissing(boot, source, state, atMs);
+      source.hasGap = false;
+      const isSame = batch === (stored?.batch ?? 0) && isEnded === (stored?.isEnded ?? false);
+      const isOld = stored !== undefined && atMs - stored.atMs >= HOUR_MS;
+      if (isSame && !isOld && !isMissing) continue;
+      change.restsOn(key);
+      if (isSame && isEnded && !this.#running.has(boot)) {
+        change.delete(key);
+        this.#sources.delete(boot);
+        continue;
       }
-      for (const [number, own] of byPart) {
-        const part = `${this.#leader}-${number}`;
-        const record: UsagePart = { day, part, tenants: own };
-        change.put(METADATA_KEYS.usagePart(day, part), record);
-      }
-      unwritten.clear();
-      if (day !== dayOf(wallMs)) this.#days.delete(day);
+      records.push({ boot, name, batch, atMs, isEnded });
+      change.put(key, records.at(-1));
     }
-    for (const [key, { day }] of state.usages) if (day < oldestDayAt(wallMs)) change.delete(key);
-    return change.isEmpty ? undefined : change;
+    return records;
   }
 }

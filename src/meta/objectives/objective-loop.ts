@@ -76,6 +76,8 @@ export class ObjectiveLoop implements ControllerLoop {
 
   /** Undefined if this leader does not track the tenant yet. */
   statusesOf(state: ClusterState, tenant: string): Map<ObjectiveKind, ObjectiveStatus> | undefined {
+    // The loop is not stepped during a restore, and a stored budget must not look unspent.
+    if (!this.#books.has(tenant)) this.#follow(state);
     return this.#books.get(tenant)?.statuses(alertingOf(state, tenant));
   }
 

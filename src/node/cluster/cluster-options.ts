@@ -12,6 +12,7 @@ import type { Address, Runtime } from '../../runtime/index.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { ClientPorts } from '../connection/client-ports.ts';
 import type { ReplicationRules } from '../replication/index.ts';
+import type { KnownNodesStore } from '../outage/protocol.ts';
 import type { WitnessRules } from '../witness/index.ts';
 import type { LeaseRules } from './lease.ts';
 import type { RoutingRules } from './routing.ts';
@@ -58,6 +59,8 @@ export interface ClusterOptions {
   readonly entry?: { readonly tenant: string; readonly name: string };
   /** At a proxy, whose batches are split by shard: `TENANT`, `TENANT/NAMESPACE`, or `*` for all. */
   readonly splitBatches?: readonly string[];
+  /** Where a proxy keeps the addresses of nodes, so that it can start without a meta leader. */
+  readonly knownNodes?: KnownNodesStore | undefined;
   /** Called when another node has held this node's name or address for a while. */
   readonly onRefused?: (error: CachectlError) => void;
   /** Called once when `cluster stop` orders the node to stop. The caller must stop it. */

@@ -33,20 +33,16 @@ import { Forwarders, DepartedNodes, LastClients } from '../client-compat/index.t
 import { DataPath, HeartbeatReport, HotKeyReports, RegularReports } from '../reports/index.ts';
 import type { NodeReport } from '../reports/index.ts';
 import { Auth, Secrets, Shedding, TenantLimits, Tenants } from '../tenants/index.ts';
+import { Outage } from '../outage/index.ts';
 import { BusyNodes } from './busy-nodes.ts';
 import { BusyNotice } from './busy-notice.ts';
 import { Promises, Witness, WITNESS_RULES } from '../witness/index.ts';
 import type { ClusterHost } from './cluster-host.ts';
-import {
-  announced,
-  factsAsTheyAre,
-  nodeFacts,
-  securePortOf,
-  type ClusterOptions,
-} from './cluster-options.ts';
+import { factsAsTheyAre, type ClusterOptions } from './cluster-options.ts';
 import { Earshot, isAmong } from './earshot.ts';
 import { Freezes } from './freezes.ts';
 import { HeldBack } from './held-back.ts';
+import { listenAndJoin } from './listen.ts';
 import { MemoryForCopies } from './memory-for-copies.ts';
 import { MetaLink } from './meta-link.ts';
 import type { MetaLinkHandler } from './meta-link-handler.ts';
@@ -85,6 +81,7 @@ export class Cluster implements MetaLinkHandler {
   readonly busyNodes: BusyNodes;
   readonly dataPath: DataPath;
   readonly stopping: Stopping;
+  readonly outage: Outage;
   /** `clockUs()` at the start of the current batch. */
   nowUs = 0;
   /** Whether the node may act as a primary in the current batch. */
@@ -128,6 +125,7 @@ export class Cluster implements MetaLinkHandler {
     this.#runtime = withContinuousClock(node.runtime);
     this.self = nodeIdOfName(options.name);
     this.stopping = new Stopping(node, () => this.#beginParting());
+    this.outage = new Outage(this, this.#runtime, () => node.front !== undefined);
     this.busyNodes = new BusyNodes(node.runtime.clock);
     this.dataPath = new DataPath(this, node);
     this.#witness = new Witness(node.runtime, options.witnessRules ?? WITNESS_RULES);
@@ -146,7 +144,7 @@ export class Cluster implements MetaLinkHandler {
       users: this.users,
       timers: this.#runtime.timers,
       hasTenants: () => this.hasTenants,
-      knowsGuard: () => this.link?.hasTold === true,
+      knowsGuard: () => this.link?.hasTold === true || this.outage.clusterId !== undefined,
       nowUs: () => this.nowUs,
       bootId: () => this.bootId,
     });
@@ -181,36 +179,19 @@ export class Cluster implements MetaLinkHandler {
 
   /** Starts listening for replication and replica reads, then joins the cluster. */
   start(ports: ClientPorts, done: Started): void {
-    const { host } = this.#node.options.listen;
-    const { memoryBytes } = this.#node.settings;
-    const { port } = ports.address;
-    const facts = nodeFacts(this.options, { port, memoryBytes }, this.#runtime.random);
-    this.bootId = facts.bootId;
-    const address = { host, port: facts.replicationPort };
-    if (this.#node.front !== undefined) {
-      const own = { ...facts, port: ports.exclusive.address.port };
-      const secure = securePortOf(this.options, facts.id, ports.exclusive, undefined);
-      this.#join(announced(this.options, own, port), secure);
-      done(undefined, address);
-      return;
-    }
-    this.#replicaEndpoint.listen(host, this.options, (problem, readAddress) => {
-      if (problem !== undefined) {
-        done(problem, readAddress);
-        return;
-      }
-      this.replication.listen(address, (error) => {
-        const { port: httpPort, tlsPort: replicaPort } = this.#replicaEndpoint;
-        const known = announced(this.options, { ...facts, httpPort }, this.replication.port);
-        const secure = securePortOf(this.options, known.id, ports, replicaPort);
-        if (secure !== undefined) this.routing.endpoints.takeOwn(secure);
-        if (error === undefined) this.#join(known, secure);
-        done(error, address);
-      });
-    });
+    const { options, replication, routing } = this;
+    const parts = {
+      options,
+      replication,
+      routing,
+      node: this.#node,
+      readers: this.#replicaEndpoint,
+    };
+    listenAndJoin(parts, ports, (facts, secure) => this.#join(facts, secure), done);
   }
 
   #join(known: NodeFacts, secure: SecurePort | undefined): void {
+    this.bootId = known.bootId;
     const { meta, token, leaseRules, onRefused } = this.options;
     const facts = factsAsTheyAre(known, this.#node, () => this.#isEmptying);
     const rules = leaseRules === undefined ? {} : { leaseRules };
@@ -221,13 +202,13 @@ export class Cluster implements MetaLinkHandler {
         runtime: this.#runtime,
         rules: this.options.witnessRules ?? WITNESS_RULES,
         self: known,
-        onPromised: (untilUs) => this.#extendLease(untilUs),
+        onPromised: (untilUs) => this.extendLease(untilUs),
       });
     }
     this.link.start();
   }
 
-  #extendLease(untilUs: number): void {
+  extendLease(untilUs: number): void {
     const wasOpen = this.isOpenNow();
     this.link?.lease.extend(untilUs, this.clockUs());
     if (!wasOpen && this.isOpenNow()) this.#releaseHeld();
@@ -235,7 +216,7 @@ export class Cluster implements MetaLinkHandler {
 
   onLeaderLate(leaseMs: number): void {
     if (this.#promises !== undefined) this.#promises.ask(leaseMs);
-    else if (this.#hasWitnesses) this.#extendLease(this.clockUs() + leaseMs * 1000);
+    else if (this.#hasWitnesses) this.extendLease(this.clockUs() + leaseMs * 1000);
   }
 
   /** Answers another node as its witness. */
@@ -290,7 +271,9 @@ export class Cluster implements MetaLinkHandler {
 
   #end(done: () => void): void {
     this.#heldBack.releaseAll();
+    this.#regularReports.tellLast(this.link?.reports, this.clockUs(), this.#runtime.clock.wallUs());
     this.#witness.stop();
+    this.outage.close();
     this.#promises?.close();
     this.#node.front?.close();
     this.#forwarders.close();
@@ -307,7 +290,7 @@ export class Cluster implements MetaLinkHandler {
 
   /** Undefined until the node has been registered. */
   get clusterId(): string | undefined {
-    return this.link?.clusterId;
+    return this.link?.clusterId ?? this.outage.clusterId;
   }
 
   /** The topology for a client, which depends on the port that it connected to. */
@@ -407,6 +390,7 @@ export class Cluster implements MetaLinkHandler {
   /** To be called about ten times a second. */
   tick(): void {
     this.tenants.tick(this.nowUs);
+    this.outage.tick();
     this.#shedding.look(this.#node.turn.waitingTenants(), this.#node.runtime.clock.monotonicUs());
     this.#warnMisled();
     this.#regularReports.tell(this.link?.reports, this.clockUs(), this.#runtime.clock.wallUs());
@@ -451,6 +435,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onMap(push: Push<'map'>): void {
+    this.outage.note({ map: push });
     const { map, nodes, replicas, witnesses } = push;
     this.#hasWitnesses = (witnesses?.members.length ?? 0) > 0;
     this.leaseMs = witnesses?.leaseMs;
@@ -486,6 +471,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onTenants(push: Push<'tenants'>): void {
+    this.outage.note({ tenants: push });
     const gone = this.tenants.apply(push, this.#runtime.clock.monotonicUs());
     this.guardrails.tenantsChanged(this.clockUs());
     this.#node.settings.policy = this.tenants.default.tenant.record.policy;
@@ -515,19 +501,23 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onAccess(push: Push<'access'>): void {
+    this.outage.note({ access: push });
     this.users.take(push);
     this.auth.usersLearnt();
   }
 
   onGuardrails(push: Push<'guardrails'>): void {
+    this.outage.note({ guardrails: push });
     this.guardrails.take(push, this.clockUs());
   }
 
   onFunctions(push: Push<'functions'>): void {
+    this.outage.note({ functions: push });
     this.#node.functions.take(push);
   }
 
   onConfig({ version, values }: Push<'config'>): void {
+    this.outage.note({ config: { version, values } });
     const { settings, problems } = this.options.settingsOf(values);
     const { log } = this.#runtime;
     for (const problem of problems) log.write('warn', `config ${version}: ${problem}`);
@@ -537,6 +527,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onSecurePorts({ nodes }: Push<'secure-ports'>): void {
+    this.outage.note({ securePorts: { nodes } });
     this.routing.endpoints.takePorts(nodes);
   }
 

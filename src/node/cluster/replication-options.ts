@@ -20,6 +20,7 @@ interface ReplicatingCluster {
   readonly featureVersion: number;
   readonly nowUs: number;
   readonly busyNodes: BusyNodes;
+  readonly outage: { answer(call: string): string | undefined };
   isOpenNow(): boolean;
   promise: NonNullable<ReplicationOptions['promise']>;
 }
@@ -60,6 +61,7 @@ export function replicationOptionsOf(
     hasLease: () => cluster.isOpenNow(),
     sinceBusyUs: (id) => cluster.busyNodes.sinceBusyUs(id),
     promise: (...request) => cluster.promise(...request),
+    standIn: (call) => cluster.outage.answer(call),
     onBatch: () => node.beginBatch(),
     afterReplies: (callback) => node.turn.afterReplies(callback),
     isPressed: () => node.turn.isPressed,

@@ -33,6 +33,11 @@
  *     PROMISE witness-boot boot map-epoch lease-ms at node
  *     PROMISED at
  *
+ * To a stand-in, in the same way, with JSON bodies (see `node/outage`):
+ *
+ *     STANDIN call
+ *     STOODIN answer
+ *
  * An invalid frame closes the connection.
  */
 import {

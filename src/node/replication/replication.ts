@@ -78,6 +78,7 @@ export interface ReplicationOptions extends ApplierOptions {
   readonly sinceBusyUs?: FollowerHost['sinceBusyUs'];
   /** Answers other nodes as their witness. Absent: this node gives no promises. */
   readonly promise?: SourceHost['promise'];
+  readonly standIn?: SourceHost['standIn'];
   /** Calls back at the end of the current event loop turn. */
   readonly afterReplies: (callback: () => void) => void;
   /** Whether the node is overloaded, so that full syncs and background work must yield. */
@@ -174,6 +175,7 @@ export class Replication {
       },
       isPressed: options.isPressed,
       promise: options.promise ?? (() => false),
+      standIn: options.standIn ?? (() => undefined),
       leadsAlone: () => options.hasLease() && !this.#isHandingOver(),
       onAck: (held) => this.#waits.acked(held),
       onClose: (link) => this.#sourceClosed(link),

@@ -32,7 +32,7 @@ import {
 import { CopyCredit } from './copy-credit.ts';
 import type { Following } from './following.ts';
 import { DataFrames } from './data-frames.ts';
-import { answerPromise, refusalOf } from './greeting.ts';
+import { answerCall, isCall, refusalOf } from './greeting.ts';
 import type { LinkFacts } from './link-facts.ts';
 import { LoadBackoff, Pacer, REST_US_PRESSED, StepSize } from './pacing.ts';
 import { RowReader } from './rows.ts';
@@ -211,11 +211,10 @@ export class SourceLink {
   }
 
   #takeHello(frame: Frame): string | undefined {
-    const isPromise = frame.name === 'PROMISE';
-    if (!isPromise && frame.name !== 'HELLO') return 'the first frame is not HELLO';
+    if (!isCall(frame) && frame.name !== 'HELLO') return 'the first frame is not HELLO';
     this.#hasGreeted = true;
-    if (isPromise) {
-      const message = answerPromise(frame, this.#host, this.#out);
+    if (isCall(frame)) {
+      const message = answerCall(frame, this.#host, this.#out);
       this.#send();
       return message;
     }

@@ -6,7 +6,7 @@
  *   `shard-reports.ts`, `usage-reports.ts`, `own-measures.ts` and `processor-times.ts`.
  * - Faults, also with each heartbeat: `data-path.ts`, with `unanswered-links.ts` and `refusal-series.ts`.
  * - Every few seconds: `regular-reports.ts` has the table of `recent-times.ts`, `work-reports.ts`,
- *   `curves.ts`, `workloads.ts`, `refusals.ts` and `losses.ts`; `leader-reports.ts` sends them, and `hot-key-reports.ts`.
+ *   `curves.ts`, `workloads.ts`, `refusals.ts`, `usage-batches.ts` and `losses.ts`; `leader-reports.ts` sends them, and `hot-key-reports.ts`.
  * - Once per session: `own-details.ts`.
  *
  * `recent-rate.ts` turns a counter into a rate.

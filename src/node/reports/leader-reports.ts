@@ -1,6 +1,10 @@
 /** What a node tells the leader by itself. A call that gets lost is made up for by the next of its kind. */
 import {
   CachectlError,
+  readKnown,
+  usageAnswerSchema,
+  type UsageAnswer,
+  type UsageCall,
   type BusyCall,
   type FunctionsCall,
   type CurvesCall,
@@ -78,6 +82,14 @@ export class LeaderReports {
   tellInterruptions(interruptions: InterruptionsCall['interruptions'], taken: () => void): void {
     const call: InterruptionsCall = { id: this.#facts.id, interruptions };
     this.#tell('node.interruptions', call, taken);
+  }
+
+  tellUsage(batch: Omit<UsageCall, 'id' | 'bootId'>, done: (answer: UsageAnswer) => void): void {
+    const call: UsageCall = { id: this.#facts.id, bootId: this.#facts.bootId, ...batch };
+    this.#leader()?.call('node.usage', call, TIMEOUT_MS, (outcome) => {
+      const answer = outcome.ok ? readKnown(usageAnswerSchema, outcome.body) : undefined;
+      if (answer?.success === true) done(answer.data);
+    });
   }
 
   /** Tells of the keys that are used most. */

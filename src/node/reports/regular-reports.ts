@@ -12,6 +12,7 @@ import { RecentTimes } from './recent-times.ts';
 import { Refusals } from './refusals.ts';
 import { ServiceLevels } from '../tenants/service-levels.ts';
 import type { Tenants } from '../tenants/tenants.ts';
+import { UsageBatches, type UsageBatch } from './usage-batches.ts';
 import { WorkReports, type WorkingNode } from './work-reports.ts';
 import { Workloads } from './workloads.ts';
 
@@ -20,6 +21,7 @@ export interface ReportSources {
   readonly publications: Publications;
   readonly guardrails: Guardrails;
   readonly featureVersion: number;
+  isOpenNow(): boolean;
 }
 
 export interface ReportedNode extends WorkingNode {
@@ -44,6 +46,7 @@ function report<News>(
 
 export class RegularReports {
   readonly #serviceLevels: ServiceLevels;
+  readonly #usage: UsageBatches;
   readonly #reports: readonly Report[];
 
   constructor(sources: ReportSources, node: ReportedNode, nowUs: number) {
@@ -52,7 +55,9 @@ export class RegularReports {
     const losses = new Losses(all, (tenant) => publications.lostOf(tenant));
     const workloads = new Workloads(() => node.hotKeys.workload, nowUs);
     this.#serviceLevels = new ServiceLevels(tenants);
+    this.#usage = new UsageBatches(sources, nowUs);
     this.#reports = [
+      report(this.#usage, (to, batches) => this.#tellUsage(to, batches)),
       report(this.#serviceLevels, (to, levels) => to.tellServiceLevels(levels)),
       report(new RecentTimes(node.requestTimes, nowUs), (to, times) => to.tellRequestTimes(times)),
       report(new WorkReports(node, sources), (to, work) => to.tellWork(work)),
@@ -68,6 +73,15 @@ export class RegularReports {
   /** To be called about ten times a second. */
   tell(leader: LeaderReports | undefined, nowUs: number, wallUs: number): void {
     for (const send of this.#reports) send(leader, nowUs, wallUs);
+  }
+
+  /** The process has stopped serving. */
+  tellLast(leader: LeaderReports | undefined, nowUs: number, wallUs: number): void {
+    if (leader !== undefined) this.#tellUsage(leader, this.#usage.final(nowUs, wallUs));
+  }
+
+  #tellUsage(leader: LeaderReports, batches: readonly UsageBatch[]): void {
+    for (const batch of batches) leader.tellUsage(batch, (answer) => this.#usage.answered(answer));
   }
 
   /** The leader wants to know how these tenants are served. */

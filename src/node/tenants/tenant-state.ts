@@ -172,6 +172,11 @@ export class TenantState {
   }
 
   /** `limit` is to follow. */
+  setConnectionShare(connections: number): void {
+    this.#share = { ...this.#share, tenant: this.record.name, connections };
+  }
+
+  /** `limit` is to follow. */
   set isSettling(isSettling: boolean) {
     this.#isSettling = isSettling;
     if (!isSettling) return;

@@ -189,6 +189,14 @@ export class Tenants {
     }
   }
 
+  /** A stand-in has divided a connection quota. The other shares stay. */
+  shareConnections(name: string, connections: number, nowUs: number): void {
+    const tenant = this.#byName.get(name);
+    if (tenant === undefined || tenant.share?.connections === connections) return;
+    tenant.setConnectionShare(connections);
+    this.#limit(tenant, nowUs);
+  }
+
   /** A tenant does something: its rates are followed from now on. */
   wake(tenant: TenantState, nowUs: number): void {
     if (tenant.isActive) return;

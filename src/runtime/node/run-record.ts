@@ -22,16 +22,19 @@ export interface RunRecord {
 }
 
 /**
- * The path of a process's record. systemd's `StateDirectory=` takes precedence.
+ * The path of a process's state file. systemd's `StateDirectory=` takes precedence.
  *
- * @param name unique among this user's processes, without path separators
+ * @param file a name that is unique among this user's processes, without path separators
  */
-export function runRecordPath(name: string, environment: NodeJS.ProcessEnv = process.env): string {
+export function statePath(file: string, environment: NodeJS.ProcessEnv = process.env): string {
   const { STATE_DIRECTORY: own = '', XDG_STATE_HOME: state = '' } = environment;
-  if (own !== '') return join(own.split(':')[0], `${name}.run`);
+  if (own !== '') return join(own.split(':')[0], file);
   const base = state === '' ? join(homedir(), '.local', 'state') : state;
-  return join(base, 'cachectl', `${name}.run`);
+  return join(base, 'cachectl', file);
 }
+
+export const runRecordPath = (name: string, environment?: NodeJS.ProcessEnv): string =>
+  statePath(`${name}.run`, environment);
 
 /** Starts a record. If the file cannot be written, no death is ever reported. */
 export async function beginRun(path: string, vmstat = '/proc/vmstat'): Promise<RunRecord> {

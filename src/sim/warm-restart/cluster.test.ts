@@ -387,3 +387,22 @@ describe('clean stops and starts lose no key', () => {
     expect(run.application.check()).toBe(0);
   });
 });
+
+test('what nodes have not reported is unknown, and not zero', () => {
+  const run = new Run();
+  run.cluster.process('n1').kill();
+  run.cluster.run(300);
+  expect(run.answer('cluster.stop')).toContain('no recent report from n1');
+  run.start('n1');
+  run.untilHealthy();
+  expect(run.answer('cluster.usage')).not.toContain('silentNodes');
+  run.stopCluster();
+  run.cluster.run(500);
+  for (const read of ['cluster.usage', 'hotkey.list']) {
+    expect(run.answer(read)).toMatch(/"silentNodes":\[.*"n2"/);
+  }
+  const limit = (maxMemoryBytes: number) =>
+    run.answer('tenant.update', { name: 'default', maxMemoryBytes });
+  expect(limit(2 ** 20)).toContain("the memory use of tenant 'default' is unknown");
+  expect(limit(2 ** 31)).toContain('"revision"');
+});

@@ -1,4 +1,5 @@
 /** What `top` shows: how busy nodes, tenants and shards are, and what came of it since the last look. */
+import { few } from '../../../cluster/few.ts';
 import type {
   LatencyView,
   NodeUsageView,
@@ -160,4 +161,15 @@ export function loadReport({ nodes, tenants, shards }: LoadPicture): Report & {
     },
     names: nodes.map(({ name }) => name),
   };
+}
+
+/** Says which members a report of the load leaves out. */
+export function silenceOf({
+  silentNodes,
+}: {
+  readonly silentNodes?: readonly string[] | undefined;
+}): string[] {
+  return silentNodes === undefined
+    ? []
+    : [`no recent report from ${few(silentNodes)}: their load is unknown`];
 }

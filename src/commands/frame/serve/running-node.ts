@@ -15,6 +15,7 @@ import { filesLeft } from '../../../runtime/node/machine.ts';
 import { connectionsFor } from './machine-fit.ts';
 import { holdAddress } from './held-address.ts';
 import type { RunningNodeHttp } from '../../../observe/http/node-server.ts';
+import { openKnownNodes } from './known-nodes-file.ts';
 import { listenError } from './listen-error.ts';
 import { recordRun } from './run-record.ts';
 
@@ -82,8 +83,12 @@ export async function runNode(
   };
   const onStopOrdered = (keepsRunning: boolean): void =>
     dismissal.resolve({ by: 'cluster', isSaveWanted: true, keepsRunning });
+  // A proxy of `node start --processes` never outlives its meta peer.
+  const isPart = process.connected && options.sharesPorts === true;
+  const needsNodes = makeFront !== undefined && !isPart;
   const cluster = options.cluster && {
     ...options.cluster,
+    knownNodes: needsNodes ? await openKnownNodes(options.cluster.meta, runtime.log) : undefined,
     onRefused: failure.reject,
     onStopOrdered,
   };

@@ -14,6 +14,8 @@ interface Entry {
   readonly processorSeconds: number;
   readonly memoryGbHours: number;
   readonly trafficBytes: number;
+  /** Some usage may be missing, so the figures are lower bounds. */
+  readonly isIncomplete?: true;
 }
 
 /** @param isDaily whether each day is an entry; else a tenant is one */
@@ -28,6 +30,7 @@ export function billReport(days: readonly TenantDayView[], isDaily: boolean): Re
       ? one.from.localeCompare(other.from)
       : one.tenant.localeCompare(other.tenant),
   );
+  const isAnyIncomplete = entries.some(({ isIncomplete }) => isIncomplete);
   const right = 'right' as const;
   return {
     kind: 'TenantUsageList',
@@ -41,11 +44,13 @@ export function billReport(days: readonly TenantDayView[], isDaily: boolean): Re
         { title: 'cpu', align: right },
         { title: 'memory', align: right },
         { title: 'traffic', align: right },
+        ...(isAnyIncomplete ? [{ title: 'complete' }] : []),
       ],
       rows: entries.map((entry) => [
         ...[entry.tenant, entry.from, entry.to, entry.operations],
         ...[`${entry.processorSeconds} s`, `${entry.memoryGbHours} GB h`],
         roughSize(entry.trafficBytes),
+        ...(isAnyIncomplete ? [entry.isIncomplete === true ? 'no' : 'yes'] : []),
       ]),
     },
     names: [...new Set(entries.map(({ tenant }) => tenant))],
@@ -65,5 +70,6 @@ function entryOf(days: readonly TenantDayView[]): Entry {
     processorSeconds: Number((sum('processorMs') / 1000).toFixed(1)),
     memoryGbHours: Number((sum('byteHours') / GIB).toFixed(3)),
     trafficBytes: sum('movedBytes'),
+    ...(days.some(({ isIncomplete }) => isIncomplete) ? { isIncomplete: true } : {}),
   };
 }

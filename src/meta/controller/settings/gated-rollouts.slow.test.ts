@@ -25,6 +25,8 @@ interface Harm {
   readonly errors?: number;
   readonly slower?: number;
   readonly evictions?: number;
+  /** It serves no request. */
+  readonly isIdle?: boolean;
 }
 
 /** How one node does: with habits of its own, noise, and bursts. */
@@ -74,6 +76,7 @@ class NoisyNode {
 
   /** A second passes. */
   live(growth: number, harm: Harm): HeartbeatCall['measures'] {
+    if (harm.isIdle === true) return { ...this.#counts, p99Us: null };
     if (this.#burstSeconds > 0) this.#burstSeconds--;
     else if (this.#draw(60) < 1) this.#burstSeconds = 1 + Math.floor(this.#draw(5));
     const isBurst = this.#burstSeconds > 0;
@@ -93,6 +96,9 @@ class NoisyNode {
 class World {
   readonly state = new ClusterState();
   loop = new RolloutLoop();
+  readonly events: string[] = [];
+  /** Nodes from which the leader has no heartbeat. */
+  readonly unheard = new Set<NodeId>();
   readonly #keyspace = new Keyspace();
   readonly #nodes: readonly NoisyNode[];
   readonly #heartbeats = new Map<NodeId, HeartbeatCall>();
@@ -153,11 +159,13 @@ class World {
         measures: node.live(growth, values['max-clients'] === 2 ? harm : {}),
       });
     }
+    for (const id of this.unheard) this.#heartbeats.delete(id);
     const nowUs = this.#seconds * SECOND_US;
     const fleet = watchOf(this.state, { heartbeatOf: (id) => this.#heartbeats.get(id) }).look(
       nowUs,
     );
     const { commit } = this.loop.step(fleet, { nowUs, wallMs: nowUs / 1000 });
+    this.events.push(...(commit?.events ?? []).map(({ words }) => words));
     if (commit !== undefined) this.#commit(commit.transaction().changes);
   }
 
@@ -207,4 +215,22 @@ describe('a bad change is taken back from its canary', () => {
       expect({ killedAt, phases }).toEqual({ killedAt, phases: ['canary', 'rolled-back'] });
     }
   });
+});
+
+test('a wave whose traffic stops is reported as not checked', () => {
+  const world = new World(1);
+  world.run({ isIdle: true });
+  expect(world.events[1]).toMatch(/not checked, because traffic has stopped: n\d/);
+});
+
+test('a new leader waits for a node of the wave that it has not heard from', () => {
+  const world = new World(1);
+  const phases = world.run({}, () => {
+    if (world.rollout?.phase !== 'all' || world.unheard.size > 0) return;
+    world.unheard.add(world.rollout.nodes[0]);
+    world.loop = new RolloutLoop();
+  });
+  expect(phases.at(-1)).toBe('all');
+  world.unheard.clear();
+  expect(world.run({}).at(-1)).toBe('done');
 });

@@ -8,6 +8,7 @@
  */
 import {
   decideRollout,
+  few,
   GateWatch,
   LEASE_TIMES,
   MEASURED_GATES,
@@ -36,6 +37,8 @@ const ERROR_MAX = 500;
 const NODES_COMPARED_MAX = 1000;
 /** The longest that a rollout waits for its nodes' baselines. */
 const USUAL_MS_MAX = 15_000;
+/** How long a wave waits for requests at a node that had some before. */
+const EVIDENCE_MS = 10_000;
 
 /** This leader's observations of the current wave. */
 interface Watched {
@@ -69,7 +72,9 @@ export class RolloutLoop implements ControllerLoop {
       }
       const nodes = nodesOf(fleet, watched, subject);
       const wave = nodes.filter(({ id, isSteady }) => isSteady && rollout.nodes.includes(id));
-      const isAbsent = wave.length === 0 && rollout.nodes.some((id) => state.nodes.has(id));
+      const isAbsent =
+        (wave.length === 0 && rollout.nodes.some((id) => state.nodes.has(id))) ||
+        rollout.nodes.some((id) => isUnaccountedFor(fleet, id, rollout));
       const isApplied = !isAbsent && wave.every(({ hasApplied }) => hasApplied);
       watched.appliedSinceUs = isApplied ? (watched.appliedSinceUs ?? time.nowUs) : undefined;
       const sinceMs = (sinceUs: number): number => (time.nowUs - sinceUs) / 1000;
@@ -79,7 +84,10 @@ export class RolloutLoop implements ControllerLoop {
       if (isLook && !isFirst) this.#judge(watched, plan, rollout, nodes);
       const { appliedSinceUs, verdict } = watched;
       const appliedMs = appliedSinceUs === undefined ? undefined : sinceMs(appliedSinceUs);
-      const terms = { bakeMs: plan.bakeMs, verdict };
+      const unmeasured =
+        appliedSinceUs === undefined ? [] : this.#unmeasured(plan, wave, appliedSinceUs);
+      const bakeMs = Math.max(plan.bakeMs, unmeasured.length > 0 ? EVIDENCE_MS : 0);
+      const terms = { bakeMs, verdict };
       const decision = decideRollout(rollout, nodes, waveMs, appliedMs, terms);
       if (decision.kind === 'wait') continue;
       const { phase: reached, nodes: having, error } = decision;
@@ -90,9 +98,13 @@ export class RolloutLoop implements ControllerLoop {
         waveSinceMs: time.wallMs,
         ...(error === undefined ? {} : { error: error.slice(0, ERROR_MAX) }),
       };
+      const caveat =
+        unmeasured.length === 0
+          ? ''
+          : `; not checked, because traffic has stopped: ${few(unmeasured)}`;
       const words =
         error ??
-        `version ${rollout.version}: ${reached}, ${having.length} ${having.length === 1 ? 'node' : 'nodes'}`;
+        `version ${rollout.version}: ${reached}, ${having.length} ${having.length === 1 ? 'node' : 'nodes'}${caveat}`;
       const operation = error === undefined ? 'rollout.wave' : 'rollout.rollback';
       const change = new Change(state, time.wallMs);
       change.restsOn(key);
@@ -132,6 +144,21 @@ export class RolloutLoop implements ControllerLoop {
   #isReady({ gates }: RolloutPlan, nodes: readonly RolloutNode[]): boolean {
     const isMeasured = MEASURED_GATES.some((gate) => gates.includes(gate));
     return !isMeasured || nodes.every(({ id }) => this.#healths.isKnown(id));
+  }
+
+  /** The names of the nodes that had enough traffic for the error gate before, and have had too little since. */
+  #unmeasured(
+    { gates, before = [] }: RolloutPlan,
+    wave: readonly RolloutNode[],
+    sinceUs: number,
+  ): string[] {
+    if (!gates.includes('errors')) return [];
+    const busy = new Set(
+      before.flatMap(({ node, health }) => (health.errors === null ? [] : node)),
+    );
+    return wave
+      .filter(({ id }) => busy.has(id) && this.#healths.now(id, sinceUs).errors === null)
+      .map(({ name }) => name);
   }
 
   #begun(plan: RolloutPlan, nodes: readonly RolloutNode[]): RolloutPlan {
@@ -177,4 +204,11 @@ function nodesOf({ members }: Fleet, { boots }: Watched, subject: RolloutSubject
     const isUsed = heartbeat?.shards.some(({ opsPerSecond }) => opsPerSecond > 0) === true;
     return [{ id, name, isSteady, hasApplied, isUsed }];
   });
+}
+
+/** Whether this leader has not heard from a node of the wave, which may have crashed on the new version. */
+function isUnaccountedFor({ members }: Fleet, id: NodeId, { waveSinceMs }: Rollout): boolean {
+  const member = members.get(id);
+  if (member === undefined || member.hasLeft || member.heartbeat !== undefined) return false;
+  return (member.record.downSinceMs ?? Infinity) >= waveSinceMs;
 }

@@ -15,7 +15,7 @@ import {
   restoreSnapshot,
   type Snapshot,
 } from '../../../meta/snapshot/index.ts';
-import { CacheNode, type NodeOptions } from '../../../node/index.ts';
+import { CacheNode, type KnownNodes, type NodeOptions } from '../../../node/index.ts';
 import { makeProxy } from '../../../proxy/index.ts';
 import {
   encodeRequest,
@@ -103,6 +103,9 @@ export interface Client {
 export class ScriptedCluster {
   readonly simulation: Simulation;
   readonly nodes = new Map<string, CacheNode>();
+  /** Of processes that are to start with another token than the cluster's. */
+  readonly tokens = new Map<string, string>();
+  #knownNodes: KnownNodes | undefined;
   readonly #peers = new Map<SimProcess, MetaPeer>();
   readonly #scenario: ClusterScenario;
   readonly #options: ScriptedOptions;
@@ -315,7 +318,13 @@ export class ScriptedCluster {
       return;
     }
     const plain = cacheNodeOptions(process, this.#scenario, {});
-    const options = { ...plain, cluster: { ...(plain.cluster ?? assert.fail()), token: TOKEN } };
+    const save = (known: KnownNodes): void => void (this.#knownNodes = known);
+    const cluster = {
+      ...(plain.cluster ?? assert.fail()),
+      token: this.tokens.get(name) ?? TOKEN,
+      knownNodes: isNode(name) ? undefined : { atStart: this.#knownNodes, save },
+    };
+    const options = { ...plain, cluster };
     if (this.#options.runNode !== undefined && isNode(name)) {
       this.nodes.set(name, this.#options.runNode(process, runtime, options));
       return;

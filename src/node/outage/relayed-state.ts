@@ -1,0 +1,56 @@
+/** What the leader has pushed to this node, in a form that can be passed on. */
+import { asRevision, type FunctionsRecord, type Push } from '../../cluster/index.ts';
+import type { Tenants } from '../tenants/tenants.ts';
+import type { RelayedPushes } from './protocol.ts';
+
+export class RelayedState {
+  /** Counts the pushes. */
+  version = 0;
+  /** Those of `tenants` and `functions` may be partial. */
+  #last: Partial<RelayedPushes> = {};
+  readonly #functions = new Map<number, FunctionsRecord>();
+
+  get map(): Push<'map'> | undefined {
+    return this.#last.map;
+  }
+
+  get tenantsRevision(): number {
+    return this.#last.tenants?.revision ?? 0;
+  }
+
+  note(pushes: Partial<RelayedPushes>): void {
+    this.version++;
+    this.#last = { ...this.#last, ...pushes };
+    const { isWhole = false, records = [], removed = [] } = pushes.functions ?? {};
+    if (isWhole) this.#functions.clear();
+    for (const number of removed) this.#functions.delete(number);
+    for (const record of records) this.#functions.set(record.number, record);
+  }
+
+  /** Undefined until all that restricts clients has arrived. */
+  whole(known: Pick<Tenants, 'all'>): RelayedPushes | undefined {
+    const { map, tenants, access, guardrails, functions, ...rest } = this.#last;
+    if (!map || !tenants || !access || !guardrails) return undefined;
+    const all = [...known.all()];
+    return {
+      ...{ ...rest, map, access, guardrails },
+      tenants: {
+        since: asRevision(0),
+        revision: tenants.revision,
+        namespaceNext: tenants.namespaceNext,
+        tenants: all.map(({ record }) => record),
+        namespaces: all.flatMap(({ namespaces }) =>
+          [...namespaces.values()].map((it) => it.record),
+        ),
+        removedTenants: [],
+        removedNamespaces: [],
+      },
+      functions: {
+        isWhole: true,
+        records: [...this.#functions.values()],
+        removed: [],
+        digest: functions?.digest ?? '',
+      },
+    };
+  }
+}
