@@ -1,4 +1,4 @@
-/** Who a connection is of: the tenant and namespace it is in, and whether it may do anything there. */
+/** Authenticates connections, and assigns each to a tenant, namespace and user. */
 import { DEFAULT_NAMESPACE, DEFAULT_TENANT, isLoopback, isOwnBootId } from '../../cluster/index.ts';
 import { invariant, type Runtime } from '../../runtime/index.ts';
 import type { KnownUser, Users } from '../access/index.ts';
@@ -21,18 +21,18 @@ export interface AuthHost {
   readonly secrets: Secrets;
   readonly users: Users;
   readonly timers: Runtime['timers'];
-  /** Whether the node has learnt of the tenants. */
+  /** Whether the node has received the tenants. */
   hasTenants(): boolean;
-  /** Whether it would have heard that the cluster is guarded: see `MetaLink.hasTold`. */
+  /** Whether it has received the access rules, if there are any: see `MetaLink.hasTold`. */
   knowsGuard(): boolean;
   nowUs(): number;
-  /** Known to the meta peers and to nodes alone; undefined before the node serves. */
+  /** The node's internal credential. Undefined before the node serves. */
   bootId(): string | undefined;
-  /** Where clients begin that log in to no namespace; undefined: in that of the tenant `default`. */
+  /** The entry namespace, for clients that name none. Default: that of the tenant `default`. */
   readonly entry: NamespaceName | undefined;
 }
 
-/** A namespace, as people name it: `tenant/namespace`. */
+/** A namespace's full name: `tenant/namespace`. */
 export interface NamespaceName {
   readonly tenant: string;
   readonly name: string;
@@ -47,7 +47,7 @@ const NO_MORE_NAMESPACES = 'ERR this node can hold no more namespaces';
 
 const NOT_KNOWN = 'LOADING this node has not loaded its users yet, try again';
 
-/** Whom a connection asks to be. */
+/** The identity that a login requests. */
 interface Who {
   readonly namespace: NamespaceState;
   /** Undefined: the tenant itself. */
@@ -66,10 +66,10 @@ export class Auth {
   }
 
   /**
-   * A connection of another node, for requests of its clients; false where it is none.
+   * Admits a forwarding connection from another node or a proxy. Returns false if it is refused.
    *
-   * @param space what the clients' key space is called between nodes
-   * @param user whose requests follow, where its rules are to be looked at here, too
+   * @param space the key space's number between nodes
+   * @param user the user whose requests follow, if this node must apply its ACL too
    */
   admitNode(
     session: Session,
@@ -96,24 +96,24 @@ export class Auth {
     return true;
   }
 
-  /** Of clients that have named none. Until it is there they get nowhere: see `#whyNowhere`. */
+  /** The entry namespace. While that does not exist, clients are refused: see `#whyNowhere`. */
   get #first(): NamespaceState {
     const { tenants, entry } = this.#host;
     const found = entry === undefined ? undefined : tenants.find(entry.tenant, entry.name);
     return found ?? tenants.default;
   }
 
-  /** Why nobody can begin where clients are to begin; undefined: they can. */
+  /** The error for clients if the entry namespace does not exist. */
   get #whyNowhere(): string | undefined {
     const { tenants, entry } = this.#host;
-    // Before the tenants are known the proxy keeps what it is asked.
+    // Until the tenants are known, the proxy holds requests.
     if (entry === undefined || !this.#host.hasTenants()) return undefined;
     const { tenant, name } = entry;
     if (tenants.find(tenant, name) !== undefined) return undefined;
     return `ERR the default namespace here, '${tenant}/${name}', does not exist: cachectl namespace create ${tenant} ${name}`;
   }
 
-  /** Whether it is where clients begin, or where they wait for that. */
+  /** Whether it is the entry namespace, or the default one that stands in until that exists. */
   #isFirst(namespace: NamespaceState | undefined): boolean {
     return namespace === this.#first || namespace === this.#host.tenants.default;
   }
@@ -146,7 +146,7 @@ export class Auth {
     return refuse(call, command, QUOTA_CONNECTIONS);
   }
 
-  /** Counts the connection for its tenant, if the quota allows. */
+  /** Counts the connection toward its tenant's quota, if that allows it. */
   #takePlace(session: Session): boolean {
     const tenant = session.namespace?.tenant;
     if (session.hasPlace || tenant === undefined) return true;
@@ -158,7 +158,7 @@ export class Auth {
     return true;
   }
 
-  /** As one that has given no secret. */
+  /** Sets up a connection that has not logged in. */
   #begin(session: Session): void {
     const why = this.#isKeptOut(session) ? this.#deniedError : undefined;
     session.notReadyError = why === NOT_KNOWN ? why : this.#whyNowhere;
@@ -167,7 +167,7 @@ export class Auth {
     if (session.authenticated) this.#takePlace(session);
   }
 
-  /** Whether it comes from another machine, to a tenant that should not be open to all. */
+  /** Whether it is a remote client of a guarded tenant without a secret. */
   #isKeptOut({ connection: { remote, local } }: Session): boolean {
     const mayBeGuarded = this.#host.users.isGuarded || !this.#host.knowsGuard();
     if (!mayBeGuarded || this.needsSecret()) return false;
@@ -178,7 +178,7 @@ export class Auth {
     return this.#host.users.isGuarded ? KEPT_OUT : NOT_KNOWN;
   }
 
-  /** Of connections that came before, once it may have changed who is kept out. */
+  /** Rechecks the connections that have not logged in, after a change of access. */
   keepOut(): void {
     for (const session of this.#host.node.sessions.values()) {
       const isStranger = this.#isFirst(session.namespace) && !session.hasGivenSecret;
@@ -195,22 +195,22 @@ export class Auth {
     }
   }
 
-  /** Whether a connection has to authenticate where it begins. */
+  /** Whether the entry namespace requires authentication. */
   needsSecret(): boolean {
     return this.hasTenantSecret() || this.#host.node.settings.secret !== '';
   }
 
-  /** Whether the tenant there has a secret in the cluster: then the node's own opens nothing. */
+  /** Whether the entry tenant has a secret in the cluster, which overrides the node's own. */
   hasTenantSecret(): boolean {
     return this.#first.tenant.record.secretHash !== undefined;
   }
 
   /**
-   * Puts a connection into `tenant` or `tenant/namespace`, if the secret is right. Where it may be right
-   * and the connection is not let in for now, nothing is carried out for it: what it has sent since would
-   * reach the keys of the tenant that it was in.
+   * Logs a connection in to `tenant` or `tenant/namespace`. If a login to another tenant fails for
+   * a reason other than a wrong secret, the connection is logged out. Otherwise its pipelined
+   * requests would reach the keys of its previous tenant.
    *
-   * @param done called once, at once or later, with the error that there was
+   * @param done called once, immediately or later, with the error if there is one
    */
   authenticate(
     session: Session,
@@ -247,7 +247,7 @@ export class Auth {
     secret: Uint8Array,
     done: (problem: string | undefined) => void,
   ): void {
-    // Users are pushed after the tenants, and clients take `WRONGPASS` for final.
+    // Users are pushed after the tenants, and clients treat `WRONGPASS` as final.
     const mayBeUnheardOf = !this.#host.knowsGuard() && this.#whoIs(user) === undefined;
     if (!this.#host.hasTenants() || mayBeUnheardOf) {
       this.#early.wait((isKnown) => {
@@ -288,8 +288,8 @@ export class Auth {
   }
 
   /**
-   * `tenant`, `tenant/namespace`, or either with `:user` behind it. Where clients begin, a user of the tenant
-   * may give its name alone, and `default` is that tenant.
+   * Resolves `tenant` or `tenant/namespace`, optionally followed by `:user`. A user of the entry
+   * tenant may give only its name, and `default` means that tenant.
    */
   #whoIs(text: string): Who | undefined {
     const { tenants, users } = this.#host;
@@ -308,7 +308,7 @@ export class Auth {
     return namespace === undefined || known === undefined ? undefined : { namespace, known };
   }
 
-  /** Those of all secrets that are right; undefined: none is asked for. */
+  /** The hashes of all valid secrets, or undefined if none is required. */
   #hashesOf({ namespace, known }: Who): readonly string[] | undefined {
     const nowMs = this.#host.node.nowMs;
     if (known !== undefined) {
@@ -323,7 +323,7 @@ export class Auth {
     return former === undefined ? [secretHash] : [secretHash, former.hash];
   }
 
-  /** @returns the error where more come at this moment than the namespace lets in */
+  /** @returns the error if the namespace's `max-new-connections` is exceeded */
   #arrive(session: Session, { rules }: NamespaceState): string | undefined {
     return rules?.arrivals?.refusal(session, this.#host.nowUs(), this.#host.node.nowMs);
   }
@@ -364,7 +364,7 @@ export class Auth {
     this.#host.node.rightsChanged(session);
   }
 
-  /** What it was told of, or had begun, was as somebody else. */
+  /** Changes the user, and ends the previous user's tracking, subscriptions and transaction. */
   #become(session: Session, known: KnownUser | undefined): void {
     if (session.user === known) return;
     this.#host.node.tracking.disable(session);
@@ -398,23 +398,23 @@ export class Auth {
     if (session.namespace === undefined) return;
     this.#host.tenants.wake(session.namespace.tenant, this.#host.nowUs());
     if (session.hasPlace && !session.origin.isShared) session.namespace.tenant.connections--;
-    invariant(session.namespace.tenant.connections >= 0, 'a connection is counted once');
+    invariant(session.namespace.tenant.connections >= 0, 'the connection count is negative');
     session.hasPlace = session.origin.isShared;
   }
 
-  /** The node has learnt of the tenants for the first time. */
+  /** Called when the tenants are first received. */
   tenantsLearnt(): void {
     if (this.needsSecret()) this.#askForSecrets();
     this.#early.release();
   }
 
-  /** The node has learnt of the users. */
+  /** Called when the users are received. */
   usersLearnt(): void {
     this.keepOut();
     this.#early.release();
   }
 
-  /** Connections that came before it was known whether they need a secret. */
+  /** Logs out connections that were opened before a secret was known to be required. */
   #askForSecrets(): void {
     for (const session of this.#host.node.sessions.values()) {
       if (this.#isFirst(session.namespace) && !session.hasGivenSecret && !session.origin.isShared) {
@@ -423,7 +423,7 @@ export class Auth {
     }
   }
 
-  /** Those of their connections end. */
+  /** Closes the connections of deleted namespaces. */
   endNamespaces(gone: ReadonlySet<NamespaceState>): void {
     for (const session of [...this.#host.node.sessions.values()]) {
       if (session.namespace === undefined || !gone.has(session.namespace)) continue;

@@ -1,7 +1,7 @@
 /**
- * Logins that find this node's share of a connection quota used up. The tenant may have room on other
- * nodes, so they wait while the leader divides the quota again. Once that has not helped, the tenant is
- * at its quota, and further logins are refused at once.
+ * Queues logins that find this node's share of a connection quota used up. Other nodes may have
+ * unused shares, so they wait while the leader redivides the quota. If that does not help, the
+ * tenant is at its quota, and further logins are refused immediately.
  */
 import type { Runtime } from '../../runtime/index.ts';
 import type { TenantState } from './tenant-state.ts';
@@ -23,9 +23,9 @@ export class ConnectionWaits {
   }
 
   /**
-   * Calls `retry` once the tenant has room here, or else `refuse`.
+   * Calls `retry` once this node's share allows another connection, or else `refuse`.
    *
-   * @param waitedMs by this login so far; `retry` gets the new total
+   * @param waitedMs how long this login has waited so far; `retry` gets the new total
    */
   wait(
     tenant: TenantState,

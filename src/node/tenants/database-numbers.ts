@@ -1,10 +1,10 @@
 /**
- * What key spaces are called between nodes: a namespace's number is that of its database 0; the others
- * have negative ones. A node of an earlier release takes these for namespaces that are gone, and passes
- * over what is stored there.
+ * Numbers key spaces between nodes. Database 0 has its namespace's number, and other databases have
+ * negative numbers. A node of an earlier release treats those as deleted namespaces, and ignores
+ * their data.
  */
 
-/** How many can be told apart between nodes. */
+/** The databases per namespace that this numbering supports. */
 export const DATABASES_MAX = 1024;
 const OTHERS = DATABASES_MAX - 1;
 const INT32_MIN = -(2 ** 31);
@@ -14,7 +14,7 @@ export interface DatabasePlace {
   readonly database: number;
 }
 
-/** Undefined where 32 bits do not suffice. */
+/** Undefined if the number does not fit in 32 bits. */
 export function spaceNumberOf({ namespace, database }: DatabasePlace): number | undefined {
   if (database === 0) return namespace;
   const number = -(namespace * OTHERS + database);

@@ -1,11 +1,11 @@
 /**
- * Logins that come before the node has learnt of the tenants, as right after its start: they wait a moment
- * for that, since most clients take a refusal to mean that their secret is wrong.
+ * Delays logins that arrive before the node has received the tenants, as right after its start.
+ * Most clients would treat a refusal as a wrong secret.
  */
 import type { Runtime, Timer } from '../../runtime/index.ts';
 
 const WAIT_MS = 2000;
-/** At a time; more are refused at once. */
+/** Further logins are refused immediately. */
 const WAITING_MAX = 10_000;
 
 export class EarlyLogins {
@@ -16,7 +16,7 @@ export class EarlyLogins {
     this.#timers = timers;
   }
 
-  /** @param go called once, at once or later, with whether the tenants are known by then */
+  /** @param go called once, immediately or later, with whether the tenants are known by then */
   wait(go: (isKnown: boolean) => void): void {
     if (this.#waiting.size >= WAITING_MAX) {
       go(false);

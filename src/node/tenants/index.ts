@@ -1,11 +1,13 @@
 /**
- * Tenants on a node: which tenant a connection belongs to, and how much the tenant may use.
+ * Tenants on a node: authentication, isolation and quotas.
  *
- * Reading order:
- * - Authentication: `auth.ts`, with `secrets.ts` and `early-logins.ts`.
- * - State: `tenants.ts`, `tenant-state.ts`, `key-counts.ts` and `database-numbers.ts`.
- * - Quotas: `tenant-limits.ts`, `token-bucket.ts`, `quota-refusals.ts`, `connection-waits.ts` and `quota-waits.ts`; `shedding.ts` applies priorities.
- * - Objectives: `service-counter.ts` and `service-levels.ts`.
+ * The leader pushes tenants and namespaces, and each database of a namespace is a separate domain
+ * of the engine. A login binds a connection to one namespace. Quotas are cluster-wide, but each
+ * node enforces only its own share, so no request waits for the leader: rates with token buckets,
+ * memory by eviction, and connections at login. Heartbeats report usage and demand, from which the
+ * leader redivides the shares. Under CPU contention, tenants of lower priority are shed.
+ *
+ * Start with `auth.ts`, `tenant-limits.ts` (the admission checks) and `tenant-state.ts`.
  */
 export { Auth } from './auth.ts';
 export { Secrets } from './secrets.ts';

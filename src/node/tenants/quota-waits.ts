@@ -1,22 +1,23 @@
 /**
- * Clients of a tenant that is over its quota: whoever is refused is not read for a while.
+ * Backpressure for a tenant that is over its quota: reading from a refused client is paused.
  *
- * A refusal is cheap, but a client that asks again at once would have the node do nothing else, and
- * its neighbours wait. So refusals are paid for at the pace of the quota, and what else such a
- * client has sent stays in its connection until then.
+ * A refusal is cheap, but a client that retries immediately could keep the node busy and delay
+ * other tenants. So refusals are rate-limited too, and the client's further requests stay in its
+ * socket meanwhile.
  *
- * A transaction is refused only at its first operation, and then slowed down to the quota. If it could be
- * refused later, one larger than a burst would never complete, and those that fail would use up the quota.
+ * A transaction can be refused only at its first operation, and is then throttled to the quota.
+ * Otherwise one larger than a burst would never complete, and the failed ones would use up the
+ * quota.
  */
 import type { Call } from '../command/call.ts';
 import type { Session } from '../connection/session.ts';
 import type { TenantState } from './tenant-state.ts';
 
-/** What stands around the arguments of a request that has fewer than ten, and a short name. */
+/** The RESP framing around a request with a short name and fewer than ten arguments. */
 const FRAME_BYTES = 10;
-/** A client that keeps to `retry-after-ms` should not find its next request waiting for long. */
+/** Limits the pause, so that a client that obeys `retry-after-ms` is not delayed for long. */
 const WAIT_MS_MAX = 1000;
-/** A share may have been raised after this long. */
+/** How often a blocked transaction rechecks its debt, since the share may have grown. */
 const RECHECK_MS = 100;
 
 interface BatchClock {
@@ -68,7 +69,7 @@ function blocksForDebt(
   return true;
 }
 
-/** How many bytes its request took, near enough. */
+/** The approximate size of the request. */
 function bytesOf({ starts, ends, count }: Call): number {
   return ends[count - 1] - starts[0] + FRAME_BYTES;
 }

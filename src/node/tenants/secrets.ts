@@ -1,15 +1,14 @@
 /**
- * Whether a secret is that of a tenant, by its scrypt hash.
+ * Verifies secrets against their scrypt hashes.
  *
- * scrypt takes milliseconds by design: it runs beside the event loop, a few at a time, and once for
- * each secret. Which secret was right is then known by a keyed hash, for as long as the process
- * lives: equal ones are accepted and others refused in microseconds.
+ * scrypt is slow by design, so it runs off the event loop with limited concurrency. Once a secret
+ * has matched, its HMAC is cached, and later attempts are accepted or refused in microseconds.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { digestOf } from '../../cluster/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 
-/** What a hash begins with that Redis has made. */
+/** The prefix of a Redis-style password hash. */
 const SHA256 = 'sha256$';
 
 /** `busy`: too many are being checked; the client may try again. */
@@ -29,18 +28,18 @@ interface Check {
   readonly waiting: Array<(verdict: SecretVerdict) => void>;
 }
 
-/** At once: leaves threads of the process' pool to the disk. */
+/** Limits concurrent checks, to leave threads of the pool for disk I/O. */
 const RUNNING_MAX = 2;
 const WAITING_MAX = 256;
-/** Tenants whose secret is known. */
+/** The size of the cache of verified secrets. */
 const KNOWN_MAX = 20_000;
-/** What one check may take of memory: 128 * N * r bytes. */
+/** The limit on N * r * p. A check uses 128 * N * r bytes of memory. */
 const COST_MAX = 2 ** 20;
 
 export class Secrets {
   readonly #runtime: Pick<Runtime, 'crypto'>;
   readonly #hmacKey: Uint8Array;
-  /** The digest of the right secret, by the scrypt hash. */
+  /** The HMAC of each verified secret, by its scrypt hash. */
   readonly #known = new Map<string, Buffer>();
   readonly #checks = new Map<string, Check>();
   readonly #queue: Check[] = [];
@@ -52,10 +51,10 @@ export class Secrets {
   }
 
   /**
-   * Whether it is one of several that are right at a time. Those that are known are compared first, so
-   * that nobody who has been here before waits for scrypt.
+   * Checks a secret against several valid hashes. Cached ones are compared first, so a secret that
+   * was verified before never waits for scrypt.
    *
-   * @param done called once, as `verify` does
+   * @param done called once, as in `verify`
    */
   verifyAny(
     hashes: readonly string[],
@@ -85,14 +84,12 @@ export class Secrets {
     }
   }
 
-  /** Whether it can be told at once if a secret is that of the hash. */
+  /** Whether the hash can be checked synchronously. */
   #isSettled(hash: string): boolean {
     return this.#known.has(hash) || hash.startsWith(SHA256);
   }
 
-  /**
-   * @param done called once: at once where it is known, else after this call has returned
-   */
+  /** @param done called once: synchronously, unless scrypt has to run */
   verify(hash: string, secret: Uint8Array, done: (verdict: SecretVerdict) => void): void {
     if (hash.startsWith(SHA256)) {
       const own = Buffer.from(hash.slice(SHA256.length));
@@ -163,7 +160,7 @@ function nameOf(hash: string, digest: Buffer): string {
   return `${hash}$${digest.toString('base64')}`;
 }
 
-/** `scrypt$N$r$p$salt$key`; undefined where it is none, or one that costs too much to check. */
+/** Parses `scrypt$N$r$p$salt$key`. Undefined if it is malformed or too costly to check. */
 function parseHash(text: string): ParsedHash | undefined {
   const match = /^scrypt\$(\d{1,8})\$(\d{1,4})\$(\d{1,4})\$([\w+/]+=*)\$([\w+/]+=*)$/.exec(text);
   if (match === null) return undefined;

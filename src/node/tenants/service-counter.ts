@@ -1,9 +1,9 @@
 /**
- * What a node counts of a tenant with objectives beyond what it counts of all. Pure.
+ * The additional counters of a tenant with service level objectives. Pure.
  *
- * By the cluster's fault fails what the client could do nothing about: no primary, too few replicas
- * for what the tenant asks of a write, no memory though no limit of the tenant is reached. Whatever
- * the client did wrong, or a quota refused, was served as promised.
+ * A failure is the cluster's fault if the client could not have avoided it: no primary, too few
+ * replicas for the tenant's writes, or no memory although the tenant has no memory limit. Client
+ * errors and quota refusals do not count as failures.
  */
 import { LATENCY_BOUNDS_MS, type ServiceCounts } from '../../cluster/index.ts';
 import type { TenantState } from './tenant-state.ts';
@@ -11,14 +11,14 @@ import type { TenantState } from './tenant-state.ts';
 type Followed = 'operations' | 'hits' | 'misses';
 
 export class ServiceCounter {
-  /** When the objectives began that are counted for. */
+  /** The creation time of the objectives. */
   readonly since: number;
   readonly #tenant: TenantState;
   readonly #latencies = new Array<number>(LATENCY_BOUNDS_MS.length + 1).fill(0);
-  /** What others count, as it was at the last look; and by how much it has grown in all. */
+  /** The tenant's counters at the last read, and their total growth. */
   #seen: Readonly<Record<Followed, number>>;
   readonly #grown: Record<Followed, number> = { operations: 0, hits: 0, misses: 0 };
-  /** As of the last look: there may be thousands of refusals a second. */
+  /** Cached at the last read, since there may be thousands of refusals per second. */
   #hasMemoryLimit: boolean;
   #refused = 0;
   #failed = 0;
@@ -38,13 +38,13 @@ export class ServiceCounter {
     else if (text.startsWith('OOM') && !this.#hasMemoryLimit) this.#failed++;
   }
 
-  /** This many `GET` and `SET` took so long, until their replies were sent. */
+  /** Records the latency of `requests` `GET` or `SET` commands, until their replies were sent. */
   took(durationUs: number, requests: number): void {
     const bucket = LATENCY_BOUNDS_MS.findIndex((bound) => durationUs <= bound * 1000);
     this.#latencies[bucket === -1 ? LATENCY_BOUNDS_MS.length : bucket] += requests;
   }
 
-  /** From the start of counting; to be called often, since others reset what they count. */
+  /** The cumulative counts. To be called often, because the source counters can be reset. */
   read(): ServiceCounts {
     const now = followed(this.#tenant);
     for (const name of ['operations', 'hits', 'misses'] as const) {

@@ -1,7 +1,7 @@
 /**
- * Reports what was counted of the tenants with objectives, about every second. Pure.
+ * Reports the counts of tenants with objectives, about every second. Pure.
  *
- * The leader says which they are; without any, nothing is counted or sent.
+ * The leader names those tenants. If there are none, nothing is counted or sent.
  */
 import type { Push, ServiceLevelsCall } from '../../cluster/index.ts';
 import { ServiceCounter } from './service-counter.ts';

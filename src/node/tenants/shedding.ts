@@ -1,13 +1,13 @@
 /**
- * Refuses tenants where those of a higher priority have to wait for the processor: only those that wait as well,
- * and so ask for more than their part of it. Whoever asks for little is served whatever others do. What operators
- * ask for is no operation of a tenant, and never refused.
+ * Load shedding: refuses a tenant's requests while a tenant of higher priority waits for the CPU.
+ * Only tenants that are waiting too, and so exceed their share, are shed. Light users are always
+ * served. Operators' commands are not tenant operations, and are never refused.
  */
 import { isBelow, type Priority } from '../../cluster/index.ts';
 
-/** A tenant has to have had clients waiting all this time. */
+/** How long a tenant's clients must have been waiting continuously. */
 const WAITED_US = 100_000;
-/** It is let in again for a look after this. */
+/** A shed tenant is readmitted after this, and evaluated again. */
 const SHED_US = 1_000_000;
 
 interface Tenant {
@@ -22,7 +22,7 @@ export interface WaitingTenant {
 }
 
 export class Shedding {
-  /** Those that are refused, and until when. */
+  /** The tenants that are shed, and until when. */
   readonly #shed = new Map<Tenant, number>();
 
   /** To be called about ten times a second. */

@@ -51,12 +51,12 @@ export class TenantLimits {
     // A proxy has no data, and does not see the commands of a script.
     const wasSeen = call.session.origin.isPrechecked && !way.isAtomic;
     if (!wasSeen) return requests.allows(call, command);
-    // It sends a blocked command again when the shard moves, long after it checked it.
+    // A proxy resends a blocked command when the shard moves, long after checking it.
     const mayBeOld = !command.isStateless && command.spec.flags.includes('blocking');
     return (!mayBeOld || requests.stillAllows(call, command)) && requests.allowsScan(call, command);
   }
 
-  /** Whether enough replicas follow for what the tenant requires of a write. */
+  /** Whether the shard has the replicas that the tenant requires for a write. */
   hasReplicas(call: Call, command: Command, tenant: TenantState): boolean {
     if (!command.isWrite) return true;
     if (!command.isOnAllKeys) {
@@ -70,7 +70,7 @@ export class TenantLimits {
     );
   }
 
-  /** The same for one slot. Only its primary knows: a proxy, or a node that forwards, leaves it to that. */
+  /** The same for one slot. Only the primary checks, not a proxy or a forwarding node. */
   hasReplicasAt(call: Call, command: Command, tenant: TenantState, slot: number): boolean {
     const { routing, durability } = this.#host;
     if (!command.isWrite || !routing.isPrimaryOf(slot)) return true;

@@ -1,4 +1,4 @@
-/** One tenant on this node: what it may use, and what it does use. Pure. */
+/** One tenant's limits and usage on this node. Pure. */
 import {
   PRIORITY_WEIGHTS,
   type Priority,
@@ -17,26 +17,26 @@ import type { ServiceCounter } from './service-counter.ts';
 import type { NamespaceState } from './tenants.ts';
 import { TokenBucket } from './token-bucket.ts';
 
-/** This many refusals cost a node about a hundredth of its processor, whatever the quota. */
+/** Refusals allowed per second under any quota. They cost about 1% of a node's CPU. */
 const REFUSALS_PER_SECOND_MIN = 1000;
-/** A rate that nothing reaches. */
+/** A rate that is never reached. */
 const UNLIMITED = 2 ** 50;
 
 /**
- * A node lends a tenant so many seconds' worth of its share, and at most its equal part of one second's
- * worth of the whole quota: calls come in bursts, and the leader hears of them only later. Where
- * others use up the quota the share is small, and so is what is lent.
+ * The burst allowance, in seconds of the node's share, capped at its equal part of one second of
+ * the whole quota. Requests come in bursts, which the leader learns of only later. If other nodes
+ * use up the quota, both the share and the allowance are small.
  */
 const LENT_SECONDS = 4;
 /**
- * The part of that equal share that is lent at least: clients also ask nodes that lead no shards
- * yet.
+ * The minimum allowance, as a fraction of that equal part: clients also use nodes that lead no
+ * shards yet.
  */
 const LENT_MIN = 0.4;
-/** A node that has most of the quota lends this much of its share, even beyond its equal part. */
+/** A node with most of the quota allows this many seconds of its share, even above the cap. */
 const LENT_SECONDS_MIN = 0.45;
 
-/** Operations carried out, those of them that ended with an error, and those over a quota. */
+/** Operations executed, those of them that failed, and those refused by a quota. */
 export interface FamilyCounts {
   readonly operations: Float64Array;
   readonly errors: Float64Array;
@@ -51,35 +51,35 @@ export function familyCounts(families: number = COMMAND_GROUPS.length): FamilyCo
 const NOTHING_DONE = familyCounts(0);
 /** A refused connection counts as demand for this long, so that its retry finds a larger share. */
 const REFUSED_WANTED_US = 5_000_000;
-/** How long a client waits that was refused for want of priority. */
+/** How long a client is paused after it was shed. */
 const SHED_WAIT_MS = 250;
 
 export class TenantState {
   record: Tenant;
   readonly namespaces = new Map<string, NamespaceState>();
-  /** Whether any of what it asks for is limited: all else is skipped while nothing is. */
+  /** Whether it has a rate quota or is shed. If not, those checks are skipped. */
   isLimited = false;
-  /** Whether its writes ask more of replication than to be passed on. */
+  /** Whether its writes have an `ack` or `maxUnreplicated` requirement. */
   hasDurabilityRules = false;
-  /** Operations carried out, and those refused. */
+  /** Operations executed, and those refused. */
   operations = 0;
   refused = 0;
   /** Undefined until a quota has refused something. */
   quotaRefusals: QuotaRefusals | undefined;
-  /** Operations that a proxy has counted. */
+  /** Operations forwarded by a proxy or another node, which has counted them. */
   carried = 0;
-  /** By `COMMAND_GROUPS`, from when it first did something: most tenants never do. */
+  /** By `COMMAND_GROUPS`. Allocated on first use, since most tenants are idle. */
   byFamily: FamilyCounts = NOTHING_DONE;
   /** Undefined: it has no objectives. */
   service: ServiceCounter | undefined;
   /** Bytes of requests and replies. */
   bytesMoved = 0;
-  /** What they have taken of the processor while others shared the node; see `TenantTurns`. */
+  /** Its measured execution time while it shared the node with others; see `TenantTurns`. */
   busyUs = 0;
-  /** Its part of the processor time of this process. */
+  /** Its part of this process's CPU time. */
   processorUs = 0;
   connections = 0;
-  /** Whether its rates are followed: since it did something, until it has been still for a while. */
+  /** Whether its rates are sampled: from its first activity until it has been idle for a while. */
   isActive = false;
   connectionsMax = Infinity;
   /** Logins that wait for a larger share of its connection quota. */
@@ -88,26 +88,26 @@ export class TenantState {
   #connectionsRefused = 0;
   #refusalsEndUs = 0;
   readonly accessLog = new AccessLog();
-  /** What all of its namespaces hold together, and may. */
+  /** The memory usage and limit of all its namespaces together. */
   readonly account: DomainAccount;
   #countsOfRemoved = NO_KEY_COUNTS;
   #priority: Priority = 'normal';
-  /** How much of the processor it has beside others. */
+  /** Its relative share of the CPU. */
   weight = PRIORITY_WEIGHTS.normal;
   #isShed = false;
   #share: QuotaShare | undefined;
-  /** Undefined: nobody has told them since the node's shards have changed. */
+  /** Undefined if no share has been accepted since the node took over shards. */
   #memoryShares: QuotaShare | undefined;
-  /** The node has just come to lead shards: see `Tenants.mapChanged`. */
+  /** The node has just taken over shards: see `Tenants.mapChanged`. */
   #isSettling = false;
-  /** The share was given before it came to lead them, perhaps for none at all. */
+  /** The share predates the takeover, when the node may have led no shards. */
   #isShareOfBefore = false;
   #shareEndsUs = Infinity;
   #operationsAllowed: TokenBucket | undefined;
   #bytesAllowed: TokenBucket | undefined;
-  /** Refusals, which its clients pay for by waiting. */
+  /** Rate-limits refusals. Clients pay its debt by being paused. */
   readonly #refusals = new TokenBucket(REFUSALS_PER_SECOND_MIN, 0);
-  /** Bytes of refused requests, which had to be read all the same. */
+  /** Rate-limits the bytes of refused requests, which still had to be read. */
   readonly #bytesRefused = new TokenBucket(UNLIMITED, 0);
   readonly #operationsRate = new RecentRate();
   readonly #demandRate = new RecentRate();
@@ -147,7 +147,7 @@ export class TenantState {
     return this.#isShed;
   }
 
-  /** Whether it is refused for now, since tenants of a higher priority have to wait. */
+  /** Whether it is refused for now, because tenants of a higher priority are waiting. */
   set isShed(isShed: boolean) {
     this.#isShed = isShed;
     this.#lookLimited();
@@ -158,12 +158,12 @@ export class TenantState {
     this.isLimited = this.#isShed || quotas.some((quota) => quota !== undefined);
   }
 
-  /** What the leader gave this node of its quotas; undefined until it has. */
+  /** This node's share of its quotas; undefined until the leader has sent one. */
   get share(): QuotaShare | undefined {
     return this.#share;
   }
 
-  /** This node's part of its quotas, good until then. */
+  /** Sets this node's share of its quotas, which expires at `endsUs`. */
   setShare(share: QuotaShare, endsUs: number): void {
     this.#share = share;
     if (!this.#isSettling) this.#memoryShares = share;
@@ -171,12 +171,12 @@ export class TenantState {
     this.#isShareOfBefore = false;
   }
 
-  /** `limit` is to follow. */
+  /** Call `limit` afterwards. */
   setConnectionShare(connections: number): void {
     this.#share = { ...this.#share, tenant: this.record.name, connections };
   }
 
-  /** `limit` is to follow. */
+  /** Call `limit` afterwards. */
   set isSettling(isSettling: boolean) {
     this.#isSettling = isSettling;
     if (!isSettling) return;
@@ -185,8 +185,8 @@ export class TenantState {
   }
 
   /**
-   * Whether the share has become old with this moment; `limit` is to follow then. The leader renews none for
-   * a tenant that does nothing: that one begins again with an equal part of each rate, as a new one does.
+   * Returns whether the share has just expired; call `limit` if so. The leader does not renew an
+   * idle tenant's share, so it restarts with an equal part of each rate, like a new tenant.
    */
   ages(nowUs: number): boolean {
     if (this.#share === undefined || nowUs < this.#shareEndsUs) return false;
@@ -196,15 +196,15 @@ export class TenantState {
     return true;
   }
 
-  /** When its share becomes old; Infinity: it is so already, or there is none. */
+  /** The share's expiry, or Infinity if it has expired or there is none. */
   get shareEndsUs(): number {
     return this.#shareEndsUs;
   }
 
   /**
-   * Works out the limits: the share that the leader gave last, however long ago that was, and
-   * an equal part of each rate among the nodes where no share has come yet for the shards that it leads.
-   * Of memory it is all then, since what is evicted is gone; and of everything while the node settles.
+   * Computes the limits from the leader's last share, however old. Without a share for the node's
+   * current shards, it uses an equal part of each rate but the whole memory quota, since evictions
+   * cannot be undone. While the node settles, all whole quotas apply.
    */
   limit(nodes: number, nowUs: number): void {
     const { maxQps, maxBandwidthBytes, maxConnections, maxMemoryBytes } = this.record;
@@ -244,13 +244,13 @@ export class TenantState {
     this.#lookLimited();
   }
 
-  /** Works out what a namespace may hold here of its own bound. */
+  /** Computes this node's share of a namespace's own memory limit. */
   limitNamespace(namespace: NamespaceState): void {
     const { name } = namespace.record;
     namespace.limit(this.#memoryShares?.namespaces?.find((share) => share.name === name)?.bytes);
   }
 
-  /** It does something: to be called before that is counted. */
+  /** Marks the tenant active. To be called before its activity is counted. */
   wake(nowUs: number): void {
     this.isActive = true;
     if (this.byFamily === NOTHING_DONE) this.byFamily = familyCounts();
@@ -260,7 +260,7 @@ export class TenantState {
     this.#processorRate.restart(this.processorUs, nowUs);
   }
 
-  /** @returns the error where an operation is not carried out now: it is over a quota, or others go first */
+  /** @returns the error if the operation is refused, by a quota or by load shedding */
   refusal(nowUs: number): string | undefined {
     if (this.#isShed) {
       this.refused++;
@@ -279,7 +279,7 @@ export class TenantState {
     return `QUOTA ops retry-after-ms=${operations.waitMs()}`;
   }
 
-  /** Takes an operation that is not refused. The quota may come to owe it. */
+  /** Charges an operation that cannot be refused, which may put the quota in debt. */
   charge(nowUs: number): void {
     this.#operationsAllowed?.charge(1, nowUs);
   }
@@ -301,10 +301,7 @@ export class TenantState {
     return this.loginsWaiting + this.#connectionsRefused;
   }
 
-  /**
-   * How long a client is to wait that was refused a request of so many bytes now: no more are refused a
-   * second than allowed.
-   */
+  /** How long to pause a client after refusing a request of this size, to rate-limit refusals. */
   waitAfterRefusalMs(requestBytes: number, nowUs: number): number {
     if (this.#isShed) return SHED_WAIT_MS;
     this.#refusals.charge(1, nowUs);
@@ -312,7 +309,7 @@ export class TenantState {
     return Math.max(debtMs(this.#refusals, nowUs), debtMs(this.#bytesRefused, nowUs));
   }
 
-  /** Bytes that have come or gone: what is over the quota has to be made up for. */
+  /** Charges bytes received or sent. Any excess over the quota becomes debt. */
   moved(bytes: number, nowUs: number): void {
     this.bytesMoved += bytes;
     this.#bytesAllowed?.charge(bytes, nowUs);
@@ -327,7 +324,7 @@ export class TenantState {
     this.#processorRate.sample(this.processorUs, nowUs);
   }
 
-  /** Told as demand, so that the node keeps a share to pay it back with. */
+  /** Reported as demand, so that the node keeps a share to repay it with. */
   #owedOperations(): number {
     return Math.ceil(this.#operationsAllowed?.owed ?? 0);
   }

@@ -1,9 +1,9 @@
 /**
- * The tenants and namespaces that the node knows, what they may use here, and what they do use.
+ * The node's tenants and namespaces, with their limits and usage.
  *
- * Each database of a namespace is a domain of the engine, made when it is first used: ten thousand tenants of
- * which most are idle cost their records alone. The tenant `default` with its namespace `default`
- * is there from the start, as the domain that the node was made with.
+ * Each database of a namespace is an engine domain that is created on first use, so ten thousand
+ * mostly idle tenants cost only their records. The namespace `default/default` exists from the
+ * start, with the node's initial domain.
  */
 import {
   DEFAULT_NAMESPACE,
@@ -19,19 +19,19 @@ import { placeOfSpace, spaceNumberOf } from './database-numbers.ts';
 import { TenantState } from './tenant-state.ts';
 
 /**
- * After it has come to lead shards, a node keeps to whole quotas for so long and not to shares: what
- * the leader tells meanwhile may be of before. By then it has heard what the node holds and is asked.
+ * For this long after taking over shards, a node applies whole quotas instead of shares, which may
+ * be outdated. By then the leader has received its new usage and demand.
  */
 const SETTLE_US = 3_000_000;
 
 export class NamespaceState {
   readonly tenant: TenantState;
   record: Namespace;
-  /** Those that were used, by number. */
+  /** The databases that have been used, by number. */
   readonly databases = new Map<number, Domain>();
   /** Guardrails; undefined: there are none for it. */
   rules: NamespaceRules | undefined;
-  /** What they may hold together; undefined until there is one that it is for. */
+  /** The memory account of its databases, created on first use. */
   #account: DomainAccount | undefined;
 
   constructor(tenant: TenantState, record: Namespace) {
@@ -39,7 +39,7 @@ export class NamespaceState {
     this.record = record;
   }
 
-  /** Made when it is first asked for: most namespaces are idle. */
+  /** Created lazily, since most namespaces are idle. */
   get account(): DomainAccount {
     if (this.#account === undefined) {
       this.#account = new DomainAccount(Infinity, this.tenant.account);
@@ -53,7 +53,7 @@ export class NamespaceState {
     return this.#account?.ownBytes ?? 0;
   }
 
-  /** @param shareBytes of its own bound; undefined until the leader has divided that */
+  /** @param shareBytes this node's share of its own limit; undefined until the leader sends one */
   limit(shareBytes: number | undefined): void {
     if (this.#account === undefined) return;
     const { maxMemoryBytes } = this.record;
@@ -64,25 +64,25 @@ export class NamespaceState {
 
 export class Tenants {
   readonly default: NamespaceState;
-  /** Those whose rates are followed. */
+  /** The tenants whose rates are sampled. */
   readonly active = new Set<TenantState>();
   readonly #engine: Engine;
   readonly #byName = new Map<string, TenantState>();
   readonly #byNumber = new Map<number, NamespaceState>();
-  /** Those that keep all their keys in one slot. */
+  /** The single-slot namespaces. */
   readonly #inOneSlot = new Set<NamespaceState>();
-  /** Numbers of domains that are being removed, or were: to be used again. */
+  /** Ids of removed domains, to be reused once the engine has freed them. */
   #leavingIds: number[] = [];
-  /** By a domain's id: its namespace, and what it is called between nodes. */
+  /** By domain id: its namespace, and its number between nodes. */
   readonly #byDomain: Array<NamespaceState | undefined> = [];
   readonly #numbers: number[] = [];
   #domainsMade = 1;
-  /** All namespaces with a number below have been made. */
+  /** All namespaces with a lower number have been created. */
   #numberNext = 1;
   #nodes = 1;
   /** Infinity: it has settled. */
   #settledAtUs = Infinity;
-  /** When the first of the shares is to become old. */
+  /** When the next share expires. */
   #sharesEndUs = Infinity;
 
   constructor(engine: Engine, domain: Domain) {
@@ -114,14 +114,14 @@ export class Tenants {
     return this.#byNumber.get(number);
   }
 
-  /** The domain that is called so between nodes: see `database-numbers.ts`. */
+  /** The domain with this number between nodes: see `database-numbers.ts`. */
   numbered(number: number): Domain | undefined {
     const { namespace, database } = placeOfSpace(number);
     const found = this.#byNumber.get(namespace);
     return found === undefined ? undefined : this.databaseOf(found, database);
   }
 
-  /** What a domain is called between nodes. */
+  /** A domain's number between nodes. */
   numberOf(domain: Domain): number {
     return this.#numbers[domain.id];
   }
@@ -132,7 +132,7 @@ export class Tenants {
 
   namespaceOf(domain: Domain): NamespaceState {
     const namespace = this.#byDomain[domain.id];
-    invariant(namespace !== undefined, 'a domain that is in use has a namespace');
+    invariant(namespace !== undefined, 'a domain in use has no namespace');
     return namespace;
   }
 
@@ -142,7 +142,7 @@ export class Tenants {
     return namespace !== undefined && this.#byNumber.has(namespace.record.number);
   }
 
-  /** Whether this namespace was there and is gone, rather than not there yet: none is reused. */
+  /** Whether the namespace was deleted, rather than not yet known. Numbers are never reused. */
   wasRemoved(number: number): boolean {
     const { namespace } = placeOfSpace(number);
     return namespace < this.#numberNext && !this.#byNumber.has(namespace);
@@ -164,9 +164,9 @@ export class Tenants {
   }
 
   /**
-   * Applies a push, whole or in part; see `cluster/wire.ts`.
+   * Applies a full or incremental push; see `cluster/wire.ts`.
    *
-   * @returns the namespaces that are gone: whoever has connections or records of them lets go
+   * @returns the deleted namespaces, whose connections the caller must close
    */
   apply(told: Push<'tenants'>, nowUs: number): readonly NamespaceState[] {
     const { oneShard = [], ...rest } = told;
@@ -197,7 +197,7 @@ export class Tenants {
     this.#limit(tenant, nowUs);
   }
 
-  /** A tenant does something: its rates are followed from now on. */
+  /** Marks a tenant active, so that its rates are sampled. */
   wake(tenant: TenantState, nowUs: number): void {
     if (tenant.isActive) return;
     tenant.wake(nowUs);
@@ -205,11 +205,11 @@ export class Tenants {
   }
 
   /**
-   * There is a new map.
+   * Applies a new map.
    *
-   * @param nodes that share a quota which has not been divided yet
-   * @param hasTaken whether the node has been given shards, be it its own anew: with them comes a part
-   *   of every quota
+   * @param nodes the number of nodes that share a quota equally until the leader divides it
+   * @param hasTaken whether the node leads a shard in a new epoch, which changes its part of every
+   * quota
    */
   mapChanged(nodes: number, hasTaken: boolean, nowUs: number): void {
     const isSettling = this.#settledAtUs !== Infinity;
@@ -234,8 +234,8 @@ export class Tenants {
   }
 
   /**
-   * To be called some times a second: shares of idle tenants expire, and those
-   * that came while the node settled are in force from then on.
+   * To be called several times a second. Expires the shares of idle tenants, and ends settling,
+   * after which the shares apply again.
    */
   tick(nowUs: number): void {
     if (nowUs >= this.#settledAtUs) {
@@ -250,7 +250,7 @@ export class Tenants {
     }
   }
 
-  /** A database of a namespace; undefined where the engine can have no more of them. */
+  /** A namespace's database, created if necessary. Undefined if no more can be created. */
   databaseOf(namespace: NamespaceState, database: number): Domain | undefined {
     const known = namespace.databases.get(database);
     if (known !== undefined) return known;
@@ -273,7 +273,7 @@ export class Tenants {
     return id;
   }
 
-  /** What is named as removed, is missing from a whole push, or was made anew under its name. */
+  /** Namespaces that are removed, missing from a full push, or recreated under the same name. */
   #goneWith(push: Push<'tenants'>): NamespaceState[] {
     const gone = new Set<NamespaceState | undefined>(
       push.since === 0 ? this.#byNumber.values() : [],
@@ -292,7 +292,7 @@ export class Tenants {
     return [...gone].filter(isGone);
   }
 
-  /** Whether a tenant of that name is known that is not this one. */
+  /** Whether a different tenant with the same name is known. */
   #isOther({ name, number }: Tenant): boolean {
     const known = this.#byName.get(name);
     return known !== undefined && known.record.number !== number;
@@ -328,7 +328,7 @@ export class Tenants {
 
   #putNamespace(record: Namespace): void {
     const tenant = this.#byName.get(record.tenant);
-    // A namespace never comes without its tenant, or after it.
+    // A namespace never arrives before its tenant.
     if (tenant === undefined) return;
     let namespace = tenant.namespaces.get(record.name);
     if (namespace === undefined) {
@@ -336,7 +336,7 @@ export class Tenants {
       tenant.namespaces.set(record.name, namespace);
       this.#byNumber.set(record.number, namespace);
     }
-    // Where keys are kept is for good. A leader of an earlier release does not tell it.
+    // The slot is permanent, but a leader of an earlier release omits it.
     const { slot } = namespace.record;
     namespace.record = slot === undefined ? record : { ...record, slot };
     if (namespace.record.slot !== undefined) this.#inOneSlot.add(namespace);
@@ -344,7 +344,7 @@ export class Tenants {
   }
 }
 
-/** The default tenant until the leader has told of it. */
+/** The default tenant until the leader has pushed its record. */
 function defaultTenant(domain: Domain): Tenant {
   return {
     name: DEFAULT_TENANT,

@@ -1,22 +1,20 @@
 /**
- * How much may pass a second. Pure, and exact: over any stretch of time no more passes than the
- * rate times that stretch plus what the bucket holds, and what it may borrow.
+ * A token bucket with a reserve for bursts. Pure and exact: in any interval, at most the rate times
+ * the interval passes, plus the bucket's capacity and reserve.
  *
- * A reserve is for bursts of those who are below their rate otherwise. What is borrowed of it is
- * given back out of what passes later, and the reserve fills up again only with what nobody uses after
- * that. So it is there once after each quiet time, and not for whoever asks for more all the time.
+ * Tokens borrowed from the reserve are repaid from later refills, and the reserve is restored only
+ * from tokens that go unused after that. So it allows one burst after each quiet period, and adds
+ * nothing under sustained overload.
  */
 
-/** What a bucket holds beside one and its reserve: so much of a second's worth. */
+/** The capacity is one token plus this many seconds of the rate, excluding the reserve. */
 const BURST_SECONDS = 0.05;
 /**
  * So much of the reserve is back as soon as the loan is repaid. Steady batches of up to this and
  * `BURST_SECONDS` pass at the full rate; larger ones pay twice, and pass at about half of it.
  */
 const BATCH_SECONDS = 0.15;
-/**
- * The part of what comes in that pays back while there is demand: a second's worth in four seconds.
- */
+/** The fraction of each refill that repays the loan under load: one second's worth in four. */
 const PAID_BACK = 0.25;
 
 export class TokenBucket {
@@ -41,12 +39,12 @@ export class TokenBucket {
     return this.#ratePerSecond;
   }
 
-  /** What has been taken out of the reserve or charged beyond it, and not been paid back. */
+  /** Tokens borrowed from the reserve or charged beyond it, and not yet repaid. */
   get owed(): number {
     return this.#borrowed + Math.max(0, -this.#tokens);
   }
 
-  /** What has gathered by now stays, as far as the new rate and reserve let it. */
+  /** Keeps the accumulated tokens, up to the new capacity and reserve. */
   setRate(ratePerSecond: number, nowUs: number, reserve = 0): void {
     if (ratePerSecond === this.#ratePerSecond && reserve === this.#reserveMax) return;
     this.#fill(nowUs);
@@ -57,7 +55,7 @@ export class TokenBucket {
     this.#reserve = Math.min(this.#reserve, reserve);
   }
 
-  /** Takes one, where there is one. */
+  /** Takes one token if one is available. */
   take(nowUs: number): boolean {
     if (nowUs !== this.#filledAtUs) this.#fill(nowUs);
     if (this.#tokens < 1) this.#borrow(1 - this.#tokens);
@@ -66,14 +64,14 @@ export class TokenBucket {
     return true;
   }
 
-  /** Takes `count` that have passed already: the bucket may come to owe. */
+  /** Takes `count` tokens unconditionally, which may put the bucket in debt. */
   charge(count: number, nowUs: number): void {
     if (nowUs !== this.#filledAtUs) this.#fill(nowUs);
     this.#tokens -= count;
     if (this.#tokens < 0) this.#borrow(-this.#tokens);
   }
 
-  /** Whether nothing may pass until what is owed has been made up for. */
+  /** Whether the balance is negative, so that nothing may pass. */
   isInDebt(nowUs: number): boolean {
     if (nowUs !== this.#filledAtUs) this.#fill(nowUs);
     return this.#tokens < 0;
