@@ -1,4 +1,4 @@
-/** What a node that has stopped serving saves. */
+/** Selects the data that a stopped node saves. */
 import { hasFeature } from '../../cluster/index.ts';
 import type { Domain, Engine } from '../../engine/index.ts';
 import type { Cluster } from '../cluster/index.ts';
@@ -19,11 +19,11 @@ export function ofDatabases(engine: Engine, domains: ReadonlyMap<number, Domain>
   };
 }
 
-/** Only a primary is sure to have every write. One that is clearing has records of an earlier time. */
+/** Only a primary is sure to have every write. One that is clearing has stale records. */
 const isComplete = (held: HeldShard | undefined): boolean =>
   held?.role === 'primary' && !held.isClearing;
 
-/** Undefined where there is no shard to save. */
+/** Undefined if there is no shard to save. */
 export function ofShards(engine: Engine, cluster: Cluster): Contents | undefined {
   const { clusterId, featureVersion, replication, tenants } = cluster;
   const shards = [...replication.shards].filter(isComplete);

@@ -1,8 +1,8 @@
 /**
  * Writes, reads and removes the file of a warm restart, in the root of a disk.
  *
- * It is written under another name, and gets its own once it is synced. So a file of that name is
- * complete, unless the disk has damaged it.
+ * It is written under a temporary name, and renamed after it is synced. So a file with the final
+ * name is complete, unless the disk has corrupted it.
  */
 import { SystemError, type AppendFile, type Disk, type Done } from '../../runtime/index.ts';
 import {
@@ -17,7 +17,7 @@ import {
 export const DATA_FILE = 'data.warm';
 const PARTIAL_FILE = 'data.warm.partial';
 
-/** The code of an error that reading again would not cure. */
+/** The error code for a corrupt file, which a retry cannot fix. */
 export const DAMAGED = 'EBADMSG';
 
 export const damaged = (message: string): SystemError => new SystemError(DAMAGED, message);
@@ -35,7 +35,7 @@ function removeIfThere(disk: Disk, path: string, done: Done): void {
   disk.remove(path, (error) => done(error?.code === 'ENOENT' ? undefined : error));
 }
 
-/** Finds out now whether a save could create its file, and removes what an interrupted one has left. */
+/** Checks early that a save could create its file, and removes any leftover partial file. */
 export function checkWritable(disk: Disk, done: Done): void {
   disk.openAppend(PARTIAL_FILE, (error, file) => {
     if (error !== undefined) done(error);
@@ -74,7 +74,7 @@ export function writeDataFile(disk: Disk, payloads: Iterator<Uint8Array>, done: 
     (next) => disk.syncDirectory('.', next),
   ];
   inOrder(steps, (error) => {
-    // It may be what has filled the disk.
+    // The partial file may be what filled the disk.
     if (error !== undefined) disk.remove(PARTIAL_FILE, () => done(error));
     else done(undefined);
   });
@@ -96,7 +96,7 @@ function appendFrames(
   });
 }
 
-/** Gives the payloads of the file in their order, each after its checksum is verified. */
+/** Reads the file's payloads in order, verifying each checksum. */
 export class DataFileReader {
   readonly #disk: Disk;
   readonly #chain = new FrameChain();
@@ -109,7 +109,7 @@ export class DataFileReader {
     this.#disk = disk;
   }
 
-  /** Gives the first payload. `ENOENT` where there is no file. */
+  /** Reads the first payload. Fails with `ENOENT` if there is no file. */
   open(done: Done<Uint8Array>): void {
     this.#disk.size(DATA_FILE, (sizeError, fileBytes) => {
       if (sizeError !== undefined) {
@@ -129,7 +129,7 @@ export class DataFileReader {
     });
   }
 
-  /** Gives all further payloads to `take`, which ends the reading by returning an error. */
+  /** Passes the remaining payloads to `take`, which can stop the read by returning an error. */
   readRest(take: (payload: Uint8Array) => SystemError | undefined, done: Done): void {
     let fault: SystemError | undefined;
     const arrived = (error: SystemError | undefined, payload: Uint8Array): void => {
@@ -138,7 +138,7 @@ export class DataFileReader {
         done(fault);
         return;
       }
-      // The disk reads the next payload while this one is stored, unless that has failed at once.
+      // Read ahead while this payload is stored. That read may fail synchronously.
       this.#next(arrived);
       fault ??= take(payload);
     };

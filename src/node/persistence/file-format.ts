@@ -46,7 +46,7 @@ export function preamble(): Uint8Array {
   return bytes;
 }
 
-/** Why a file that begins with these bytes cannot be read; undefined: it can. */
+/** Why a file with this preamble cannot be read, or undefined if it can. */
 export function faultOfPreamble(bytes: Uint8Array): string | undefined {
   if (bytes.length < PREAMBLE_BYTES) return 'the file is truncated';
   if (!MAGIC.equals(bytes.subarray(0, MAGIC.length))) return 'the file has an unknown format';
@@ -57,7 +57,7 @@ export function faultOfPreamble(bytes: Uint8Array): string | undefined {
 
 export const encodeHead = (head: Head): Uint8Array => Buffer.from(JSON.stringify(head));
 
-/** Undefined where it is not a head. */
+/** Undefined if the payload is not a valid head. */
 export function decodeHead(payload: Uint8Array): Head | undefined {
   try {
     return headSchema.safeParse(JSON.parse(Buffer.from(payload).toString())).data;
@@ -66,7 +66,7 @@ export function decodeHead(payload: Uint8Array): Head | undefined {
   }
 }
 
-/** Undefined where the header is damaged: a wrong length must not be allocated. */
+/** Undefined if the header is corrupt, so that a wrong length is never allocated. */
 export function payloadLengthOf(header: Uint8Array): number | undefined {
   const view = viewOf(header);
   return view.getInt32(0) === ~view.getInt32(4) ? view.getUint32(0) : undefined;

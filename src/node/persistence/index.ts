@@ -1,13 +1,12 @@
 /**
- * Warm restarts: a node saves its data at a clean stop, and loads it once at its next start. Nothing is
- * written while it serves. docs/warm-restarts.md has the safety argument.
+ * Warm restarts: a node saves its data at a clean stop, and loads it once at its next start.
+ * Nothing is written while it serves. docs/warm-restarts.md has the safety argument.
  *
- * Reading order:
- * - `rules.ts`: when saved data may be used.
- * - `file-format.ts` and `data-file.ts`: the file, and how it reaches the disk. `summary.ts` reads its head.
- * - `contents.ts` (what is saved), `record-saver.ts` and `record-loader.ts`: between the engine and the file.
- * - `warm-restart.ts`: the start and the stop of a node, with `standalone-load.ts` and `shard-load.ts`
- *   (in a cluster). `leader-report.ts` puts the outcome into the cluster's events.
+ * A deleted or overwritten value must never come back. So a standalone node durably removes the
+ * file before it serves. A node in a cluster loads a shard only if the leader resumes it from the
+ * saved epoch, and blocks clients meanwhile. Data that is corrupt or too old is discarded.
+ *
+ * Start with `rules.ts`, `warm-restart.ts` and `file-format.ts`.
  */
 export type { WarmRestartOptions, WarmRestartRules } from './rules.ts';
 export { DATA_FILE } from './data-file.ts';

@@ -1,4 +1,4 @@
-/** Has the meta leader record the outcome of a save or a load as an event. */
+/** Reports the outcome of a save or load to the meta leader, which records an event. */
 import { hasFeature, type WarmRestartCall } from '../../cluster/index.ts';
 import { RpcClient } from '../../rpc/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
@@ -9,7 +9,7 @@ const TIMEOUT_MS = 3000;
 const CONNECT_TIMEOUT_MS = 500;
 const WORDS_MAX = 1000;
 
-/** On a connection of its own, because a node that saves has left its cluster. `done` follows any result. */
+/** Uses its own connection, since a saving node has left the cluster. Always calls `done`. */
 export function reportToLeader(
   runtime: Runtime,
   { self: id, bootId = '', featureVersion, options: { meta: addresses, token } }: Cluster,

@@ -1,6 +1,6 @@
 /**
- * Stores the payloads of a data file in an engine. Each key comes once, and is not there yet. A
- * collection is stored whole or not at all.
+ * Loads the payloads of a data file into an engine. Each key appears once, and must not exist yet.
+ * A collection is loaded completely or not at all.
  */
 import {
   EDIT,
@@ -15,16 +15,16 @@ import { EffectReader } from '../replication/effects.ts';
 import { damaged } from './data-file.ts';
 import type { Head } from './file-format.ts';
 
-/** The deadline that hides a copy of a collection until it has all its elements. */
+/** An expiry in the past, which hides a collection until it has all its elements. */
 const LONG_AGO = 1;
-/** What a piece of a collection may take: short elements take about twice their length. */
+/** Spare memory for a piece of a collection: short elements take about twice their length. */
 const PIECE_SPARE_BYTES = 4096;
 const SHORT_ONES_BYTES_MAX = 256 * 1024;
 const SPARE_SHARE = 1 / 8;
 
 export interface LoadTarget {
   readonly engine: Engine;
-  /** Undefined: its keys are passed over. */
+  /** Undefined: its keys are skipped. */
   domainOf(space: number): Domain | undefined;
   /** Default: all keys are wanted. */
   readonly isWanted?: (domain: Domain, bytes: Uint8Array, start: number, end: number) => boolean;
@@ -33,7 +33,7 @@ export interface LoadTarget {
 }
 
 export class RecordLoader {
-  /** Counts of keys. Those that have expired are in none. */
+  /** Counts of keys, excluding expired ones. */
   loaded = 0;
   unwanted = 0;
   withoutRoom = 0;
@@ -41,7 +41,7 @@ export class RecordLoader {
   readonly #effect = new EffectReader();
   #space: number | undefined;
   #domain: Domain | undefined;
-  /** Whether the pieces that come next are of a collection that is being stored. */
+  /** Whether the next pieces belong to a collection that is being stored. */
   #isInCollection = false;
 
   constructor(target: LoadTarget) {
@@ -53,7 +53,7 @@ export class RecordLoader {
     for (const { space, keys } of spaces) if (keys > 0) this.#domainOf(space)?.index.expect(keys);
   }
 
-  /** @returns the error, where the effects are malformed */
+  /** @returns the error if the effects are malformed */
   load(payload: Uint8Array): SystemError | undefined {
     const { engine, asCopies } = this.#target;
     const bytes = withView(payload);
@@ -80,7 +80,7 @@ export class RecordLoader {
   /**
    * Fetches the buckets of the next keys together, so that the CPU waits for them only once.
    *
-   * @returns where their effects end; -1 where one is malformed
+   * @returns the end offset of their effects, or -1 if one is malformed
    */
   #prefetch(bytes: Uint8Array, start: number): number {
     const effect = this.#effect;
@@ -149,7 +149,7 @@ export class RecordLoader {
     const spareBytes = Math.min(valueLength, SHORT_ONES_BYTES_MAX) + valueLength * SPARE_SHARE;
     const pieceBytes = Math.ceil(valueLength + spareBytes) + PIECE_SPARE_BYTES;
     const hasRoom = engine.reserveParts(domain, pieceBytes);
-    // Making room may have moved or evicted the collection itself.
+    // Freeing memory may have moved or evicted the collection itself.
     const found = isNew ? 0 : engine.findCopy(domain, bytes, keyStart, keyLength);
     const valueEnd = valueStart + valueLength;
     const ref = hasRoom

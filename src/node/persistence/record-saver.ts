@@ -9,15 +9,15 @@ import {
 import { OutputBuffer } from '../../runtime/index.ts';
 import { appendEdit, appendRecord } from '../replication/effects.ts';
 
-/** A node in a cluster applies one between two heartbeats. */
+/** Small enough for a node in a cluster to load one between two heartbeats. */
 const PAYLOAD_BYTES = 1024 * 1024;
-/** A collection above this is saved in pieces, which follow each other. */
+/** A larger collection is saved in consecutive pieces. */
 const PIECE_BYTES = 32 * 1024;
 const GATHERED_BUCKETS = 64;
 
 export interface SavedRecords {
   readonly engine: Engine;
-  /** By the number that the file calls them. */
+  /** By their number in the file. */
   readonly domains: ReadonlyMap<number, Domain>;
   /** Default: all records are saved. */
   readonly isSaved?: (domain: Domain, ref: number) => boolean;
@@ -37,7 +37,7 @@ export class RecordSaver {
 
   /** Each is valid until the next is taken. */
   *payloads(): Generator<Uint8Array> {
-    // What cannot be evicted comes first: a node with less memory drops the last keys.
+    // Save unevictable data first, because a node with less memory drops the last keys.
     const domains = [...this.#records.domains].sort(
       ([, one], [, other]) => Number(one.evictsAnyKey) - Number(other.evictsAnyKey),
     );

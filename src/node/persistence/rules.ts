@@ -1,7 +1,7 @@
 /** The node's rules that keep a deleted or overwritten value from coming back. Pure. */
 import { formatDuration, type Epoch, type NodeId, type Shard } from '../../cluster/index.ts';
 
-/** Replaced by tests, which put mistakes in their place. */
+/** Tests replace these to inject bugs. */
 export interface WarmRestartRules {
   /** Whether the removal of the file is made durable before a standalone node serves. */
   syncsRemoval(): boolean;
@@ -38,7 +38,7 @@ export const WARM_RESTART_RULES: WarmRestartRules = Object.freeze({
   blocksClients: () => true,
 });
 
-/** Rounded up to seconds, or to minutes from two minutes on. */
+/** Rounds up to seconds, or to minutes from two minutes on. */
 function rounded(ms: number): string {
   const unitMs = ms < 120_000 ? 1000 : 60_000;
   return formatDuration(Math.ceil(ms / unitMs) * unitMs);

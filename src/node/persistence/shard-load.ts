@@ -22,7 +22,7 @@ export interface ShardLoadHost {
   readonly cluster: Cluster;
   readonly rules: WarmRestartRules;
   readonly head: Head;
-  /** Why the data is too old by now; undefined: it is not. */
+  /** Why the data is now too old, or undefined if it is not. */
   faultOfAge(): string | undefined;
   /** None of the data is used. */
   onDiscarded(reason: string): void;
@@ -76,7 +76,7 @@ export class ShardLoad {
     this.#whenCleared(resumed, () => this.#load(resumed));
   }
 
-  /** A shard that begins without replicas is cleared first, which would remove what is loaded. */
+  /** A shard that starts without replicas is cleared first, which would remove loaded data. */
   #whenCleared(shards: readonly HeldShard[], go: () => void): void {
     const { cluster, node } = this.#host;
     const isClearing = shards.some(

@@ -7,14 +7,14 @@ import type { DataFileReader } from './data-file.ts';
 import type { Head } from './file-format.ts';
 import { RecordLoader } from './record-loader.ts';
 
-/** The code of an error that other settings would cure. */
+/** The code of an error that other settings would fix. */
 const DOES_NOT_FIT = 'ENOMEM';
 
 export type StandaloneNode = Pick<NodeParts, 'engine' | 'databases' | 'defaultDomain' | 'settings'>;
 
 export interface LoadedKeys {
   readonly loaded: number;
-  /** For lack of memory. */
+  /** Keys dropped for lack of memory. */
   readonly dropped: number;
 }
 
@@ -28,7 +28,7 @@ export function loadStandalone(
   const { engine, databases, defaultDomain, settings } = node;
   const { memoryBytes } = engine;
   const mayDrop = defaultDomain.evictsAnyKey;
-  // What did fit must fit again, although it may have used the headroom, or been packed more tightly.
+  // Data that fit before must fit again, even if it used the headroom or was packed tighter.
   if (!mayDrop && memoryBytes >= head.memoryBytes) {
     engine.setMemoryBytes(Math.min(MEMORY_BYTES_MAX, 2 * memoryBytes));
   }

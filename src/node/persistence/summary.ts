@@ -11,7 +11,7 @@ export interface SavedSummary {
   readonly hasLibraries: boolean;
 }
 
-/** Gives undefined for a file that this release can never load. */
+/** The result is undefined for a file that this release can never load. */
 export function summarizeDataFile(disk: Disk, done: Done<SavedSummary | undefined>): void {
   new DataFileReader(disk).open((error, payload) => {
     const head = error === undefined ? decodeHead(payload) : undefined;

@@ -48,7 +48,7 @@ const DEFAULT_TENANT_NUMBER = 0;
 const LOG_LEVELS = { save: 'info', 'save-failed': 'error', load: 'info', drop: 'warn' } as const;
 
 export class WarmRestart {
-  /** What became of the saved keys at this start. */
+  /** The saved keys that were loaded and dropped at this start. */
   readonly keys = { loaded: 0, dropped: 0 };
   readonly #node: WarmNode;
   readonly #downtimeMsMax: number;
@@ -95,8 +95,8 @@ export class WarmRestart {
   }
 
   /**
-   * A node that stops during a load finishes it first: the shards have a new epoch, so the file is void.
-   * That may be so as soon as it has offered them, so it also waits for the outcome of its registration.
+   * A node that stops during a load finishes it first, because the shards' new epoch makes the file
+   * unusable. That can happen once it has offered them, so it also waits for its registration.
    */
   whenLoaded(callback: () => void, waitMs = OUTCOME_WAIT_MS): void {
     if (this.#shards?.phase === 'offered' && this.#hasOffered && waitMs > 0) {
@@ -107,7 +107,7 @@ export class WarmRestart {
     else callback();
   }
 
-  /** A standalone node has its data afterwards. After an error the node must not start. */
+  /** Loads a standalone node's data, or prepares the offer. After an error it must not start. */
   open(done: Finished): void {
     const { disk, log } = this.#node.runtime;
     const reader = new DataFileReader(disk);
@@ -171,7 +171,7 @@ export class WarmRestart {
     saved: SavedShards,
     reader: DataFileReader,
   ): ShardLoad {
-    // A file that stays does no harm here: its epochs are over.
+    // A leftover file is harmless here, because its epochs have ended.
     const end = (): void => {
       this.#isRemoving = true;
       this.#removeFile((error) => {
@@ -213,7 +213,7 @@ export class WarmRestart {
     this.#tell('drop', `the saved data is not used: ${reason}`);
   }
 
-  /** In the log, and in the cluster's events. */
+  /** Logs an outcome, and reports it as a cluster event. */
   #tell(outcome: WarmRestartCall['outcome'], words: string, done = (): void => {}): void {
     const { runtime, cluster } = this.#node;
     runtime.log.write(LOG_LEVELS[outcome], `warm restart: ${words}`);
@@ -225,7 +225,7 @@ export class WarmRestart {
     done();
   }
 
-  /** The node has stopped serving for good. It may be called again after an error. */
+  /** Saves the data after the node has stopped serving. May be retried after an error. */
   save(done: Finished): void {
     const { engine, runtime, cluster, databases, functions } = this.#node;
     const stoppedAtMs = (this.#stoppedAtMs ??= this.#downSinceMs());

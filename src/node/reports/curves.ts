@@ -1,6 +1,6 @@
 /**
- * Tells the leader every 15 seconds what tenants would hit with more or less memory, as the ghosts of their
- * databases estimate it. Pure.
+ * Reports tenants' hit rate curves to the leader every 15 seconds, as estimated by the ghost caches
+ * of their databases. Pure.
  */
 import { CURVES_TOLD_MAX, type ToldCurve } from '../../cluster/index.ts';
 import type { Domain } from '../../engine/index.ts';
@@ -11,18 +11,18 @@ const PERIOD_US = 15_000_000;
 export class Curves {
   readonly #tenants: () => Iterable<TenantState>;
   readonly #memoryBytes: () => number;
-  /** Reads that were counted when it was last told of them. */
+  /** Each domain's read count at the last report. */
   readonly #read = new WeakMap<Domain, number>();
   #dueAtUs = PERIOD_US;
   #hasTold = false;
 
-  /** @param memoryBytes what the node may hold */
+  /** @param memoryBytes the node's memory limit */
   constructor(tenants: () => Iterable<TenantState>, memoryBytes: () => number) {
     this.#tenants = tenants;
     this.#memoryBytes = memoryBytes;
   }
 
-  /** What is to be told now, if anything; that there is nothing any more is told once. */
+  /** The report that is due now, if any. An empty one is sent only once. */
   due(nowUs: number): ToldCurve[] | undefined {
     if (nowUs < this.#dueAtUs) return undefined;
     this.#dueAtUs = nowUs + PERIOD_US;
@@ -39,7 +39,7 @@ export class Curves {
       .slice(0, CURVES_TOLD_MAX);
   }
 
-  /** Undefined: nothing of it was read of late. */
+  /** Undefined if the tenant had no recent reads. */
   #curveOf({ record, account, namespaces }: TenantState): ToldCurve | undefined {
     const domains = [...namespaces.values()].flatMap(({ databases }) => [...databases.values()]);
     const read = domains.map((domain) => ({ domain, reads: this.#newReads(domain) }));
@@ -70,7 +70,7 @@ export class Curves {
     };
   }
 
-  /** Less than before: they were reset. */
+  /** Reads since the last report. A lower count means that the counters were reset. */
   #newReads(domain: Domain): number {
     const now = domain.hits + domain.misses;
     const before = this.#read.get(domain) ?? 0;

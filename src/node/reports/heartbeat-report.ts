@@ -1,4 +1,4 @@
-/** Gathers what a heartbeat tells, of the parts that know it. */
+/** Collects the contents of a heartbeat from the parts of the node. */
 import { hasFeature } from '../../cluster/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import type { ProcessFacts } from '../process-facts.ts';

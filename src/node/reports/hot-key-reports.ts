@@ -1,4 +1,4 @@
-/** Tells the leader which keys are used most, and once that there are none. */
+/** Reports the hot keys to the leader. An empty list is sent only once. */
 import type { Routing } from '../cluster/routing.ts';
 import { toldKeys } from '../hot-keys/told-keys.ts';
 import type { KeyRate } from '../hot-keys/tracker.ts';

@@ -1,4 +1,4 @@
-/** What a node tells the leader by itself. A call that gets lost is made up for by the next of its kind. */
+/** Sends a node's reports to the leader. A lost one is not retried: the next supersedes it. */
 import {
   CachectlError,
   readKnown,
@@ -31,7 +31,7 @@ export class LeaderReports {
   readonly #facts: Pick<NodeFacts, 'id' | 'bootId'>;
   readonly #leader: () => RpcClient | undefined;
 
-  /** @param leader undefined: there is none that is to be told */
+  /** @param leader returns undefined while there is no leader to report to */
   constructor(facts: Pick<NodeFacts, 'id' | 'bootId'>, leader: () => RpcClient | undefined) {
     this.#facts = facts;
     this.#leader = leader;
@@ -68,17 +68,17 @@ export class LeaderReports {
     this.#tell('node.curves', { id: this.#facts.id, curves } satisfies CurvesCall);
   }
 
-  /** @param taken called once a leader knows of them: one of an earlier release does not take them */
+  /** @param taken called once a leader has accepted them, which an earlier release does not */
   tellLosses(losses: LossesCall['losses'], taken: () => void): void {
     this.#tell('node.losses', { id: this.#facts.id, losses } satisfies LossesCall, taken);
   }
 
-  /** The same. */
+  /** `taken` is as in `tellLosses`. */
   tellGuardrailHits(hits: GuardrailsCall['hits'], taken: () => void): void {
     this.#tell('node.guardrails', { id: this.#facts.id, hits } satisfies GuardrailsCall, taken);
   }
 
-  /** The same. */
+  /** `taken` is as in `tellLosses`. */
   tellInterruptions(interruptions: InterruptionsCall['interruptions'], taken: () => void): void {
     const call: InterruptionsCall = { id: this.#facts.id, interruptions };
     this.#tell('node.interruptions', call, taken);
@@ -92,7 +92,6 @@ export class LeaderReports {
     });
   }
 
-  /** Tells of the keys that are used most. */
   tellHotKeys(keys: readonly ToldKey[]): void {
     const call: HotKeysCall = { id: this.#facts.id, keys: [...keys] };
     this.#leader()?.call('node.hot-keys', call, HOT_KEYS_TIMEOUT_MS, () => {});

@@ -1,6 +1,6 @@
 /**
- * Counts what goes at this node without anybody having asked for it, and tells the leader every few
- * seconds. What a leader did not take is told again. Pure.
+ * Counts unintended data loss at this node, and reports it every few seconds. Counts that a leader
+ * has not acknowledged are sent again. Pure.
  */
 import { LOSSES_TOLD_MAX, type ToldLoss } from '../../cluster/index.ts';
 import type { TenantState } from '../tenants/tenant-state.ts';
@@ -14,7 +14,7 @@ const NONE: Counts = { crowdedOut: 0, overShare: 0, messages: 0 };
 export class Losses {
   readonly #tenants: () => Iterable<TenantState>;
   readonly #messagesLost: (tenant: number) => number;
-  /** What the leader has taken. */
+  /** The counts that the leader has acknowledged. */
   readonly #taken = new WeakMap<TenantState, Counts>();
   #dueAtUs = 0;
 
@@ -24,7 +24,7 @@ export class Losses {
     this.#messagesLost = messagesLost;
   }
 
-  /** What is to be told now, if anything; `taken` is to be called once a leader has taken it. */
+  /** The report that is due now, if any. Call `taken` once a leader has acknowledged it. */
   due(nowUs: number): { readonly losses: ToldLoss[]; readonly taken: () => void } | undefined {
     if (nowUs < this.#dueAtUs) return undefined;
     this.#dueAtUs = nowUs + PERIOD_US;
@@ -58,7 +58,7 @@ export class Losses {
     for (const { databases, record } of tenant.namespaces.values()) {
       for (const { crowdedOut, evicted } of databases.values()) {
         counts.crowdedOut += crowdedOut;
-        // A namespace with a bound of its own evicts for that, however little the tenant has.
+        // A namespace with its own limit evicts for that limit, not for the tenant's share.
         if (record.maxMemoryBytes === undefined) counts.overShare += evicted - crowdedOut;
       }
     }
@@ -66,7 +66,7 @@ export class Losses {
   }
 }
 
-/** A database that is gone took its counts along, and `CONFIG RESETSTAT` begins them anew. */
+/** Counts can decrease, when a database is deleted or after `CONFIG RESETSTAT`. */
 function lowerOf(one: Counts, other: Counts): Counts {
   return {
     crowdedOut: Math.min(one.crowdedOut, other.crowdedOut),

@@ -1,4 +1,4 @@
-/** What a heartbeat tells, beside what the line to the leader knows itself. */
+/** The fields of a heartbeat that the node supplies. `MetaLink` adds the rest. */
 import type { HeartbeatCall } from '../../cluster/index.ts';
 
 export type NodeReport = Pick<
@@ -18,7 +18,7 @@ export type NodeReport = Pick<
   | 'functionsDigest'
 >;
 
-/** The report without what a leader of an earlier release does not know, and refuses. */
+/** The report without the fields that a leader of an earlier release rejects. */
 export function forOlderLeader({
   unreached: _unreached,
   measures: _measures,

@@ -1,4 +1,4 @@
-/** What the leader is told of a node once a session, and when it changes. */
+/** The node details, which are reported once per session and on changes. */
 import { isDeepStrictEqual } from 'node:util';
 import {
   certificateDatesOf,
@@ -9,14 +9,14 @@ import {
   type SecurePort,
 } from '../../cluster/index.ts';
 
-/** How much is told of pushes of a newer release. */
+/** Limits on the reported messages about ignored data. */
 const PASSED_OVER_MAX = 20;
 const WORDS_LENGTH_MAX = 500;
 
 export class OwnDetails {
   #details: Omit<NodeDetailsCall, 'id'>;
   #told: { readonly details: unknown; readonly connection: number } | undefined;
-  /** By topic: what came of a newer release, and is not known here. */
+  /** By topic: the pushed data of a newer release that was ignored. */
   readonly #passedOver = new Map<PushTopic, readonly string[]>();
 
   constructor(secure: SecurePort | undefined) {
@@ -48,9 +48,9 @@ export class OwnDetails {
   }
 
   /**
-   * What is to be told by this connection; undefined: it was.
+   * The details to send on this connection, or undefined if they were already sent.
    *
-   * @param certificate as it is now
+   * @param certificate the current certificate's dates
    */
   due(
     connection: number,
@@ -63,7 +63,7 @@ export class OwnDetails {
     return this.#details;
   }
 
-  /** What was told last did not arrive. */
+  /** Marks the last report as lost, so that it is sent again. */
   lost(): void {
     this.#told = undefined;
   }

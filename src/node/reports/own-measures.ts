@@ -1,13 +1,11 @@
-/**
- * How a node does, told with its heartbeats: rollouts compare those that have new settings with the others.
- */
+/** A node's health measures, sent with heartbeats. Rollout gates compare them between nodes. */
 import type { HeartbeatCall } from '../../cluster/index.ts';
 import { LatencyHistogram } from '../monitoring/latency-histogram.ts';
 import type { RequestTimes } from '../monitoring/request-times.ts';
 import type { NodeStats } from '../monitoring/stats.ts';
 
 const PERIOD_US = 1_000_000;
-/** Errors that say where a key is, who asks, or how much: no setting of a node makes them. */
+/** Routing, authentication and quota errors, which no node setting causes. */
 const EXPECTED = [
   'MOVED',
   'ASK',
@@ -39,7 +37,7 @@ export class OwnMeasures {
     this.#node = node;
   }
 
-  /** Counts since the start or `CONFIG RESETSTAT`, and the time of requests in the last full second. */
+  /** Counts since the start or `CONFIG RESETSTAT`, and the p99 of the last full second. */
   next(nowUs: number): NonNullable<HeartbeatCall['measures']> {
     if (nowUs >= this.#dueAtUs) {
       this.#dueAtUs = nowUs + PERIOD_US;
@@ -59,7 +57,7 @@ export class OwnMeasures {
     const { get, set } = this.#node.requestTimes;
     const timings = [get.timings, set.timings];
     const all = timings[0].with(timings[1]);
-    // After a reset they count from nothing.
+    // A reset replaces the histograms.
     const isReset = timings.some((one, at) => one !== this.#timings.at(at));
     const recent = isReset ? all : all.since(this.#before);
     this.#timings = timings;

@@ -1,13 +1,12 @@
 /**
- * Divides the processor time of the process among the tenants that have used it, about every second: by what
- * their requests were seen to take where several came, else by their number. What the process takes while
- * nobody asks for anything is nobody's.
+ * Attributes the process's CPU time to tenants about every second: by their measured execution time
+ * if there is any, otherwise by operation count. Idle CPU usage is charged to no tenant.
  */
 import type { ProcessFacts } from '../process-facts.ts';
 import type { TenantState } from '../tenants/tenant-state.ts';
 
 const EVERY_US = 1_000_000;
-/** How much each quiet second counts for what is usual without any requests. */
+/** The weight of each idle second in the moving average of idle CPU usage. */
 const IDLE_WEIGHT = 0.2;
 
 interface Seen {
@@ -23,7 +22,7 @@ export class ProcessorTimes {
   #usedUs: number | undefined;
   #idleUsPerSecond = 0;
 
-  /** @param active tenants that have done something lately */
+  /** @param active the recently active tenants */
   constructor(
     active: ReadonlySet<TenantState>,
     facts: () => Pick<ProcessFacts, 'userCpuUs' | 'systemCpuUs'>,
@@ -32,7 +31,7 @@ export class ProcessorTimes {
     this.#facts = facts;
   }
 
-  /** To be called some times a second. */
+  /** To be called several times a second. */
   look(nowUs: number): void {
     const elapsedUs = nowUs - this.#lookedAtUs;
     if (elapsedUs < EVERY_US) return;

@@ -1,8 +1,8 @@
-/** How often something that is counted happens, over about the last second. Pure. */
+/** The rate of a counter over about the last second. Pure. */
 import type { ShardId } from '../../cluster/index.ts';
 
 const SAMPLES = 4;
-/** What came in less time than this is no rate yet. */
+/** The shortest interval that a rate is computed over. */
 const ELAPSED_US_MIN = 250_000;
 
 export class RecentRate {
@@ -15,7 +15,7 @@ export class RecentRate {
     return this.#perSecond;
   }
 
-  /** Begins anew, with what was counted until now. */
+  /** Restarts from the counter's current value. */
   restart(count: number, nowUs: number): void {
     this.#counts.fill(count);
     this.#timesUs.fill(nowUs);
@@ -23,7 +23,7 @@ export class RecentRate {
     this.#perSecond = 0;
   }
 
-  /** To be called about every quarter of a second, with what was counted since the start. */
+  /** To be called about four times a second, with the cumulative count. */
   sample(count: number, nowUs: number): void {
     const at = this.#next % SAMPLES;
     const elapsedUs = Math.max(ELAPSED_US_MIN, nowUs - this.#timesUs[at]);
@@ -40,7 +40,7 @@ export class RecentRate {
 export class RecentRates {
   readonly #rates: RecentRate[] = [];
 
-  /** @returns how many a second there are */
+  /** @returns the rate per second */
   sample(shard: ShardId, count: number, nowUs: number): number {
     const rate = (this.#rates[shard] ??= new RecentRate());
     rate.sample(count, nowUs);

@@ -1,6 +1,4 @@
-/**
- * Tells the leader every 15 seconds how long requests took in the last 30, while there are any. Pure.
- */
+/** Reports the request latency of the last 30 seconds, every 15 while there is traffic. Pure. */
 import type { RequestTimesCall } from '../../cluster/index.ts';
 import { LatencyHistogram } from '../monitoring/latency-histogram.ts';
 import type { RequestTime, RequestTimes } from '../monitoring/request-times.ts';
@@ -21,7 +19,7 @@ export class RecentTimes {
     this.#dueAtUs = nowUs + PERIOD_US;
   }
 
-  /** What is to be sent now, if anything; that there are none any more is told once. */
+  /** The report that is due now, if any. An empty one is sent only once. */
   due(nowUs: number): Told | undefined {
     if (nowUs < this.#dueAtUs) return undefined;
     this.#dueAtUs = nowUs + PERIOD_US;
@@ -47,7 +45,7 @@ class RecentTime {
   /** Gives the percentiles of this period and the one before. */
   endPeriod(): Told['get'] {
     const { timings } = this.#time;
-    // After a reset it counts from nothing.
+    // A reset replaces the histogram.
     if (timings !== this.#timings) this.#then = this.#before = new LatencyHistogram();
     this.#timings = timings;
     const recent = timings.since(this.#before);

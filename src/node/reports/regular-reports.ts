@@ -1,4 +1,4 @@
-/** What a node tells the leader every few seconds, beside its heartbeats. */
+/** The periodic reports that a node sends besides its heartbeats. */
 import type { Push } from '../../cluster/index.ts';
 import type { Interruptions } from '../command/interruptions.ts';
 import type { Guardrails } from '../guardrails/index.ts';
@@ -84,7 +84,7 @@ export class RegularReports {
     for (const batch of batches) leader.tellUsage(batch, (answer) => this.#usage.answered(answer));
   }
 
-  /** The leader wants to know how these tenants are served. */
+  /** Sets the tenants whose service levels are reported. */
   ask(push: Push<'objectives'>): void {
     this.#serviceLevels.ask(push);
   }

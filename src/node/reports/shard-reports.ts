@@ -1,4 +1,4 @@
-/** What a node's heartbeats tell of each of its shards. */
+/** The per-shard part of a heartbeat. */
 import { roleOf, type ShardReport } from '../../cluster/index.ts';
 import type { Freezes } from '../cluster/freezes.ts';
 import { RecentRates } from './recent-rate.ts';

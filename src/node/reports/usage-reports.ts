@@ -1,6 +1,6 @@
 /**
- * What heartbeats tell of tenants: those that do something, and in turn some of the others that hold
- * something, so that a new leader knows all of them after a while. What it costs does not follow the
+ * The tenant usage in heartbeats: active tenants, plus a rotating subset of idle ones that hold
+ * data or connections, so that a new leader soon knows all of them. The cost does not grow with the
  * number of tenants.
  */
 import {
@@ -14,12 +14,12 @@ import type { Domain } from '../../engine/index.ts';
 import type { TenantState } from '../tenants/tenant-state.ts';
 import type { Tenants } from '../tenants/tenants.ts';
 
-/** Tenants in one heartbeat; those that are left out are first in the next. */
+/** Active tenants per heartbeat. Those left out come first in the next. */
 const ACTIVE_MAX = 1000;
 
 export interface UsageReport {
   readonly tenants: TenantUsage[];
-  /** Their shares of quotas in force: a new leader divides anew from there. */
+  /** Their quota shares in force, from which a new leader starts. */
   readonly quotaShares: QuotaShare[];
 }
 
@@ -54,7 +54,7 @@ export class UsageReports {
       tenant.sample(nowUs);
       const usage = tell(tenant);
       active.delete(tenant);
-      // Its last report says that it is still.
+      // A tenant becomes inactive only after a report that shows it idle.
       tenant.isActive =
         usage.demandPerSecond + usage.bandwidthPerSecond + tenant.connectionsWanted > 0;
       if (tenant.isActive) active.add(tenant);

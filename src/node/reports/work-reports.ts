@@ -1,6 +1,6 @@
 /**
- * Tells the leader every few seconds of the last slow commands, of errors by their kind, and how many
- * clients there are. No value of a tenant is a part of it. Pure.
+ * Reports recent slow commands, error counts and client counts to the leader every few seconds. The
+ * report contains no tenant's values. Pure.
  */
 import {
   hasFeature,
@@ -14,7 +14,7 @@ import type { NodeStats } from '../monitoring/stats.ts';
 
 const PERIOD_US = 5_000_000;
 
-/** What scripts make up beside these may be anything, also what they have read. */
+/** Known error codes. Scripts can return any other, which may contain data that they read. */
 const CODES: ReadonlySet<string> = new Set([
   ...['ERR', 'WRONGTYPE', 'OOM', 'BUSYKEY', 'NOSCRIPT', 'NOTBUSY', 'EXECABORT', 'UNBLOCKED'],
   ...[
@@ -46,7 +46,7 @@ export interface WorkingNode {
 export class WorkReports {
   readonly #node: WorkingNode;
   readonly #cluster: { readonly featureVersion: number };
-  /** By their codes, as they were last told. */
+  /** The last reported counts, by error code. */
   #errors = new Map<string, WorkCall['errors'][number]>();
   #dueAtUs = 0;
 
@@ -55,7 +55,7 @@ export class WorkReports {
     this.#node = node;
   }
 
-  /** What is to be told now, if anything. */
+  /** The report that is due now, if any. */
   due(nowUs: number, wallUs: number): Omit<WorkCall, 'id'> | undefined {
     if (nowUs < this.#dueAtUs) return undefined;
     this.#dueAtUs = nowUs + PERIOD_US;
