@@ -3,7 +3,7 @@
  * internal traffic: other nodes and proxies present it in `CARRY`, and replicas in `HELLO`.
  *
  * Only meta peers, nodes and proxies know it. Every API shows its fingerprint instead, which also
- * changes with each start but authenticates nobody.
+ * changes with each start but is not a credential.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 

@@ -31,8 +31,8 @@ export type ClusterSettings = Readonly<z.infer<typeof clusterSettingsSchema>>;
 
 /**
  * The record to store. Above the first feature version `shardCount` is stored as `shards`: releases
- * that predate the feature version ignore unknown fields, but stop at a missing one. Such a meta peer
- * must not lead, because it would reassign shards without fencing the witnesses.
+ * that predate the feature version ignore unknown fields, but stop at a missing one. Such a meta
+ * peer must not lead, because it would reassign shards without fencing the witnesses.
  */
 export function storedSettings({ featureVersion, ...settings }: ClusterSettings): object {
   if (featureVersion === undefined || featureVersion === FIRST_FEATURE_VERSION) return settings;

@@ -1,9 +1,10 @@
 /**
  * What a node or proxy reports about its data path, with each heartbeat from feature version 3: the
- * links that it needs and cannot use, and the requests that it keeps refusing. Replication links are not
- * listed, because the shard reports already show them.
+ * links that it needs and cannot use, and the requests that it keeps refusing. Replication links
+ * are not listed, because the shard reports already show them.
  *
- * Kinds and reasons are plain strings on the wire, so that a leader accepts those of a newer release.
+ * Kinds and reasons are plain strings on the wire, so that a leader accepts those of a newer
+ * release.
  */
 import { z } from 'zod';
 import { nameSchema, nodeIdSchema } from './id-schemas.ts';

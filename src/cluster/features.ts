@@ -1,7 +1,7 @@
 /**
  * The cluster feature version: which formats and protocols the members of a cluster may use. It is
- * stored with the cluster's settings and only grows. Whatever an earlier release would misread is gated
- * on it, and on nothing else.
+ * stored with the cluster's settings and only grows. Whatever an earlier release would misread is
+ * gated on it, and on nothing else.
  */
 
 /** The version of clusters that were created before there was one. */
@@ -42,7 +42,10 @@ const INTRODUCED_IN = Object.freeze({
   dataPathReports: 3,
   /** A meta peer's vote says how long ago it last heard from a leader. */
   leaderSilence: 3,
-  /** Members send their usage in numbered batches, each of which is stored once: see `usage-record.ts`. */
+  /**
+   * Members send their usage in numbered batches, each of which is stored once: see
+   * `usage-record.ts`.
+   */
   usageBatches: 3,
   /** Without a meta leader, nodes divide connection quotas and start proxies: see `node/outage`. */
   standIns: 3,

@@ -1,6 +1,6 @@
 /**
- * The libraries of `FUNCTION LOAD`. A cluster keeps those of each tenant in one metadata record, and
- * sends it to all nodes and proxies. In code and descriptions each character is a byte.
+ * The libraries of `FUNCTION LOAD`. A cluster keeps those of each tenant in one metadata record,
+ * and sends it to all nodes and proxies. In code and descriptions each character is a byte.
  */
 import { hash } from 'node:crypto';
 import { z } from 'zod';
@@ -40,7 +40,9 @@ export const functionsCallSchema = functionsRecordSchema
   .pick({ tenant: true, number: true, libraries: true })
   .extend({ before: z.string() });
 
-/** `isStored` is false if the libraries had changed. The node has then been sent the current ones. */
+/**
+ * `isStored` is false if the libraries had changed. The node has then been sent the current ones.
+ */
 export const functionsAnswerSchema = z.strictObject({ isStored: z.boolean() });
 
 export const functionsPushSchema = z.strictObject({

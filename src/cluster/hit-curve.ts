@@ -71,8 +71,8 @@ export function mergeCurves(told: readonly ToldCurve[]): HitCurve | undefined {
 }
 
 /**
- * The curve of a tenant with a memory quota. While much of it is free, each node may grow into all of
- * that, so their capacities add up to more than the tenant may hold.
+ * The curve of a tenant with a memory quota. While much of it is free, each node may grow into all
+ * of that, so their capacities add up to more than the tenant may hold.
  */
 export function withinQuota(curve: HitCurve, quotaBytes: number): HitCurve {
   if (curve.capacityBytes <= quotaBytes) return curve;

@@ -20,7 +20,9 @@ const interruptionSchema = z.strictObject({
   count: z.int().positive(),
 });
 
-/** Interruptions at a node since its last report. A leader of an earlier release rejects the call. */
+/**
+ * Interruptions at a node since its last report. A leader of an earlier release rejects the call.
+ */
 export const interruptionsCallSchema = z.strictObject({
   id: nodeIdSchema,
   interruptions: z.array(interruptionSchema).max(INTERRUPTIONS_TOLD_MAX),

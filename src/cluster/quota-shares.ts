@@ -50,8 +50,8 @@ interface DivideOptions<Id> {
   /** The share in force at a node that is new to this division. Default: an equal part. */
   readonly known?: (node: Id) => number | undefined;
   /**
-   * What is taken from one node is given to another at once. The shares in force can then exceed the
-   * limit until both have heard, which costs nothing while the first does not use its share.
+   * What is taken from one node is given to another at once. The shares in force can then exceed
+   * the limit until both have heard, which costs nothing while the first does not use its share.
    */
   readonly skipsHandover?: boolean;
 }

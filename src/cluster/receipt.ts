@@ -21,8 +21,8 @@ export const receiptSchema = z.strictObject({
   bytesAtRisk: count,
   writesAtRisk: count,
   /**
-   * Writes that were acknowledged more than this long before the old primary stopped are kept. Null:
-   * unknown, because the new primary is a former primary that had not caught up.
+   * Writes that were acknowledged more than this long before the old primary stopped are kept.
+   * Null: unknown, because the new primary is a former primary that had not caught up.
    */
   msAtRisk: count.nullable(),
   /** No copy was left, so the shard restarted empty. `msAtRisk` does not apply. */

@@ -1,6 +1,6 @@
 /**
- * How running nodes rejoin a cluster that was restored from a snapshot of theirs: the stored record, and
- * the call `node.rejoin`. docs/one-primary.md has the argument.
+ * How running nodes rejoin a cluster that was restored from a snapshot of theirs: the stored
+ * record, and the call `node.rejoin`. docs/one-primary.md has the argument.
  */
 import { z } from 'zod';
 import { epochSchema, nameSchema, nodeIdSchema, shardIdSchema } from './id-schemas.ts';
@@ -13,7 +13,10 @@ export const restoreRecordSchema = z.strictObject({
   /** The restored cluster uses no lower epoch, and gives no new namespace a lower number. */
   firstEpoch: epochSchema,
   firstNamespace: z.int().min(0),
-  /** Absent once the restore is complete. Until then, no lease is granted and no shard is reassigned. */
+  /**
+   * Absent once the restore is complete. Until then, no lease is granted and no shard is
+   * reassigned.
+   */
   pending: z
     .strictObject({
       /** The epoch that the stored shard map had in the old cluster. */

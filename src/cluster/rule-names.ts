@@ -1,7 +1,7 @@
 /**
- * The commands and categories that new rules may name: those of nodes, of Redis 8.8 and of Valkey 9.1.
- * Anything else is refused, as Redis does: a misspelled `-@dangerous` would silently deny nothing.
- * A test checks that every command of a node is listed.
+ * The commands and categories that new rules may name: those of nodes, of Redis 8.8 and of Valkey
+ * 9.1. Anything else is refused, as Redis does: a misspelled `-@dangerous` would silently deny
+ * nothing. A test checks that every command of a node is listed.
  */
 import { RuleError } from './access-rules.ts';
 import { suggest } from './suggest.ts';

@@ -1,9 +1,9 @@
 /**
  * The stored form of a secret: `scrypt$N$r$p$salt$key`, the last two in base64.
  *
- * A generated secret is 192 random bits, which need no work factor against guessing: the hash is there
- * so that a copy of the store opens nothing. The cost is low (half a millisecond), because every node
- * pays it for each tenant.
+ * A generated secret is 192 random bits, which need no work factor against guessing: the hash is
+ * there so that a copy of the store opens nothing. The cost is low (half a millisecond), because
+ * every node pays it for each tenant.
  */
 import { scryptSync } from 'node:crypto';
 import { z } from 'zod';
@@ -15,7 +15,9 @@ export const SECRET_HASH = Object.freeze({
   keyBytes: 32,
 });
 
-/** Accepts only the standard cost: a higher one would let a tenant make logins expensive for nodes. */
+/**
+ * Accepts only the standard cost: a higher one would let a tenant make logins expensive for nodes.
+ */
 export const secretHashSchema = z
   .string()
   .regex(

@@ -32,7 +32,9 @@ export const shardSchema = z.strictObject({
   emptyAt: epochSchema.optional(),
   /** The last epoch whose primary was succeeded by one that had all of its writes. */
   handedOver: epochSchema.optional(),
-  /** Its last warm restart: the epoch `at` began with the data that was saved in the epoch `from`. */
+  /**
+   * Its last warm restart: the epoch `at` began with the data that was saved in the epoch `from`.
+   */
   resumed: z.strictObject({ from: epochSchema, at: epochSchema }).optional(),
 });
 

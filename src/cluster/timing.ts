@@ -20,8 +20,9 @@ export const LEASE_TIMES: LeaseTimes = Object.freeze({
 });
 
 /**
- * The lengths that an operator can set. A node that is not told a length uses the default, so none may be
- * shorter. A restarted node must get its name back well before it gives up registering, after 10 s.
+ * The lengths that an operator can set. A node that is not told a length uses the default, so none
+ * may be shorter. A restarted node must get its name back well before it gives up registering,
+ * after 10 s.
  */
 export const LEASE_RANGE_MS = Object.freeze({ min: LEASE_TIMES.leaseMs, max: 5000 });
 

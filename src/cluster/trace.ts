@@ -2,8 +2,8 @@
 import type { Epoch, ShardId } from './ids.ts';
 
 /**
- * `version-trace-span-flags`, in lower case: W3C Trace Context. Later versions than 00 may have more
- * after another hyphen.
+ * `version-trace-span-flags`, in lower case: W3C Trace Context. Later versions than 00 may have
+ * more after another hyphen.
  */
 const TRACE_PARENT =
   /^(?!ff|00.{54})[\da-f]{2}-(?!0{32})([\da-f]{32})-(?!0{16})([\da-f]{16})-([\da-f]{2})(?:-.*)?$/s;

@@ -1,9 +1,10 @@
 /**
  * Daily usage per tenant, for billing.
  *
- * Each node and proxy sends its usage in numbered batches, and keeps a batch until it is stored. The leader
- * stores the totals together with the number of each process's last batch. So every batch counts once,
- * whoever leads. If a process ends without a final batch, its last days are marked as incomplete.
+ * Each node and proxy sends its usage in numbered batches, and keeps a batch until it is stored.
+ * The leader stores the totals together with the number of each process's last batch. So every
+ * batch counts once, across leader changes. If a process ends without a final batch, its last days
+ * are marked as incomplete.
  */
 import { z } from 'zod';
 import { nameSchema, nodeIdSchema } from './id-schemas.ts';

@@ -12,9 +12,9 @@ export const savedShardsSchema = z.object({
 export const NODE_WAIT_MS = 300_000;
 
 /**
- * The node saves its data when it stops, so shards without another copy wait for it. If `bootId` is that of
- * its current process, `cluster stop` has also ordered that process to stop. Older releases delete all
- * other records.
+ * The node saves its data when it stops, so shards without another copy wait for it. If `bootId` is
+ * that of its current process, `cluster stop` has also ordered that process to stop. Older releases
+ * delete all other records.
  */
 export const stopOrderSchema = z.strictObject({
   id: nodeIdSchema,

@@ -90,7 +90,10 @@ export const tenantUsageSchema = z.strictObject({
   /** Requested operations per second, including refused ones and the debt of bursts. */
   demandPerSecond: count,
   connections: count,
-  /** More that wait for a share or were just refused. Absent without a quota, or at feature version 1. */
+  /**
+   * More that wait for a share or were just refused. Absent without a quota, or at feature version
+   * 1.
+   */
   connectionsWanted: count.optional(),
   bandwidthPerSecond: count,
   hits: count,
@@ -182,7 +185,10 @@ export const heartbeatCallSchema = z.strictObject({
   functionsDigest: z.string().max(64).optional(),
 });
 
-/** The node is inside a long script or transaction, and may be silent for this long. It grants no lease. */
+/**
+ * The node is inside a long script or transaction, and may be silent for this long. It grants no
+ * lease.
+ */
 export const busyCallSchema = z.strictObject({ id: nodeIdSchema, forMs: count });
 
 /** The lease is renewed by the answer itself; an error instead of it renews nothing. */
@@ -519,7 +525,10 @@ export const PUSHES = {
     /** One for each shard, in their order. */
     upTo: z.array(count).optional(),
   }),
-  /** The cluster stops. A node obeys once it has this map, so that it saves all shards that it leads. */
+  /**
+   * The cluster stops. A node obeys once it has this map, so that it saves all shards that it
+   * leads.
+   */
   stop: z.strictObject({ mapEpoch: epochSchema, keepsRunning: z.boolean() }),
   /** To a witness, which answers with `node.fenced`. */
   fence: z.strictObject({ fences: z.array(fenceSchema) }),

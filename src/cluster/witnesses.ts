@@ -1,9 +1,10 @@
 /**
- * Witnesses let nodes keep serving while there is no meta leader. docs/one-primary.md has the argument.
+ * Witnesses let nodes keep serving while there is no meta leader. docs/one-primary.md has the
+ * argument.
  *
- * A node may serve with promises from `promisesNeeded` witnesses in place of the leader's lease. Before
- * the leader reassigns a dead node's shards, it fences `fencesNeeded` of them. The two groups always
- * overlap, so the node cannot collect enough promises afterwards.
+ * A node may serve with promises from `promisesNeeded` witnesses in place of the leader's lease.
+ * Before the leader reassigns a dead node's shards, it fences `fencesNeeded` of them. The two
+ * groups always overlap, so the node cannot collect enough promises afterwards.
  */
 import { z } from 'zod';
 import { nodeIdSchema } from './id-schemas.ts';
@@ -19,7 +20,9 @@ export const witnessSetSchema = z.strictObject({
   version: z.int().min(0),
   /** Processes, not names: a restart forgets all promises and fences. */
   members: z.array(z.strictObject({ id: nodeIdSchema, bootId: z.string() })),
-  /** The cluster's lease length when the set was made, which its promises have. Absent: the default. */
+  /**
+   * The cluster's lease length when the set was made, which its promises have. Absent: the default.
+   */
   leaseMs: z.int().min(1).optional(),
 });
 
@@ -38,7 +41,10 @@ export function fencesNeeded(witnesses: number): number {
   return witnesses >= TOLERANT_FROM ? 2 : Math.min(witnesses, 1);
 }
 
-/** A node that is a witness counts itself. Never 0: without witnesses, only the leader grants leases. */
+/**
+ * A node that is a witness counts itself. Never 0: without witnesses, only the leader grants
+ * leases.
+ */
 export function promisesNeeded(witnesses: number): number {
   return witnesses - fencesNeeded(witnesses) + 1;
 }

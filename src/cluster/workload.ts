@@ -1,6 +1,6 @@
 /**
- * The shape of a tenant's traffic, as nodes estimate it from sampled operations. It consists of rates
- * and averages only: no key or value, and nothing from which one could be derived.
+ * The shape of a tenant's traffic, as nodes estimate it from sampled operations. It consists of
+ * rates and averages only: no key or value, and nothing from which one could be derived.
  */
 import { z } from 'zod';
 import { nameSchema, nodeIdSchema } from './id-schemas.ts';

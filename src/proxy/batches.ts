@@ -1,9 +1,9 @@
 /**
- * `--split-batches`: a transaction that only sets and deletes keys, without a condition, is sent as one
- * transaction for each shard. Cache libraries use `MULTI` like this, to save round trips.
+ * `--split-batches`: a transaction that only sets and deletes keys, without a condition, is sent as
+ * one transaction for each shard. Cache libraries use `MULTI` like this, to save round trips.
  *
- * Each part is atomic; the whole is not, like `MSET` across shards. Nothing is sent unless each command is
- * valid and each shard can take requests. No part is sent twice.
+ * Each part is atomic; the whole is not, like `MSET` across shards. Nothing is sent unless each
+ * command is valid and each shard can take requests. No part is sent twice.
  */
 import { hasFeature } from '../cluster/index.ts';
 import {

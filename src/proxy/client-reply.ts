@@ -32,7 +32,10 @@ export function takerWith(session: Session, number: number, work: ReplyWork): Re
   };
 }
 
-/** Copies of the keys that a client-side cache may keep from this request. Of a script: those it declares. */
+/**
+ * Copies of the keys that a client-side cache may keep from this request. Of a script: those it
+ * declares.
+ */
 export function trackedKeys(request: Arguments, command: Command): Uint8Array[] {
   if (!command.isTracked && !command.isScript) return [];
   const { bytes, starts, ends } = request;
@@ -43,8 +46,8 @@ export function trackedKeys(request: Arguments, command: Command): Uint8Array[] 
 }
 
 /**
- * Remembers the keys when their values arrive, and not before: the node's invalidation follows the reply on
- * the same connection.
+ * Remembers the keys when their values arrive, and not before: the node's invalidation follows the
+ * reply on the same connection.
  */
 export function trackOnReply(
   { tracking }: NodeParts,
@@ -58,8 +61,8 @@ export function trackOnReply(
 }
 
 /**
- * For keys that are read on a client's own connection, which does not stay open for invalidations: the client
- * is told right after the reply that it must not keep them.
+ * For keys that are read on a client's own connection, which does not stay open for invalidations:
+ * the client is told right after the reply that it must not keep them.
  */
 export function invalidateOnReply(
   { tracking }: NodeParts,

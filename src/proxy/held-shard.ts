@@ -40,7 +40,10 @@ export class HeldShard {
   /** Why it is held. */
   reason = '';
 
-  /** @param sinceBusyUs how long ago the shard's primary was last inside a long script or transaction */
+  /**
+   * @param sinceBusyUs how long ago the shard's primary was last inside a long script or
+   * transaction
+   */
   constructor(budget: HoldBudget, sinceUs: number, sinceBusyUs: () => number) {
     this.#sinceBusyUs = sinceBusyUs;
     this.#budget = budget;

@@ -38,7 +38,9 @@ export interface Destination {
   readonly way: readonly [Address, Security];
   /** The commands that identify the proxy and select the database. */
   readonly greeting: ReadonlyArray<readonly string[]>;
-  /** How long ago the node was last inside a long script or transaction: no timeout runs during one. */
+  /**
+   * How long ago the node was last inside a long script or transaction: no timeout runs during one.
+   */
   readonly sinceBusyUs: () => number;
   /** Receives the node's pushes. */
   readonly onPush?: (push: Uint8Array) => void;

@@ -1,6 +1,7 @@
 /**
- * Divides `maxmemory` among the nodes, in proportion to the memory that they have. They are asked for it:
- * right after a change, the shard map has the new size of some nodes and the old size of others.
+ * Divides `maxmemory` among the nodes, in proportion to the memory that they have. They are asked
+ * for it: right after a change, the shard map has the new size of some nodes and the old size of
+ * others.
  */
 import type { MapNode } from '../cluster/index.ts';
 import { parseMemory } from '../node/index.ts';

@@ -1,6 +1,6 @@
 /**
- * The other proxies of the cluster. Those that share this one's port are its siblings: the kernel picks one of
- * them for each connection, so they have to answer questions about clients together.
+ * The other proxies of the cluster. Those that share this one's port are its siblings: the kernel
+ * picks one of them for each connection, so they have to answer questions about clients together.
  */
 import { isProxy, type MapNode } from '../cluster/index.ts';
 import {

@@ -253,8 +253,8 @@ export class OwnLinks implements LinkOwner {
   }
 
   /**
-   * A client that has closed its side must not be given an element later. It still gets one that is there at
-   * once, so it is disconnected only when the node is known to have blocked it.
+   * A client that has closed its side must not be given an element later. It still gets one that is
+   * there at once, so it is disconnected only when the node is known to have blocked it.
    */
   #leaveWhenEnded(session: Session, link: Link, isRead: boolean): void {
     const { timers } = this.#host.runtime;
@@ -340,7 +340,9 @@ export class OwnLinks implements LinkOwner {
     link.add(new OwnReply(errand), 0, 0, CHANGES, replies, nowUs);
   }
 
-  /** Sends on a watching connection, after telling the node of a `SELECT` or `HELLO` since `WATCH`. */
+  /**
+   * Sends on a watching connection, after telling the node of a `SELECT` or `HELLO` since `WATCH`.
+   */
   #sendWatching(
     session: Session,
     own: OwnLink,

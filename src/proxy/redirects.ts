@@ -1,6 +1,7 @@
 /**
- * `CLIENT TRACKING … REDIRECT` to a client of another proxy: on a shared port or behind a balancer, a program
- * cannot choose where its two connections arrive. Invalidations are passed on to the listener's proxy.
+ * `CLIENT TRACKING … REDIRECT` to a client of another proxy: on a shared port or behind a balancer,
+ * a program cannot choose where its two connections arrive. Invalidations are passed on to the
+ * listener's proxy.
  */
 import type { MapNode } from '../cluster/index.ts';
 import { CARRY_INVALIDATE, type Call, type NodeParts, type Session } from '../node/index.ts';
@@ -31,7 +32,10 @@ export class Redirects {
     this.#proxies = proxies;
   }
 
-  /** Whether `CLIENT TRACKING` may be executed now; otherwise it is blocked while its listener is looked for. */
+  /**
+   * Whether `CLIENT TRACKING` may be executed now; otherwise it is blocked while its listener is
+   * looked for.
+   */
   isLookedUp(call: Call): boolean {
     const { session } = call;
     const { all } = this.#proxies;

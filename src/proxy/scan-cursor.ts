@@ -1,18 +1,18 @@
 /**
  * The cursor of `SCAN` at a proxy: a number below 2^53 with which any proxy can continue. Pure.
  *
- * A scan walks each primary once. Its cursor names the node by a hash that also covers which node leads each
- * shard, so it is valid only while no shard changes its primary:
+ * A scan walks each primary once. Its cursor names the node by a hash that also covers which node
+ * leads each shard, so it is valid only while no shard changes its primary:
  *
  *     hash, high part: 14 bits | both set: 2 bits | position at the node: 26 bits | hash, low part: 11 bits
  *
- * Otherwise the scan starts again and walks shard by shard. That is slower, but it ends even while shards
- * keep moving. Keys may then come twice, and none is left out:
+ * Otherwise the scan starts again and walks shard by shard. That is slower, but it ends even while
+ * shards keep moving. Keys may then come twice, and none is left out:
  *
  *     slot of the shard: 14 bits | zero: 2 bits | position at its primary: 32 bits | which node that was: 5 bits
  *
- * Earlier releases know only the second form. The high part of the hash is a slot of the first shard, so
- * they take the first form for the start of a scan, or refuse it.
+ * Earlier releases know only the second form. The high part of the hash is a slot of the first
+ * shard, so they take the first form for the start of a scan, or refuse it.
  */
 import { createHash } from 'node:crypto';
 import type { MapNode, NodeId, Shard } from '../cluster/index.ts';

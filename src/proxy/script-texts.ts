@@ -1,6 +1,7 @@
 /**
- * The scripts that clients have sent through this proxy, by `EVAL` or `SCRIPT LOAD`, for each tenant. A node
- * is sent a script before it is called there by its digest, so any node can execute it, also after a failover.
+ * The scripts that clients have sent through this proxy, by `EVAL` or `SCRIPT LOAD`, for each
+ * tenant. A node is sent a script before it is called there by its digest, so any node can execute
+ * it, also after a failover.
  */
 import { createHash } from 'node:crypto';
 
@@ -50,7 +51,9 @@ export class ScriptTexts {
     return script;
   }
 
-  /** Some node lacks the script: every connection is to send it again. Returns whether it is known. */
+  /**
+   * Some node lacks the script: every connection is to send it again. Returns whether it is known.
+   */
   renew(tenant: number, digest: string): boolean {
     const script = this.find(tenant, digest);
     if (script === undefined) return false;

@@ -1,4 +1,7 @@
-/** Scripts at a proxy: one that it has seen can be called by its digest, whichever node has the keys. */
+/**
+ * Scripts at a proxy: one that it has seen can be called by its digest, whichever node has the
+ * keys.
+ */
 import type { Arguments, Call, Command, Session } from '../node/index.ts';
 import { writeArrayHeader, writeInteger } from '../resp/index.ts';
 import type { Everywhere } from './everywhere.ts';
@@ -19,7 +22,10 @@ export class Scripts {
     this.#proxies = proxies;
   }
 
-  /** Learns the script of an `EVAL`. Returns the script that a node needs for an `EVALSHA`, if it is known. */
+  /**
+   * Learns the script of an `EVAL`. Returns the script that a node needs for an `EVALSHA`, if it is
+   * known.
+   */
   neededFor(session: Session, request: Arguments, command: Command): Script[] {
     if (command.fullName.startsWith('fcall')) return [];
     if (command.fullName.startsWith('evalsha')) {
@@ -71,7 +77,9 @@ export class Scripts {
     this.#proxies.ask(session, siblings, encoded(['SCRIPT', 'LOAD', text]));
   }
 
-  /** A script exists if all nodes have it, or if some do and this proxy can send it to the others. */
+  /**
+   * A script exists if all nodes have it, or if some do and this proxy can send it to the others.
+   */
   #joinExists(call: Call): Join {
     const tenant = tenantOf(call.session);
     const digests = Array.from({ length: call.count - 2 }, (_, index) => call.text(index + 2));

@@ -1,10 +1,11 @@
 /**
  * Keeps one slow command from stalling the other clients of a shared connection.
  *
- * A node executes a large command in steps and serves other connections meanwhile, but it reads nothing
- * more from the command's own. When a connection makes no progress, the proxy sends `CARRY.DETACH` on a
- * spare one. If the node is in such a command, it stops reading the stalled connection for good and says
- * how many requests it has read. The rest were not executed, and are sent again:
+ * A node executes a large command in steps and serves other connections meanwhile, but it reads
+ * nothing more from the command's own. When a connection makes no progress, the proxy sends
+ * `CARRY.DETACH` on a spare one. If the node is in such a command, it stops reading the stalled
+ * connection for good and says how many requests it has read. The rest were not executed, and are
+ * sent again:
  *
  * - those of other clients at once, on the spare connection, which replaces the stalled one;
  * - those of the slow command's client after its reply, so that each client's order is kept.
@@ -24,7 +25,9 @@ import {
   type Request,
 } from './request.ts';
 
-/** A stall that delays other clients is reported after this time, and again whenever it has doubled. */
+/**
+ * A stall that delays other clients is reported after this time, and again whenever it has doubled.
+ */
 const STALL_US = 40_000;
 /** The same if it delays no other client. A detached connection has no silence timeout. */
 const STALL_ALONE_US = 1_000_000;

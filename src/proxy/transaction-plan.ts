@@ -28,7 +28,10 @@ export interface TransactionPlan {
   readonly selections: ReadonlyArray<{ readonly index: number; readonly database: number }>;
 }
 
-/** The first command that a node cannot execute for the client, since it is about the client's connection. */
+/**
+ * The first command that a node cannot execute for the client, since it is about the client's
+ * connection.
+ */
 export function connectionCommandIn(transaction: Transaction): string | undefined {
   for (let index = 0; index < transaction.count && !transaction.isOnKeys; index++) {
     transaction.seek(index);

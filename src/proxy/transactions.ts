@@ -210,7 +210,10 @@ export class Transactions {
     else Object.assign(session, { domain, database });
   }
 
-  /** A node counts its own subscribers only. Adds those of this proxy and its siblings to `elements`. */
+  /**
+   * A node counts its own subscribers only. Adds those of this proxy and its siblings to
+   * `elements`.
+   */
   #addListeners(
     session: Session,
     publications: TransactionPlan['publications'],

@@ -91,7 +91,9 @@ export class RaftCore {
     return isLeaderUnreachable || isSilent(limits, nowUs - leaderHeardAtUs);
   }
 
-  /** While this peer leads: no earlier leader has confirmed a read that it received after this time. */
+  /**
+   * While this peer leads: no earlier leader has confirmed a read that it received after this time.
+   */
   get leaderlessSinceUs(): number | undefined {
     return this.#leader === undefined ? undefined : this.#leaderlessSinceUs;
   }

@@ -9,7 +9,8 @@
  * transfer.
  *
  * Votes also limit when an earlier leader can last have confirmed its leadership. That takes a
- * majority, which includes one of the voters, and no voter follows an earlier leader after its vote.
+ * majority, which includes one of the voters, and no voter follows an earlier leader after its
+ * vote.
  */
 import { isVoter, membersOf } from './configuration.ts';
 import type { Role } from './effects.ts';

@@ -27,8 +27,8 @@ type Without<T, Keys extends PropertyKey> = T extends unknown ? Omit<T, Keys> : 
 export type MessageBody = Without<Message, 'cluster' | 'from' | 'to' | 'term'>;
 
 /**
- * After a lost leader, this many failed elections are repeated without the adaptive timeout. If more
- * fail, the peers are probably too slow for the fixed one.
+ * After a lost leader, this many failed elections are repeated without the adaptive timeout. If
+ * more fail, the peers are probably too slow for the fixed one.
  */
 const URGENT_ELECTIONS_MAX = 2;
 
@@ -46,11 +46,16 @@ export class RaftState {
   nowUs: number;
   /** When the leader was last heard from. */
   leaderHeardAtUs = 0;
-  /** When this peer last heard from a leader or stopped being one. Undefined: not since it started. */
+  /**
+   * When this peer last heard from a leader or stopped being one. Undefined: not since it started.
+   */
   leaderContactAtUs: number | undefined;
   /** The adaptive addition to the election timeout, from the last `patience` input. */
   patienceUs = 0;
-  /** The last leader has been unreachable since its last message, so it is more likely dead than late. */
+  /**
+   * The last leader has been unreachable since its last message, so it is more likely dead than
+   * late.
+   */
   isLeaderUnreachable = false;
   /** Elections that this peer has started since it last knew a leader. */
   elections = 0;

@@ -38,8 +38,8 @@ export interface RpcClientOptions {
   /** Each `connected` starts a new server session, so registrations must be repeated. */
   readonly onState?: (state: RpcClientState) => void;
   /**
-   * Called after each write over TLS. Until a callback that is deferred from here has run, the connection
-   * queues further writes, so `flush` would not reach the socket.
+   * Called after each write over TLS. Until a callback that is deferred from here has run, the
+   * connection queues further writes, so `flush` would not reach the socket.
    */
   readonly onTlsWrite?: (() => void) | undefined;
   readonly limits?: Partial<RpcClientLimits>;

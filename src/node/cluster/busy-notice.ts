@@ -1,6 +1,7 @@
 /**
- * Decides when a node tells the leader that it is busy and not dead: once its heartbeat is overdue inside a
- * script or transaction. The notice lasts until the next heartbeat, so one is enough. Pure.
+ * Decides when a node tells the leader that it is busy and not dead: once its heartbeat is overdue
+ * inside a script or transaction. The notice lasts until the next heartbeat, so one is enough.
+ * Pure.
  */
 import { LEASE_TIMES } from '../../cluster/index.ts';
 

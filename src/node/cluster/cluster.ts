@@ -336,7 +336,10 @@ export class Cluster implements MetaLinkHandler {
     session.noted.noteUse(held, this.nowUs);
   }
 
-  /** A transaction or script is still running at `nowUs` of the monotonic clock, and may take `limitMs`. */
+  /**
+   * A transaction or script is still running at `nowUs` of the monotonic clock, and may take
+   * `limitMs`.
+   */
   atomicContinues(nowUs: number, limitMs: number): void {
     if (this.#busyNotice.takeIfDue(nowUs)) this.link?.reports.tellBusy(limitMs);
   }

@@ -1,6 +1,7 @@
 /**
- * Offers this node to another cluster that answers at its meta addresses, in case that was restored from a
- * snapshot of its own. It has its own connection, so nothing else is taken from that cluster before it accepts.
+ * Offers this node to another cluster that answers at its meta addresses, in case that was restored
+ * from a snapshot of its own. It has its own connection, so nothing else is taken from that cluster
+ * before it accepts.
  */
 import {
   asEpoch,

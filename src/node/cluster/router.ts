@@ -1,8 +1,9 @@
 /**
- * The routing step of admission: whether this node serves a request's keys now. If not, the request is
- * redirected, forwarded, returned to its proxy, or blocked until its shard is served.
+ * The routing step of admission: whether this node serves a request's keys now. If not, the request
+ * is redirected, forwarded, returned to its proxy, or blocked until its shard is served.
  *
- * For a key that this node serves it costs the key's CRC16, two lookups in typed arrays and two counters.
+ * For a key that this node serves it costs the key's CRC16, two lookups in typed arrays and two
+ * counters.
  */
 import type { ShardId } from '../../cluster/index.ts';
 import { refuse } from '../admission/refuse.ts';
@@ -109,7 +110,9 @@ export class Router {
     return false;
   }
 
-  /** @param isWhole whether it is a complete transaction; otherwise the request may be a part of one */
+  /**
+   * @param isWhole whether it is a complete transaction; otherwise the request may be a part of one
+   */
   #servesOtherwise(call: Call, command: Command, slot: number, isWhole: boolean): boolean {
     const { session } = call;
     const { isOpen, nowUs, options } = this.#host;

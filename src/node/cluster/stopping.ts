@@ -7,8 +7,8 @@ import type { Parting } from './parting.ts';
 import type { Routing } from './routing.ts';
 
 /**
- * Whether this node is back from `cluster stop` and others are not. No replicas are made until they are,
- * so a node that stops again saves its shards without waiting for any.
+ * Whether this node is back from `cluster stop` and others are not. No replicas are made until they
+ * are, so a node that stops again saves its shards without waiting for any.
  */
 export function isResuming({ map, nodes, self }: Pick<Routing, 'map' | 'nodes' | 'self'>): boolean {
   const alone = map.shards.filter(

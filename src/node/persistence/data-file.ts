@@ -43,7 +43,10 @@ export function checkWritable(disk: Disk, done: Done): void {
   });
 }
 
-/** The directory is synced even if there is no file: an earlier process may have died before its sync. */
+/**
+ * The directory is synced even if there is no file: an earlier process may have died before its
+ * sync.
+ */
 export function removeDataFile(disk: Disk, isDurable: boolean, done: Done): void {
   removeIfThere(disk, DATA_FILE, (error) => {
     if (error !== undefined || !isDurable) done(error);
@@ -51,7 +54,10 @@ export function removeDataFile(disk: Disk, isDurable: boolean, done: Done): void
   });
 }
 
-/** @param payloads the head, then the effects; none is empty, and each is valid until the next is taken */
+/**
+ * @param payloads the head, then the effects; none is empty, and each is valid until the next is
+ * taken
+ */
 export function writeDataFile(disk: Disk, payloads: Iterator<Uint8Array>, done: Done): void {
   const write: Step = (written) => {
     disk.openAppend(PARTIAL_FILE, (openError, file) => {

@@ -4,12 +4,13 @@
  *     magic "CCTLWARM" | version u32 | frame ...
  *     frame: payload length u32 | its complement u32 | checksum u32 | payload
  *
- * Numbers are big-endian. The first frame is the head, as JSON. The others hold whole effects, as in a
- * full sync (`replication/effects.ts`), and an empty frame ends the file. Each checksum is a CRC-32 that
- * continues the one before, so a frame that is missing, misplaced or left from another file is noticed.
+ * Numbers are big-endian. The first frame is the head, as JSON. The others hold whole effects, as
+ * in a full sync (`replication/effects.ts`), and an empty frame ends the file. Each checksum is a
+ * CRC-32 that continues the one before, so a frame that is missing, misplaced or left from another
+ * file is noticed.
  *
- * A change to effects or to the journal of collections that an earlier release would misread needs a new
- * version.
+ * A change to effects or to the journal of collections that an earlier release would misread needs
+ * a new version.
  */
 import { crc32 } from 'node:zlib';
 import { z } from 'zod';
@@ -29,7 +30,9 @@ const headSchema = z.object({
   memoryBytes: count,
   /** The keys of each database, including those that had expired and so were not saved. */
   spaces: z.array(z.object({ space: z.int(), keys: count })),
-  /** Of the tenant `default`. Only a standalone node loads them: a cluster has them in its metadata. */
+  /**
+   * Of the tenant `default`. Only a standalone node loads them: a cluster has them in its metadata.
+   */
   libraries: functionLibrariesSchema.readonly().default([]),
   /** Absent if a standalone node saved the file. */
   cluster: savedShardsSchema.extend({ unevictableBytes: count }).optional(),

@@ -6,15 +6,18 @@ export interface WarmRestartRules {
   /** Whether the removal of the file is made durable before a standalone node serves. */
   syncsRemoval(): boolean;
   /**
-   * Why data is too old; undefined: it is not. Invalidations fail while a node is down, so the downtime
-   * bounds how stale a value can be.
+   * Why data is too old; undefined: it is not. Invalidations fail while a node is down, so the
+   * downtime bounds how stale a value can be.
    *
    * @param downtimeMsMax 0: no limit
    */
   faultOfDowntime(downtimeMs: number, downtimeMsMax: number): string | undefined;
   /** Whether the leader has decided that the shard continues with what was saved in this epoch. */
   isResumed(shard: Shard, self: NodeId, savedEpoch: Epoch): boolean;
-  /** Whether clients wait during a load. A flush would otherwise miss the keys that are still to come. */
+  /**
+   * Whether clients wait during a load. A flush would otherwise miss the keys that are still to
+   * come.
+   */
   blocksClients(): boolean;
 }
 

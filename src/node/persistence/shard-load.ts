@@ -1,7 +1,7 @@
 /**
- * Loads the saved shards of a node in a cluster. The node offers them when it registers, and its first
- * shard map says which of them continue. It sends heartbeats during the load, but serves no client, and
- * no replica can follow those shards.
+ * Loads the saved shards of a node in a cluster. The node offers them when it registers, and its
+ * first shard map says which of them continue. It sends heartbeats during the load, but serves no
+ * client, and no replica can follow those shards.
  */
 import type { SavedShards } from '../../cluster/index.ts';
 import type { SystemError } from '../../runtime/index.ts';

@@ -1,9 +1,9 @@
 /**
- * The start and the stop of a node with warm restarts: `open` comes before `CacheNode.start`, and `save`
- * after `CacheNode.stop`.
+ * The start and the stop of a node with warm restarts: `open` comes before `CacheNode.start`, and
+ * `save` after `CacheNode.stop`.
  *
- * Data that may be stale or is damaged is discarded, and the node starts empty. Where another attempt or
- * other settings could still load it, the node does not start, and the file stays.
+ * Data that may be stale or is damaged is discarded, and the node starts empty. Where another
+ * attempt or other settings could still load it, the node does not start, and the file stays.
  */
 import {
   CachectlError,
@@ -34,7 +34,10 @@ import { loadStandalone, type StandaloneNode } from './standalone-load.ts';
 
 export const DOWNTIME_MS_DEFAULT = 10 * 60_000;
 
-/** A run shorter than this, without writes, does not end the downtime: the node may be failing to start. */
+/**
+ * A run shorter than this, without writes, does not end the downtime: the node may be failing to
+ * start.
+ */
 const SHORT_RUN_MS = 10_000;
 
 /** Time for an election and a registration, and less than Docker allows for a stop. */

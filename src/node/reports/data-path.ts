@@ -1,6 +1,7 @@
 /**
  * Collects the links that this node or proxy cannot use and the requests that it refuses, for its
- * heartbeats. Refusals are counted where they are decided, since a script can return any error text.
+ * heartbeats. Refusals are counted where they are decided, since a script can return any error
+ * text.
  */
 import {
   FAULTS_REPORTED_MAX,

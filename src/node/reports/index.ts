@@ -1,15 +1,13 @@
 /**
  * What a node reports to the meta leader.
  *
- * Reading order:
- * - With each heartbeat: `node-report.ts` (the type) and `heartbeat-report.ts`, which collects
- *   `shard-reports.ts`, `usage-reports.ts`, `own-measures.ts` and `processor-times.ts`.
- * - Faults, also with each heartbeat: `data-path.ts`, with `unanswered-links.ts` and `refusal-series.ts`.
- * - Every few seconds: `regular-reports.ts` has the table of `recent-times.ts`, `work-reports.ts`,
- *   `curves.ts`, `workloads.ts`, `refusals.ts`, `usage-batches.ts` and `losses.ts`; `leader-reports.ts` sends them, and `hot-key-reports.ts`.
- * - Once per session: `own-details.ts`.
+ * Heartbeats carry what the leader's decisions depend on: shard positions, tenant usage and demand,
+ * health measures and data path faults. Diagnostics, such as latency, slow commands and hot keys,
+ * are separate periodic calls that an older leader may reject without harm. Most replace the
+ * previous report, so a lost one does not matter. Billing usage and counts of losses and violations
+ * are resent until a leader acknowledges them.
  *
- * `recent-rate.ts` turns a counter into a rate.
+ * Start with `heartbeat-report.ts` and `regular-reports.ts`.
  */
 export { DataPath } from './data-path.ts';
 export { HeartbeatReport } from './heartbeat-report.ts';

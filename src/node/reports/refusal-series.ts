@@ -1,6 +1,6 @@
 /**
- * Finds the refusals that persist. Any failover refuses a few requests, so a series is reported only
- * once it has lasted for a second, and only until it has paused for two. Pure.
+ * Finds the refusals that persist. Any failover refuses a few requests, so a series is reported
+ * only once it has lasted for a second, and only until it has paused for two. Pure.
  */
 import { STALE_AFTER_MS, type RefusalReason, type ReportedRefusal } from '../../cluster/index.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Finds the nodes that do not answer requests of one kind. Such links exist only while they are used,
- * so one is forgotten once nothing has been sent on it for a while. Pure.
+ * Finds the nodes that do not answer requests of one kind. Such links exist only while they are
+ * used, so one is forgotten once nothing has been sent on it for a while. Pure.
  */
 import { FAULTS_REPORTED_MAX, type NodeId } from '../../cluster/index.ts';
 

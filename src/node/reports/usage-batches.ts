@@ -1,4 +1,7 @@
-/** Meters what tenants use here, and keeps it until a leader has stored it: see `cluster/usage-record.ts`. Pure. */
+/**
+ * Meters what tenants use here, and keeps it until a leader has stored it: see
+ * `cluster/usage-record.ts`. Pure.
+ */
 import {
   addUsage,
   dayOf,
@@ -61,7 +64,10 @@ export class UsageBatches {
     return this.#calls(this.#received, false);
   }
 
-  /** The calls of a process that stops. The leader may be new, so they repeat all that is not stored. */
+  /**
+   * The calls of a process that stops. The leader may be new, so they repeat all that is not
+   * stored.
+   */
   final(nowUs: number, wallUs: number): UsageBatch[] {
     if (!this.#read(nowUs, wallUs)) return [];
     this.#seal(true);

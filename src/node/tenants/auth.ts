@@ -135,8 +135,8 @@ export class Auth {
   }
 
   /**
-   * The connection quota, for a client that uses its tenant without having logged in. It is disconnected
-   * if the tenant has no place for it.
+   * The connection quota, for a client that uses its tenant without having logged in. It is
+   * disconnected if the tenant has no place for it.
    */
   hasPlace(call: Call, command: Command): boolean {
     const { session } = call;
@@ -373,7 +373,10 @@ export class Auth {
     session.setUser(known);
   }
 
-  /** Puts a connection into a namespace, without counting it; false if its database cannot be created. */
+  /**
+   * Puts a connection into a namespace, without counting it; false if its database cannot be
+   * created.
+   */
   #place(session: Session, namespace: NamespaceState): boolean {
     const domain = this.#host.tenants.databaseOf(namespace, session.database);
     if (domain === undefined) return false;

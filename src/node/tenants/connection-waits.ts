@@ -9,7 +9,10 @@ import type { TenantState } from './tenant-state.ts';
 const POLL_MS = 50;
 /** A heartbeat, the handover of shares from other nodes, and a margin. */
 const WAIT_MS = 2500;
-/** A tenant counts as being at its quota for this long after a refusal, unless it has fewer connections here. */
+/**
+ * A tenant counts as being at its quota for this long after a refusal, unless it has fewer
+ * connections here.
+ */
 const AT_QUOTA_US = 5_000_000;
 
 export class ConnectionWaits {

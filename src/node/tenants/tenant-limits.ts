@@ -1,6 +1,6 @@
 /**
- * The checks of admission that depend on a client's tenant: guardrails, replicas and quotas. Each returns
- * false after it has replied with an error.
+ * The checks of admission that depend on a client's tenant: guardrails, replicas and quotas. Each
+ * returns false after it has replied with an error.
  */
 import { refuse } from '../admission/refuse.ts';
 import type { Way } from '../admission/ways.ts';

@@ -1,6 +1,6 @@
 /**
- * Collects promises from the witnesses while the meta leader does not answer. Like the leader's lease, a
- * promise counts from when it was requested. While the leader answers, nothing is sent.
+ * Collects promises from the witnesses while the meta leader does not answer. Like the leader's
+ * lease, a promise counts from when it was requested. While the leader answers, nothing is sent.
  */
 import { NO_WITNESSES, type MapNode, type Push, type WitnessSet } from '../../cluster/index.ts';
 import type { Runtime } from '../../runtime/index.ts';

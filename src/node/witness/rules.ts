@@ -1,4 +1,7 @@
-/** The rules that make promises safe. The simulator replaces them with wrong ones to test its checkers. */
+/**
+ * The rules that make promises safe. The simulator replaces them with wrong ones to test its
+ * checkers.
+ */
 import { promisesNeeded, type MapNode } from '../../cluster/index.ts';
 
 export interface WitnessRules {

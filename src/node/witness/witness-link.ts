@@ -24,7 +24,9 @@ export interface WitnessLinkHandler {
 }
 
 const FRAME_BYTES_MAX = 1024;
-/** A connection may be lost silently, so it is replaced after this many requests without an answer. */
+/**
+ * A connection may be lost silently, so it is replaced after this many requests without an answer.
+ */
 const UNANSWERED_MAX = 12;
 
 export class WitnessLink {

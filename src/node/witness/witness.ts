@@ -1,6 +1,7 @@
 /**
- * A node as the witness of others. A promise means: "I will not confirm a fence for you until your lease
- * has expired." A fence means: "I promise this process nothing unless its map has at least this epoch."
+ * A node as the witness of others. A promise means: "I will not confirm a fence for you until your
+ * lease has expired." A fence means: "I promise this process nothing unless its map has at least
+ * this epoch."
  *
  * It uses the plain monotonic clock. A clock that can jump forward would end promises early.
  */
