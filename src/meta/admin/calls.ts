@@ -1,4 +1,4 @@
-/** The admin API as calls of a meta peer: `MetaPeerOptions.makeCalls`. */
+/** Exposes the admin API as RPC handlers of a meta peer: `MetaPeerOptions.makeCalls`. */
 import type { CallHandler, CallTable, MetaPeer } from '../peer.ts';
 import { clusterReads } from './cluster.ts';
 import { readingOf } from './handlers.ts';
@@ -29,7 +29,9 @@ function hostOf(peer: MetaPeer): AdminHost {
   };
 }
 
-/** The status by this peer's own view, without confirming that it leads: for observers that must not cause traffic. */
+/**
+ * The status from local state, without a leadership check, for observers that must send nothing.
+ */
 export function readStatus(peer: MetaPeer): ClusterStatus {
   return clusterReads['cluster.status'](readingOf(hostOf(peer)));
 }

@@ -1,4 +1,4 @@
-/** Certificates that expire soon, or may: for `status` and `doctor`. It loads no schemas. */
+/** Warnings about expiring certificates, for `status` and `doctor`. Imports no schemas. */
 import { few, plural } from '../../cluster/few.ts';
 import type { ServingProblem } from './serving.ts';
 import type { ClusterStatus } from './views.ts';

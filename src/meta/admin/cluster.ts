@@ -1,4 +1,4 @@
-/** The cluster as a whole: how it is, what happened in it, and all of it as a snapshot. */
+/** Cluster-wide reads: status, settings, the audit log, meta peers and snapshots. */
 import {
   auditEventSchema,
   certificateDatesOf,
@@ -78,7 +78,7 @@ export const clusterReads = {
   },
 } satisfies Partial<ReadHandlers>;
 
-/** Times are of the leaders' clocks, which may differ: an older event may follow a newer one. */
+/** Timestamps come from different leaders' clocks, so they may be out of order. */
 function isWanted(
   event: AuditEvent,
   wanted: Pick<OperationInput<'event.list'>, 'operation' | 'subject' | 'sinceMs'>,
@@ -231,7 +231,7 @@ function passedOverWords({ name, version, passedOver = [] }: NodeView): string[]
   return [`${name} ignores what its release ${version} does not support: ${few(passedOver)}`];
 }
 
-/** A node may have a secret of its own, of which nobody hears here. */
+/** Warns if the default tenant has no secret. A node's own CACHECTL_SECRET is not visible here. */
 function* openNodes({ draft }: Reading, nodes: readonly NodeView[]): Iterable<string> {
   const tenant = draft.read(METADATA_KEYS.tenant(DEFAULT_TENANT), tenantSchema)?.value;
   const open = nodes.filter(({ host }) => !isLoopback(host)).map(({ name }) => name);
@@ -272,7 +272,7 @@ function certificatesOf(
     .map(({ name, role, dates }) => ({ name, role, ...certificateDatesOf(dates) }));
 }
 
-/** Those that joined, or came back, after the shards were given out. */
+/** Warns of nodes without primary shards, such as those that joined after the placement. */
 function* idleNodes(
   context: Reading,
   nodes: readonly NodeView[],

@@ -1,4 +1,4 @@
-/** Config documents, their history, and how far their rollouts are. */
+/** Config documents, their history, and their rollouts. */
 import {
   asRevision,
   checkLiveSettings,
@@ -27,9 +27,9 @@ import type { CheckedInput } from './schemas.ts';
 import { isUnderWay, readTenantRollout, tenantRolloutView } from './tenant-rollouts.ts';
 import type { ConfigChange, ConfigView } from './views.ts';
 
-/** That are kept of a document. */
+/** Versions kept per document. */
 const VERSIONS_MAX = 1000;
-/** Old versions that go in one commit. */
+/** Old versions deleted per commit. */
 const FORGOTTEN_MAX = 500;
 
 export const configReads = {
@@ -106,7 +106,7 @@ export const configWrites = {
     const found = readConfig(draft, name);
     checkRevision(`config '${name}'`, found, ifRevision);
     refuseWhileRolling(draft, name);
-    // Its versions stay: the numbers of a document name what nodes have, and are not used again.
+    // Keep the history: version numbers identify what nodes have, and must not be reused.
     draft.delete(METADATA_KEYS.config(name));
     draft.delete(METADATA_KEYS.rollout(name));
     const plan = METADATA_KEYS.rolloutPlan(name);
@@ -186,7 +186,7 @@ function writeConfig(
     const same = inForce(draft, before);
     return (revision) => ({ config: view(settled(same, revision)), changes, isChanged: false });
   }
-  // What was there before is not asked again: a newer version may know fewer settings.
+  // Validate only changed settings: a newer release may no longer know an existing one.
   checkLiveSettings(
     Object.fromEntries(changes.flatMap(({ setting, to }) => (to === null ? [] : [[setting, to]]))),
   );
@@ -225,8 +225,8 @@ function writeConfig(
 }
 
 /**
- * What the nodes have, or are getting: the newest version, unless it was taken back. Version 0 has no
- * settings. The revision is that of the newest, by which changes of the document are guarded.
+ * The version that nodes have or are getting: the newest, unless it was rolled back. Version 0 has
+ * no settings. The revision is always the newest version's, which `ifRevision` is compared with.
  */
 function inForce(
   draft: Draft,
@@ -247,20 +247,20 @@ function valuesInForce(draft: Draft, newest: Stored<ConfigDocument> | undefined)
   return newest === undefined ? {} : inForce(draft, newest).value.values;
 }
 
-/** Last version that a deleted document had; 0: there was no such document. */
+/** The last version of a deleted document; 0 if there was none. */
 function lastVersion(draft: Draft, name: string): number {
   const versions = draft.readAll(METADATA_KEYS.configHistory(name), configDocumentSchema);
   return versions.at(-1)?.value.version ?? 0;
 }
 
-/** What nodes have now stays: they may get it again. */
+/** Deletes the oldest versions, except the one that a rollback would restore. */
 function forgetOldVersions(draft: Draft, name: string, versionBefore: number): void {
   const inForceKey = METADATA_KEYS.configVersion(name, versionBefore);
   const old = draft.list(METADATA_KEYS.configHistory(name)).slice(0, -VERSIONS_MAX);
   for (const { key } of old.slice(0, FORGOTTEN_MAX)) if (key !== inForceKey) draft.delete(key);
 }
 
-/** Nodes can have one value of a setting, so only one document may have it. */
+/** A node has one value per setting, so only one document may define it. */
 function refuseTaken(draft: Draft, name: string, settings: readonly string[]): void {
   for (const { value: other } of draft.readAll(METADATA_KEYS.configs, configDocumentSchema)) {
     if (other.name === name) continue;
@@ -271,7 +271,7 @@ function refuseTaken(draft: Draft, name: string, settings: readonly string[]): v
   }
 }
 
-/** Whether a document has a setting, or may have it again: its rollout can be taken back. */
+/** Whether a document has a setting, or would have it again after a rollback. */
 function holds(draft: Draft, document: ConfigDocument, setting: string): boolean {
   const rollout = draft.read(METADATA_KEYS.rollout(document.name), rolloutSchema)?.value;
   const isBack = rollout?.phase === 'rolled-back';
@@ -282,7 +282,7 @@ function holds(draft: Draft, document: ConfigDocument, setting: string): boolean
   return Object.hasOwn(before.values, setting);
 }
 
-/** @returns the version that all nodes have; 0: none */
+/** @returns the version that all nodes have; 0 if none */
 function refuseWhileRolling(draft: Draft, name: string): number {
   const rollout = draft.read(METADATA_KEYS.rollout(name), rolloutSchema)?.value;
   if (rollout === undefined) return 0;
@@ -314,7 +314,9 @@ function setPaused(
   return (revision) => ({ rollout: { ...rollout, revision } });
 }
 
-/** The same of a tenant's settings. Its record is as it was, so to go back is to stop. */
+/**
+ * Pauses, resumes or rolls back a tenant's rollout. The tenant's record is unchanged until it ends.
+ */
 function steerTenant(
   context: Writing,
   { document: tenant, ifRevision }: Pick<CheckedInput<'rollout.pause'>, 'document' | 'ifRevision'>,

@@ -1,4 +1,4 @@
-/** Rows of the table in `schemas.ts`: what other memory, or another policy, would bring tenants. */
+/** Rows of the table in `schemas.ts`: tenants' hit rates with other memory limits or policies. */
 import { z } from 'zod';
 import { evictionPolicySchema, nameSchema, revisionSchema } from '../../cluster/index.ts';
 import { operation } from './operation.ts';

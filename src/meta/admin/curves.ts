@@ -1,4 +1,4 @@
-/** What tenants would hit with other memory, as their nodes have estimated it of late. */
+/** Tenants' hit rate curves, from the nodes' latest estimates. */
 import {
   adviceFor,
   mergeCurves,

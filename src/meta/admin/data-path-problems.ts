@@ -48,7 +48,7 @@ const tenantsInWords = (names: readonly string[]): string =>
   `${names.length === 1 ? 'tenant' : 'tenants'} ${few(names.toSorted())}`;
 
 export function linkProblems(links: readonly Link[] = []): ServingProblem[] {
-  // Those that make requests fail come first.
+  // Links that make requests fail come first.
   const ordered = links.toSorted((one, other) => other.tenants.length - one.tenants.length);
   const problems = ordered.slice(0, LINKS_NAMED_MAX).map(linkProblem);
   const rest = links.length - problems.length;
@@ -85,7 +85,7 @@ export function unwritableProblems(unwritable: ClusterStatus['unwritable'] = [])
   ];
 }
 
-/** One for each reason. A tenant's own quota is no fault of the cluster: see `quotaWarnings`. */
+/** One problem per reason. A tenant's own quota is not a cluster fault: see `quotaWarnings`. */
 export function refusalProblems(refusals: readonly Refusal[] = []): ServingProblem[] {
   const faults = refusals.filter(({ reason }) => reason !== OWN_QUOTA);
   return Array.from(new Set(faults.map(({ reason }) => reason)), (reason) => {

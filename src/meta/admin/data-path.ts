@@ -46,7 +46,7 @@ export function dataPathStatus(context: Reading): DataPathStatus {
   };
 }
 
-/** A node that no other node reaches is reported as such. */
+/** Broken links that no shard uses. A node that no other node reaches is reported separately. */
 function unusedCuts(
   { fleet }: Pick<Reading, 'fleet'>,
   links: NonNullable<ClusterStatus['links']>,

@@ -1,4 +1,4 @@
-/** The cluster's failover settings, and what `status` says of shards in their failover wait. */
+/** The cluster's failover settings, and the `status` problem for shards in their failover wait. */
 import {
   FAILOVER_WAIT_RANGE_MS,
   few,

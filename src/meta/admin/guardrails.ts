@@ -1,4 +1,4 @@
-/** Guardrails: which rules there are, who met them, and what is wrong with those that are set. */
+/** Guardrails: listing and validating rules, and reporting their violations. */
 import {
   CachectlError,
   checkedGuardrail,
@@ -96,7 +96,7 @@ function changed(
       continue;
     }
     const { value = known?.value, mode = known?.mode } = change;
-    // A name that is not known comes first.
+    // Report an unknown name before a missing mode.
     const text = checkedGuardrail(name, value ?? '');
     if (mode === undefined) {
       const words = `${name} has no mode yet: choose how to handle violations`;
@@ -109,7 +109,7 @@ function changed(
   return Object.fromEntries(rules);
 }
 
-/** A namespace has its own rules, and those of its tenant for the rest: all of them have to go together. */
+/** A namespace's rules are merged with its tenant's, and the result must be consistent. */
 function refuseContradictions(draft: Draft, tenant: string): void {
   const records = draft.readAll(METADATA_KEYS.guardrailsOf(tenant), guardrailsSchema);
   const general = records.find(({ value }) => value.namespace === undefined)?.value.rules;
@@ -122,7 +122,7 @@ function refuseContradictions(draft: Draft, tenant: string): void {
   }
 }
 
-/** Nodes have limits of their own: what is above them is never met. */
+/** Warns of a rule above the nodes' own limit, which can never be violated. */
 function warnOfNodes({ draft, warnings }: Writing, rules: GuardrailSettings): void {
   for (const name of ['max-value-size', 'max-key-size'] as const) {
     const rule = limitIn(rules, name);
@@ -176,7 +176,7 @@ function sumOf(hits: readonly GuardrailHits[]): GuardrailView['met'] {
   };
 }
 
-/** A line for each rule that is to warn, and was met in the last hour. */
+/** A line for each rule in mode `warn` that was violated in the last hour. */
 export function* guardrailWarnings({ draft, nowMs }: Reading): Generator<string> {
   const met = draft
     .readAll(METADATA_KEYS.guardrailHits, guardrailHitsSchema)

@@ -1,4 +1,4 @@
-/** What it takes to carry out an operation: the handlers are pure functions of what is in here. */
+/** The context of an operation's handler, which is a pure function of it. */
 import { CachectlError, type Revision } from '../../cluster/index.ts';
 import { Draft, THIS_COMMIT } from '../change/index.ts';
 import type { Fleet } from '../fleet/index.ts';
@@ -8,9 +8,9 @@ import type { MadeSecret } from './secrets.ts';
 
 export interface Reading {
   readonly draft: Draft;
-  /** What is known of the nodes. Records that a decision rests on are read from the draft. */
+  /** The nodes' live state. Records that a decision depends on must be read from the draft. */
   readonly fleet: Fleet;
-  /** Revision of the store that is read. */
+  /** The store revision being read. */
   readonly revision: Revision;
   readonly host: AdminHost;
   readonly nowMs: number;
@@ -31,7 +31,7 @@ export function readingOf(host: AdminHost): Reading {
 export interface Writing extends Reading {
   readonly who: string;
   readonly warnings: string[];
-  /** The new secret of an operation that needs one. It is the same for each try of a call. */
+  /** The new secret of an operation that needs one. It is the same on each retry. */
   secret(): MadeSecret;
 }
 
@@ -40,7 +40,7 @@ export type ReadHandler<Name extends OperationName> = (
   input: CheckedInput<Name>,
 ) => OperationOutput<Name>;
 
-/** The answer, once it is known at which revision it was done. */
+/** Builds the reply, once the commit's revision is known. */
 export type Answer<Name extends OperationName> = (
   revision: Revision,
 ) => Omit<OperationOutput<Name>, 'revision' | 'warnings'>;
@@ -65,7 +65,7 @@ export function conflict(words: string, hint?: string): CachectlError {
   return new CachectlError('ERR_CACHECTL_CONFLICT', words, hint === undefined ? {} : { hint });
 }
 
-/** @throws {CachectlError} `ERR_CACHECTL_CONFLICT` where `ifRevision` is given and is another */
+/** @throws {CachectlError} `ERR_CACHECTL_CONFLICT` if `ifRevision` is given and differs */
 export function checkRevision(
   what: string,
   { revision }: { readonly revision: Revision },

@@ -1,4 +1,4 @@
-/** What the admin API needs of the meta peer that it runs in, beside the store. */
+/** What the admin API needs from its meta peer. */
 import type {
   CachectlError,
   CertificateDates,
@@ -24,10 +24,10 @@ export type Settled = (error: CachectlError | undefined) => void;
 /** The newest feature version that each process supports, by name. Undefined: it has not answered. */
 export type FeatureVersions = ReadonlyMap<string, number | undefined>;
 
-/** A plan as it was last shown, so that the one which is carried out is the one that was seen. */
+/** The last plan shown, kept so that exactly the reviewed plan is applied. */
 export interface ShownPlan {
   readonly epoch: Epoch;
-  /** Text of the nodes and settings that it was made for: they may change without the epoch. */
+  /** A fingerprint of the nodes, settings and moves, which can change without the epoch. */
   readonly surroundings: string;
   readonly moves: readonly PlannedMove[];
   readonly madeAtMs: number;
@@ -39,17 +39,17 @@ export interface AdminHost {
   readonly runtime: Pick<Runtime, 'clock' | 'crypto' | 'log' | 'random' | 'timers'>;
   readonly store: MetadataStore;
   readonly raftCounts: Pick<RaftCounts, 'recentSyncUs'>;
-  /** What keeps the group of this peer from working as it should. */
+  /** Why this peer's group is unhealthy, if it is. */
   problem(): string | undefined;
-  /** The nodes as they are now. */
+  /** A current snapshot of the nodes. */
   fleet(): Fleet;
-  /** Undefined where this peer does not lead. */
+  /** Undefined on a follower. */
   accountOf(node: NodeId): NodeAccount | undefined;
-  /** How a tenant's objectives are met; undefined where this peer does not know yet. */
+  /** The status of a tenant's objectives; undefined if not known yet. */
   objectivesOf(tenant: string): ReadonlyMap<ObjectiveKind, ObjectiveStatus> | undefined;
-  /** That it uses most; none where this peer does not lead. */
+  /** The node's hot keys; empty on a follower. */
   hotKeysOf(node: NodeId): readonly ToldKey[];
-  /** The last minutes; none where this peer does not lead. */
+  /** Load samples of the last few minutes; empty on a follower. */
   recentLoad(): readonly LoadSample[];
   /** The members of the group, as this peer knows them. */
   peers(): readonly PeerView[];
@@ -60,6 +60,6 @@ export interface AdminHost {
   addPeer: PeerGroup['add'];
   removePeer(name: string, done: Settled): void;
   migrate: Migration['migrate'];
-  /** @param to undefined: the one that is furthest */
+  /** @param to default: the most up-to-date peer */
   transferLeader(to: string | undefined, done: Settled): void;
 }

@@ -1,4 +1,4 @@
-/** The keys that are used most, as the nodes have last told. */
+/** Hot keys, from the nodes' latest reports. */
 import { METADATA_KEYS, nodeRecordSchema } from '../../cluster/index.ts';
 import type { ReadHandlers } from './handlers.ts';
 import { readTenant } from './tenants.ts';
@@ -17,7 +17,7 @@ export const hotKeyReads = {
         }),
       )
       .filter((one) => tenant === undefined || one.tenant === tenant)
-      // Clients may hardly ask for a hot key any more, since they keep it.
+      // A hot key may get few requests, because clients cache it.
       .filter(({ opsPerSecond, isSpread }) => opsPerSecond > 0 || isSpread)
       .sort((one, other) => other.opsPerSecond - one.opsPerSecond)
       .slice(0, limit);

@@ -1,19 +1,12 @@
 /**
- * The admin API: everything that an operator can do to a cluster, as one table of operations.
+ * The admin API: every operator action on a cluster, as one table of operations.
  *
- * - The table is `schemas.ts`, from which come the checks, the HTTP routes, their document
- *   (`openapi.ts`) and docs/admin-api.md. `operation.ts` is what a row has, `fields.ts` and `views.ts`
- *   what rows share, `user-operations.ts`, `guardrail-operations.ts`, `curve-operations.ts`, `config-operations.ts`, `token-operations.ts`, `stop-operations.ts` and `work-operations.ts` parts of the table, and `reads.ts` one for the command line.
- * - `service.ts` makes one commit of a call, or a linearizable read. `handlers.ts` and `host.ts` are what
- *   it gives to those who carry calls out; `calls.ts` offers them to others.
- * - They are carried out in `cluster.ts`, `nodes.ts`, `moves.ts`, `rebalance.ts`, `tenants.ts` with
- *   `secrets.ts`, `dependents.ts`, `priorities.ts`, `guardrails.ts`, `curves.ts`, `users.ts`, `tokens.ts`, `configs.ts`, `rollout-plans.ts`, `tenant-rollouts.ts`, `objectives.ts`, `usage.ts` with `node-load.ts`, `bills.ts`, `hot-keys.ts`, `losses.ts`, `slow-log.ts`, `workloads.ts`, `upgrade.ts`, `lease-length.ts`, `stop.ts` and
- *   `peers.ts`.
- *   `shard-views.ts` says how shards and moves are; `words.ts`, `serving.ts` and `key-words.ts` say such things to
- *   people, and `redaction.ts` keeps secrets out of records.
- * `audit.ts` generates the event of a change, and `certificates.ts` the warnings about certificates.
- * - `data-path.ts`, with `data-path-views.ts` and `data-path-problems.ts`, adds broken links and refused
- *   requests to `status`, and `lost-proxies.ts` the proxies that fell silent.
+ * Input validation, the HTTP routes, the OpenAPI document and docs/admin-api.md are all generated
+ * from that table. Each operation has a handler that is a pure function of a draft of the store and
+ * the nodes' live state. On the leader, `AdminService` runs reads linearizably, and commits each
+ * write atomically with its audit event.
+ *
+ * Start with `schemas.ts`, then `service.ts`, and `tenants.ts` for typical handlers.
  */
 export { adminCalls, readStatus } from './calls.ts';
 export { receiptView } from './receipts.ts';

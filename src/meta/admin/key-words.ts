@@ -1,6 +1,6 @@
 /**
- * Where a key belongs, and how it may have gone, wherever a person reads it: in a terminal and in the
- * console's page. It loads nothing but how slots are reckoned.
+ * Text that explains where a key belongs and why it may be missing, shared by the CLI and the
+ * console. It imports only the slot function.
  */
 import { slotOfKey } from '../../cluster/slots.ts';
 import { lossOfReceipts, mayHaveLost } from './receipt-words.ts';
@@ -12,7 +12,7 @@ interface Place {
   readonly shard: ShardView | undefined;
 }
 
-/** @param home the slot that its namespace keeps all keys in, where it has one */
+/** @param home the slot of a single-slot namespace */
 export function placeOfKey(key: string, shards: readonly ShardView[], home?: number): Place {
   const bytes = new TextEncoder().encode(key);
   const slot = home ?? slotOfKey(bytes, 0, bytes.length);
@@ -20,20 +20,20 @@ export function placeOfKey(key: string, shards: readonly ShardView[], home?: num
   return { slot, shard };
 }
 
-/** How many keys of the tenant are gone, over all shards. */
+/** How many of the tenant's keys were evicted or expired, over all shards. */
 export interface GoneKeys {
   readonly evicted: number;
   /** Undefined: not known. */
   readonly expired: number | undefined;
-  /** Where, and in which time. */
+  /** A phrase for where and over which period they were counted. */
   readonly since: string;
 }
 
 /**
- * Nobody keeps a list of the keys that are gone: these are the ways in which keys went where it would
- * be, the likeliest first.
+ * Possible reasons why a key is missing, the likeliest first. Removed keys are not recorded, so
+ * these are inferred from counters.
  *
- * @param lost of its shard, by the last failover that lost anything
+ * @param lost the result of `lossOfShard` for the key's shard
  */
 export function reasonsFor(
   { evicted, expired, since }: GoneKeys,
@@ -56,9 +56,9 @@ export function reasonsFor(
 const keys = (count: number) => `${count} ${count === 1 ? 'key' : 'keys'}`;
 
 /**
- * What the last failover of a shard that lost anything has lost, if there was one.
+ * Describes the shard's last failover that may have lost data, if any.
  *
- * @param receipts of the shard, the newest first
+ * @param receipts the shard's receipts, newest first
  */
 export function lossOfShard(
   receipts: readonly ReceiptView[],

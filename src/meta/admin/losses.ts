@@ -1,4 +1,4 @@
-/** What went without anybody having asked for it: whose, how much, since when, and what to do. */
+/** Reports of unexpected data loss: the tenant, the amount, the time and a remedy. */
 import { LOSS_OVER_MS, lossInWords, lossRecordSchema, METADATA_KEYS } from '../../cluster/index.ts';
 import type { Reading } from './handlers.ts';
 import type { LossView } from './views.ts';

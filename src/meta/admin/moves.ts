@@ -1,4 +1,4 @@
-/** Shards, and the moves that change where they are. The controller carries moves out. */
+/** Shard and move operations. The controller executes the moves. */
 import {
   isMoveOver,
   METADATA_KEYS,
@@ -72,7 +72,7 @@ export const moveWrites = {
       throw conflict(`node '${node?.name ?? target}' has no replica of shard ${id}`, hint);
     }
     return beginMoves(context, {
-      // Not what a real failover is called; whoever looks for `shard.failover` finds both.
+      // Distinct from an unplanned failover, but a filter for `shard.failover` matches both.
       operation: 'shard.failover.planned',
       subject: `shard ${id}`,
       moves: [{ shard: id, reason: 'switch', from: null, to: target, toPrimary: true }],
@@ -80,7 +80,7 @@ export const moveWrites = {
   },
   'move.pause': (context, { move }) => setPaused(context, 'move.pause', move, true),
   'move.resume': (context, { move }) => setPaused(context, 'move.resume', move, false),
-  /** The controller takes the learner out, and lets a shard go that it has frozen. */
+  /** The controller then removes the learner, and thaws the shard if it is frozen. */
   'move.abort': (context, { move: id }) => {
     const { draft, who } = context;
     const { value: move } = readActive(draft, id);
@@ -99,7 +99,7 @@ export function readShard(draft: Draft, id: ShardId): Stored<Shard> {
   return found;
 }
 
-/** The living replica that is furthest. */
+/** The most up-to-date live replica. */
 function bestReplica(context: Reading, { id, replicas }: Shard): NodeId {
   const living = replicas.filter((node) => context.fleet.mayHoldLease(node));
   const reach = (node: NodeId) => {
@@ -122,8 +122,8 @@ interface Beginning {
 }
 
 /**
- * Writes the moves down; the controller takes them from there, those of one shard in their order.
- * A shard that has moves of an older call is refused.
+ * Stores the moves for the controller, which runs those of one shard in order. Fails if one of the
+ * shards already has an open move.
  */
 export function beginMoves(context: Writing, beginning: Beginning): Answer<'shard.failover'> {
   const { draft } = context;

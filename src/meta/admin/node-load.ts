@@ -4,7 +4,7 @@ import type { HeartbeatCall } from '../../cluster/index.ts';
 const total = (all: ReadonlyArray<{ readonly opsPerSecond: number }> = []): number =>
   all.reduce((sum, { opsPerSecond }) => sum + opsPerSecond, 0);
 
-/** Those of its own clients. Their sum over all nodes and proxies counts each operation once. */
+/** Operations of its own clients. The sum over all nodes and proxies counts each one once. */
 export function clientOpsOf(heartbeat: HeartbeatCall | undefined): number {
   return total(heartbeat?.tenants);
 }

@@ -1,4 +1,4 @@
-/** Nodes: who they are, whether they live, what is on them. */
+/** Node operations: list, show, drain and remove. */
 import {
   bootFingerprint,
   formatSize,
@@ -64,7 +64,7 @@ export const nodeWrites = {
     const found = readNode(draft, node);
     const { id, name } = found.value;
     checkRevision(`node '${name}'`, found, ifRevision);
-    // Whoever gives it a shard meanwhile changes the epoch.
+    // Depend on the epoch, which changes if the node is given a shard meanwhile.
     draft.get(METADATA_KEYS.epoch);
     const held = draft
       .readAll(METADATA_KEYS.shards, shardSchema)
@@ -90,10 +90,10 @@ export const nodeWrites = {
 } satisfies Partial<WriteHandlers>;
 
 /**
- * Takes a node that is dead out of its shards. Those that it was the primary of go to their replicas
- * first, by failover, which alone knows which replica is furthest.
+ * Removes a dead node from its shards. Its primary shards are left without a primary, for failover
+ * to assign, since only that knows which replica is most up to date.
  *
- * @returns how many of them had no other copy
+ * @returns how many of the shards had no other copy
  */
 function giveUp(context: Writing, node: NodeRecord, held: readonly Shard[]): number {
   const { draft, fleet, warnings } = context;
@@ -162,7 +162,7 @@ export function readNode(draft: Draft, text: string): Stored<NodeRecord> {
     const hint = near === undefined ? 'See: cachectl node list' : `Did you mean '${near}'?`;
     throw notFound(`node '${text}'`, hint);
   }
-  // Read by its key, so that what was found is what a commit compares with.
+  // Read it by key, so that the commit is conditional on this record.
   return draft.read(METADATA_KEYS.node(found.value.id), nodeRecordSchema) ?? found;
 }
 
@@ -234,7 +234,7 @@ function nodeView(
   };
 }
 
-/** A node of an earlier release tells none. */
+/** Null for a node of an earlier release, which reports no latencies. */
 export function latencyOf(account: NodeAccount | undefined): LatencyView {
   const { get = null, set = null } = account?.requestTimes ?? {};
   return { get, set };
@@ -277,7 +277,7 @@ function setDraining(
   return (revision) => ({ node: nodeView(context, { value: record, revision }, shards) });
 }
 
-/** Accepted all the same: it is what is wanted, and is done as far as there is where to go. */
+/** Only warns: the drain is accepted, and proceeds as far as there are targets. */
 export function warnOfNowhereToGo(
   { draft, fleet, nowMs, warnings }: Reading & Pick<Writing, 'warnings'>,
   node: NodeRecord,

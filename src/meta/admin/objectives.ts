@@ -1,4 +1,4 @@
-/** Objectives of tenants. What is left of their budgets, the leader's controller knows. */
+/** Tenants' objectives. The remaining budgets come from the leader's controller. */
 import {
   asRevision,
   formatDuration,

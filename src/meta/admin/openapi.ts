@@ -1,4 +1,4 @@
-/** The OpenAPI 3.1 document of the HTTP side, made of the table of operations. */
+/** The OpenAPI 3.1 document of the HTTP API, generated from the table of operations. */
 import { z } from 'zod';
 import { ERRORS, type ErrorCode } from '../../cluster/index.ts';
 import { COMMON_ERRORS, type Operation } from './operation.ts';
@@ -7,14 +7,14 @@ import { watchEventSchema } from './views.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** What an HTTP request of an operation consists of. */
+/** How an operation maps to an HTTP request. */
 export interface HttpShape {
-  /** By their names: the type that their text stands for. */
+  /** The location and schema of each parameter, by name. */
   readonly parameters: ReadonlyMap<
     string,
     { readonly in: 'path' | 'query'; readonly schema: Json }
   >;
-  /** Undefined where it takes none. */
+  /** Undefined if the request has no body. */
   readonly body: Json | undefined;
   readonly successStatus: number;
 }

@@ -1,4 +1,4 @@
-/** What an operation of the admin API is. The table of them is `schemas.ts`. */
+/** The definition of an admin operation. `schemas.ts` has the table of all of them. */
 import { z } from 'zod';
 import { revisionSchema, type ErrorCode } from '../../cluster/index.ts';
 
@@ -11,17 +11,17 @@ export interface Operation<
 > {
   readonly name: Name;
   readonly method: HttpMethod;
-  /** Words in braces are fields of the input; of a GET or DELETE the other ones are the query. */
+  /** Names in braces are input fields. For GET and DELETE, the other fields form the query. */
   readonly path: string;
   readonly summary: string;
   readonly input: Input;
   readonly output: Output;
   readonly isWrite: boolean;
-  /** It makes something that was not there: over HTTP it is answered with 201. */
+  /** It creates a resource, so HTTP answers with 201. */
   readonly isCreation: boolean;
-  /** A tenant's secret is made for it before it is carried out. */
+  /** A secret is generated before its handler runs. */
   readonly needsSecret: boolean;
-  /** Beside those that every operation has: `COMMON_ERRORS`. */
+  /** In addition to `COMMON_ERRORS`. */
   readonly errors: readonly ErrorCode[];
 }
 
@@ -36,7 +36,7 @@ export const COMMON_ERRORS: readonly ErrorCode[] = [
   'ERR_CACHECTL_FAILED',
 ];
 
-/** What every operation that writes takes beside its own. */
+/** Input fields common to all writes. */
 export const writeFields = {
   actor: z
     .string()
@@ -45,7 +45,7 @@ export const writeFields = {
     .meta({ description: "The caller's name, for the audit log." }),
 };
 
-/** The same, of those that change one record which can be changed by others meanwhile. */
+/** Input fields of writes that support optimistic concurrency on one record. */
 export const guardedFields = {
   ...writeFields,
   ifRevision: revisionSchema
@@ -53,11 +53,11 @@ export const guardedFields = {
     .meta({ description: 'Fail with 409 if the record has changed since this revision.' }),
 };
 
-/** What every operation that writes answers beside its own. */
+/** Output fields common to all writes. */
 export const writtenFields = {
   /** Revision of the commit. */
   revision: revisionSchema,
-  /** What was done all the same, and should be known. */
+  /** Caveats about a change that succeeded. */
   warnings: z.array(z.string()),
 };
 

@@ -67,7 +67,7 @@ export function isPeerChange(name: string): name is PeerChange {
 }
 
 /**
- * @param input of this operation, checked
+ * @param input the operation's validated input
  * @param record commits an event in the caller's name
  */
 export function changePeers(

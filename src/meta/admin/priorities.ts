@@ -1,4 +1,4 @@
-/** Which tenants go first. It stands beside their guardrails: releases that know neither do without. */
+/** A tenant's priority. It is stored with its guardrails, which older releases ignore too. */
 import { guardrailsSchema, METADATA_KEYS, type Priority } from '../../cluster/index.ts';
 import type { Draft } from '../change/index.ts';
 
@@ -7,7 +7,7 @@ export function priorityOf(draft: Draft, tenant: string): Priority {
   return found?.value.priority ?? 'normal';
 }
 
-/** @returns whether it was another one */
+/** @returns whether the priority changed */
 export function putPriority(draft: Draft, tenant: string, priority: Priority | undefined): boolean {
   if (priority === undefined || priority === priorityOf(draft, tenant)) return false;
   const key = METADATA_KEYS.guardrail(tenant);

@@ -1,6 +1,6 @@
 /**
- * Which operations only read: they can be sent again, and need nobody's name. A table of its own,
- * since the command line starts without the schemas. A test compares it with them.
+ * The read-only operations, which are safe to retry and need no actor. A separate list, so that the
+ * CLI starts without loading the schemas. A test keeps the two in sync.
  */
 import type { OperationName } from './schemas.ts';
 

@@ -1,4 +1,4 @@
-/** Plans to spread the shards evenly, and to move what is asked to move. */
+/** Plans rebalances and drains, and applies rebalance plans. */
 import {
   asEpoch,
   isMoveOver,
@@ -29,11 +29,11 @@ import {
 } from './shard-views.ts';
 import type { Plan } from './views.ts';
 
-/** A switch holds back writes while the target takes what is still under way. */
+/** The expected write pause of a switch, while the target applies the writes in flight. */
 const SWITCH_PAUSE_MS = 10;
 /** For this long after a failover, a shard's rate lacks the clients that are still reconnecting. */
 const CLIENTS_RETURN_MS = 10_000;
-/** Loads change all the time: for so long whoever asks is shown the same plan. */
+/** Loads change constantly, so the same plan is shown for this long. */
 const PLAN_KEPT_MS = 5 * 60_000;
 
 export const rebalanceReads = {
@@ -42,7 +42,7 @@ export const rebalanceReads = {
     const map = readMap(context.draft);
     return planView(context, map, surroundings, shownMoves(context, map, surroundings));
   },
-  /** What the controller does of itself where the node is drained, unless much changes until then. */
+  /** Predicts the moves that the controller would start if the node were drained now. */
   'node.plan-drain': (context, { node }) => {
     const { value: drained, revision } = readNode(context.draft, node);
     const surroundings = readSurroundings(context);
@@ -123,7 +123,7 @@ export function isUneven(context: Reading, surroundings: Surroundings): boolean 
   return plannedMoves(context, readMap(context.draft), surroundings).length > 0;
 }
 
-/** What a plan hangs on beside the map, but for loads. */
+/** A fingerprint of a plan's inputs, other than the map and the loads. */
 function textOf({ draft }: Reading, { nodes, replicas }: Surroundings): string {
   const moves = underWay(draft).map(({ id }) => id);
   return JSON.stringify([replicas, moves, ...nodes.values()]);
@@ -135,7 +135,7 @@ const underWay = (draft: Reading['draft']): readonly Move[] =>
     .map(({ value }) => value)
     .filter((move) => !isMoveOver(move));
 
-/** The moves that were shown before, while they still fit; else new ones, which are remembered. */
+/** The cached plan while it is valid; otherwise computes and caches a new one. */
 function shownMoves(
   context: Reading,
   map: ShardMap,

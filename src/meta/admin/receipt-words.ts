@@ -1,4 +1,4 @@
-/** What receipts say, as text for `status`, `why`, `dev` and the console. */
+/** Describes receipts, for `status`, `why`, `dev` and the console. */
 import { plural } from '../../cluster/few.ts';
 import type { ReceiptView } from './views.ts';
 import { roughTime } from './words.ts';

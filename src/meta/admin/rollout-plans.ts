@@ -1,4 +1,4 @@
-/** What the rollout of a config document is to look at between its waves, and for how long. */
+/** The health gates and bake time of a config document's rollout. */
 import {
   BAKE_MS_DEFAULT,
   METADATA_KEYS,
@@ -15,7 +15,7 @@ interface Wanted {
   readonly bakeMs?: number | undefined;
 }
 
-/** @throws {CachectlError} `ERR_CACHECTL_CONFLICT` where a gate is asked for that nobody reports */
+/** @throws {CachectlError} `ERR_CACHECTL_CONFLICT` if no node reports a requested gate */
 export function putRolloutPlan(
   context: Writing,
   { document, version }: Pick<RolloutPlan, 'document' | 'version'>,
@@ -42,7 +42,7 @@ export function refuseUnreported({ fleet }: Reading, gate: RolloutGate): void {
   throw conflict('no node reports p99: there was no GET or SET in the last second', hint);
 }
 
-/** What is known of the gates of a rollout; nothing where an earlier release has begun it. */
+/** A rollout's gates and bake time; empty if an earlier release started it. */
 export function shownPlan(
   draft: Draft,
   { document, version }: Pick<RolloutPlan, 'document' | 'version'>,

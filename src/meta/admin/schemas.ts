@@ -1,6 +1,6 @@
 /**
- * The admin API, whole: one row for each operation. From it come the checks of what comes in, the
- * HTTP routes, the OpenAPI document, and `docs/admin-api.md`; `service.ts` carries them out.
+ * The whole admin API, one row per operation. Input validation, the HTTP routes, the OpenAPI
+ * document and `docs/admin-api.md` are generated from it; `service.ts` executes the operations.
  */
 import { z } from 'zod';
 import {
@@ -205,7 +205,7 @@ export const OPERATIONS = [
       tenant: nameSchema,
       name: nameSchema,
       maxMemoryBytes: namespaceSchema.shape.maxMemoryBytes,
-      /** Whether all its keys are kept in one shard, for good. */
+      /** Whether all its keys are kept in one shard. It cannot be changed later. */
       oneShard: z.boolean().optional(),
       ...writeFields,
     },
@@ -286,7 +286,7 @@ export const OPERATIONS = [
     'Remove a stopped node that holds no shards. With `force`, it may hold shards.',
     {
       node: nodeName,
-      /** Its copies are given up; shards that were nowhere else are lost, and begin empty. */
+      /** Discards the node's copies. Shards without another copy restart empty. */
       force: z.boolean().default(false),
       ...guardedFields,
     },
@@ -535,9 +535,9 @@ export type OperationName = (typeof OPERATIONS)[number]['name'];
 
 type Row<Name extends OperationName> = Extract<(typeof OPERATIONS)[number], { name: Name }>;
 
-/** Input as it is sent: what has a default may be left out. */
+/** Input as it is sent: fields with defaults are optional. */
 export type OperationInput<Name extends OperationName> = z.input<Row<Name>['input']>;
-/** Input after it was checked, and the caller was taken note of. */
+/** Validated input, without the actor. */
 export type CheckedInput<Name extends OperationName> = Omit<z.output<Row<Name>['input']>, 'actor'>;
 export type OperationOutput<Name extends OperationName> = z.output<Row<Name>['output']>;
 

@@ -6,7 +6,7 @@ import { formatSecretHash, SECRET_HASH } from '../../cluster/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 
 const SECRET_BYTES = 24;
-/** At once: leaves threads of the process' pool to the disk. */
+/** Concurrent hashes, limited to leave threads of the pool for disk I/O. */
 const RUNNING_MAX = 2;
 
 export interface MadeSecret {
@@ -27,7 +27,7 @@ export class SecretMaker {
     this.#runtime = runtime;
   }
 
-  /** @param done called later, in the order of the calls */
+  /** @param done called asynchronously */
   make(done: Made): void {
     this.#waiting.push(done);
     this.#next();
@@ -48,7 +48,7 @@ export class SecretMaker {
       SECRET_HASH.cost,
       (error, key) => {
         this.#running--;
-        // The cost is one that scrypt can have, so only memory can be short.
+        // The cost parameters are valid, so an error can only mean a lack of memory. Retry.
         if (error === undefined) done({ secret, hash: formatSecretHash(salt, key) });
         else this.#waiting.unshift(done);
         this.#next();

@@ -1,15 +1,14 @@
 /**
- * Carries the operations of the admin API out, on the peer that leads.
+ * Executes admin operations on the leader.
  *
- * - Reads and answers are linearizable: nothing is said that was not true at some moment between
- *   the call and its answer.
- * - A write is one commit, with its audit event (see `audit.ts`), or nothing. What is asked for at one
- *   time goes into one commit, each call on top of those before it; a call that fails has no part
- *   in it. Where the store has changed meanwhile, all are tried again on what is there by then.
- * - No commit changes a record twice: a revision names one version of a record, which whoever was
- *   told of it can be sure of, by giving it as a guard.
- * - Every call is answered by its deadline. Where a write may have been carried out although nothing
- *   was heard of it, the error's `details.maybeApplied` says so.
+ * - Reads and replies are linearizable.
+ * - A write commits atomically with its audit event (see `audit.ts`). Concurrent writes are batched
+ *   into one commit, each on top of the earlier ones; a call that fails is left out. After a
+ *   conflict, the whole batch is run again on the new state.
+ * - No commit changes a record twice, so a revision identifies one version of a record and can be
+ *   used as a guard.
+ * - Every call is answered by its deadline. If a write's outcome is unknown, the error has
+ *   `details.maybeApplied`.
  */
 import { CachectlError, type Revision } from '../../cluster/index.ts';
 import { invariant, InvariantError } from '../../runtime/index.ts';
@@ -45,9 +44,9 @@ import { finalizeUpgrade } from './upgrade.ts';
 import { usageReads } from './usage.ts';
 import { userReads, userWrites } from './users.ts';
 
-/** Calls that go into one commit. */
+/** Calls per commit. */
 const BATCH_MAX = 64;
-/** Tries of a commit that is in conflict with others. */
+/** Attempts at a commit that keeps conflicting. */
 const ATTEMPTS_MAX = 16;
 const CALLS_MAX = 4096;
 export const ADMIN_TIMEOUT_MS = 5000;
@@ -88,7 +87,7 @@ const writes = {
   ...rebalanceWrites,
   ...objectiveWrites,
 };
-/** None is missing: the compiler says so. */
+/** The type ensures that every operation has a handler. */
 const handlers: Readonly<Record<OperationName, unknown>> = {
   ...reads,
   ...writes,
@@ -97,7 +96,7 @@ const handlers: Readonly<Record<OperationName, unknown>> = {
 };
 
 export interface Caller {
-  /** For the audit log, where the call itself does not say who it is from. */
+  /** For the audit log, if the call names no actor. */
   readonly name: string;
 }
 
@@ -107,14 +106,14 @@ interface PendingWrite {
   readonly who: string;
   /** Written if `run` changes anything and writes no event itself. */
   readonly event: NewEvent;
-  /** The same for each try; undefined while it is being made, and where none is needed. */
+  /** The same on each retry; undefined while it is being generated, or if none is needed. */
   secret: MadeSecret | undefined;
-  /** It can be carried out. */
+  /** False while its secret is being generated. */
   isReady: boolean;
   readonly answer: (outcome: RpcOutcome) => void;
 }
 
-/** What came of a write, once its commit is known to have gone through. */
+/** A write in a batch, and its outcome once the commit has succeeded. */
 interface Prepared {
   readonly write: PendingWrite;
   readonly outcomeAt: (revision: Revision) => RpcOutcome;
@@ -133,8 +132,8 @@ export class AdminService {
   }
 
   /**
-   * @param body checked here against the operation's schema
-   * @param done called once, never before `call` has returned
+   * @param body validated here against the operation's schema
+   * @param done called once, asynchronously
    */
   call(caller: Caller, name: string, body: unknown, done: (outcome: RpcOutcome) => void): void {
     const answer = this.#answerOnce(name, done);
@@ -194,7 +193,7 @@ export class AdminService {
     this.#commitNext();
   }
 
-  /** Settles the call later, once, and by its deadline. */
+  /** Wraps `done` so that it is called exactly once, asynchronously, and by the deadline. */
   #answerOnce(name: string, done: (outcome: RpcOutcome) => void): (outcome: RpcOutcome) => void {
     const { timers } = this.#host.runtime;
     let isAnswered = false;
@@ -222,7 +221,7 @@ export class AdminService {
     });
   }
 
-  /** Calls once the view shows all that was committed before. */
+  /** Calls `then` once the local view includes all earlier commits. */
   #barrier(then: (refusal: StoreRefusal | undefined) => void): void {
     this.#host.store.read({ key: BARRIER_KEY }, (outcome) => {
       then(outcome.kind === 'refused' ? outcome.reason : undefined);
@@ -231,7 +230,7 @@ export class AdminService {
 
   #commitNext(): void {
     if (this.#isCommitting) return;
-    // Those that are asked for first are done first.
+    // Keep arrival order: stop at the first write that is not ready.
     const unready = this.#waiting.findIndex(({ isReady }) => !isReady);
     const count = Math.min(unready < 0 ? this.#waiting.length : unready, BATCH_MAX);
     if (count === 0) return;
@@ -275,7 +274,9 @@ export class AdminService {
     });
   }
 
-  /** The first that changes what one before it has changed waits for the next commit, and all after it. */
+  /**
+   * A write that collides with an earlier one waits for the next commit, with all that follow it.
+   */
   #prepareAll(reading: Reading, batch: readonly PendingWrite[]): Prepared[] {
     const prepared: Prepared[] = [];
     for (const [index, write] of batch.entries()) {
@@ -290,10 +291,10 @@ export class AdminService {
   }
 
   /**
-   * Runs a write on top of those before it. One that fails has no part in the commit, and is still
-   * answered after it: it may have failed because of what those before it did.
+   * Runs a write on top of the earlier ones. A failed write is left out of the commit but answered
+   * only after it, because the earlier writes may be why it failed.
    *
-   * @returns undefined where it changes a record that those before it have changed
+   * @returns undefined if it changes a record that an earlier write has changed
    */
   #prepare(reading: Reading, write: PendingWrite): Prepared | undefined {
     const { who } = write;
@@ -375,7 +376,7 @@ export class AdminService {
   }
 }
 
-/** Any key will do: what counts is that the read is linearizable. */
+/** Any key works: the read only has to be linearizable. */
 const BARRIER_KEY = 'cluster/settings';
 
 function writeOnly(event: NewEvent): AnyWrite {

@@ -71,7 +71,7 @@ export function* servingProblems({
   }
 }
 
-/** @param replicas of each shard */
+/** @param replicas replicas per shard */
 export function ackProblem(
   tenants: Iterable<Pick<Tenant, 'name' | 'ack'>>,
   replicas: number,

@@ -1,4 +1,4 @@
-/** What is shown of shards and of moves. */
+/** Views of shards and moves. */
 import {
   holders,
   roleOf,
@@ -21,20 +21,20 @@ import { isReporting, isStale } from '../fleet/index.ts';
 import type { Reading } from './handlers.ts';
 import type { CopyView, MoveView, ShardView } from './views.ts';
 
-/** The others may not have heard of a node yet, or be about to reach it. */
+/** Grace period for the other nodes to learn of a new node and connect to it. */
 const JOINING_MS = 2000;
 
 export type Nodes = ReadonlyMap<NodeId, NodeRecord>;
 
-/** A node's name for people, or the id of one that was removed. */
+/** A node's name, or its ID if it was removed. */
 export function nameOf(nodes: Nodes, node: NodeId | null): string | null {
   return node === null ? null : (nodes.get(node)?.name ?? node);
 }
 
-/** What views of shards are made with: read once for all of them. */
+/** Shared inputs of shard views, read once for all of them. */
 export interface Surroundings {
   readonly nodes: Nodes;
-  /** That each shard is to have beside its primary. */
+  /** Desired replicas per shard. */
   readonly replicas: number;
 }
 
@@ -56,7 +56,7 @@ export function readMap(draft: Draft): ShardMap {
   return { epoch: epochOf(draft), shards };
 }
 
-/** Nodes that none of the others reaches, but for those that have only just joined. */
+/** Nodes that no other node can reach, except those that have just joined. */
 export function unreachedBy({
   fleet,
   nowMs,
@@ -90,7 +90,7 @@ export function shardView(
   };
 }
 
-/** @param wanted replicas that each shard is to have */
+/** @param wanted desired replicas per shard */
 export function isReplicated(copies: readonly CopyView[], wanted: number): boolean {
   const replicas = copies.filter(({ role }) => role === 'replica');
   return replicas.length >= wanted && replicas.every((copy) => copy.isAlive && copy.isCaughtUp);
@@ -141,7 +141,7 @@ export function moveView(
   };
 }
 
-/** What a move that has not begun is going to copy, by what the source has. */
+/** The bytes that a pending move will copy, estimated from its source. */
 function expectedBytes(context: Reading, { phase, from, shard }: Move): number {
   if (phase !== 'pending' || from === null) return 0;
   return context.fleet.copyOf(from, shard)?.bytes ?? 0;

@@ -1,4 +1,4 @@
-/** The last commands that took long, as the nodes have last told. */
+/** Recent slow commands, from the nodes' latest reports. */
 import { METADATA_KEYS, nodeRecordSchema } from '../../cluster/index.ts';
 import type { ReadHandlers } from './handlers.ts';
 import { readNode } from './nodes.ts';

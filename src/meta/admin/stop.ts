@@ -50,7 +50,7 @@ export const stopWrites = {
       ({ primary, replicas, learners }) =>
         primary !== null && running.has(primary) && replicas.length + learners.length > 0,
     );
-    // Even if no shard changes: a move that is being decided rests on the epoch.
+    // Bump the epoch even if no shard changes, so that a move being decided conflicts.
     draft.shards(
       map,
       replicated.map(({ id }) => ({ id, replicas: [], learners: [] })),
@@ -73,7 +73,7 @@ const ABORTED = { phase: 'aborted', error: 'the cluster was stopped' };
 const savesData = ({ host }: Reading, { id }: NodeRecord): boolean =>
   host.accountOf(id)?.details?.savesData === true;
 
-/** @param nodes those that are not down */
+/** @param nodes the nodes that are not down */
 function* lossesOf(context: Reading, nodes: readonly NodeRecord[]): Iterable<string> {
   const { shards } = readMap(context.draft);
   const primaries = new Set(shards.map(({ primary }) => primary));

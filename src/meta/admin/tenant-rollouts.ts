@@ -1,4 +1,4 @@
-/** Settings of tenants that go to the nodes in waves. */
+/** Rollouts of tenant settings. */
 import {
   BAKE_MS_DEFAULT,
   CachectlError,
@@ -22,7 +22,7 @@ export interface RolloutWishes {
 export const isUnderWay = ({ phase }: Pick<TenantRollout, 'phase'>): boolean =>
   phase !== 'done' && phase !== 'rolled-back';
 
-/** Begins to roll out what is other in `after`. */
+/** Starts a rollout of the settings that differ between `before` and `after`. */
 export function putTenantRollout(
   context: Writing,
   before: Tenant,
@@ -58,7 +58,7 @@ export function putTenantRollout(
   draft.put(key, rollout);
 }
 
-/** @throws {CachectlError} `ERR_CACHECTL_CONFLICT` where settings of the tenant are on their way */
+/** @throws {CachectlError} `ERR_CACHECTL_CONFLICT` if the tenant has a rollout in progress */
 export function refuseWhileRolling(draft: Draft, tenant: string): void {
   const rollout = draft.read(METADATA_KEYS.tenantRollout(tenant), tenantRolloutSchema)?.value;
   if (rollout === undefined || !isUnderWay(rollout)) return;
@@ -72,7 +72,7 @@ export function readTenantRollout(draft: Draft, tenant: string): Stored<TenantRo
   throw notFound(`rollout of tenant '${tenant}'`, 'See: cachectl rollout status');
 }
 
-/** As those of config documents are shown. */
+/** The same view as for a config document's rollout. */
 export function tenantRolloutView({ value, revision }: Stored<TenantRollout>): RolloutView {
   const { tenant, changes: _changes, before: _before, ...shown } = value;
   return { ...shown, document: tenant, isTenant: true, versionBefore: shown.version - 1, revision };

@@ -38,7 +38,7 @@ import { putTenantRollout, refuseWhileRolling } from './tenant-rollouts.ts';
 import { usageOf } from './usage.ts';
 import type { NamespaceView, TenantView } from './views.ts';
 
-/** Up to this many replicas, one copy beside the primary is a quorum, as with one replica. */
+/** Accepted even with too few nodes: up to this count, a quorum needs only one replica. */
 const REPLICAS_ANYWAY_MAX = 2;
 
 export const tenantReads = {
@@ -117,7 +117,7 @@ export const tenantWrites = {
         tenant: tenantView(draft, before, settled(found, revision).revision),
       });
     }
-    // A priority is no setting of nodes that could be tried at some of them.
+    // A priority is not part of the tenant's record, so it is never rolled out in waves.
     const isRolledOut = inWaves === true && !isSame;
     if (isRolledOut) putTenantRollout(context, before, tenant, { gates, bakeMs });
     else draft.put(METADATA_KEYS.tenant(name), tenant);
@@ -183,7 +183,7 @@ function replaceSecret(
   const { value: before } = readGuarded(draft, name, ifRevision);
   const tenant: Tenant = { ...before, secretHash: hash };
   draft.put(METADATA_KEYS.tenant(name), tenant);
-  // A record of its own: releases that do not know it go on without the overlap.
+  // A separate record, so that older releases just ignore the overlap.
   const formerKey = METADATA_KEYS.formerSecret(name);
   if (overlapMs > 0 && before.secretHash !== undefined) {
     const endsAtMs = context.nowMs + overlapMs;
@@ -247,13 +247,13 @@ function putNamespace(
   return namespace;
 }
 
-/** The slot in which a namespace has all its keys, where it is to have one: they spread over the shards. */
+/** The slot of a single-slot namespace: a hash of its name, which spreads them over the shards. */
 function homeOf(tenant: string, name: string): number {
   const bytes = Buffer.from(`${tenant}/${name}`);
   return slotOfKey(bytes, 0, bytes.length);
 }
 
-/** A node of an earlier release would put the keys of such a namespace where nobody looks for them. */
+/** A node of an earlier release would store such a namespace's keys in the wrong slots. */
 function refuseWithOlderNodes({ fleet, host }: Writing): void {
   const older = fleet.leaseholders
     .map(({ record }) => record)
@@ -316,7 +316,7 @@ function refuseBelowNamespaces(draft: Draft, tenant: Tenant): void {
   }
 }
 
-/** A namespace may have no more than its tenant. */
+/** A namespace's memory limit must not exceed its tenant's. */
 function refuseAbove(tenant: Tenant, name: string, maxMemoryBytes: number | undefined): void {
   if (maxMemoryBytes === undefined || tenant.maxMemoryBytes === undefined) return;
   if (maxMemoryBytes <= tenant.maxMemoryBytes) return;
@@ -325,7 +325,7 @@ function refuseAbove(tenant: Tenant, name: string, maxMemoryBytes: number | unde
   throw new CachectlError('ERR_CACHECTL_VALUE', words);
 }
 
-/** A tenant cannot use more than the nodes have: what is beyond that promises nothing. */
+/** Warns of a memory limit above the cluster's capacity. */
 function warnOfCapacity(
   { fleet, draft, warnings }: Writing,
   maxMemoryBytes: number | null | undefined,
@@ -340,17 +340,17 @@ function warnOfCapacity(
   );
 }
 
-/** Copies that each shard is to have beside its primary. */
+/** Desired replicas per shard. */
 function replicasOf(draft: Draft): number {
   return draft.read(METADATA_KEYS.settings, storedSettingsSchema)?.value.replicas ?? 0;
 }
 
 /**
- * Has the cluster keep as many copies as a tenant asks for. Tenants share the shards, and copies are
- * of shards: so all of them get more. They never become fewer, since a quorum of fewer copies need
- * not have what a quorum of more is asked for.
+ * Raises the cluster's replica count to what a tenant requests. Tenants share shards, so all of
+ * them get the extra replicas. The count is never lowered, because a smaller quorum may lack writes
+ * that a larger one has acknowledged.
  *
- * @throws {CachectlError} `ERR_CACHECTL_CONFLICT` where a quorum could not be had for want of nodes
+ * @throws {CachectlError} `ERR_CACHECTL_CONFLICT` if there are too few nodes for that many replicas
  */
 function keepCopies(context: Writing, replicas: number): void {
   const { draft, warnings } = context;

@@ -1,4 +1,4 @@
-/** Tokens of people and programs: made here, shown once, kept as a hash. */
+/** Admin tokens: generated here, shown once, and stored as a hash. */
 import {
   adminTokenSchema,
   CachectlError,

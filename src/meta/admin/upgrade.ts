@@ -11,7 +11,7 @@ import {
 import { conflict, notFound, type Answer, type Reading, type Writing } from './handlers.ts';
 import type { FeatureVersions } from './host.ts';
 
-/** @param ofPeers what the meta peers have just answered */
+/** @param ofPeers the versions that the meta peers have just reported */
 export function finalizeUpgrade(
   context: Writing,
   ofPeers: FeatureVersions,
@@ -76,7 +76,7 @@ export function upgradeWarnings(context: Reading): string[] {
   ];
 }
 
-/** Of the nodes and proxies that are not down. */
+/** The feature versions of the nodes and proxies that are not down. */
 function runningVersions({ draft, host }: Reading): FeatureVersions {
   const versions = new Map<string, number | undefined>();
   for (const { value: node } of draft.readAll(METADATA_KEYS.nodes, nodeRecordSchema)) {

@@ -1,6 +1,6 @@
 /**
- * What tenants and nodes use, as the nodes have last reported it. A node that is down counts no more:
- * others have what it had.
+ * Resource usage of tenants and nodes, from the latest reports. Nodes that are down are excluded,
+ * because others have taken over their shards.
  */
 import {
   loadHistorySchema,
@@ -50,7 +50,7 @@ export const usageReads = {
   },
 } satisfies Partial<ReadHandlers>;
 
-/** Summed over the nodes that have reported of it lately. */
+/** A tenant's usage, summed over the live nodes. */
 export function usageOf(context: Reading, tenant: string): TenantUsageView {
   const usage = readUsage(context).byTenant.get(tenant) ?? nothing();
   const { bandwidthPerSecond: _bandwidth, processorUsPerSecond: _processor, ...sum } = usage;
@@ -78,7 +78,7 @@ function readUsage({ draft, fleet, host }: Reading) {
     const isAlive = fleet.mayHoldLease(node.id);
     const heartbeat = isAlive ? fleet.members.get(node.id)?.heartbeat : undefined;
     const own = nothing();
-    // A node of an earlier release names one twice that has just come to rest.
+    // Deduplicate: a node of an earlier release lists a tenant twice when it has just gone idle.
     const tenants = new Map(heartbeat?.tenants.map((told) => [told.tenant, told]));
     for (const told of tenants.values()) {
       const keys = told.keys ?? keysIn(heartbeat?.shards ?? [], told);
@@ -112,8 +112,8 @@ function readUsage({ draft, fleet, host }: Reading) {
 }
 
 /**
- * Keys of a tenant at a node of an earlier release, which does not tell them: the same share as of all
- * that it holds.
+ * Estimates a tenant's keys on a node of an earlier release, which does not report them, from the
+ * fraction of the node's items that are in primary shards.
  */
 function keysIn(shards: readonly ShardReport[], { items }: TenantUsage): number {
   let all = 0;

@@ -13,14 +13,14 @@ const GONE = ['ERR_CACHECTL_NOT_FOUND'] as const;
 const STALE = ['ERR_CACHECTL_NOT_FOUND', 'ERR_CACHECTL_CONFLICT'] as const;
 const DAY_MS = 86_400_000;
 
-/** A secret is never shown again: only how many there are. */
+/** Shows only the number of secrets. */
 const userViewSchema = userSchema.omit({ secrets: true }).extend({
   secrets: z.int().min(0),
   revision: revisionSchema,
 });
 export type UserView = Readonly<z.infer<typeof userViewSchema>>;
 
-/** How long the former secret stays right, where that is asked for. */
+/** How long the previous secret stays valid after a rotation. */
 export const overlapMs = z
   .int()
   .min(0)

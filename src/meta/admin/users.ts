@@ -1,4 +1,4 @@
-/** Users of tenants: who there is, and what each may do. */
+/** Tenants' users and their ACL rules. */
 import {
   CachectlError,
   canConnect,
@@ -163,7 +163,9 @@ function readRules(text: string, existing: readonly string[] = []): AccessRules 
   }
 }
 
-/** Secrets that the rules name replace the earlier ones; otherwise those stay that no rule removes. */
+/**
+ * Secrets in the rules replace the existing ones. Otherwise those that no rule removes are kept.
+ */
 function loginAfter(rules: AccessRules, before: User): Pick<User, 'isOpen' | 'secrets'> {
   if (rules.isOpen) return { isOpen: true, secrets: [] };
   if (rules.resetsSecrets || rules.digests.length > 0) return { secrets: secretsOf(rules) };

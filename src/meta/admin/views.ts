@@ -1,4 +1,4 @@
-/** What the admin API shows: the cluster's records, with what is known of them at this moment. */
+/** The admin API's output schemas: stored records, combined with live state. */
 import { z } from 'zod';
 import {
   certificateDatesSchema,
@@ -37,14 +37,14 @@ const count = z.int().min(0);
 const revised = { revision: revisionSchema };
 
 export const usageSchema = z.strictObject({
-  /** Bytes of records less those of copies: its limit is for these. */
+  /** Bytes of records, excluding replicas. The memory limit applies to this. */
   bytes: count,
-  /** Records of all copies. */
+  /** Records, including replicas. */
   items: count,
   /** Keys, each counted once. */
   keys: count,
   opsPerSecond: count,
-  /** Operations a second that were asked for, those refused included. */
+  /** Requested operations per second, including refused ones. */
   demandPerSecond: count,
   connections: count,
   hits: count,
@@ -58,15 +58,15 @@ export const usageSchema = z.strictObject({
 
 export const tenantLoadSchema = usageSchema.extend({
   tenant: z.string(),
-  /** Bytes a second. */
+  /** Bytes per second. */
   bandwidthPerSecond: count,
-  /** Processor time a second, in microseconds. Absent: from a peer of an earlier release. */
+  /** CPU microseconds per second. Absent if the peer runs an earlier release. */
   processorUsPerSecond: count.optional(),
 });
 
 /**
- * How long requests took over the last half minute, without the network. Null: there were none. A
- * peer of an earlier release does not tell it.
+ * Request latency over the last 30 seconds, excluding the network. Null if there were no requests.
+ * A peer of an earlier release does not report it.
  */
 const latencyViewSchema = z.strictObject({
   get: requestTimeSchema,
@@ -90,10 +90,10 @@ export const nodeUsageSchema = z.strictObject({
   latency: latencyViewSchema.optional(),
 });
 
-/** A secret is never shown again: only whether there is one. */
+/** Shows only whether there is a secret. */
 export const tenantViewSchema = tenantSchema.omit({ secretHash: true }).extend({
   hasSecret: z.boolean(),
-  /** Absent: from a peer of an earlier release. */
+  /** Absent if the peer runs an earlier release. */
   priority: prioritySchema.optional(),
   ...revised,
 });
@@ -101,17 +101,17 @@ export const tenantViewSchema = tenantSchema.omit({ secretHash: true }).extend({
 export const namespaceViewSchema = namespaceSchema.extend(revised);
 
 export const nodeViewSchema = nodeRecordSchema.omit({ httpPort: true }).extend({
-  /** Where it serves metrics and health; absent: nowhere, or its release does not tell. */
+  /** The port for metrics and health checks; absent if there is none or it is not reported. */
   httpPort: z.int().optional(),
-  /** Where clients read the copies that it has; absent: nowhere. */
+  /** The port for reads from its replicas, if any. */
   replicaPort: z.int().optional(),
-  /** Where clients reach it by TLS; absent: nowhere. */
+  /** The TLS port for clients, if any. */
   tlsPort: z.int().optional(),
-  /** When its certificate ends; absent: it has none. */
+  /** When its certificate expires, if it has one. */
   certificateEndsMs: count.optional(),
-  /** What it is sent and does not take: `map`, `tenants` or `config`. Absent: it takes all. */
+  /** The pushes that it rejects: `map`, `tenants` or `config`. Absent if there are none. */
   refused: z.array(z.string()).optional(),
-  /** In words, what its release does not know of what it is sent: it goes on without. */
+  /** Descriptions of the pushed fields that its release does not know, and ignores. */
   passedOver: z.array(z.string()).optional(),
   /** Holds a lease, as far as the leader knows. */
   isAlive: z.boolean(),
@@ -130,12 +130,12 @@ export const nodeViewSchema = nodeRecordSchema.omit({ httpPort: true }).extend({
   isUnfenced: z.literal(true).optional().meta({
     description: 'It is down but may still serve, so its shards cannot fail over.',
   }),
-  /** How long ago its last heartbeat came; null: the leader has heard none. */
+  /** Age of its last heartbeat; null if the leader has received none. */
   heardAgoMs: count.nullable(),
   usedBytes: count,
   opsPerSecond: count,
   latency: latencyViewSchema.optional(),
-  /** Absent, like the errors: the node is down, or its release does not tell. */
+  /** Absent, like `errors`, if the node is down or its release does not report it. */
   clients: clientCountsSchema.optional(),
   errors: z.array(errorCountSchema).optional(),
   crossSlots: z.array(crossSlotCountSchema).optional(),
@@ -150,7 +150,7 @@ const copyViewSchema = z.strictObject({
   name: z.string(),
   role: z.enum(['primary', 'replica', 'learner']),
   isAlive: z.boolean(),
-  /** What the node has reported; null: nothing yet. */
+  /** As reported by the node; null before its first report. */
   offset: count.nullable(),
   lagBytes: count.nullable(),
   lagMs: count.nullable(),
@@ -158,7 +158,7 @@ const copyViewSchema = z.strictObject({
   isStale: z.literal(true).optional().meta({
     description: 'A complete replica that has not been level with its primary for two seconds.',
   }),
-  /** The node has no room for a part of it. */
+  /** The copy is incomplete, because the node is out of memory. */
   isLacking: z.boolean(),
 });
 
@@ -179,10 +179,10 @@ export const peerViewSchema = z.strictObject({
   address: z.string(),
   role: z.enum(['leader', 'follower', 'learner']),
   isVoter: z.boolean(),
-  /** Has been heard of in the last second, by the leader. */
+  /** The leader has heard from it in the last second. */
   isReachable: z.boolean(),
   heardAgoMs: count.nullable(),
-  /** Entries of the log that it is known not to have. */
+  /** Log entries that it has not acknowledged. */
   behind: count,
 });
 
@@ -200,7 +200,7 @@ export const configChangeSchema = z.strictObject({
 export const rolloutViewSchema = rolloutSchema.extend({
   /** The settings are those of the tenant that `document` names. */
   isTenant: z.literal(true).optional(),
-  /** Absent: an earlier release has begun it. */
+  /** Absent if an earlier release started the rollout. */
   gates: rolloutPlanSchema.shape.gates.optional(),
   bakeMs: rolloutPlanSchema.shape.bakeMs.optional(),
   ...revised,
@@ -213,7 +213,7 @@ export const eventViewSchema = z.strictObject({
   operation: z.string(),
   subject: z.string(),
   words: z.string(),
-  /** Revision of the commit that it happened in. */
+  /** The revision of the commit that recorded it. */
   revision: revisionSchema,
 });
 
@@ -224,7 +224,7 @@ export const moveViewSchema = moveSchema.extend({
   copiedBytes: count,
   totalBytes: count,
   lagBytes: count,
-  /** Null where it cannot be told. */
+  /** Null if unknown. */
   etaMs: count.nullable(),
   ...revised,
 });
@@ -237,16 +237,16 @@ const plannedMoveViewSchema = z.strictObject({
   to: nodeIdSchema.nullable(),
   toName: z.string().nullable(),
   toPrimary: z.boolean(),
-  /** Where `to` takes over and nobody leaves: who is primary now. */
+  /** The current primary, if `to` replaces it and no node leaves the shard. */
   oldPrimary: nodeIdSchema.nullable(),
   oldPrimaryName: z.string().nullable(),
   bytes: count,
-  /** How long writes to the shard are expected to be held back; 0 where the primary stays. */
+  /** The expected write pause; 0 if the primary does not change. */
   expectedPauseMs: count,
 });
 
 export const planSchema = z.strictObject({
-  /** The epoch that it was made at: applying it is refused once that has passed. */
+  /** The plan's map epoch. It cannot be applied after the epoch has changed. */
   plan: epochSchema,
   moves: z.array(plannedMoveViewSchema),
 });
@@ -283,19 +283,19 @@ export const statusSchema = z.strictObject({
     description: 'Absent if the leader runs an older release.',
   }),
   health: z.enum(['healthy', 'degraded', 'down']),
-  /** What is not as it should be, in words. */
+  /** Descriptions of current faults. */
   problems: z.array(z.string()),
-  /** What works, and should be known all the same. */
+  /** Conditions that deserve attention but do not affect `health`. */
   warnings: z.array(z.string()),
-  /** Data that went in the last day without anybody having asked for it. */
+  /** Unexpected data loss in the last day. */
   losses: z.array(lossViewSchema),
-  /** Names of the nodes that none of the others reaches. */
+  /** Names of the nodes that no other node can reach. */
   unreached: z.array(z.string()),
   ...dataPathFields,
   epoch: epochSchema,
   revision: revisionSchema,
   leader: z.string().nullable(),
-  /** What it takes the leader of late to sync its log to disk. */
+  /** The median duration of the leader's recent log syncs. */
   leaderSyncMs: count,
   peers: z.array(peerViewSchema),
   certificates: z
@@ -312,7 +312,7 @@ export const statusSchema = z.strictObject({
         'When the certificates of the members expire. A member without dates has not reported them. Absent without TLS.',
     }),
   nodes: z.array(nodeViewSchema),
-  /** By which clients come that know nothing of clusters. Absent: there are none. */
+  /** The proxies for non-cluster clients; absent if there are none. */
   proxies: z.array(nodeViewSchema).min(1).optional(),
   shards: z.strictObject({ total: count, healthy: count, degraded: count, down: count }),
   tenants: count,
@@ -343,7 +343,7 @@ export const historySpanSchema = z
   .default('day')
   .meta({ description: 'The last five minutes, or the last day in ten-minute samples.' });
 
-/** A key at one node. A key that is read from replicas, too, is used at several. */
+/** A key on one node. A key that is also read from replicas appears for several nodes. */
 export const hotKeyViewSchema = hotKeySchema.extend({ node: z.string() });
 
 export const tenantDayViewSchema = usagePartSchema.shape.tenants.element.extend({
@@ -359,7 +359,7 @@ export const watchEventSchema = z.strictObject({
   revision: revisionSchema,
   kind: z.enum(['put', 'delete']),
   key: z.string(),
-  /** The record that was put; a tenant's without the hash of its secret. */
+  /** The record that was put, without secrets or their hashes. */
   value: z.unknown().optional(),
 });
 

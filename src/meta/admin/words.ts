@@ -1,11 +1,11 @@
 /**
- * What is said of sizes, times, nodes, copies and moves wherever a person reads it: in a terminal
- * and in the console's page. It loads nothing.
+ * Formats sizes, times, nodes, copies and moves, for the CLI and the console. It has no runtime
+ * imports.
  */
 import type { AdviceView } from './curve-operations.ts';
 import type { CopyView, MoveView, NodeView, TenantUsageView } from './views.ts';
 
-/** About as much, in the largest unit that leaves a number of 1 or more. */
+/** Rounds to the largest unit that gives a value of at least 1. */
 export function roughSize(bytes: number): string {
   const units = ['b', 'kb', 'mb', 'gb', 'tb'];
   let amount = bytes;
@@ -30,9 +30,7 @@ export function roughTime(durationMs: number): string {
   return `${Math.round(durationMs / unitMs)}${unit}`;
 }
 
-/**
- * Time that requests take: with two digits where it is short, since most take less than a millisecond.
- */
+/** Formats a latency, with decimals for short ones, since most are below a millisecond. */
 export function roughLatency(durationUs: number): string {
   const ms = durationUs / 1000;
   return ms < 10 ? `${ms.toFixed(ms < 1 ? 2 : 1)}ms` : roughTime(ms);
@@ -43,7 +41,7 @@ export function stateOf(node: NodeView): string {
   if (!isAlive || state === 'down') return isDraining ? 'down, draining' : 'down';
   if (heardAgoMs === null) return 'unknown';
   if (hasNoLease === true) return 'no lease';
-  // A proxy has no place for shards.
+  // A proxy has no memory for shards.
   return memoryBytes === 0 ? 'proxy' : state;
 }
 
@@ -53,17 +51,19 @@ const SENT: Readonly<Record<string, string>> = {
   config: 'the config',
 };
 
-/** What a node refuses; undefined where it takes all that it is sent. */
+/** Describes the pushes that a node rejects; undefined if there are none. */
 export function refusalOf({ name, version, refused = [] }: NodeView): string | undefined {
   if (refused.length === 0) return undefined;
   const what = refused.map((topic) => SENT[topic] ?? topic).join(' and ');
   return `${name} rejects ${what}: its release ${version} does not fully support it`;
 }
 
-/** A replica that lacks nothing hears so a few times a second: what is less is no lag. */
+/**
+ * An in-sync replica hears from its primary a few times per second, so less than this is no lag.
+ */
 const UNHEARD_MS = 250;
 
-/** How far a copy is behind. What a primary reports is how far its slowest replica is. */
+/** A copy's lag. Undefined for a primary, whose report is about its slowest replica. */
 export function lagOf({
   role,
   lagMs,
@@ -81,7 +81,7 @@ export function copyState({ isAlive, isCaughtUp, isLacking, isStale, offset }: C
   return isCaughtUp ? 'caught up' : 'copying';
 }
 
-/** Who leaves the shard by a move, or has led it until then. */
+/** The node that a move removes from the shard, or else the primary that it demotes. */
 export function giverOf({
   fromName,
   oldPrimaryName,

@@ -1,4 +1,4 @@
-/** Rows of the table in `schemas.ts`: what nodes tell of their work. */
+/** Rows of the table in `schemas.ts`: the nodes' reports on their workload. */
 import { z } from 'zod';
 import { nameSchema, revisionSchema, workloadSchema } from '../../cluster/index.ts';
 import { limit, nodeName, sinceMs } from './fields.ts';
