@@ -40,7 +40,7 @@ export function openMetaPeer(
     openOnExternalStore(external, runtime, options, done);
     return;
   }
-  invariant(directory !== undefined, 'without a store, a peer has a directory');
+  invariant(directory !== undefined, 'the peer has neither a store nor a directory');
   currentDirectory(runtime.disk, directory, (error, current) => {
     if (error === undefined) openOnDisk(current, runtime, options, done);
     else done({ error });
@@ -122,7 +122,7 @@ function openMetaPeerAs(
         done(opening);
         return;
       }
-      invariant(transport !== undefined, 'an open peer has a transport');
+      invariant(transport !== undefined, 'the open peer has no transport');
       const raft = opening.peer;
       const { name, token, bootstrap: founders = new Map(), foundingRules: rules = {} } = options;
       const onMoved = (store: string): void => peer?.isElsewhere(store);

@@ -84,7 +84,7 @@ export function changePeers(
   };
   const done: Settled = (error) => {
     if (error === undefined) {
-      invariant(recorded !== undefined, 'a change of the meta peers is in the audit log');
+      invariant(recorded !== undefined, 'a change of the meta peers has no audit event');
       answer({ ok: true, body: { peers: [...host.peers()] } });
       return;
     }

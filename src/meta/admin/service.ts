@@ -301,7 +301,7 @@ export class AdminService {
     const draft = reading.draft.fork(who);
     const warnings: string[] = [];
     const secret = () => {
-      invariant(write.secret !== undefined, 'a secret is made before it is needed');
+      invariant(write.secret !== undefined, 'the secret has not been generated');
       return write.secret;
     };
     try {

@@ -160,10 +160,10 @@ export class Change implements Basis {
     for (const [index, shard] of shards.entries()) {
       const earlier = before.at(index);
       if (shard === earlier) continue;
-      invariant(shard.epoch <= epoch, 'no shard is ahead of its map');
-      invariant(shard.epoch >= (earlier?.epoch ?? 0), "a shard's epoch only grows");
+      invariant(shard.epoch <= epoch, 'a shard is ahead of its map');
+      invariant(shard.epoch >= (earlier?.epoch ?? 0), "a shard's epoch has decreased");
       const isSamePrimary = earlier === undefined || shard.primary === earlier.primary;
-      invariant(isSamePrimary || shard.epoch > earlier.epoch, 'a new primary has a new epoch');
+      invariant(isSamePrimary || shard.epoch > earlier.epoch, 'a new primary has no new epoch');
       this.put(METADATA_KEYS.shard(shard.id), shard);
     }
   }

@@ -129,7 +129,7 @@ function decode<Schema extends z.ZodType>(entry: Found, schema: Schema): z.outpu
   if (known?.schema === schema) return known.value as z.output<Schema>;
   const parsed = readKnown(schema, JSON.parse(entry.value));
   const words = parsed.success ? '' : parsed.error.message;
-  invariant(parsed.success, `the record at ${entry.key} is in its form: ${words}`);
+  invariant(parsed.success, `the record at ${entry.key} is malformed: ${words}`);
   decoded.set(entry, { schema, value: parsed.data });
   return parsed.data;
 }

@@ -254,8 +254,8 @@ export class Controller {
   stateChanged(): void {
     if (this.#isStopped) return;
     const { revision, map } = this.#host.state;
-    invariant(revision >= this.#seen.revision, 'the revision of the metadata only grows');
-    invariant(map.epoch >= this.#seen.epoch, 'the epoch of the shard map only grows');
+    invariant(revision >= this.#seen.revision, 'the revision of the metadata has decreased');
+    invariant(map.epoch >= this.#seen.epoch, 'the epoch of the shard map has decreased');
     this.#seen = { revision, epoch: map.epoch };
     this.#takeNodes();
     this.#commits.stateChanged();

@@ -371,7 +371,7 @@ export class ExternalPeer implements Host {
   }
 
   #begin(leadership: Leadership): void {
-    invariant(leadership.term === this.term, 'a peer leads in the newest term that it knows');
+    invariant(leadership.term === this.term, 'the peer leads in an outdated term');
     this.#lead?.stop();
     const lead = new Lead(this, leadership, () => {
       if (this.#lead !== lead) return;

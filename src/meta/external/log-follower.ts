@@ -132,7 +132,7 @@ export class LogFollower {
       const words = `record ${number} does not follow the last one that this peer read, because an old backup was restored: restart this peer to continue from the backup`;
       throw new ForeignRecordError(words);
     }
-    invariant(record.term >= this.#place.term, 'terms only grow along the log');
+    invariant(record.term >= this.#place.term, 'a log record has an older term than the last');
     this.#lastRecord = number;
     this.#lastVersion = version;
     this.#lastChecksum = crc32(bytes);
@@ -179,7 +179,7 @@ export class LogFollower {
       throw new SystemError('EIO', 'the metadata snapshot is corrupt');
     }
     if (base.record <= this.#lastRecord) return;
-    invariant(base.index >= this.#place.index, 'a snapshot never takes the state back');
+    invariant(base.index >= this.#place.index, 'the snapshot is older than the applied state');
     this.#machine.restore(pieces);
     this.#pieces = [];
     this.#lastRecord = base.record;

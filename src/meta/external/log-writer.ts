@@ -158,7 +158,7 @@ export class LogWriter {
   #writeNext(): void {
     const batch = this.#takeBatch();
     if (batch.length === 0 || this.#isOver) return;
-    invariant(!this.#isWriting, 'one batch is written at a time');
+    invariant(!this.#isWriting, 'another batch is still being written');
     this.#isWriting = true;
     const entries = batch.flatMap((one) => one.entries);
     const { clock } = this.#runtime;
@@ -206,7 +206,7 @@ export class LogWriter {
       const outcome = yield* this.#create(number, record);
       if (outcome.kind !== 'written') return outcome;
       this.#log.take(number, { bytes: record, version: outcome.version });
-      invariant(this.#log.lastRecord >= number, 'a record that was written is applied');
+      invariant(this.#log.lastRecord >= number, 'a written record was not applied');
     }
     return { kind: 'written' };
   }

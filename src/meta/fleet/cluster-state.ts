@@ -218,7 +218,7 @@ export class ClusterState {
       const shards = [...this.#shards.byKey.values()].sort((a, b) => a.id - b.id);
       this.#map = { epoch: this.#epoch, shards };
       const fault = shardMapFault(this.#map);
-      invariant(fault === undefined, `the shard map is sound: ${fault ?? ''}`);
+      invariant(fault === undefined, `the shard map is invalid: ${fault ?? ''}`);
     }
     return this.#map;
   }
@@ -373,7 +373,7 @@ export class ClusterState {
 
   /** Applies all events of one or more newer revisions. */
   apply(revision: Revision, events: readonly WatchEvent[]): void {
-    invariant(revision > this.#revision, 'changes are applied in their order');
+    invariant(revision > this.#revision, 'changes arrived out of order');
     for (const event of events) {
       if (event.kind === 'put') this.#put(event.key, event.value, event.modRevision);
       else this.#remove(event.key);

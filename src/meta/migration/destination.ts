@@ -53,7 +53,7 @@ export function movedTo(view: StoreView): Destination | undefined {
     return { kind: 'directories', members: new Map(all) };
   }
   const address = parseStoreAddress(to);
-  invariant(address !== undefined, 'metadata move to a store of a known kind');
+  invariant(address !== undefined, 'the metadata has moved to an unknown kind of store');
   return { kind: 'store', address, isThere };
 }
 

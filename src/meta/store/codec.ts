@@ -51,7 +51,7 @@ export function decodeStoreCommand(bytes: Uint8Array): StoreCommand {
   const reader = new RecordReader(bytes);
   const kind = reader.uint8();
   if (kind === COMPACT) return { kind: 'compact', through: reader.revision() };
-  invariant(kind === COMMIT, 'a command commits or compacts');
+  invariant(kind === COMMIT, 'a store command has an unknown kind');
   const bound = { revisionsMax: reader.uint32(), lengthMax: reader.uint32() };
   const compares = reader.many(readCompare);
   const changes = reader.many(readChange);
@@ -78,7 +78,7 @@ export function decodeApplied(bytes: Uint8Array): Applied {
   const kind = reader.uint8();
   const revision = reader.revision();
   if (kind === COMMITTED) return { kind: 'committed', revision };
-  invariant(kind === CONFLICT, 'an answer is a commit or a conflict');
+  invariant(kind === CONFLICT, 'a store result has an unknown kind');
   const failed = reader.many(() => ({
     key: reader.text(),
     current: reader.uint8() === 1 ? reader.entry() : undefined,
@@ -96,7 +96,7 @@ function readCompare(reader: RecordReader): Compare {
   const kind = reader.uint8();
   const key = reader.text();
   if (kind === COMPARE_PRESENT) return { key, isPresent: true };
-  invariant(kind === COMPARE_REVISION, 'a compare is of a revision or of presence');
+  invariant(kind === COMPARE_REVISION, 'a compare has an unknown kind');
   return { key, modRevision: reader.revision() };
 }
 
@@ -122,7 +122,7 @@ function readChange(reader: RecordReader): KeyChange {
   const kind = reader.uint8();
   if (kind === PUT) return { kind: 'put', key: reader.text(), value: reader.text() };
   if (kind === DELETE) return { kind: 'delete', key: reader.text() };
-  invariant(kind === DELETE_PREFIX, 'a change puts or deletes');
+  invariant(kind === DELETE_PREFIX, 'a change has an unknown kind');
   return { kind: 'deletePrefix', prefix: reader.text() };
 }
 
@@ -229,7 +229,7 @@ export class RecordReader {
   #take(count: number): number {
     const start = this.#at;
     this.#at += count;
-    invariant(this.#at <= this.#bytes.length, 'a record is not cut short');
+    invariant(this.#at <= this.#bytes.length, 'a record is truncated');
     return start;
   }
 }

@@ -146,10 +146,7 @@ export class Keyspace {
    */
   replace(revision: Revision, entries: Iterable<Entry>, history: readonly HistoricCommit[]): void {
     history.forEach((commit, index) =>
-      invariant(
-        commit.revision === revision - history.length + 1 + index,
-        'a history has all of the last revisions',
-      ),
+      invariant(commit.revision === revision - history.length + 1 + index, 'the history has a gap'),
     );
     this.#entries = new SortedMap();
     for (const entry of entries) this.#entries.set(entry.key, entry);

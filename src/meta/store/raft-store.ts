@@ -114,11 +114,12 @@ function unlessMoved(outcome: Applied): CommitOutcome {
 
 /** Ill-formed UTF-16 would not survive the log's UTF-8 encoding. */
 function checkStrings({ compares, changes }: Transaction): void {
-  for (const { key } of compares) invariant(key.isWellFormed(), 'a key is Unicode');
+  for (const { key } of compares) invariant(key.isWellFormed(), 'a key is not valid Unicode');
   for (const change of changes) {
     const key = change.kind === 'deletePrefix' ? change.prefix : change.key;
-    invariant(key.isWellFormed(), 'a key is Unicode');
-    if (change.kind === 'put') invariant(change.value.isWellFormed(), 'a value is Unicode');
+    invariant(key.isWellFormed(), 'a key is not valid Unicode');
+    if (change.kind === 'put')
+      invariant(change.value.isWellFormed(), 'a value is not valid Unicode');
   }
 }
 

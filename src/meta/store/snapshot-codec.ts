@@ -49,7 +49,7 @@ export function decodeSnapshot(pieces: Iterable<Uint8Array>): {
     if (reader.isAtEnd) reader = nextBlock(source);
     return reader;
   };
-  invariant(reader.uint8() === FORMAT, 'a snapshot of the metadata store is of a known format');
+  invariant(reader.uint8() === FORMAT, 'the metadata snapshot has an unknown format');
   const revision = reader.revision();
   const entryCount = reader.revision();
   const commitCount = reader.revision();
@@ -101,9 +101,9 @@ function readCommit(reader: RecordReader, current: ReadonlyMap<string, Entry>): 
     if (kind === PUT) return reader.entry();
     const key = reader.text();
     if (kind === DELETED) return { key, value: undefined };
-    invariant(kind === PUT_CURRENT, 'a change puts or deletes');
+    invariant(kind === PUT_CURRENT, 'a change has an unknown kind');
     const entry = current.get(key);
-    invariant(entry?.modRevision === revision, 'a current value is that of its last change');
+    invariant(entry?.modRevision === revision, 'a change does not match its current entry');
     return entry;
   });
   return { revision, changes, length: lengthOf(changes) };

@@ -126,7 +126,7 @@ export class SortedMap<Value> implements SortedView<Value> {
     chunk.keys.push(...next.keys);
     chunk.values.push(...next.values);
     this.#chunks.splice(first + 1, 1);
-    invariant(chunk.keys.length <= CHUNK_ITEMS, 'joined chunks fit into one');
+    invariant(chunk.keys.length <= CHUNK_ITEMS, 'a merged chunk is too large');
   }
 }
 

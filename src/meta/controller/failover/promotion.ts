@@ -241,8 +241,8 @@ export class PromotionLoop implements ControllerLoop {
     const { state } = fleet;
     for (const { shard, to, isEmpty } of promotions) {
       const hasCopy = shard.replicas.includes(to) || shard.learners.includes(to);
-      invariant(isEmpty || hasCopy, 'only a node with a copy is promoted with data');
-      invariant(!fleet.isDown(to), 'a node that was declared dead is not promoted');
+      invariant(isEmpty || hasCopy, 'a node without a copy is promoted with data');
+      invariant(!fleet.isDown(to), 'a node that was declared dead is promoted');
     }
     const change = new Change(state, wallMs);
     const emptyAt = mapEpochAfter(state.map.epoch);
