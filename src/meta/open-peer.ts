@@ -47,7 +47,9 @@ export function openMetaPeer(
   });
 }
 
-/** Nodes and proxies have member certificates too. With a join token, they must not pass for peers. */
+/**
+ * Nodes and proxies have member certificates too, but with a join token must not pass for peers.
+ */
 function proofOptions({ token }: MetaPeerOptions, peer: () => MetaPeer | undefined) {
   return { secret: token, requiresProof: () => peer()?.tokens.hasJoinTokens ?? true };
 }

@@ -15,7 +15,7 @@ export class RaftCounts {
   #stoodIn = 0;
   #ledIn = 0;
 
-  /** The median of the last syncs. An idle peer syncs rarely, so one slow sync would stay in a mean for long. */
+  /** Median of recent syncs. An idle peer syncs rarely, so one slow sync would skew a mean. */
   get recentSyncUs(): number {
     const sorted = this.#recentSyncsUs.toSorted((one, other) => one - other);
     return sorted.at(Math.floor((sorted.length - 1) / 2)) ?? 0;

@@ -1,6 +1,7 @@
 /**
- * The audit event of an operation, generated from its row in the table. `AdminService` writes it for every
- * change whose handler has not written a more specific one, so no change can be missing from the log.
+ * The audit event of an operation, generated from its row in the table. `AdminService` writes it
+ * for every change whose handler has not written a more specific one, so no change can be missing
+ * from the log.
  */
 import type { NewEvent } from '../change/index.ts';
 import type { Operation } from './operation.ts';

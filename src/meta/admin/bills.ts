@@ -1,4 +1,4 @@
-/** What tenants have used over days, and on which days some of it may be missing. */
+/** Tenant usage by day, and the days for which it may be incomplete. */
 import { addUsage, dayOf, few, METADATA_KEYS, usagePartSchema } from '../../cluster/index.ts';
 import type { ReadHandlers } from './handlers.ts';
 import { readTenant } from './tenants.ts';

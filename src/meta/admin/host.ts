@@ -21,7 +21,7 @@ import type { PeerView } from './views.ts';
 
 export type Settled = (error: CachectlError | undefined) => void;
 
-/** The newest feature version that each process supports, by name. Undefined: it has not answered. */
+/** The newest feature version of each process, by name; undefined if it has not answered. */
 export type FeatureVersions = ReadonlyMap<string, number | undefined>;
 
 /** The last plan shown, kept so that exactly the reviewed plan is applied. */

@@ -1,6 +1,6 @@
 /**
- * A proxy whose heartbeats stop is removed from the cluster, although it may be running, cut off, and
- * failing its clients. The audit log keeps it in `status` until load balancers have noticed.
+ * A proxy whose heartbeats stop is removed from the cluster, although it may be running, cut off,
+ * and failing its clients. The audit log keeps it in `status` until load balancers have noticed.
  */
 import {
   auditEventSchema,

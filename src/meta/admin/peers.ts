@@ -1,7 +1,7 @@
 /**
- * Changes to the group of meta peers. They are not records in the store, and after some of them this peer
- * can commit nothing. So their audit event is committed first, after all checks: without it there is no
- * change. If the change then fails, a second event says so.
+ * Changes to the group of meta peers. They are not records in the store, and after some of them
+ * this peer can commit nothing. So their audit event is committed first, after all checks: without
+ * it there is no change. If the change then fails, a second event says so.
  */
 import { ADDRESS_FORM, CachectlError, parseAddress } from '../../cluster/index.ts';
 import type { RpcOutcome } from '../../rpc/index.ts';

@@ -1,6 +1,6 @@
 /**
- * Generates secrets, which are shown once and stored as a hash. Hashes are computed off the event loop,
- * a few at a time, so that heartbeats do not wait for them.
+ * Generates secrets, which are shown once and stored as a hash. Hashes are computed off the event
+ * loop, a few at a time, so that heartbeats do not wait for them.
  */
 import { formatSecretHash, SECRET_HASH } from '../../cluster/index.ts';
 import type { Runtime } from '../../runtime/index.ts';

@@ -1,6 +1,6 @@
 /**
- * `cluster stop`: one commit orders every node to stop, and removes all replicas and moves. So each shard
- * stays with the primary that saves it. `StopLoop` does the rest.
+ * `cluster stop`: one commit orders every node to stop, and removes all replicas and moves. So each
+ * shard stays with the primary that saves it. `StopLoop` does the rest.
  */
 import {
   few,

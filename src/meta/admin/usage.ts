@@ -60,7 +60,10 @@ export function usageOf(context: Reading, tenant: string): TenantUsageView {
 /** Eight heartbeats. */
 const SILENT_MS = 2000;
 
-/** The members whose load is unknown: those that should report and do not, and primaries that are down. */
+/**
+ * The members whose load is unknown: those that should report and do not, and primaries that are
+ * down.
+ */
 export function silentNodesOf({ fleet }: Reading): { silentNodes?: string[] } {
   const primaries = new Set(fleet.state.map.shards.map(({ primary }) => primary));
   const silentNodes = [...fleet.members.values()]

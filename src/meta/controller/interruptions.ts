@@ -1,4 +1,4 @@
-/** Records an event for transactions and scripts that a hard limit stopped after they had written. */
+/** Records events for transactions and scripts that a hard limit stopped after a write. */
 import {
   INTERRUPTION_CAUSES,
   type InterruptionCause,

@@ -2,8 +2,8 @@
  * Consul's key/value store as an external store: consistent reads, and writes by transaction.
  * https://developer.hashicorp.com/consul/api-docs/txn
  *
- * A key's version is its `ModifyIndex`. Consul keeps that index if a key is set to the value it has, so
- * each write deletes the key first, in the same transaction.
+ * A key's version is its `ModifyIndex`. Consul keeps that index if a key is set to the value it
+ * has, so each write deletes the key first, in the same transaction.
  */
 import { z } from 'zod';
 import { formatAddress } from '../../cluster/index.ts';

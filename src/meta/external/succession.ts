@@ -45,7 +45,7 @@ export class Succession {
   readonly #startedAtUs: number;
   /** Another peer with this name is still active, so this one must not replace it. */
   #isDouble = false;
-  /** Recent takeovers by this process that may have been written, and under which it may lead again. */
+  /** This process's recent takeovers that may have been written, under which it may lead again. */
   #ownAttempts: readonly string[] = [];
 
   /** @param onLeads called once this peer leads and has read the whole log */

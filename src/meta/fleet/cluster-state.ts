@@ -232,7 +232,7 @@ export class ClusterState {
     return this.#stops.byKey;
   }
 
-  /** Whether `cluster stop` has ordered the node's last process to stop, and it is still waited for. */
+  /** Whether `cluster stop` has stopped the node's last process, and it is still awaited. */
   isStopping(node: NodeId): boolean {
     const order = this.stops.get(node);
     return order !== undefined && order.bootId === this.nodes.get(node)?.bootId;

@@ -192,7 +192,7 @@ export class Fleet {
     return new Set(members.map(({ record }) => record.id));
   }
 
-  /** How long `from` has been unable to connect to `to` for replication, while both were up; 0: it can. */
+  /** How long the replication link from `from` to `to` has failed while both were up; else 0. */
   cutMs(from: NodeId, to: NodeId): number {
     return this.#links.cutMs(from, to, this.#nowUs);
   }

@@ -83,7 +83,7 @@ export class Leases {
   readonly #busyUntilUs = new Map<NodeId, number>();
   readonly #lags = new MachineLags();
 
-  /** @param leaderlessSinceUs no earlier leader has answered a heartbeat that was sent after this */
+  /** @param leaderlessSinceUs no earlier leader answered a heartbeat sent after this */
   constructor(
     times: LeaseTimes,
     rules: ControllerRules,

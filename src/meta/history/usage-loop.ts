@@ -1,6 +1,6 @@
 /**
- * Adds up the usage that nodes and proxies send, stores it every minute or few, and marks the days on which
- * some may be missing. `cluster/usage-record.ts` has the protocol.
+ * Adds up the usage that nodes and proxies send, stores it every minute or few, and marks the days
+ * on which some may be missing. `cluster/usage-record.ts` has the protocol.
  */
 import { isDeepStrictEqual } from 'node:util';
 import {

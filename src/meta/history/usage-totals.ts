@@ -1,4 +1,7 @@
-/** What one leader has added up, by day and tenant. It overwrites its own records, so a repeat is harmless. */
+/**
+ * What one leader has added up, by day and tenant. It overwrites its own records, so a repeat is
+ * harmless.
+ */
 import { addUsage, METADATA_KEYS, type TenantDay, type UsagePart } from '../../cluster/index.ts';
 import type { Change } from '../change/index.ts';
 
@@ -25,7 +28,7 @@ const newPart = (): Part => ({ tenants: new Map(), version: 0, storedVersion: 0 
 export class UsageTotals {
   readonly #isExact: boolean;
   readonly #days = new Map<string, Day>();
-  /** Tells its records from those of other leaders. */
+  /** Distinguishes this leader's records from those of others. */
   #writer: string | undefined;
 
   /** @param isExact whether its records list all members whose usage may be missing */

@@ -1,11 +1,12 @@
 /**
  * Authentication and authorization of HTTP requests.
  *
- * The decision rests on the route that the router has matched, never on the text of the URL, which
- * has many spellings. A route that is not listed here needs the right to view the whole cluster.
+ * The decision depends on the route that the router has matched, never on the text of the URL,
+ * which has many spellings. A route that is not listed here needs the right to view the whole
+ * cluster.
  *
- * Without a cluster token only this machine is served, and no cross-origin request: a browser on the
- * operator's machine would send one for any site.
+ * Without a cluster token only this machine is served, and no cross-origin request: a browser on
+ * the operator's machine would send one for any site.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';

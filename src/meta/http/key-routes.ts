@@ -1,8 +1,9 @@
 /**
  * The routes of the console's key browser. They are not part of the admin API.
  *
- * A token only admits the caller to these routes. Keys are read from the nodes with the tenant's login in
- * the request, so its ACL rules and quotas apply, and this peer keeps neither the login nor the data.
+ * A token only admits the caller to these routes. Keys are read from the nodes with the tenant's
+ * login in the request, so its ACL rules and quotas apply, and this peer keeps neither the login
+ * nor the data.
  */
 import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';

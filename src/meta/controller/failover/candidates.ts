@@ -40,7 +40,7 @@ function joinedAt({ moves }: ClusterState, { id }: Shard, node: NodeId): Epoch |
   return latest;
 }
 
-/** Learners that were replicas until a move began to drop them. The primary may still count them. */
+/** Former replicas that a move is dropping. The primary may still count them. */
 export function leavingFrom({ moves }: ClusterState, { id }: Shard): ReadonlySet<NodeId> {
   const leaving = new Set<NodeId>();
   for (const { shard, phase, from, leavesAt } of moves.values()) {

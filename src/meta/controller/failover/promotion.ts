@@ -1,17 +1,19 @@
 /**
  * Failover: gives the shards of dead primaries to their best replicas.
  *
- * 1. Fence (`seal` in the protocol). Each holder of such a shard stops accepting frames of earlier epochs,
- *    and reports its position, which is then final.
- * 2. Choose the complete copy with the highest (epoch, offset), among the candidates of `candidates.ts`.
- * 3. Commit all shards in one new epoch, with a receipt each. If the map has changed or a node has returned
- *    meanwhile, the commit fails and the decision is made again.
+ * 1. Fence (`seal` in the protocol). Each holder of such a shard stops accepting frames of earlier
+ *    epochs, and reports its position, which is then final.
+ * 2. Choose the complete copy with the highest (epoch, offset), among the candidates of
+ *    `candidates.ts`.
+ * 3. Commit all shards in one new epoch, with a receipt each. If the map has changed or a node has
+ *    returned meanwhile, the commit fails and the decision is made again.
  *
  * A shard is not decided:
  * - while a live node has not answered, and may be ahead of those that have;
- * - while its reachable copies are not proven to have every acknowledged write (`proof.ts`), or there are
- *   none, and a dead node may still have them. This lasts for the failover wait at most, counted only
- *   while some node is up. The shard then gets its best copy or restarts empty, and the receipt says so.
+ * - while its reachable copies are not proven to have every acknowledged write (`proof.ts`), or
+ *   there are none, and a dead node may still have them. This lasts for the failover wait at most,
+ *   counted only while some node is up. The shard then gets its best copy or restarts empty, and
+ *   the receipt says so.
  *
  * A shard without a primary belonged to a node that has restarted or was removed.
  */
@@ -138,7 +140,7 @@ export class PromotionLoop implements ControllerLoop {
     };
   }
 
-  /** Until `ANSWER_US` has passed, all or none: shards that failed together are promoted together. */
+  /** All or none until `ANSWER_US`, so that shards that failed together are promoted together. */
   #choose(fleet: Fleet, lost: readonly Shard[], seal: Seal, nowUs: number): Promotion[] {
     const isOver = isTimeUp(seal, nowUs);
     const proofs = new Proofs(fleet, this.#rules);

@@ -1,10 +1,10 @@
 /**
- * Whether the copies that a failover can reach provably have every write that replicas acknowledged.
- * docs/durability.md states the rule. Pure.
+ * Whether the copies that a failover can reach provably have every write that replicas
+ * acknowledged. docs/durability.md states the rule. Pure.
  *
- * Each such write is on W replicas, so it is on a reachable one if fewer than W are missing. The most
- * up-to-date reachable copy then has them all. Being declared dead excuses no copy, and neither does
- * having left the shard.
+ * Each such write is on W replicas, so it is on a reachable one if fewer than W are missing. The
+ * most up-to-date reachable copy then has them all. Being declared dead excuses no copy, and
+ * neither does having left the shard.
  */
 import {
   changedTenant,

@@ -1,4 +1,4 @@
-/** Completes the receipts of failovers with the counts that their old primaries report on returning. */
+/** Completes failover receipts with the counts that old primaries report when they return. */
 import { METADATA_KEYS } from '../../../cluster/index.ts';
 import {
   Change,

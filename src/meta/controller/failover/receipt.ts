@@ -1,8 +1,9 @@
 /**
  * The receipt of a failover, from the last reports of the old and the new primary. Pure.
  *
- * `msAtRisk` is a bound. The counts are only estimates, because the old primary can have acknowledged any
- * number of writes after its last heartbeat. `receipt-bounds.ts` adds their bound if it returns.
+ * `msAtRisk` is a bound. The counts are only estimates, because the old primary can have
+ * acknowledged any number of writes after its last heartbeat. `receipt-bounds.ts` adds their bound
+ * if it returns.
  */
 import {
   asEpoch,

@@ -2,8 +2,8 @@
  * Replaces replicas that cannot connect to their primary, although both nodes are up.
  *
  * - A replacement is an ordinary move: the old replica is dropped only once the new one is in sync.
- * - The target must not be cut off from the primary itself. Nodes keep probing a link that they have
- *   lost, so no replica moves back across it, and nothing moves when it heals.
+ * - The target must not be cut off from the primary itself. Nodes keep probing a link that they
+ *   have lost, so no replica moves back across it, and nothing moves when it heals.
  * - Without such a target the replica stays, and catches up when the link returns.
  */
 import {

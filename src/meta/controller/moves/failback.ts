@@ -1,9 +1,10 @@
 /**
- * Failback: gives a node that has returned or restarted its share of the shards again, by the moves of a
- * rebalance. Admission marks such a node, and each mark is used once, so an operator's later placement
- * stays. A node that has never held a shard still waits for `cachectl rebalance`.
+ * Failback: gives a node that has returned or restarted its share of the shards again, by the moves
+ * of a rebalance. Admission marks such a node, and each mark is used once, so an operator's later
+ * placement stays. A node that has never held a shard still waits for `cachectl rebalance`.
  *
- * It waits until no node has changed its state for a while, so a flapping machine gets nothing back.
+ * It waits until no node has changed its state for a while, so a flapping machine gets nothing
+ * back.
  */
 import {
   holders,

@@ -74,7 +74,7 @@ export function admit(
   const isAlive = fleet.mayHoldLease(id);
   if (!rules.mayReplace({ isAlive, isDown: fleet.isDown(id) }))
     return isAlive ? twice(record) : foundDead(name);
-  // Without enough witnesses to fence it, the reuse of its name is taken as proof that it has ended.
+  // Without enough witnesses to fence it, the reuse of its name counts as proof that it ended.
   const isFenced = fleet.isStopped(id);
   if (!isFenced && fleet.fences.canBeFenced(record)) return foundDead(name);
   // Replicas may still have the data that the new process lacks.

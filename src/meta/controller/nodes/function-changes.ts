@@ -1,10 +1,11 @@
 /**
  * Stores the function libraries that nodes submit for their clients.
  *
- * - A change is answered once all live nodes have it, so the client can call its functions anywhere.
- *   A node that does not confirm within `CONFIRM_MS` is not waited for.
- * - Tenants take turns, with one change at a time and a pause that grows with its size, and with the time
- *   that its commit took. So no tenant can keep the leader from its heartbeats, or fill a slow store's queue.
+ * - A change is answered once all live nodes have it, so the client can call its functions
+ *   anywhere. A node that does not confirm within `CONFIRM_MS` is not waited for.
+ * - Tenants take turns, with one change at a time and a pause that grows with its size, and with
+ *   the time that its commit took. So no tenant can keep the leader from its heartbeats, or fill a
+ *   slow store's queue.
  */
 import {
   bytesOfLibraries,

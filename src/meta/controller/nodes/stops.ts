@@ -1,10 +1,11 @@
 /**
  * Keeps track of the nodes whose saved data is worth waiting for, and executes `cluster stop`.
  *
- * Every node with warm restarts has a `StopOrder` record, which is written while it runs, so that any later
- * leader knows of it. When the node is down, its shards without another copy are not given up while the
- * record exists. The record is deleted when the wait is over, or at once if the node is known to have
- * saved nothing. This only keeps saved data useful: `admission.ts` decides whether it is safe to use.
+ * Every node with warm restarts has a `StopOrder` record, which is written while it runs, so that
+ * any later leader knows of it. When the node is down, its shards without another copy are not
+ * given up while the record exists. The record is deleted when the wait is over, or at once if the
+ * node is known to have saved nothing. This only keeps saved data useful: `admission.ts` decides
+ * whether it is safe to use.
  */
 import {
   CachectlError,

@@ -1,8 +1,9 @@
 /**
  * Chooses the witnesses, and has them fence dead nodes.
  *
- * The set changes in two commits. The first keeps the old set as `previous`. The second drops it, once
- * every node has reported the new set or is fenced. So no node ever relies on a set that is not stored.
+ * The set changes in two commits. The first keeps the old set as `previous`. The second drops it,
+ * once every node has reported the new set or is fenced. So no node ever relies on a set that is
+ * not stored.
  */
 import {
   hasFeature,

@@ -85,7 +85,7 @@ export function complete(
   renewShards(change, state, state.map);
 }
 
-/** A new epoch ends the old leader's freezes and seals. Learners belong to its moves, which are lost. */
+/** A new epoch ends the old leader's freezes and seals. Its moves' learners are dropped. */
 function renewShards(change: Change, state: ClusterState, { shards }: ShardMap): void {
   const epoch = asEpoch(state.map.epoch + 1);
   const renewed = shards.map((shard) => ({ ...shard, epoch, learners: [] }));

@@ -1,7 +1,7 @@
 /**
- * Collects the offers of the old cluster's nodes, stores the newest map that any of them has, and completes
- * the restore once every node of that map has offered to rejoin, has restarted, or was removed.
- * Until then it is the only loop that runs.
+ * Collects the offers of the old cluster's nodes, stores the newest map that any of them has, and
+ * completes the restore once every node of that map has offered to rejoin, has restarted, or was
+ * removed. Until then it is the only loop that runs.
  */
 import {
   CachectlError,

@@ -1,8 +1,10 @@
 /**
- * Completes the shortening of the lease: removes `previousLeaseMs` once no node can hold a lease that long.
+ * Completes the shortening of the lease: removes `previousLeaseMs` once no node can hold a lease
+ * that long.
  *
- * A node that has no leader renews its lease from the witnesses, at the length that came with them. So the
- * wait starts only when every node has the witnesses with the new length, or has been fenced.
+ * A node that has no leader renews its lease from the witnesses, at the length that came with them.
+ * So the wait starts only when every node has the witnesses with the new length, or has been
+ * fenced.
  */
 import { METADATA_KEYS, storedSettings, type LeaseTimes } from '../../../cluster/index.ts';
 import {

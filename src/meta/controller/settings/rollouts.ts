@@ -146,7 +146,10 @@ export class RolloutLoop implements ControllerLoop {
     return !isMeasured || nodes.every(({ id }) => this.#healths.isKnown(id));
   }
 
-  /** The names of the nodes that had enough traffic for the error gate before, and have had too little since. */
+  /**
+   * The names of the nodes that had enough traffic for the error gate before, and have had too
+   * little since.
+   */
   #unmeasured(
     { gates, before = [] }: RolloutPlan,
     wave: readonly RolloutNode[],
@@ -206,7 +209,10 @@ function nodesOf({ members }: Fleet, { boots }: Watched, subject: RolloutSubject
   });
 }
 
-/** Whether this leader has not heard from a node of the wave, which may have crashed on the new version. */
+/**
+ * Whether this leader has not heard from a node of the wave, which may have crashed on the new
+ * version.
+ */
 function isUnaccountedFor({ members }: Fleet, id: NodeId, { waveSinceMs }: Rollout): boolean {
   const member = members.get(id);
   if (member === undefined || member.hasLeft || member.heartbeat !== undefined) return false;
