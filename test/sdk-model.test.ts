@@ -68,7 +68,7 @@ class FullNode {
   }
 
   async keys(): Promise<Buffer[]> {
-    const listener = { onPush() {}, onLate() {} };
+    const listener = { onRegained() {}, onPush() {}, onLate() {} };
     const calls = new Calls(this.#runtime, readOptions(this.#options), listener);
     await new Promise((resolve) => calls.router.open(resolve));
     const keys: Uint8Array[] = [];

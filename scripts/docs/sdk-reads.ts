@@ -116,7 +116,7 @@ The keys in the result of \`load\` can be strings or numbers. Values are returne
 
 ## Invalidation
 
-After you change the source, call \`delete(key)\` or \`invalidateTags(tags)\`. Loads that started earlier cannot store their results, and later reads in any process do not share them.
+After you change the source, call \`delete(key)\` or \`invalidateTags(tags)\`. Loads that started earlier cannot store their results, and later reads in any process do not share them, unless that process cannot reach the cache.
 
 - If loads read from lagging database replicas, \`delete(key, { holdOff: '2s' })\` deletes the key again after that delay.
 - \`delete(key, { keepTrying: true })\` retries until it succeeds, as \`invalidateTags\` always does. Until then, this client does not read the invalidated value. Do not use it for keys that others may acquire meanwhile, such as locks.

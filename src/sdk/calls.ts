@@ -26,6 +26,8 @@ import { checkBytes } from './values.ts';
 
 /** Who reads and writes through to sources. */
 export interface CallsListener {
+  /** A lost node is reachable again. */
+  onRegained(node: string): void;
   /** A node has told something that nobody asked for. */
   onPush(push: Reply): void;
   /** An answer has come to a call that has ended without it. */
@@ -55,7 +57,10 @@ export class Calls {
         this.near?.clear();
         this.#tell('lost', node);
       },
-      onRegained: (node) => this.#tell('regained', node),
+      onRegained: (node) => {
+        listener.onRegained(node);
+        this.#tell('regained', node);
+      },
       onMapChanged: () => this.near?.clear(),
       onPush: (push) => {
         this.near?.onPush(push);

@@ -119,6 +119,9 @@ export class CacheClient implements AsyncDisposable {
     this.#runtime = runtime;
     this.#settings = settings;
     this.#calls = new Calls(runtime, settings, {
+      onRegained: (node) => {
+        this.#reader.forgetLoads((key) => this.#calls.router.ownerOf(wireKey(key)) === node);
+      },
       onPush: (push) => this.#reader.onPush(push),
       onLate: (args, reply) => this.#reader.onLate(args, reply),
     });

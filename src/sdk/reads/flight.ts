@@ -116,9 +116,9 @@ export class Flight {
     }
     const [isTokenValid, areTagsCurrent] = await Promise.all([
       this.#tokenCheck,
-      this.#host.values.tags.areCurrent(this.#tags).catch(() => true),
+      this.#host.values.tags.areCurrent(this.#tags).catch(() => false),
     ]);
-    return isTokenValid === false || !areTagsCurrent;
+    return isTokenValid !== true || !areTagsCurrent;
   }
 
   /** @param onAsked is called once the cache has answered, before anything is loaded */

@@ -200,6 +200,13 @@ export class Reader {
     for (const key of this.#flights.keys()) if (key.startsWith(prefix)) this.#flights.delete(key);
   }
 
+  /** Later reads of these keys do not join the loads in progress, which began before an outage ended. */
+  forgetLoads(isAffected: (key: string) => boolean): void {
+    for (const [key, flight] of this.#flights) {
+      if (flight.hasBegunLoading && isAffected(key)) this.#flights.delete(key);
+    }
+  }
+
   /** On connections that know of pushes a node tells whoever was to wait for a key's load of its end. */
   onPush(push: Reply): void {
     const [kind = null, key = null] = isArray(push) ? push : [];
