@@ -72,7 +72,8 @@ class FullNode {
     const calls = new Calls(this.#runtime, readOptions(this.#options), listener);
     await new Promise((resolve) => calls.router.open(resolve));
     const keys: Uint8Array[] = [];
-    for await (const some of keysOf(calls.router, '', TIMEOUT_MS)) keys.push(...some);
+    const [node] = calls.router.primaries;
+    for await (const some of keysOf(calls.router, node, '', TIMEOUT_MS)) keys.push(...some);
     await calls.close();
     return keys.map((key) => Buffer.from(key)).toSorted((a, b) => a.compare(b));
   }

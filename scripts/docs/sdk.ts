@@ -78,12 +78,21 @@ These methods are synchronous:
 | Method | Result |
 |---|---|
 | \`store({ load, save, write })\` | A [write-through or write-behind store](sdk-writes.md) |
-| \`namespace(name)\` | A client with the same methods (the type \`CacheCalls\`) that prefixes keys with \`name:\`. Its \`clear()\` deletes them by scanning every node. This is unrelated to a tenant's namespaces. |
+| \`namespace(name)\` | A client with the same methods (the type \`CacheCalls\`) that prefixes keys with \`name:\`. See [Namespaces](#namespaces). |
 | \`stats()\` | Counters for calls, hits, misses, failures, redirects, retries and more |
 | \`status()\` | The nodes, each \`connected\`, \`idle\` or \`lost\` |
 | \`on(event, listener)\` | A function that removes the listener. The events \`lost\` and \`regained\` carry a node's \`host:port\`. |
 
 Keys and values are bytes or strings, which are sent as UTF-8. A duration is a number of milliseconds or a string such as \`'250ms'\` or \`'10m'\`. Every call accepts its own \`timeout\` and an abort \`signal\`. Batches of more than 1,000 keys are split, and the timeout applies to each part.
+
+## Namespaces
+
+A namespace is a plain key prefix, unrelated to a tenant's namespaces. Its \`clear()\` deletes every key with the prefix by scanning every primary. It resolves only if every shard was scanned, even if shards move meanwhile. If it rejects, some keys may remain: call it again.
+
+Names are not escaped. The key \`c\` of the namespace \`a:b\` is also the key \`b:c\` of the namespace \`a\`, and clearing \`a\` deletes it. A client therefore emits a process warning (\`CachectlWarning\`) for the first namespace or store whose name contains \`:\`.
+
+- If a name comes from outside, such as a user id, escape it: \`namespace(encodeURIComponent(id))\`.
+- If the nesting is intended, write \`namespace('a').namespace('b')\`. It has the same keys as \`a:b\`, and causes no warning.
 
 ## Options of \`connect\`
 

@@ -19,10 +19,10 @@ import {
   type Value,
 } from './call-options.ts';
 import { Calls } from './calls.ts';
+import { clearPrefix } from './clear.ts';
 import { codecs, type Codec, encodeWith, type Jsonified } from './codecs.ts';
 import type { ClientEvent, Listener } from './events.ts';
-import { endLoads, keysOf } from './keys-of.ts';
-import { CacheNamespace, type FillDefaults } from './namespace.ts';
+import { CacheNamespace, type FillDefaults, type NamespaceHost } from './namespace.ts';
 import { type Argument, type NodeStatus, wireKey } from './nodes/index.ts';
 import { type CacheOptions, type Settings, readOptions } from './options.ts';
 import { inPortions, PORTION_MAX } from './portions.ts';
@@ -110,6 +110,7 @@ export class CacheClient implements AsyncDisposable {
   readonly #stores = new Set<Pick<CacheStore<unknown>, 'close' | 'givenUp' | 'refused'>>();
   readonly #whenClosed: Array<() => void> = [];
   #isClosed = false;
+  #hasWarnedOfName = false;
   /** Keys that `get` and `getMany` have found. */
   #hits = 0;
   #misses = 0;
@@ -398,6 +399,12 @@ export class CacheClient implements AsyncDisposable {
    * Creates a store that reads and writes a source through the cache. It closes with the client.
    */
   store<Stored>(options: StoreOptions<Stored>): CacheStore<Stored> {
+    const store = this.#store(options);
+    if (options.name !== undefined) this.#warnOfSeparator(options.name);
+    return store;
+  }
+
+  #store<Stored>(options: StoreOptions<Stored>): CacheStore<Stored> {
     const settings = readFillOptions('store', options);
     checkFunction('load', options.load);
     checkFunction('save', options.save);
@@ -433,10 +440,17 @@ export class CacheClient implements AsyncDisposable {
     await this.#writes.invalidateTags(tags);
   }
 
-  /** Returns a client that prefixes keys with `name:` and applies default read options. */
+  /**
+   * Returns a client that prefixes keys with `name:` and applies default read options. A name with
+   * `:` causes a warning, because the keys of `a:b` are also keys of `a`.
+   */
   namespace(name: string, defaults: FillDefaults = {}): CacheNamespace {
-    const clear = (prefix: string): Promise<number> => this.#clear(prefix);
-    return new CacheNamespace(this, clear, '', {}).namespace(name, defaults);
+    const host: NamespaceHost = {
+      clear: (prefix) => this.#clear(prefix),
+      store: (options) => this.#store(options),
+      warnOfSeparator: (given) => this.#warnOfSeparator(given),
+    };
+    return new CacheNamespace(this, host, '', {}).namespace(name, defaults);
   }
 
   stats(): CacheStats {
@@ -500,25 +514,29 @@ export class CacheClient implements AsyncDisposable {
     return this.close();
   }
 
-  /**
-   * Deletes all keys that begin with this, and goes through them again until there are none: a shard that
-   * moves may have taken some along.
-   */
   async #clear(prefix: string): Promise<number> {
-    let deleted = 0;
+    const host = {
+      router: this.#calls.router,
+      timers: this.#runtime.timers,
+      timeoutMs: this.#settings.timeoutMs,
+      deleteMany: (keys: readonly Key[]) => this.deleteMany(keys),
+    };
     this.#reader.forgetAll(prefix);
-    await endLoads(this.#calls.router, prefix, this.#settings.timeoutMs);
-    for (let round = 0; round < CLEAR_ROUNDS_MAX; round++) {
-      const before = deleted;
-      for await (const keys of keysOf(this.#calls.router, prefix, this.#settings.timeoutMs)) {
-        const names = keys.map((key) => textOf(key) ?? key);
-        deleted += await this.deleteMany(names);
-      }
-      if (deleted === before) break;
+    try {
+      return await clearPrefix(host, prefix);
+    } finally {
+      this.#reader.forgetAll(prefix);
     }
-    this.#reader.forgetAll(prefix);
-    this.#calls.router.checkAllSlotsServed();
-    return deleted;
+  }
+
+  /** Names cannot be escaped, since programs rely on the stored keys. Warns once per client. */
+  #warnOfSeparator(name: string): void {
+    if (this.#hasWarnedOfName || !name.includes(':')) return;
+    this.#hasWarnedOfName = true;
+    const outer = name.slice(0, name.indexOf(':'));
+    this.#runtime.warn?.(
+      `the name '${name}' contains ':', so a namespace '${outer}' can read, overwrite and clear its keys; escape the name with encodeURIComponent(), or nest namespace() calls if that is intended`,
+    );
   }
 
   #nearValue(key: Key, options: CallOptions): Uint8Array | undefined {
@@ -553,9 +571,6 @@ export class CacheClient implements AsyncDisposable {
   }
 }
 
-/** Others may write on while keys are deleted. */
-const CLEAR_ROUNDS_MAX = 5;
-
 /** What `PTTL` answers in place of milliseconds. */
 const NO_TTL = -1;
 const NO_KEY = -2;
@@ -578,10 +593,4 @@ function checkTexts(name: string, texts: readonly string[], one: string): void {
   const isList: boolean = Array.isArray(texts);
   if (!isList) throw refuse(name, texts, 'a list of names');
   for (const text of texts) checkText(one, text);
-}
-
-/** Undefined where the bytes are no text: `getOrSet` and others know keys by their text. */
-function textOf(key: Uint8Array): string | undefined {
-  const text = Buffer.from(key).toString();
-  return Buffer.from(text).equals(key) ? text : undefined;
 }

@@ -28,21 +28,24 @@ import type { CacheStore, StoreOptions } from './writes/index.ts';
 /** Default options for all reads of a namespace. */
 export type FillDefaults = Omit<FillOptions<unknown>, 'load' | 'signal' | 'codec' | 'schema'>;
 
+/** The client's private methods that its namespaces need. */
+export interface NamespaceHost {
+  clear(prefix: string): Promise<number>;
+  /** Creates a store whose name already includes the prefix. */
+  store<Stored>(options: StoreOptions<Stored>): CacheStore<Stored>;
+  warnOfSeparator(name: string): void;
+}
+
 export class CacheNamespace {
   readonly #cache: CacheClient;
-  readonly #clear: (prefix: string) => Promise<number>;
+  readonly #host: NamespaceHost;
   readonly #prefix: string;
   readonly #defaults: FillDefaults;
 
-  /** @param prefix of all its keys, with whatever is to stand between */
-  constructor(
-    cache: CacheClient,
-    clear: (prefix: string) => Promise<number>,
-    prefix: string,
-    defaults: FillDefaults,
-  ) {
+  /** @param prefix including the trailing separator */
+  constructor(cache: CacheClient, host: NamespaceHost, prefix: string, defaults: FillDefaults) {
     this.#cache = cache;
-    this.#clear = clear;
+    this.#host = host;
     this.#prefix = prefix;
     this.#defaults = defaults;
   }
@@ -77,12 +80,13 @@ export class CacheNamespace {
 
   /**
    * Deletes all keys of this namespace, including those of nested stores and namespaces, by
-   * scanning every node. If it rejects, some may have been deleted.
+   * scanning every node. It resolves only if every shard was scanned. If it rejects, some keys may
+   * have been deleted.
    *
    * @returns the number of keys deleted
    */
   clear(): Promise<number> {
-    return this.#clear(this.#prefix);
+    return this.#host.clear(this.#prefix);
   }
 
   incr(key: Key, options?: IncrOptions): Promise<number> {
@@ -168,7 +172,8 @@ export class CacheNamespace {
     if (options.name !== undefined) checkText('name', options.name);
     const name =
       options.name === undefined ? this.#prefix.slice(0, -1) : `${this.#prefix}${options.name}`;
-    return this.#cache.store({ ...this.#withDefaults(options), name });
+    if (options.name !== undefined) this.#host.warnOfSeparator(options.name);
+    return this.#host.store({ ...this.#withDefaults(options), name });
   }
 
   invalidateTags(tags: readonly string[]): Promise<void> {
@@ -179,8 +184,9 @@ export class CacheNamespace {
   namespace(name: string, defaults: FillDefaults = {}): CacheNamespace {
     checkUnicode('name', name);
     readFillOptions('namespace', defaults);
+    this.#host.warnOfSeparator(name);
     const prefix = `${this.#prefix}${name}:`;
-    return new CacheNamespace(this.#cache, this.#clear, prefix, this.#withDefaults(defaults));
+    return new CacheNamespace(this.#cache, this.#host, prefix, this.#withDefaults(defaults));
   }
 
   /** `load` is told of the key as it is given here. */

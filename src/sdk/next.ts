@@ -56,13 +56,13 @@ const TAGS_HEADER = 'x-next-cache-tags';
 class NextValues {
   readonly #opened: Promise<{ readonly keys: CacheNamespace; readonly marks: TagMarks }>;
 
-  constructor(given: Cache | Promise<Cache>, name: string) {
+  constructor(given: Cache | Promise<Cache>, name: string, kind: 'use' | 'pages') {
     const createdMs = Date.now();
     this.#opened = Promise.resolve(given).then(async (cache) => {
       if (typeof cache?.namespace !== 'function') {
         throw refuse('the cache', cache, 'a client returned by connect(), or its promise');
       }
-      const keys = cache.namespace(name);
+      const keys = cache.namespace(name).namespace(kind);
       const marks = new TagMarks(keys);
       await marks.open(createdMs);
       return { keys, marks };
@@ -117,7 +117,7 @@ class NextValues {
  * @param name the application's name, which separates its keys from those of others
  */
 export function useCacheHandler(cache: Cache | Promise<Cache>, name = 'next'): UseCacheHandler {
-  const values = new NextValues(cache, `${name}:use`);
+  const values = new NextValues(cache, name, 'use');
   /** Values that are being made: who wants one meanwhile waits for it. */
   const pending = new Map<string, Promise<void>>();
   type Stored = Omit<UseCacheEntry, 'value' | 'tags' | 'timestamp'> & {
@@ -210,7 +210,7 @@ export function incrementalCacheHandler(
   cache: Cache | Promise<Cache>,
   name = 'next',
 ): IncrementalCacheHandler {
-  const values = new NextValues(cache, `${name}:pages`);
+  const values = new NextValues(cache, name, 'pages');
   type Stored = Omit<IncrementalEntry, 'lastModified'>;
   /** For a render that is stored by another handler than the one that missed it. */
   const sharedStarts = new RenderStarts();

@@ -13,6 +13,7 @@ export type { Argument } from './call.ts';
 export { changesValue, READS } from './call.ts';
 export { Dialer } from './dialer.ts';
 export { Gates } from './gate.ts';
+export { nameOf } from './node-errors.ts';
 export { type NodeStatus, Router } from './router.ts';
 export { isArray } from './topology.ts';
 export { wireKey } from './key-bytes.ts';

@@ -258,8 +258,8 @@ function troubleOfAll(troubles: readonly MapTrouble[]): MapTrouble {
   return { ...furthest, error: new CachectlError(furthest.error.code, message) };
 }
 
-/** What does not know of clusters serves all slots itself. */
-function speaksOfNoCluster({ text }: ReplyError): boolean {
+/** A server without cluster support serves all slots itself. */
+export function speaksOfNoCluster({ text }: ReplyError): boolean {
   return text.includes('cluster support disabled') || text.startsWith('ERR unknown command');
 }
 

@@ -12,7 +12,7 @@ import type { Purpose } from './dialer.ts';
 import { HotReads } from './hot-reads.ts';
 import { keyBytes } from './key-bytes.ts';
 import { Link } from './link.ts';
-import { MapRefresh } from './map-refresh.ts';
+import { MapRefresh, speaksOfNoCluster } from './map-refresh.ts';
 import { errorOf, nameOf } from './node-errors.ts';
 import { Topology, readMoved } from './topology.ts';
 
@@ -161,14 +161,23 @@ export class Router {
     return [...this.#topology.nodes];
   }
 
-  /** @throws {CachectlError} `ERR_CACHECTL_CONNECT` if `primaries` do not have all keys */
-  checkAllSlotsServed(): void {
-    if (this.#topology.coversAllSlots) return;
+  refreshMapSoon(): void {
     this.#map.soonAfterTrouble();
-    throw new CachectlError('ERR_CACHECTL_CONNECT', 'no node is known to serve some of the slots');
   }
 
-  /** Asks one node, whatever it serves. */
+  /** Reads the slot map as one node sees it, which may be empty. The router's map is unchanged. */
+  async mapOf(node: Address, timeoutMs: number): Promise<Topology> {
+    const reply = await new Promise<Reply>((resolve, reject) => {
+      this.#sendTo(node, ['CLUSTER', 'SLOTS'], timeoutMs, resolve, reject);
+    });
+    const map = new Topology();
+    if (!(reply instanceof ReplyError)) map.setSlots(reply, node);
+    else if (speaksOfNoCluster(reply)) map.setAlone(node);
+    else throw errorOf(reply, node);
+    return map;
+  }
+
+  /** Sends a command to one node, without routing or redirects. */
   callNode(
     node: Address,
     args: readonly Argument[],
@@ -180,8 +189,22 @@ export class Router {
       if (reply instanceof ReplyError) reject(errorOf(reply, node));
       else resolve(reply);
     };
+    this.#sendTo(node, args, timeoutMs, onReply, reject);
+  }
+
+  #sendTo(
+    node: Address,
+    args: readonly Argument[],
+    timeoutMs: number,
+    onReply: (reply: Reply) => void,
+    onError: (error: CachectlError) => void,
+  ): void {
+    if (this.#isClosed) {
+      onError(new CachectlError('ERR_CACHECTL_CLOSED', 'the client has been closed'));
+      return;
+    }
     const deadlineUs = this.#runtime.clock.monotonicUs() + timeoutMs * 1000;
-    this.#linkTo(node).submit(new Call(args, deadlineUs, onReply, reject));
+    this.#linkTo(node).submit(new Call(args, deadlineUs, onReply, onError));
   }
 
   /** One that may be behind, in the own zone where there is one. */

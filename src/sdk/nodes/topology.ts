@@ -21,8 +21,9 @@ export class Topology {
     return this.#nodes;
   }
 
-  get coversAllSlots(): boolean {
-    return !this.#owners.includes(NOBODY);
+  isOwner(node: Address, slot: number): boolean {
+    const owner = this.ownerOf(slot);
+    return owner?.host === node.host && owner.port === node.port;
   }
 
   /** Undefined where no node is known to serve the slot. */
