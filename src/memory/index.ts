@@ -1,7 +1,6 @@
 /**
- * A client for unit tests that needs no server: `cachectl/memory`.
- *
- * Read `memory-cache.ts`; `local-node.ts` is its node, `loopback.ts` its network, and `passing-time.ts` its clock.
+ * `cachectl/memory`: a cache for unit tests that needs no server. Real clients talk to a real node
+ * over an in-process network, with a clock that tests can advance. Start with `memory-cache.ts`.
  */
 import '../sdk/node-version.ts';
 

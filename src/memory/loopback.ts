@@ -1,6 +1,6 @@
 /**
- * A network within the process, with one listener: what is sent arrives in a later turn of the event loop,
- * in its order, as from another machine.
+ * An in-process network with one listener. Data arrives in order, in a later turn of the event
+ * loop, as it would from another machine.
  */
 import {
   type Address,
@@ -26,7 +26,6 @@ export class Loopback {
     this.#timers = timers;
   }
 
-  /** For the one who serves. */
   get forServer(): Network {
     return {
       listen: (address, handler) => {
@@ -42,7 +41,7 @@ export class Loopback {
     return { connect: (address, handler) => this.#connect(address, handler) };
   }
 
-  /** Breaks all connections and refuses new ones, or takes them again. */
+  /** While cut, existing connections are reset and new ones are refused. */
   cut(isCut: boolean): void {
     this.#isCut = isCut;
     if (isCut) for (const end of this.#ends) end.destroy();
@@ -85,13 +84,13 @@ class End implements Connection {
   readonly bytesQueued = 0;
   readonly #timers: Timers;
   readonly #onGone: (end: End) => void;
-  /** What has arrived and was not handed over yet. */
+  /** Events not yet delivered to the handler. */
   readonly #arrived: Arrival[] = [];
   #handler: ConnectionHandler | undefined;
   #peer: End | undefined;
   #isPaused = false;
   #isDelivering = false;
-  /** This side has finished; the other has; and the handler was told of the end. */
+  /** Whether this side has closed, whether the peer has, and whether `onClose` was scheduled. */
   #hasFinished = false;
   #hasPeerFinished = false;
   #isOver = false;

@@ -1,6 +1,6 @@
 /**
- * A cache in the memory of this process, for tests of services: a real node, which real clients reach
- * without a network. So it does what a cluster does, leases and tags included.
+ * An in-process cache for testing services. It is a real node with real clients, so it behaves like
+ * a cluster, including leases and tags.
  */
 import { clientRuntime } from '../runtime/node/client.ts';
 import { crypto } from '../runtime/node/crypto.ts';

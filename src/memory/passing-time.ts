@@ -1,10 +1,10 @@
-/** Time that can be made to pass: a clock that is ahead of the real one, and timers that go by it. */
+/** A clock that can be advanced ahead of the real one, and timers that follow it. */
 import type { Clock, Timer, Timers } from '../runtime/index.ts';
 
 interface Waiting {
   readonly dueUs: number;
   readonly run: () => void;
-  /** By the real clock. */
+  /** The underlying real timer. */
   timer: Timer;
 }
 
@@ -20,7 +20,7 @@ export class PassingTime {
     };
   }
 
-  /** Timers that are early where time was made to pass. */
+  /** Wraps timers so that they fire early when the clock is advanced. */
   over(real: Timers): Timers {
     const after = (delayMs: number, callback: () => void): Timer => {
       const run = (): void => {
@@ -40,7 +40,7 @@ export class PassingTime {
     return { after, defer: (callback) => real.defer(callback) };
   }
 
-  /** Runs what is due by then, in its order, and what that sets going at once. */
+  /** Advances the clock, fires due timers in order, and waits a turn for the work they defer. */
   async pass(milliseconds: number): Promise<void> {
     this.#aheadUs += milliseconds * 1000;
     const nowUs = this.clock.monotonicUs();

@@ -1,6 +1,5 @@
 /**
- * What the cache is told of writes to a source. Whoever reads from then on joins no load that began
- * before.
+ * Updates the cache for writes to a source. Later reads never join a load from before the write.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import type { ClientRuntime, Timer } from '../../runtime/index.ts';
@@ -16,14 +15,14 @@ import { UntilDone } from './until-done.ts';
 
 export class CacheWrites {
   readonly newest: NewestWrites;
-  /** Of each call to the cache. */
+  /** Timeout of each cache call. */
   readonly timeoutMs: number;
   readonly #values: CachedValues;
   readonly #reader: Pick<Reader, 'forget' | 'invalidateTags' | 'whileSaving'>;
   readonly #removals: UntilDone;
   readonly #invalidations: UntilDone;
   readonly #timers: ClientRuntime['timers'];
-  /** Keys that are deleted again, by when. */
+  /** Timers of the delayed second deletions, by key. */
   readonly #again = new Map<string, Timer>();
 
   constructor(
@@ -41,7 +40,7 @@ export class CacheWrites {
     this.#invalidations = new UntilDone(runtime.timers, (tag) => reader.invalidateTags([tag]));
   }
 
-  /** Deletes the key, and with it what is being loaded. Where it fails, it is tried again later. */
+  /** Deletes the key and invalidates its loads. A failure is also retried in the background. */
   async remove(key: string): Promise<void> {
     try {
       await this.#remove(key);
@@ -71,7 +70,7 @@ export class CacheWrites {
   readonly #deleteKey = (key: string): Promise<void> => this.#values.remove(key);
   readonly #deleteTag = (tag: string): Promise<void> => this.#values.tags.invalidate([tag]);
 
-  /** Where it fails, it is tried again later. */
+  /** A failure is also retried in the background. */
   async invalidateTags(tags: readonly string[]): Promise<void> {
     try {
       await this.#reader.invalidateTags(tags);
@@ -81,12 +80,12 @@ export class CacheWrites {
     }
   }
 
-  /** The same, for a write that the source has: its caller is told so, and need not write again. */
+  /** Like `remove`, after a save: its error tells the caller not to repeat the write. */
   async removeSaved(key: string): Promise<void> {
     await this.remove(key).catch(untold);
   }
 
-  /** Deletes the key after this time, with what was loaded from a source that was behind until then. */
+  /** Deletes the key again after a delay, to drop values loaded from a lagging source. */
   removeAgain(key: string, afterMs: number): void {
     this.#again.get(key)?.cancel();
     const timer = this.#timers.after(afterMs, () => {
@@ -108,8 +107,8 @@ export class CacheWrites {
   }
 
   /**
-   * The source has got this value: anything else that the cache has of the key goes, and so does what
-   * was loaded before. Undefined: all of it goes.
+   * Called after a save: deletes the key unless it holds the saved value. If `encoded` is
+   * undefined, it always deletes.
    */
   async confirm(key: string, encoded: Uint8Array | undefined): Promise<void> {
     if (encoded !== undefined) {
@@ -119,7 +118,7 @@ export class CacheWrites {
     await this.remove(key);
   }
 
-  /** Stores what a codec has written; undefined deletes the key. */
+  /** Stores an encoded value; undefined deletes the key. */
   async put(
     key: string,
     encoded: Uint8Array | string | undefined,
@@ -135,8 +134,8 @@ export class CacheWrites {
   }
 
   /**
-   * Stores the value once `save` is done, if nobody has written the key since before; else deletes it.
-   * Readers of other clients wait for it in the meantime, as for a load.
+   * Stores the value after `save`, or deletes the key if it was written meanwhile. Readers in other
+   * clients wait for it, as for a load.
    */
   async putAfter(
     key: string,
@@ -150,7 +149,7 @@ export class CacheWrites {
     await this.#reader.whileSaving(key, () => this.#saveAndFill(key, encoded, settings, save));
   }
 
-  /** Warns where the codec has not preserved the value. */
+  /** Warns if the codec has not preserved the value. */
   warnOfLoss(
     key: string,
     codec: Codec<unknown>,
@@ -193,7 +192,7 @@ export class CacheWrites {
     await this.removeSaved(key);
   }
 
-  /** What was to be deleted later is deleted now. */
+  /** Runs delayed deletions and pending retries now. */
   async close(): Promise<void> {
     const keys = [...this.#again.keys()];
     for (const timer of this.#again.values()) timer.cancel();
@@ -205,7 +204,7 @@ export class CacheWrites {
   }
 }
 
-/** @throws the cache's error, which says that the write itself is safe */
+/** @throws the cache's error, reworded to say that the write was saved */
 export function untold(error: unknown): never {
   if (!(error instanceof CachectlError)) throw error;
   throw new CachectlError(

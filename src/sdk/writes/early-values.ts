@@ -1,7 +1,7 @@
 /**
- * What the cache has of keys whose writes reach the source later. It has a write before the source does;
- * once that has it, whatever else the cache has of the key goes. If another process has written the key
- * since, its write is what the source gets, however late this process comes.
+ * The cache's side of write-behind. A write is cached before it is saved; after the save, any other
+ * cached value of the key is deleted. If another process has written the key since, the source gets
+ * that newer write, however late this process saves.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import type { ClientRuntime } from '../../runtime/index.ts';
@@ -20,13 +20,13 @@ type Writes<Value> = ReadonlyArray<Write<KeptValue<Value>>>;
 export interface EarlyValuesOptions<Value> {
   readonly codec: Codec<Value>;
   readonly settings: FillSettings;
-  /** What the cache calls a key. */
+  /** Maps a store's key to its cache key. */
   readonly named: (key: string) => string;
-  /** The write of a key that waits, if there is one. */
+  /** Returns the key's pending write, if any. */
   readonly find: (key: string) => KeptValue<Value> | undefined;
-  /** The source is to get it once more. */
+  /** Queues the write again. */
   readonly saveAgain: (key: string, kept: KeptValue<Value>) => Promise<void>;
-  /** The cache has failed, and no caller is told. */
+  /** Reports a cache failure that no caller sees. */
   readonly onTrouble: (key: string, error: unknown) => void;
 }
 
@@ -35,10 +35,10 @@ export class EarlyValues<Value> {
   readonly #timers: ClientRuntime['timers'];
   readonly #cache: CacheWrites;
   readonly #options: EarlyValuesOptions<Value>;
-  /** By key: what the cache is being told, one after another, and what it is to be told next. */
+  /** By key: the last of its serialized cache operations, and the update that has not started. */
   readonly #turns = new Map<string, Promise<unknown>>();
   readonly #tellings = new Map<string, Promise<void>>();
-  /** Writes that the source has, and the cache could not be asked about since. */
+  /** Saved writes whose confirmation in the cache has failed. */
   readonly #unconfirmed: UntilDone<KeptValue<Value>>;
 
   constructor(
@@ -58,9 +58,9 @@ export class EarlyValues<Value> {
     return KeptValue.of(value, this.#options.codec, this.#clock.monotonicUs());
   }
 
-  /** @param writtenUs by an earlier process of this machine: microseconds since 1970 */
+  /** @param writtenUs when an earlier process accepted the write, in µs since the Unix epoch */
   async restore(bytes: WrittenBytes, writtenUs: number): Promise<KeptValue<Value>> {
-    // A codec may answer late, against its type: what it then fails with is to be heard, too.
+    // A codec may return a promise despite its type; await it to catch its rejection.
     const value = bytes === undefined ? undefined : await decodeCopy(this.#options.codec, bytes);
     const ageUs = Math.max(0, this.#clock.wallUs() - writtenUs);
     const own = bytes === undefined ? undefined : Buffer.from(bytes);
@@ -70,8 +70,8 @@ export class EarlyValues<Value> {
   }
 
   /**
-   * What is to be saved soon is in the cache before. One write of a key is told at a time, the last
-   * that there is, so that the cache sees them in the order of the source.
+   * Caches the key's latest pending write. Updates of one key are serialized, so that the cache
+   * sees them in the same order as the source.
    */
   tell(key: string): Promise<void> {
     const waiting = this.#tellings.get(key);
@@ -80,14 +80,14 @@ export class EarlyValues<Value> {
     this.#tellings.set(key, promise);
     const { timeoutMs } = this.#cache;
     const untilUs = this.#clock.monotonicUs() + timeoutMs * 1000;
-    /** Gives the write that is to be told; undefined: it is saved by now. */
+    /** Returns the write to cache, or undefined if it has been saved meanwhile. */
     const begin = (): KeptValue<Value> | undefined => {
       this.#tellings.delete(key);
       const kept = this.#options.find(key);
       if (kept !== undefined) kept.seen = this.#cache.newest.seen(this.#options.named(key));
       return kept;
     };
-    // An earlier write may take many calls. Then this one is like one for which the cache was away.
+    // An earlier write may take many calls. Treat a timeout behind it like a cache outage.
     const giveUp = (): void => {
       begin();
       const message = `the cache has not confirmed an earlier write after ${timeoutMs} ms`;
@@ -103,7 +103,7 @@ export class EarlyValues<Value> {
     return promise;
   }
 
-  /** Writes of an earlier process of which the cache may not know, and others may have written since. */
+  /** Caches writes restored from the journal, unless other processes have superseded them. */
   async tellRestored(keys: readonly string[]): Promise<void> {
     await inPortions(keys, PORTION_MAX, async (key) => {
       await this.#inTurn(key, async () => {
@@ -117,11 +117,11 @@ export class EarlyValues<Value> {
     });
   }
 
-  /** What the source is to get. Where others have written a key since, that is what they wrote. */
+  /** Returns the values to save, with newer writes of other processes in place of our own. */
   async forSource(writes: Writes<Value>): Promise<Array<Write<Value>>> {
     return Promise.all(
       writes.map(async ([key, kept]) => {
-        // A value that the cache gets after the source might replace a later one, and would have to go.
+        // A value cached after its save might overwrite a newer one, and would have to be deleted.
         await this.#turns.get(key)?.catch(() => {});
         if (kept !== undefined && (kept.isLate || kept.count === undefined)) {
           await this.#isOvertaken(key, kept).catch((error: unknown) => {
@@ -134,23 +134,24 @@ export class EarlyValues<Value> {
   }
 
   /**
-   * The source has these. Others may have loaded the value from before while a write waited, or the cache
-   * was not told of it: whatever else it has goes, before this process itself asks it again.
+   * Called after a save. Deletes any other cached value before this process reads the key again:
+   * others may have loaded the previous value while the write was queued, or caching it failed.
    *
-   * @returns writes of others which came while these were saved, and may have reached the source before
+   * @returns concurrent writes of other processes, which this save may have overwritten
    */
   async confirm(writes: Writes<Value>): Promise<Writes<Value>> {
     const overtaken = await Promise.all(
       writes.map(async ([key, kept]) => {
         if (kept === undefined) return false;
-        // An earlier one would be compared by its age, and might come back.
+        // An earlier unconfirmed write would be compared by age, and might be saved again.
         this.#unconfirmed.delete(key);
         try {
           return await this.#confirmOne(key, kept);
         } catch (error) {
           this.#options.onTrouble(key, error);
           this.#unconfirmed.add(key, kept);
-          // Its note takes several calls in a row, which may fail for long: the old value is not to wait for it.
+          // Updating the note takes several calls, which may keep failing. Delete the stale value
+          // independently.
           this.#cache.removeLater(this.#options.named(key));
           return false;
         }
@@ -163,7 +164,7 @@ export class EarlyValues<Value> {
     this.#unconfirmed.close();
   }
 
-  /** The source never gets these: they must not be read as if it had. */
+  /** Removes dropped writes from the cache, so that they are not read as if saved. */
   giveUp(writes: Writes<Value>): void {
     for (const [key, kept] of writes) {
       const name = this.#options.named(key);
@@ -172,35 +173,35 @@ export class EarlyValues<Value> {
     }
   }
 
-  /** @param untilUs from then on its note is not tried again */
+  /** @param untilUs the deadline for retries of the note */
   async #tellOf(key: string, kept: KeptValue<Value>, untilUs: number): Promise<void> {
     const { named, settings, onTrouble } = this.#options;
     const name = named(key);
     const isLate = (): boolean => this.#clock.monotonicUs() > untilUs;
     const onNote = (id: number): void => this.#noted(key, kept, id);
-    // The value matters more: where only the note fails, it is made before the source gets the write.
+    // The value matters more: if only the note fails, it is retried before the save.
     const noting = this.#cache.newest.add(name, kept.bytes, { isLate, onNote }).then(
       (count) => (kept.count = count),
       (error: unknown) => onTrouble(key, error),
     );
     const putting = this.#cache.put(name, kept.bytes, settings).then(() => (kept.isTold = true));
-    // Nothing may be on its way once the next write is made, perhaps by another process.
+    // No call may be in flight when the next write starts, possibly in another process.
     await Promise.allSettled([noting, putting]);
     await putting;
   }
 
-  /** A note of a write may be made when the next one waits already: that is not to take it for a later one. */
+  /** The next write may already be queued. It must not mistake this note for a newer write. */
   #noted(key: string, kept: KeptValue<Value>, id: number): void {
     const next = this.#options.find(key);
     if (next !== undefined && next !== kept) next.seen = [...next.seen, id];
   }
 
-  /** @returns whether the source is to get what the write is now */
+  /** @returns whether the write, which may have been replaced, must be saved again */
   #confirmOne(key: string, kept: KeptValue<Value>): Promise<boolean> {
     return this.#inTurn(key, async () => {
-      // One that came since is told by itself, and confirmed later.
+      // A newer write is cached and confirmed separately.
       if ((this.#options.find(key) ?? kept) !== kept) return false;
-      // Others may have written the source since, and deleted the key before this value came to it.
+      // Others may have updated the source and deleted the key before this value was cached.
       const bytes = kept.wasToldBefore ? kept.bytes : undefined;
       const isOvertaken = await this.#isOvertaken(key, kept);
       if (!isOvertaken) await this.#cache.confirm(this.#options.named(key), bytes);
@@ -208,14 +209,14 @@ export class EarlyValues<Value> {
     });
   }
 
-  /** The cache was away when the source had got the write. */
+  /** Retries a confirmation that failed because the cache was unavailable. */
   async #confirmLate(key: string, kept: KeptValue<Value>): Promise<void> {
     if (await this.#confirmOne(key, kept)) await this.#options.saveAgain(key, kept);
   }
 
   /**
-   * Whether another process has written the key since, or may have reached the source without a look at
-   * this write. The write is then the newest of both.
+   * Whether another process has written the key since, or may have saved without seeing this write.
+   * `kept` then holds the newer of the two.
    */
   async #isOvertaken(key: string, kept: KeptValue<Value>): Promise<boolean> {
     const { bytes, count, seen, sinceUs } = kept;
@@ -230,7 +231,7 @@ export class EarlyValues<Value> {
     return (await this.#becomes(key, kept, newest.bytes)) || newest.hasOthers;
   }
 
-  /** What this store's codec cannot read stays with those who have written it. */
+  /** A value that this store's codec cannot decode is left for its writer to save. */
   async #becomes(key: string, kept: KeptValue<Value>, newest: WrittenBytes): Promise<boolean> {
     try {
       return await kept.become(newest, this.#options.codec);

@@ -1,11 +1,11 @@
 /**
- * Writes that a source has to see, too.
+ * Writes that go to both the cache and a source: cache-aside, write-through and write-behind.
  *
- * Read `store.ts`, which has the three ways to write, and `cache-writes.ts`, what the cache is told of
- * them; `until-done.ts` goes on with what it could not be told. `write-behind.ts` brings writes to the
- * source later: `write-queue.ts` decides which and when, `journal.ts` keeps them on disk, and
- * `kept-value.ts` is one that waits. `early-values.ts` is what the cache has of them meanwhile, and
- * `newest-writes.ts` says which process has written last.
+ * Write-behind updates the cache first, queues the write (optionally in a journal on disk), and
+ * saves it in batches. Processes that write the same key agree on the newest write through a note
+ * in the cache. Failed invalidations are retried in the background.
+ *
+ * Start with `store.ts`, then `cache-writes.ts` and `write-behind.ts`.
  */
 export { CacheWrites } from './cache-writes.ts';
 export { BEHIND_DEFAULTS, type BehindOptions, CacheStore, type StoreOptions } from './store.ts';

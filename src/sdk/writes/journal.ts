@@ -1,11 +1,10 @@
 /**
- * The journal of a write-behind queue: what was accepted and the source has not got yet, in a
- * directory that outlives the process. It is kept in a log of `raft`, which knows of torn ends,
- * damage, and two processes that want one directory.
+ * The journal of a write-behind queue: accepted but unsaved writes, on disk. It uses Raft's
+ * write-ahead log, which handles torn writes, corruption and directory locking.
  *
- * Each write has a number, which is its time, and what was settled is noted with its own: so reading the
- * log from anywhere gives the last write of each key that was not settled. A write that has to wait for long
- * while others come is written again at the end, so that what is before it can go.
+ * Each write is numbered by its timestamp, and a settlement records that number. So a replay from
+ * any position yields the last unsettled write of each key. A long-pending write is appended again,
+ * so that the log before it can be compacted.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import { ByteReader, ByteWriter } from '../../raft/bytes.ts';
@@ -15,10 +14,10 @@ import type { StorageError } from '../../raft/wal-error.ts';
 import { openLog } from '../../raft/wal-open.ts';
 import { inPieces } from '../portions.ts';
 
-/** A write that was accepted. `value` is undefined for a key that was deleted. */
+/** An accepted write. `value` is undefined for a deletion. */
 export interface JournalWrite {
   readonly key: string;
-  /** Microseconds since 1970, or a little more where many writes came at once. */
+  /** Microseconds since the Unix epoch, raised if necessary to be strictly increasing. */
   readonly number: number;
   readonly value: Uint8Array | undefined;
 }
@@ -28,12 +27,12 @@ interface Place {
   readonly index: number;
 }
 
-/** Below the directory that the user has named, which may hold other things as well. */
+/** A subdirectory, since the user's directory may hold other files. */
 const DIRECTORY = 'write-behind';
 const OWNER = { cluster: asClusterId('client'), peer: asPeerId('write-behind') };
 const TERM = asTerm(1);
 const SEGMENT_BYTES_MAX = 1024 * 1024;
-/** Entries beyond those of waiting writes that are kept before old ones go. */
+/** Compaction starts at this many obsolete entries. */
 const SPARE_ENTRIES = 1_000;
 
 const WRITE = 1;
@@ -42,16 +41,16 @@ const SETTLED = 3;
 
 export class Journal {
   readonly #runtime: LogRuntime;
-  /** The directory, as its user knows it. */
+  /** The directory, as the user gave it. */
   readonly path: string;
-  /** The value of a write that still waits, to write it again. */
+  /** Returns the value of a pending write, to append it again. */
   readonly #valueOf: (key: string) => Uint8Array | undefined;
   #log: WriteAheadLog | undefined;
   #lastIndex = 0;
   #durableIndex = 0;
   #droppedIndex = 0;
   #lastNumber = 0;
-  /** What is not settled, the oldest entry first. */
+  /** Unsettled writes, oldest entry first. */
   readonly #places = new Map<string, Place>();
 
   constructor(runtime: LogRuntime, path: string, valueOf: (key: string) => Uint8Array | undefined) {
@@ -86,8 +85,8 @@ export class Journal {
   }
 
   /**
-   * @param then runs as the write is durable, before any later one is
-   * @returns rejects where it may not be
+   * @param then runs once the write is durable, before the callback of any later write
+   * @returns rejects if the write may not be durable
    */
   append(key: string, value: Uint8Array | undefined, then: () => void): Promise<void> {
     const number = Math.max(this.#lastNumber + 1, this.#runtime.clock.wallUs());
@@ -106,7 +105,7 @@ export class Journal {
     });
   }
 
-  /** The source has these, or they were given up: they are not read again. */
+  /** Marks writes as saved or dropped, so that they are not replayed. */
   settle(keys: readonly string[]): void {
     const settled: Array<readonly [key: string, number: number]> = [];
     for (const key of keys) {
@@ -115,7 +114,7 @@ export class Journal {
       this.#places.delete(key);
       settled.push([key, place.number]);
     }
-    // Where it fails, they are only saved once more.
+    // If this fails, they are merely saved again.
     if (settled.length > 0) this.#write(encodeSettled(settled), () => this.#tidy());
   }
 
@@ -143,7 +142,7 @@ export class Journal {
         done(undefined, index);
         return;
       }
-      // Nobody knows what such a log holds until it is opened anew.
+      // The log's content is unknown until it is reopened.
       if (this.#log === log) void this.close();
       const options = { cause: error, hint: 'The next write tries again.' };
       const message = `the journal ${this.path} cannot be written: ${error.code}`;
@@ -156,7 +155,7 @@ export class Journal {
     this.#places.set(key, place);
   }
 
-  /** Lets go of what is at the beginning and settled; moves the first write that is not to the end. */
+  /** Compacts the settled prefix of the log, or else moves the oldest pending write to the end. */
   #tidy(): void {
     const [oldest] = this.#places;
     const dropTo = oldest === undefined ? this.#durableIndex : oldest[1].index - 1;
@@ -184,7 +183,7 @@ export class Journal {
     try {
       bytes = encodeWrite(number, key, this.#valueOf(key));
     } catch (error) {
-      // The codec refuses the value: what was written before stays, and all that follows.
+      // The codec rejects the value: keep its entry, and therefore all later ones.
       this.#runtime.log.write('warn', `'${key}' cannot be written again: ${String(error)}`);
       return;
     }
@@ -244,7 +243,7 @@ export class Journal {
     }
   }
 
-  /** @param cause what the disk said, or what Node did where it may not be touched */
+  /** @param cause a disk error, or Node's error for a denied permission */
   #unusable(cause: unknown): CachectlError {
     const words = cause instanceof Error ? cause.message : String(cause);
     const message = `the journal ${this.path} cannot be used: ${words}`;

@@ -1,6 +1,6 @@
 /**
- * A write that waits for its source. Its value is what it was then, whatever its writer does to it later,
- * and each reader gets one of its own, as from the cache.
+ * A pending write. It is a snapshot: later mutations by the writer do not affect it, and each
+ * reader gets its own copy, as from the cache.
  */
 import { type Codec, decodeCopy, encodeWith } from '../codecs.ts';
 import type { StandardSchema } from '../reads/read-options.ts';
@@ -8,19 +8,19 @@ import { decodeWith } from '../reads/stored-value.ts';
 import { haveSameContent, type WrittenBytes } from './newest-writes.ts';
 
 export class KeptValue<Value> {
-  /** As the codec wrote them; undefined for a key that is deleted. */
+  /** The encoded value; undefined for a deletion. */
   bytes: WrittenBytes;
-  /** When it was written: µs of the monotonic clock. */
+  /** When it was written, on the monotonic clock. */
   readonly sinceUs: number;
-  /** That of its note in the cache, which tells its place among the writes of others. */
+  /** The sequence number of its note, which orders it among the writes of other processes. */
   count: number | undefined;
-  /** Notes of the key that this process had seen before the cache was told of this value, or made of earlier ones. */
+  /** Ids of older notes: those seen before this value was cached, or made for earlier writes. */
   seen: readonly number[] = [];
-  /** The cache has it. */
+  /** Whether it has been cached. */
   isTold = false;
-  /** The cache had it before the source was asked last. */
+  /** Whether it was cached before the latest save began. */
   wasToldBefore = false;
-  /** Whether others may have written since the cache was told: it waits for longer than usual. */
+  /** Whether it was retried or restored, so that others may have written since it was cached. */
   isLate = false;
   #offered: Value | undefined;
 
@@ -31,7 +31,7 @@ export class KeptValue<Value> {
   }
 
   /**
-   * @param value undefined for a key that is deleted
+   * @param value undefined for a deletion
    * @throws what the codec throws
    */
   static of<Value>(
@@ -43,7 +43,7 @@ export class KeptValue<Value> {
     return new KeptValue(value, bytes, sinceUs);
   }
 
-  /** Becomes what another process has written since; false where it is that already. */
+  /** Adopts a newer write of another process. Returns false if the content is the same. */
   async become(newest: WrittenBytes, codec: Codec<Value>): Promise<boolean> {
     if (haveSameContent(this.bytes, newest)) return false;
     const value = newest === undefined ? undefined : await decodeCopy(codec, newest);
@@ -53,7 +53,7 @@ export class KeptValue<Value> {
     return true;
   }
 
-  /** What the source gets: the value as it was given, unless that was changed since. */
+  /** Returns the value to save: the original object, or a decoded copy if it was mutated. */
   async forSource(codec: Codec<Value>): Promise<Value | undefined> {
     this.wasToldBefore = this.isTold;
     this.isLate = true;
@@ -63,12 +63,12 @@ export class KeptValue<Value> {
     return this.#offered;
   }
 
-  /** What the source was offered last. */
+  /** The value last passed to the source. */
   get offered(): Value | undefined {
     return this.#offered;
   }
 
-  /** What a reader gets. What cannot be read back is given as it is. */
+  /** Returns a copy for a reader, or the original value if decoding fails. */
   async forReader(
     codec: Codec<Value>,
     schema: StandardSchema | undefined,

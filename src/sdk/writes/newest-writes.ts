@@ -1,89 +1,85 @@
 /**
- * Which write of a key is the newest, for processes that each have a queue to the same source: the cache
- * keeps a note of it beside the key. Who comes late to the source sees that another process has written
- * since, and brings that write in place of its own.
+ * Orders the writes of processes that each have a queue to the same source. The cache holds a note
+ * of each key's newest write. A process that saves late sees that another has written since, and
+ * saves that write instead of its own.
  *
- * - The order is that in which the cache was told. A note is made by a fill lease: it replaces the one that
- *   its writer has seen, and at once, or it is not taken. So none that was long on its way comes after a
- *   later one.
- * - Notes are counted. If one has a smaller count than that of a write which was noted before, the cache has
- *   lost a note, as a failover may: then that write is noted again.
- * - A write that the cache was not told of, as it was away or the process was killed, is compared by its
- *   age: no clock of one machine with that of another.
+ * - Writes are ordered by their arrival at the cache. A note is stored under a short fill lease, so
+ *   it replaces only the note that its writer has read, and a delayed note cannot overwrite a newer
+ *   one.
+ * - Notes have a sequence number, `count`. If it is lower than that of a write noted earlier, the
+ *   cache has lost a note, as in a failover, and that write is noted again.
+ * - A write without a note, after an outage or a crash, is compared by age. Clocks of different
+ *   machines are never compared.
  *
- * A server without fill leases, such as Redis, takes each note. There the last to come counts.
+ * A server without fill leases, such as Redis, accepts every note, and the last to arrive wins.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import type { ClientRuntime } from '../../runtime/index.ts';
 import type { LeaseProtocol } from '../reads/lease-protocol.ts';
 
-/** Bytes of the codec; undefined for a key that was deleted. */
+/** The encoded value; undefined for a deletion. */
 export type WrittenBytes = Uint8Array | undefined;
 
-/** Who has a note made. */
 export interface Noter {
-  /** Is told of each note before that is sent, by the id that `seen` has. */
+  /** Called before each note is sent, with its id as used in `seen`. */
   readonly onNote?: (id: number) => void;
 }
 
 /** A write of this process. */
 export interface OwnWrite extends Noter {
   readonly bytes: WrittenBytes;
-  /** That of its note; undefined: there was none. */
+  /** The sequence number of its note; undefined if it has none. */
   readonly count: number | undefined;
-  /**
-   * Notes that this process had seen before the write, or has made of earlier ones: they are older,
-   * whatever clocks say.
-   */
+  /** Ids of notes seen before the write, or made for earlier ones: older, whatever clocks say. */
   readonly seen: readonly number[];
-  /** Its age now. */
+  /** Returns its current age. */
   readonly ageMs: () => number;
 }
 
 export interface NewestWrite {
   readonly bytes: WrittenBytes;
   readonly count: number;
-  /** Others have written the key, and may have reached the source without a look at this write. */
+  /** Whether others have written the key, and may have saved without seeing this write. */
   readonly hasOthers: boolean;
 }
 
 interface Note {
   readonly bytes: WrittenBytes;
   readonly count: number;
-  /** A random number, by which it is known again. */
+  /** A random identifier. */
   readonly id: number;
-  /** Of the write, when the cache was asked. */
+  /** The write's age when the note was read. */
   readonly ageMs: number;
 }
 
-/** Time for a process that was killed to come back and to save its journal. */
+/** Long enough for a killed process to restart and save its journal. */
 const NOTE_MS = 600_000;
-/** Any note ends within it. */
+/** Longer than the TTL of any note. */
 const WINDOW_MS = 2 * NOTE_MS;
-/** How long a note may be on its way. Then its writer still waits for the answer. */
+/** How long a note may be in flight. Its writer is still waiting for the reply by then. */
 const TOKEN_MS = 100;
 /**
- * Behind the value stand the age of the write when it was noted, in milliseconds, the count and the id, 32 bits
- * each; and what it was.
+ * The trailer after the value: the write's age in ms when it was noted, the count and the id (32
+ * bits each), and one byte for `WRITTEN` or `DELETED`.
  */
 const END_BYTES = 13;
 const WRITTEN = 1;
 const DELETED = 0;
 const UINT32_MAX = 2 ** 32 - 1;
 const NOTHING = new Uint8Array();
-/** Others may write at the same time. One that has died keeps them all waiting for its token. */
+/** Writers compete for the lease. One that crashes blocks the others until its token expires. */
 const TRIES_MAX = 100;
 const PAUSE_MS = 2;
-/** Keys whose last notes are known again, and how many of each. */
+/** Limits for remembered note ids: keys, and ids per key. */
 const KEYS_SEEN_MAX = 10_000;
 const SEEN_MAX = 8;
-/** How often a node is asked which of two writes is the later one. */
+/** Limit for reads to determine which of two writes is newer. */
 const CLEAR_TRIES = 8;
-/** How often the age in a note is set right. */
+/** Limit for attempts to correct the age in a note. */
 const DATE_TRIES = 20;
 /** Nodes count whole milliseconds. */
 const CLOCK_MS = 1;
-/** A note that is so much younger than a write was made after it, whatever the cache has lost. */
+/** A note that is this much younger than a write is newer, even if the cache has lost notes. */
 const FAILOVER_MS = 500;
 
 export class NewestWrites {
@@ -102,10 +98,10 @@ export class NewestWrites {
   }
 
   /**
-   * Notes a write that is made now.
+   * Stores the note of a new write.
    *
-   * @param isLate whether its caller has waited long enough
-   * @returns the count of its note; undefined where others write all the time
+   * @param isLate whether the caller's deadline has passed
+   * @returns the note's count; undefined if contention outlasted the attempts or the deadline
    */
   async add(
     key: string,
@@ -121,13 +117,13 @@ export class NewestWrites {
     return undefined;
   }
 
-  /** What the source is to have: this write, which is noted if it was not, or a later one. */
+  /** Returns the write to save: a newer one, or this one, which is noted if necessary. */
   async compare(key: string, own: OwnWrite): Promise<NewestWrite> {
     const { bytes } = own;
     const name = nameOf(key);
     const lead = new Lead();
     let isReplacing = false;
-    /** Once it is noted: whether there was another note before. */
+    /** Set once the write is noted: whether it replaced another note. */
     let hadOthers: boolean | undefined;
     for (let tries = 1; tries <= TRIES_MAX; tries++) {
       const fromMs = own.ageMs();
@@ -137,15 +133,15 @@ export class NewestWrites {
         lead.learn(note, fromMs, toMs);
         const isSame = haveSameContent(note.bytes, bytes);
         const isKnown = isSame || own.count !== undefined || own.seen.includes(note.id);
-        // Nobody knows when the node has looked: where that makes a difference, it is asked again.
+        // The time of the node's read is known only within the round trip. Retry if that matters.
         if (!isKnown && !lead.isClear && tries <= CLEAR_TRIES) {
           this.#drop(name, token);
           continue;
         }
         const isLater = isLaterThan(own, lead, note);
         if (isSame && own.count === undefined) {
-          // Another deletion may have come before what this one deletes. And the write's own note may have
-          // been on its way for longer than the question was.
+          // An identical note may be from an earlier deletion. And the write's own note may have
+          // been in flight for longer than estimated.
           const isOther = own.seen.includes(note.id) || (lead.isClear && lead.ms < 0);
           const isMisdated = hadOthers !== undefined && lead.isClear;
           if ((!isOther && !isMisdated) || tries > DATE_TRIES) {
@@ -162,18 +158,18 @@ export class NewestWrites {
         continue;
       }
       const count = own.count ?? (note?.count ?? 0) + 1;
-      // It is on its way about as long as the question was.
+      // Estimate the note's transit time as half the round trip of the read.
       const ageMs = own.ageMs() + (toMs - fromMs) / 2;
       if (await this.#replace(name, token, { bytes, count, ageMs }, own.onNote)) {
         hadOthers ??= note !== undefined;
-        // The order of such a write does not depend on its age.
+        // A write with a count is not ordered by its age.
         if (own.count !== undefined) return { bytes, count, hasOthers: hadOthers };
       }
     }
     throw new CachectlError('ERR_CACHECTL_OVERLOADED', `too many concurrent writes to '${key}'`);
   }
 
-  /** The source never gets this one, so nobody is to bring it there. */
+  /** Removes the note of a dropped write, so that no other process saves it. */
   async forget(key: string, own: WrittenBytes): Promise<void> {
     const name = nameOf(key);
     const { note, token } = await this.#find(name, true);
@@ -182,7 +178,9 @@ export class NewestWrites {
     else this.#drop(name, token);
   }
 
-  /** @param isReplacing a note is to be made, for which one process at a time has a token */
+  /**
+   * @param isReplacing requests the lease for replacing the note, which one process holds at a time
+   */
   async #find(
     name: string,
     isReplacing: boolean,
@@ -205,7 +203,7 @@ export class NewestWrites {
     return { note: { bytes, count: end.readUInt32BE(4), id, ageMs }, token };
   }
 
-  /** @returns whether it was: not where somebody else writes in this moment */
+  /** @returns whether the note was stored; false if another process is writing it */
   async #replace(
     name: string,
     token: string | undefined,
@@ -218,7 +216,7 @@ export class NewestWrites {
       return false;
     }
     const id = random.uint32();
-    // It may be there also where the answer does not come.
+    // It may be stored even if the reply is lost.
     this.#learn(name, id);
     onNote?.(id);
     return this.#leases.set(name, token, packed({ ...note, id }), NOTE_MS);
@@ -242,13 +240,13 @@ export function haveSameContent(one: WrittenBytes, other: WrittenBytes): boolean
   return Buffer.compare(one, other) === 0;
 }
 
-/** By how much a note is younger than a write of this process. Each answer narrows it down. */
+/** Bounds on how much younger a note is than a write of this process. Each reply narrows them. */
 class Lead {
   #count = 0;
   #fromMs = -Infinity;
   #toMs = Infinity;
 
-  /** @param fromMs how old the write was before the node was asked, and `toMs` after it */
+  /** @param fromMs the write's age before the request; `toMs` is its age after the reply */
   learn({ count, ageMs }: Note, fromMs: number, toMs: number): void {
     if (count !== this.#count) [this.#fromMs, this.#toMs] = [-Infinity, Infinity];
     this.#count = count;
@@ -266,12 +264,12 @@ class Lead {
 }
 
 function isLaterThan({ count, seen }: OwnWrite, { ms }: Lead, note: Note): boolean {
-  // After a failover the age in a note goes by the clock of another node.
+  // After a failover, a note's age is measured by another node's clock.
   if (seen.includes(note.id)) return false;
   return count === undefined ? ms > 0 : note.count >= count || ms > FAILOVER_MS;
 }
 
-/** On the node of its key, as a rule, so that both are there or neither. */
+/** Usually in the same slot as its key, so that both are available or neither. */
 function nameOf(key: string): string {
   return key.includes('{') ? `cachectl:written:${key}` : `cachectl:written{${key}}`;
 }

@@ -1,13 +1,13 @@
 /**
- * Writes that the source has to see, too, and the reads that belong to them.
+ * A store reads and writes a source through the cache, in one of three modes:
  *
- * - `aside`: saves, then deletes the key, which is loaded when it is next read.
- * - `through`: saves, then stores the value by a token that it won before; where anybody has written
- *   the key meanwhile, it is deleted instead. So of two writers at one time none leaves an old value.
- * - `behind`: stores the value and answers; the source gets it soon, in batches. See `write-behind.ts`.
+ * - `aside`: saves, then deletes the key, so that the next read loads it.
+ * - `through`: takes a fill lease, saves, then stores the value. If the key was written meanwhile,
+ *   it is deleted instead, so concurrent writers never leave a stale value.
+ * - `behind`: caches the value and resolves; it is saved later, in a batch (`write-behind.ts`).
  *
- * A write that cannot tell the cache rejects with `details.isSaved`: the source has it, or will, and
- * an old value may stay in the cache until the client reaches it.
+ * If the cache cannot be updated, a write rejects with `details.isSaved`: it is or will be saved,
+ * and the cache may serve a stale value until the client reaches it.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import type { ClientRuntime } from '../../runtime/index.ts';
@@ -79,7 +79,7 @@ export interface StoreOptions<Value> extends Omit<FillOptions<Value>, 'load' | '
 }
 
 export interface StoreReadOptions {
-  /** Ends the wait of this caller. The load goes on for others. */
+  /** Aborts this caller's wait. The load continues for others. */
   readonly signal?: Signal;
 }
 
@@ -165,7 +165,7 @@ export class CacheStore<Value> {
   /** Returns the value from the cache or the source, taking pending writes into account. */
   async get(key: string, options: StoreReadOptions = {}): Promise<Value | undefined> {
     checkText('key', key);
-    // Where the method was passed to `map`, they are the item's place in the list.
+    // If the method is passed to `map`, its second argument is the index.
     if (typeof options !== 'number') checkNames('get', options, ['signal']);
     const { signal } = options;
     if (signal !== undefined) checkSignal(signal);
@@ -241,11 +241,11 @@ export class CacheStore<Value> {
     const { write = 'aside', save, behind } = this.#options;
     if (write === 'behind') {
       if (behind?.journal !== undefined) checkUnicode('key', key);
-      // What cannot be written is refused before anybody has it.
+      // Reject a value that cannot be encoded before the cache or the source sees it.
       const kept = this.#early.keep(value);
       if (kept.bytes !== undefined) this.#cache.warnOfLoss(key, this.#codec, value, kept.bytes);
       await this.#behind.add(key, kept);
-      // With a journal the write is safe, and the cache gets to know once it is back.
+      // With a journal the write is durable, and the cache is updated once it is reachable.
       const onError = (error: unknown): void => {
         CHANNELS.trouble.publish({ key, during: 'store', error });
       };
@@ -267,7 +267,7 @@ export class CacheStore<Value> {
     void tellListener(writes[0][0], () => this.#options.behind?.onGivenUp?.(lost, error));
   }
 
-  /** What the cache calls the key. */
+  /** Maps a store's key to its cache key. */
   #named(key: string): string {
     const { name } = this.#options;
     return name === undefined ? key : `${name}:${key}`;

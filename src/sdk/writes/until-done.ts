@@ -1,8 +1,10 @@
-/** Keys for which the cache or a disk could not do what it has to: it is asked again until it is done. */
+/**
+ * Retries a failed cache or disk operation per key, with exponential backoff, until it succeeds.
+ */
 import type { ClientRuntime, Timer } from '../../runtime/index.ts';
 import { PORTION_MAX } from '../portions.ts';
 
-/** Past that the oldest is forgotten: an old value of it may stay for its time. */
+/** Beyond this, the oldest key is dropped, and its stale value may remain until it expires. */
 const KEYS_MAX = 100_000;
 const PAUSE_MS_FIRST = 100;
 const PAUSE_MS_MAX = 5_000;
@@ -10,7 +12,7 @@ const PAUSE_MS_MAX = 5_000;
 export class UntilDone<About = undefined> {
   readonly #timers: ClientRuntime['timers'];
   readonly #run: (key: string, about: About) => Promise<void>;
-  /** Each `add` makes an entry of its own: a try that began before it does not end it. */
+  /** Each `add` creates a new entry, so that an attempt that began earlier cannot complete it. */
   readonly #keys = new Map<
     string,
     { readonly about: About; running?: Promise<void> | undefined }
@@ -24,7 +26,7 @@ export class UntilDone<About = undefined> {
     this.#run = run;
   }
 
-  /** In place of what was to be done for the key before. */
+  /** Replaces the key's pending operation, if any. */
   add(key: string, about: About): void {
     this.#keys.delete(key);
     this.#keys.set(key, { about });
@@ -33,7 +35,7 @@ export class UntilDone<About = undefined> {
     this.#schedule();
   }
 
-  /** Nothing is to be done for the key any more. */
+  /** Cancels the key's retries. */
   delete(key: string): void {
     this.#keys.delete(key);
   }

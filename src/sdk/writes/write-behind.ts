@@ -1,7 +1,6 @@
 /**
- * Writes that were accepted and reach the source later: a queue, and what brings it on. With a
- * journal a write is accepted once it is on disk, and what a process leaves behind, however it ends,
- * is saved by the next one that opens the journal.
+ * Drives the write-behind queue. With a journal, a write is accepted once it is on disk, and writes
+ * left by a process, however it ended, are saved by the next one to open the journal.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import type { ClientRuntime, Timer } from '../../runtime/index.ts';
@@ -15,27 +14,27 @@ export interface WriteBehindSettings extends QueueSettings {
   readonly journal: string | undefined;
 }
 
-/** Who has the queue. */
+/** The store that owns the queue. */
 export interface WriteBehindOwner<Value> {
-  /** Makes the bytes that the journal keeps; undefined for a key that is deleted. */
+  /** Encodes a value for the journal; undefined for a deletion. */
   encode(value: Value): Uint8Array | undefined;
-  /** @param writtenUs microseconds since 1970 */
+  /** @param writtenUs microseconds since the Unix epoch */
   decode(bytes: Uint8Array | undefined, writtenUs: number): Promise<Value | undefined>;
   save(writes: ReadonlyArray<Write<Value>>): Promise<void> | void;
-  /** An earlier process had accepted these; the cache may not have them. */
+  /** Called with keys restored from the journal, whose writes may not be cached. */
   onRestored(keys: readonly string[]): void;
   /**
-   * The source has these. They are waited for no longer once this resolves; it may not reject.
+   * Called after a save. The writes stay pending until it resolves. It must not reject.
    *
-   * @returns writes that the source is to have after them
+   * @returns writes that must be saved after them
    */
   onSaved(writes: ReadonlyArray<Write<Value>>): Promise<ReadonlyArray<Write<Value>>>;
   onGivenUp(writes: ReadonlyArray<Write<Value>>, error: unknown): void;
 }
 
-/** When the client closes, writes that wait have so long. */
+/** Time limit for saving pending writes on close. */
 const DRAIN_MS_MAX = 10_000;
-/** A journal that could not be opened is tried again by the first write after this. */
+/** Minimum delay between attempts to open the journal. */
 const REOPEN_US = 1_000_000;
 const CLOSED_WORDS = 'the client was closed before the source accepted the write';
 
@@ -45,19 +44,19 @@ export class WriteBehind<Value> {
   readonly #queueMax: number;
   readonly #queue: WriteQueue<Value>;
   readonly #journal: Journal | undefined;
-  /** Who waits for the source to have these keys. */
+  /** Pending `flush` calls, with the keys that they still wait for. */
   readonly #flushes = new Set<{ readonly left: Set<string>; readonly done: () => void }>();
-  /** Writes of an earlier process may wait in a journal that did not open, and this one may never write. */
+  /** Retries opening the journal, which may hold writes, even if this process never writes. */
   readonly #unopened: UntilDone;
   #timer: Timer | undefined;
-  /** Writes on their way to the journal. */
+  /** Writes being appended to the journal. */
   readonly #accepting = new Set<{ readonly key: string }>();
   #opening: Promise<void> | undefined;
   #failure: { readonly error: unknown; readonly untilUs: number } | undefined;
   #hasRestored = false;
-  /** What the last save that failed has thrown. */
+  /** The error of the last failed save. */
   #lastError: unknown;
-  /** Writes that the source never got. */
+  /** Number of dropped writes. */
   givenUp = 0;
 
   constructor(
@@ -72,7 +71,7 @@ export class WriteBehind<Value> {
     this.#unopened = new UntilDone(runtime.timers, () => this.ready());
     this.#journal =
       settings.journal === undefined ? undefined : this.#journalAt(runtime, settings.journal);
-    // What is there is saved without waiting for somebody to ask.
+    // Start saving restored writes without waiting for a call.
     void this.whenKnown();
   }
 
@@ -80,18 +79,18 @@ export class WriteBehind<Value> {
     return this.#queue.length;
   }
 
-  /** Keys whose writes the source refuses, while it takes others. */
+  /** Keys whose writes the source rejects while it accepts others. */
   get refused(): string[] {
     return this.#queue.refused;
   }
 
-  /** Resolves once it is known what an earlier process has left, or that it cannot be known. */
+  /** Resolves once the journal has been restored, or has failed to open. */
   async whenKnown(): Promise<void> {
     if (this.#hasRestored || this.#journal === undefined) return;
     await this.#open(this.#journal).catch(() => {});
   }
 
-  /** Rejects where the journal cannot be used now. */
+  /** Rejects if the journal cannot be used now. */
   async ready(): Promise<void> {
     const journal = this.#journal;
     if (journal !== undefined && !this.#accepts(journal)) await this.#open(journal);
@@ -131,15 +130,15 @@ export class WriteBehind<Value> {
     }
   }
 
-  /** The source is to get a write once more, unless this process has written the key since. */
+  /** Queues a write again, unless this process has written the key since. */
   async addAgain(key: string, value: Value | undefined): Promise<void> {
     const isAccepting = [...this.#accepting].some((write) => write.key === key);
-    // It may be a part of a batch that is still being confirmed.
+    // It may belong to a batch that is still being confirmed.
     const { value: last } = this.#queue.find(key) ?? { value };
     if (!isAccepting && last === value) await this.add(key, value);
   }
 
-  /** Resolves when the source has got what waits now, or has refused it once more. */
+  /** Resolves when every currently pending write is saved, dropped or rejected again. */
   async flush(): Promise<void> {
     await this.whenKnown();
     if (this.#queue.length === 0) return;
@@ -150,7 +149,7 @@ export class WriteBehind<Value> {
     });
   }
 
-  /** Saves what waits. What the source does not take in time stays in the journal, or is given up. */
+  /** Saves pending writes. Those not saved in time stay in the journal, or are dropped. */
   async close(): Promise<void> {
     this.#unopened.close();
     const late = this.#runtime.timers.after(DRAIN_MS_MAX, () => {
@@ -185,7 +184,7 @@ export class WriteBehind<Value> {
     return new Journal({ disk: openDisk(path), clock, random, timers, log }, path, valueOf);
   }
 
-  /** One at a time. After a failure the next one waits for a moment. */
+  /** Concurrent calls share one attempt. After a failure, calls fail fast for `REOPEN_US`. */
   #open(journal: Journal): Promise<void> {
     const nowUs = this.#runtime.clock.monotonicUs();
     // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- it is what was caught
@@ -204,7 +203,7 @@ export class WriteBehind<Value> {
   async #restore(journal: Journal): Promise<void> {
     const left = await journal.open();
     if (this.#hasRestored) {
-      // The log had failed: what it holds of writes that were refused does not count.
+      // Reopened after a failure: discard the entries of writes that were rejected.
       const isWaiting = ({ key }: { key: string }): boolean => this.#queue.find(key) !== undefined;
       journal.settle(left.filter((write) => !isWaiting(write)).map(({ key }) => key));
       const waiting = left.filter(isWaiting).map(({ key }) => {
@@ -244,7 +243,7 @@ export class WriteBehind<Value> {
   async #save(): Promise<void> {
     const batch = this.#queue.next(this.#nowMs());
     if (batch.length === 0) {
-      // A timer may be early, as where the machine has slept.
+      // A timer may fire early, for example after the machine was suspended.
       this.#schedule();
       return;
     }
@@ -276,13 +275,13 @@ export class WriteBehind<Value> {
     this.#owner.onGivenUp(writes, error);
   }
 
-  /** A key that was written again meanwhile still waits. */
+  /** A key that was written again meanwhile stays pending. */
   #settle(writes: ReadonlyArray<Write<Value>>): void {
     const keys = writes.map(([key]) => key);
     this.#journal?.settle(keys.filter((key) => this.#queue.find(key) === undefined));
   }
 
-  /** @param ended writes that the source has, or never gets */
+  /** @param ended writes that were saved, dropped or rejected again */
   #checkFlushed(ended: ReadonlyArray<Write<Value>>): void {
     for (const flush of this.#flushes) {
       for (const [key] of ended) flush.left.delete(key);

@@ -1,13 +1,13 @@
 /**
- * Writes that are still to reach the source: one for each key, the last. Pure.
+ * The queue of unsaved writes, with the latest write of each key. Pure.
  *
- * - One batch is under way at a time, so the source sees the writes of a key in their order.
- * - What fails goes back, unless the key was written again, and is tried after a pause that grows;
- *   what has failed too often is given up and reported, but only once it has failed in a batch of its own.
- * - A source that takes some writes and not others is not down: what it does not take leaves the lane of
- *   all others, and is tried in ever smaller batches. What fails alone is refused. It is named, and
- *   tried again now and then, where it keeps back nobody.
- * - The queue is bounded: where it is full a write is refused, not another one forgotten.
+ * - One batch is in flight at a time, so the source sees the writes of a key in order.
+ * - A failed write is retried with exponential backoff, unless the key was written again. After too
+ *   many attempts it is dropped and reported, but only once it has failed alone.
+ * - A source that accepts some writes is not down. Writes that keep failing move to a separate
+ *   lane, and are retried in ever smaller batches. One that fails alone is listed as refused, and
+ *   retried occasionally without blocking others.
+ * - The queue is bounded: when it is full, new writes are rejected and none is evicted.
  */
 export interface QueueSettings {
   readonly queueMax: number;
@@ -23,14 +23,14 @@ export type Write<Value> = readonly [key: string, value: Value | undefined];
 interface Entry<Value> {
   readonly value: Value | undefined;
   readonly attempts: number;
-  /** How many batches the source had taken when this one failed first. */
+  /** Number of batches saved when this write first failed. */
   readonly savedBefore: number;
 }
 
 type Entries<Value> = Map<string, Entry<Value>>;
 
 const PAUSE_MS_MAX = 30_000;
-/** How often a batch fails in a row before it gets smaller. */
+/** Consecutive failures before a batch is split. */
 const WHOLE_TRIES = 3;
 
 /** Writes that are tried together. */
@@ -44,7 +44,7 @@ class Lane<Value> {
     this.batchMax = batchMax;
   }
 
-  /** When it may have a batch; `Infinity` while there is none to come. */
+  /** When its next batch is due; `Infinity` if it is empty. */
   get nextMs(): number {
     return this.entries.size === 0 ? Infinity : this.dueMs;
   }
@@ -68,12 +68,12 @@ class Lane<Value> {
 export class WriteQueue<Value> {
   readonly #settings: QueueSettings;
   readonly #waiting: Lane<Value>;
-  /** Not taken, though the source takes others. */
+  /** Writes that fail although the source accepts others. */
   readonly #suspects: Lane<Value>;
   readonly #refused = new Lane<Value>(1);
   #saving: Entries<Value> = new Map();
   #savingFrom: Lane<Value>;
-  /** Batches that the source has taken. */
+  /** Number of batches saved. */
   #saved = 0;
 
   constructor(settings: QueueSettings) {
@@ -87,26 +87,26 @@ export class WriteQueue<Value> {
     return this.#lanes.reduce((sum, { entries }) => sum + entries.size, this.#saving.size);
   }
 
-  /** What the source has not got yet. */
+  /** Keys with unsaved writes. */
   get keys(): string[] {
     return [this.#saving, ...this.#lanes.map(({ entries }) => entries)].flatMap((entries) => [
       ...entries.keys(),
     ]);
   }
 
-  /** Keys whose writes the source has not taken alone, while it took others. */
+  /** Keys whose writes failed alone while the source accepted others. */
   get refused(): string[] {
     const isAgain = this.#savingFrom === this.#refused;
     return [...(isAgain ? this.#saving.keys() : []), ...this.#refused.entries.keys()];
   }
 
-  /** When `next` may have a batch; `Infinity` while there is none to come. */
+  /** When the next batch is due; `Infinity` if the queue is empty or a batch is in flight. */
   get dueMs(): number {
     if (this.#saving.size > 0) return Infinity;
     return Math.min(...this.#lanes.map(({ nextMs }) => nextMs));
   }
 
-  /** @param reserved places for writes that are still to be added */
+  /** @param reserved capacity held for writes that are about to be added */
   hasRoomFor(key: string, reserved = 0): boolean {
     const isWaiting = this.#lanes.some(({ entries }) => entries.has(key));
     return isWaiting || this.length + reserved < this.#settings.queueMax;
@@ -114,7 +114,7 @@ export class WriteQueue<Value> {
 
   add(key: string, value: Value | undefined, nowMs: number): void {
     const { entries, failures, dueMs } = this.#waiting;
-    // After failures the pause goes on, whatever comes.
+    // New writes do not shorten the backoff.
     const collectedMs = failures > 0 ? dueMs : nowMs + this.#settings.everyMs;
     if (entries.size === 0) this.#waiting.dueMs = Math.max(collectedMs, nowMs);
     this.#suspects.entries.delete(key);
@@ -122,13 +122,13 @@ export class WriteQueue<Value> {
     entries.set(key, { value, attempts: 0, savedBefore: 0 });
   }
 
-  /** What the source is to have at the key, where it may not have it yet. */
+  /** Returns the key's latest unsaved write, if any. */
   find(key: string): { readonly value: Value | undefined } | undefined {
     const lane = this.#lanes.find(({ entries }) => entries.has(key));
     return lane?.entries.get(key) ?? this.#saving.get(key);
   }
 
-  /** The batch to save now; `saved` or `failed` has to follow. */
+  /** Takes the batch to save now. `saved` or `failed` must follow. */
   next(nowMs: number): ReadonlyArray<Write<Value>> {
     const lane = this.#lanes.find(({ nextMs }) => nextMs <= nowMs);
     if (this.#saving.size > 0 || lane === undefined) return [];
@@ -146,17 +146,17 @@ export class WriteQueue<Value> {
     if (lane !== this.#refused) {
       lane.batchMax = Math.min(this.#settings.batchMax, lane.batchMax * 2);
     }
-    // What has gathered in the meantime has waited long enough.
+    // Writes that were queued meanwhile have waited long enough.
     lane.dueMs = nowMs;
   }
 
-  /** @returns what is given up */
+  /** @returns the dropped writes */
   failed(nowMs: number): ReadonlyArray<Write<Value>> {
     const [lane, batch] = [this.#savingFrom, this.#saving];
     this.#saving = new Map();
     const givenUp: Entries<Value> = new Map();
     for (const [key, { value, attempts, savedBefore }] of batch) {
-      // It was written again.
+      // Superseded by a newer write.
       if (this.#lanes.some(({ entries }) => entries.has(key))) continue;
       const entry = {
         value,
@@ -165,12 +165,12 @@ export class WriteQueue<Value> {
       };
       const isExhausted = entry.attempts >= this.#settings.attemptsMax;
       const isSuspect = isExhausted || this.#isSuspect(entry);
-      // In a larger batch another write may have caused the failure: it is split until that is known.
+      // Another write may have failed the batch, so split it until the culprit is known.
       if (isExhausted && batch.size === 1) givenUp.set(key, entry);
       else this.#laneOf(isSuspect, batch.size, nowMs).entries.set(key, entry);
     }
     if (lane === this.#suspects) {
-      // It goes on at once: the source is not down.
+      // No backoff: the source is not down.
       lane.batchMax = Math.ceil(batch.size / 2);
       lane.dueMs = nowMs + this.#settings.everyMs;
     } else {
@@ -180,12 +180,12 @@ export class WriteQueue<Value> {
     return writesOf(givenUp);
   }
 
-  /** Nothing waits for its time any more. */
+  /** Makes every lane due now. */
   hurry(): void {
     for (const lane of this.#lanes) lane.dueMs = -Infinity;
   }
 
-  /** All that is left, which is forgotten. */
+  /** Removes and returns all pending writes. */
   giveUp(): ReadonlyArray<Write<Value>> {
     const left = new Map(this.#saving);
     for (const { entries } of this.#lanes) {
@@ -196,7 +196,7 @@ export class WriteQueue<Value> {
     return writesOf(left);
   }
 
-  /** In the order in which they are served. */
+  /** In priority order. */
   get #lanes(): ReadonlyArray<Lane<Value>> {
     return [this.#waiting, this.#suspects, this.#refused];
   }
@@ -214,7 +214,7 @@ export class WriteQueue<Value> {
     return lane;
   }
 
-  /** The source takes writes again: what it has not taken three times does not go with new ones. */
+  /** The source has recovered: separates writes that have failed repeatedly from new ones. */
   #partFromOthers(nowMs: number): void {
     for (const [key, entry] of this.#waiting.entries) {
       if (!this.#isSuspect(entry)) continue;

@@ -1,4 +1,4 @@
-/** Reads every key of a source, and the statistics and configuration of a server. It changes nothing. */
+/** Reads a source's keys and, for a server, its statistics and configuration. Read-only. */
 import { formatSize, REPLICATED_VALUE_BYTES_MAX } from '../../cluster/index.ts';
 import type { LocalRuntime } from '../../memory/local-node.ts';
 import { commandNames, NODE_SETTINGS } from '../../node/index.ts';
@@ -94,7 +94,7 @@ function commandsMissing(source: ServerSource, tally: Tally): CheckResult['missi
     .toSorted((one, other) => other.calls - one.calls);
 }
 
-/** From `CONFIG GET`; where that is forbidden, the few that `INFO` has. */
+/** Uses `CONFIG GET`, and falls back to the few parameters in `INFO`. */
 async function parametersOf({ server }: ServerSource, tally: Tally): Promise<Map<string, string>> {
   const parameters = new Map<string, string>();
   for (const name of TRANSLATED_PARAMETERS) {

@@ -1,6 +1,6 @@
 /**
- * `import --check`: whether a source can move to cachectl, and what it needs there.
- *
- * Reading order: `check.ts`, `survey.ts` (the keys) and `settings.ts` (the configuration).
+ * `import --check`: whether a source can move to cachectl, and which settings it needs there. It
+ * reads every key, and stores a sample in a scratch node to estimate memory. It never writes to the
+ * source. Start with `check.ts` and `survey.ts`.
  */
 export { checkSource, type CheckResult } from './check.ts';

@@ -60,7 +60,7 @@ function scriptTimeout(ms: string): Advice {
   return { flag, note: note === undefined ? stops : `${note}; ${stops}` };
 }
 
-/** A rule returns undefined where the default of a node has the same effect. */
+/** A rule returns undefined if a node's default has the same effect. */
 const RULES: Readonly<Record<string, Rule>> = {
   maxmemory: (bytes) => (bytes === '0' ? undefined : memory(Number(bytes))),
   'maxmemory-policy': policy,
@@ -100,7 +100,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   save: (value) => (value === '' ? undefined : NO_PERSISTENCE),
 };
 
-/** No password is among them. */
+/** Includes no passwords. */
 export const TRANSLATED_PARAMETERS = Object.keys(RULES);
 
 export function translate(parameters: ReadonlyMap<string, string>): Translation[] {
