@@ -1,13 +1,11 @@
 /**
- * One call of the caller's, in as many attempts as it takes within its timeout.
+ * Retries and hedges a call within its timeout.
  *
- * - What a node has refused, or was never sent, is tried again, whatever it does. What may have been
- *   carried out is tried again only where it changes nothing.
- * - A read that takes longer than most is also asked of a replica, if the client is told to hedge;
- *   the first answer counts.
- * - Both are extra load, and have a budget. To wait for another node to take over is none.
- * - A read of a hot key may be answered by what was read a moment ago, or by a replica in the first
- *   place: see `hot-reads.ts`.
+ * - A command that was temporarily refused or never sent is retried. One that may have been
+ *   executed is retried only if it is a read.
+ * - With hedging, a slow read is also sent to a replica, and the first reply wins.
+ * - Both add load, so both have a budget. Waiting for a failover is exempt.
+ * - A hot key may be served from a recent reply or by a replica: see `hot-reads.ts`.
  */
 import type { CachectlError } from '../../cluster/errors.ts';
 import type { Reply } from '../../resp/index.ts';
@@ -22,7 +20,7 @@ export interface Question {
   readonly key: Argument;
   readonly args: readonly Argument[];
   readonly timeoutMs: number;
-  /** It changes nothing, so that it may be carried out twice. */
+  /** Whether it is read-only, and so safe to execute twice. */
   readonly isRead: boolean;
 }
 
@@ -32,7 +30,7 @@ interface Pause {
 }
 
 const ATTEMPTS_MAX = 4;
-/** Calls that wait for another node to take over. */
+/** Limit for calls that wait for a failover. */
 const WAITING_MAX = 10_000;
 const PAUSE_MS_MIN = 5;
 const PAUSE_MS_MAX = 200;
@@ -49,7 +47,7 @@ export class Attempts {
   readonly #latencies = new Latencies();
   readonly #pauses = new Set<Pause>();
   retries = 0;
-  /** Retries that waited for another node to take over. */
+  /** Retries that waited for a failover. */
   takeovers = 0;
   hedges = 0;
 
@@ -59,7 +57,7 @@ export class Attempts {
     this.#hedges = hedges;
   }
 
-  /** Calls one of the two, once; `isCopy` where a replica has answered. */
+  /** Calls exactly one callback. `isCopy` means that the reply is not directly from the primary. */
   call(
     question: Question,
     resolve: (reply: Reply, isCopy: boolean) => void,
@@ -103,7 +101,7 @@ export class Attempts {
       if (isCopy) hot.count++;
       resolve(reply, isCopy);
     };
-    // The primary is still to have time to answer. It alone knows of fill leases.
+    // Leave time to fall back to the primary. Only the primary handles fill leases.
     const isAsked =
       isRead &&
       this.#router.callReplica(
@@ -136,7 +134,7 @@ export class Attempts {
     this.#callHedged(question, resolve, reject);
   }
 
-  /** Fails what waits for another attempt. */
+  /** Fails the calls that are waiting to be retried. */
   close(): void {
     for (const { timer, reject } of this.#pauses) {
       timer.cancel();
@@ -200,7 +198,7 @@ export class Attempts {
             if (isOver || !this.#hedgeBudget.take()) return;
             const leftMs = deadlineMs - this.#nowMs();
             const { key, args } = question;
-            // Where the replica fails, the primary's answer is still to come.
+            // If the replica fails, the primary may still reply.
             const onCopy = (reply: Reply): void => answer(reply, true);
             if (this.#router.callReplica('replica', key, args, leftMs, onCopy, () => {}))
               this.hedges++;
@@ -217,7 +215,7 @@ export class Attempts {
     });
   }
 
-  /** A random part of a span that grows, so that clients do not come back together. */
+  /** Exponential backoff with jitter, so that clients do not retry together. */
   #pauseMs(attempt: number): number {
     const spanMs = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 4 ** attempt);
     return PAUSE_MS_MIN + (this.#runtime.random.uint32() % spanMs);

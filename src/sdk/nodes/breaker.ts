@@ -1,11 +1,11 @@
 /**
- * Leaves a node alone that takes calls and answers few of them in time: its callers then fail at
- * once, and do not wait for as long as their timeouts. After a while one call tries the node again.
+ * A circuit breaker for a node whose calls mostly time out. While it is open, calls fail at once
+ * instead of waiting for their timeouts. After a delay, one call probes the node.
  *
- * A closed breaker costs an increment a reply. Pure; times are monotonic.
+ * A closed breaker costs one increment per reply. Pure; times are monotonic.
  */
 
-/** Fewer than these are no reason. */
+/** Minimum number of timeouts in a window to open the breaker. */
 const OVERDUE_MIN = 20;
 const WINDOW_US = 2_000_000;
 const OPEN_US_MIN = 500_000;
@@ -23,7 +23,7 @@ export class Breaker {
     return this.#openUntilUs !== undefined;
   }
 
-  /** Whether a call may be sent now. Of those that come while it is open, one may each time it ends. */
+  /** Whether a call may be sent now. While open, it allows one probe per backoff period. */
   allows(nowUs: number): boolean {
     if (this.#openUntilUs === undefined) return true;
     if (nowUs < this.#openUntilUs) return false;
@@ -39,7 +39,7 @@ export class Breaker {
     this.#forget();
   }
 
-  /** A call was not answered in time. */
+  /** Records a timeout. */
   overdue(nowUs: number): void {
     if (nowUs - this.#windowUs > WINDOW_US) {
       this.#forget();

@@ -1,7 +1,7 @@
 /**
- * How much a client does beside what it was asked for: tries again, asks a second node. A share of
- * all calls, so that a cluster in trouble is not met by twice its load, and a few at once, so that a
- * client that seldom calls may try again at all. Pure.
+ * A token bucket for retries or hedged reads. It allows a share of all calls, so that a struggling
+ * cluster does not get twice its load, and a small burst, so that a mostly idle client can retry
+ * too. Pure.
  */
 export class Budget {
   readonly #share: number;
@@ -14,12 +14,12 @@ export class Budget {
     this.#saved = savedMax;
   }
 
-  /** A call was made. */
+  /** Credits one call. */
   earn(): void {
     this.#saved = Math.min(this.#savedMax, this.#saved + this.#share);
   }
 
-  /** Whether there is one more. */
+  /** Takes a token, if one is available. */
   take(): boolean {
     if (this.#saved < 1) return false;
     this.#saved--;

@@ -1,7 +1,6 @@
 /**
- * Reaches a node: connects, says who calls and what for, and hands over a connection that is ready.
- * Tries are spaced out by a random part of a span that doubles with each failure, so
- * that a node that comes back is not met by all its clients at once.
+ * Connects to a node, performs the handshake, and hands over the ready connection. Attempts use
+ * exponential backoff with jitter, so that clients do not all reconnect at once.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import {
@@ -22,13 +21,13 @@ import {
 } from '../../runtime/index.ts';
 
 export interface Purpose {
-  /** `bounded`: a replica that is asked for hot keys, once it has agreed to a bound. */
+  /** `bounded`: a replica that serves hot keys, once it has accepted a lag limit. */
   readonly role: 'primary' | 'replica' | 'bounded';
-  /** Whether the node is to tell when a key changes that was read. */
+  /** Whether to enable client tracking, for invalidations of keys that were read. */
   readonly tracks: boolean;
-  /** Whether the node will be asked to tell something else unasked. */
+  /** Whether the connection will receive other push messages. */
   readonly hearsPushes?: boolean;
-  /** What to say in the place of what follows from all this. */
+  /** Handshake commands that replace those derived from the other fields. */
   readonly greeting?: ReadonlyArray<readonly string[]>;
 }
 
@@ -38,10 +37,13 @@ export interface Credentials {
 }
 
 export interface DialHandler {
-  /** The connection is started; starting it anew hands it over. `replies` are those to the greeting. */
+  /**
+   * The connection is started; call `start` again to take it over. `replies` are from the
+   * handshake.
+   */
   onReady(connection: Connection, replies: readonly Reply[]): void;
   onFailed(error: CachectlError): void;
-  /** Asked when the timeout ends: whether the node is known to be late, so that the timeout starts again. */
+  /** Called on timeout. If the node is known to be slow, the timeout restarts. */
   isLate?(): boolean;
 }
 
@@ -60,7 +62,7 @@ export class Dialer {
   #timer: Timer | undefined;
   #failures = 0;
   #retryUs = 0;
-  /** Why the last try failed; undefined after one that did not. */
+  /** Why the last attempt failed; undefined after a success. */
   lastError: CachectlError | undefined;
 
   constructor(
@@ -81,7 +83,7 @@ export class Dialer {
     return this.#handler !== undefined;
   }
 
-  /** False where it is too soon after a failure; `lastError` tells of that. */
+  /** Returns false during the backoff after a failure, whose cause is in `lastError`. */
   dial(handler: DialHandler): boolean {
     if (this.#runtime.clock.monotonicUs() < this.#retryUs) return false;
     this.#handler = handler;

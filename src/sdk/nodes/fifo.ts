@@ -1,5 +1,5 @@
 /** First in, first out, without the cost of `Array.shift` on long arrays. */
-/** Places of taken items that are kept at least, before the array is copied. */
+/** Minimum number of consumed entries before the array is compacted. */
 const KEPT_MAX = 64;
 
 export class Fifo<T> {
@@ -24,7 +24,6 @@ export class Fifo<T> {
     return item;
   }
 
-  /** Empties it. */
   takeAll(): T[] {
     const items = this.#items.slice(this.#first);
     this.#items = [];

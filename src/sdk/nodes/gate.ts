@@ -1,8 +1,8 @@
 /**
- * Has calls to a node wait for a place where too many are under way: a burst of reads then takes
- * longer, and does not go to the source. What others wait for goes before what asks for more.
+ * Limits concurrent calls per node, and queues the rest. A burst of reads then takes longer instead
+ * of falling through to the source. Urgent calls, which others wait for, go first.
  *
- * A call that has waited for too long is refused: its node is too slow for all that is asked of it.
+ * A call that was queued for too long is rejected: its node cannot keep up.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import type { Clock } from '../../runtime/index.ts';
@@ -14,7 +14,7 @@ export class Gates {
   readonly #waitMsMax: number;
   readonly #byNode = new Map<string, Gate>();
 
-  /** @param callsMax under way to one node */
+  /** @param callsMax limit for calls in flight to one node */
   constructor(clock: Clock, callsMax: number, waitMsMax: number) {
     this.#clock = clock;
     this.#callsMax = callsMax;
@@ -83,7 +83,7 @@ class Gate {
 
   readonly leave = (): void => {
     this.#underWay--;
-    // A call may end as it starts: those that follow it are not started from within it.
+    // A call may settle synchronously. Do not start the following ones recursively.
     if (this.#isLetting) return;
     this.#isLetting = true;
     while (this.#underWay < this.#max) {

@@ -1,14 +1,14 @@
 /**
- * Reads of keys that many clients read: nodes tell which keys are hot, and the caller has said how far
- * behind such a read may be.
+ * Offloads reads of hot keys. Nodes report which keys are hot, and the caller sets how stale such a
+ * read may be.
  *
- * - Half of that goes to replicas, which answer only if they are no further behind. A read asks one of
- *   all copies, so that each has its share.
- * - For the other half an answer is kept in this process, from the moment of asking.
- * - What this client writes it sees at once: until no older answer can be there, its reads of that key
- *   go to the primary.
+ * - Half of that limit is for replicas, which reply only if their lag is within it. Reads are
+ *   spread evenly over the primary and its replicas.
+ * - For the other half, a reply is cached in this process, counted from the request.
+ * - The client reads its own writes: after a write, reads of the key go to the primary until no
+ *   older reply is possible.
  *
- * Memory is bounded by the number of hot keys that a node tells of, and by the bytes of a value.
+ * Memory is bounded by the number of hot keys that a node reports, and by a value size limit.
  */
 import { type Reply, replyText } from '../../resp/index.ts';
 import { boottimeUs, type ClientRuntime } from '../../runtime/index.ts';
@@ -17,7 +17,7 @@ import { freshMsIn } from '../reads/lease-protocol.ts';
 import { isArray } from './topology.ts';
 
 const VALUE_BYTES_MAX = 64 * 1024;
-/** Replicas that were too far behind are left alone for so long. */
+/** How long replicas are skipped after one was too far behind. */
 const BEHIND_US = 1_000_000;
 const PUSH = 'hot-keys';
 
@@ -29,14 +29,14 @@ interface Kept {
 }
 
 export class HotReads {
-  /** Half of the lag: one half is for a replica that is asked, one for an answer that is kept. */
+  /** Half of the allowed lag: one half is for the replica, and one for the cached reply. */
   readonly partMs: number;
   /** Reads that did not go to a primary. */
   count = 0;
   readonly #clock: ClientRuntime['clock'];
   readonly #byNode = new Map<string, ReadonlySet<string>>();
   readonly #kept = new Map<string, Kept>();
-  /** Until when an answer may be older than what this client has written. */
+  /** Until when a reply may predate this client's write of the key. */
   readonly #writtenUs = new Map<string, number>();
   #behindUs = -Infinity;
 
@@ -45,12 +45,12 @@ export class HotReads {
     this.partMs = lagMs / 2;
   }
 
-  /** A node has told something; it tells of all of its hot keys at a time. */
+  /** Handles a push. Each report lists all of the node's hot keys. */
   onPush(node: string, push: Reply): void {
     const [kind = null, keys] = isArray(push) ? push : [];
     if (kind === null || replyText(kind) !== PUSH || !isArray(keys)) return;
     const texts = keys.flatMap((key) => (key instanceof Uint8Array ? textOf(key) : []));
-    // This client may have written one a moment ago, when that did not matter.
+    // This client may have written the key just before it became hot.
     for (const text of texts) if (!this.#has(text)) this.#noteWrite(text);
     this.#byNode.set(node, new Set(texts));
     this.#tidy();
@@ -64,7 +64,7 @@ export class HotReads {
     return this.#byNode.size > 0 && this.#has(textOf(key));
   }
 
-  /** What a node has answered a moment ago, to the same command. */
+  /** Returns the cached reply for the command, if it is recent enough. */
   answer([name, key]: readonly Argument[]): Reply | undefined {
     const kept = this.#kept.get(textOf(key));
     const nowUs = boottimeUs(this.#clock);
@@ -76,8 +76,8 @@ export class HotReads {
   }
 
   /**
-   * @param args of a `GET`, or of a `LEASE.GET`
-   * @param askedUs when whoever has answered was asked, by `boottimeUs`
+   * @param args of a `GET` or a `LEASE.GET`
+   * @param askedUs when the request was sent, by `boottimeUs`
    */
   learn([name, key, , window]: readonly Argument[], reply: Reply, askedUs: number): void {
     const text = textOf(key);
@@ -130,7 +130,7 @@ export class HotReads {
   }
 }
 
-/** The value of a `hit`, and for how long it is one yet: less than it has to live, by its grace. */
+/** The value of a `hit`, and how long it stays fresh: its TTL minus the grace period. */
 function freshIn(reply: Reply, graceMs: number) {
   const [state = null, value, leftMs] = isArray(reply) ? reply : [];
   if (state === null || replyText(state) !== 'hit') return undefined;
@@ -140,7 +140,7 @@ function freshIn(reply: Reply, graceMs: number) {
 
 const ASCII = /^[\0-\u007F]*$/;
 
-/** Its bytes in UTF-8, a character for each: no two keys have the same. */
+/** A unique string for a key, with one character per byte. */
 function textOf(key: Argument): string {
   if (typeof key === 'string' && ASCII.test(key)) return key;
   return Buffer.from(key).toString('latin1');

@@ -1,12 +1,9 @@
 /**
- * The nodes: who serves a key, and how a call gets there and back.
+ * Routing and transport. A call passes through retries and hedging, is routed by its key's slot,
+ * and is pipelined on the one connection to that node. Every call settles by its deadline, and
+ * every queue is bounded.
  *
- * Read `router.ts` (brings a call to its node) with `topology.ts` (which node that is),
- * `map-refresh.ts` (how that stays true) and `hot-reads.ts` (who else may answer). `link.ts` has the
- * connection to one node: `dialer.ts` makes it, `breaker.ts` leaves a slow node alone, `call.ts` is what
- * travels, and `fifo.ts`, `key-bytes.ts` and `node-errors.ts` are its tools.
- * Every call goes through `attempts.ts`, which tries again within the call's time; `budget.ts` and
- * `latencies.ts` say how often. `gate.ts` has bursts of reads wait for their turn.
+ * Start with `router.ts`, then `link.ts` and `attempts.ts`.
  */
 export { Attempts } from './attempts.ts';
 export type { Argument } from './call.ts';

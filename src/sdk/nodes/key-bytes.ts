@@ -1,6 +1,6 @@
 /**
- * The bytes of a key, in an array that serves all look-ups of this process: good until the next call
- * of `read`. Most keys are short and plain, and a loop over those is a third of an `encodeInto`.
+ * Encodes a key into a scratch array shared by the process, valid until the next `read`. Most keys
+ * are short ASCII, for which a loop takes a third of the time of `encodeInto`.
  */
 import { withView } from '../../runtime/index.ts';
 import type { Argument } from './call.ts';
@@ -40,7 +40,7 @@ class KeyBytes {
     return true;
   }
 
-  /** One long key does not keep its memory. */
+  /** Also shrinks the array again after a long key. */
   #makeRoom(count: number): void {
     if (count > this.octets.length) this.octets = withView(new Uint8Array(count));
     else if (this.octets.length > BYTES_KEPT && count <= BYTES_KEPT) {

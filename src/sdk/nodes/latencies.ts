@@ -1,4 +1,4 @@
-/** How long reads take: what 95 of 100 have stayed below lately. Pure. */
+/** The 95th percentile of recent read latencies. Pure. */
 const KEPT = 512;
 const LOOKED_AT_EACH = 64;
 const SHARE = 0.95;
@@ -6,7 +6,7 @@ const SHARE = 0.95;
 export class Latencies {
   readonly #kept = new Float64Array(KEPT);
   #count = 0;
-  /** Undefined until there are enough to tell. */
+  /** Undefined until there are enough samples. */
   p95Ms: number | undefined;
 
   add(latencyMs: number): void {

@@ -1,16 +1,16 @@
 /**
- * The one connection to a node, which all calls to it share.
+ * The connection to one node, shared by all calls to it.
  *
- * - Calls of one turn of the event loop leave in one send; replies match calls by their order.
- * - It connects when there is something to send. Where the node cannot be reached, what waits
- *   fails: nothing is kept for a node that may come back.
+ * - Calls from one turn of the event loop are sent together; replies match calls by order.
+ * - It connects on demand. If the node is unreachable, queued calls fail: there is no offline
+ *   queue.
  * - Every call is settled by its deadline.
- * - A node that answers few calls in time is left alone for moments: see `breaker.ts`.
- * - Calls under way are bounded, those that nobody waits for any more included. A node that
- *   answers nothing at all is given up after the connect timeout. If calls have a longer timeout and the
- *   node still serves slots, it is given that long: it may be inside a long script.
- * - A connection that is given up with a write under way is reset: else the write might be carried out
- *   after later ones, which go by the next connection.
+ * - A node whose calls mostly time out is skipped temporarily: see `breaker.ts`.
+ * - Calls in flight are limited, including those that have timed out. A silent node is disconnected
+ *   after the connect timeout. If calls have a longer timeout and the node still serves slots, it
+ *   gets that long: it may be running a long script.
+ * - A connection that is dropped with a write in flight is reset. Otherwise the write might be
+ *   executed after later ones on the next connection.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import {
@@ -42,26 +42,25 @@ export interface LinkSettings {
   readonly purpose: Purpose;
 }
 
-/** Who has the link. */
 export interface LinkOwner {
   /** The node could not be reached, or its connection broke. */
   onLost(): void;
   onConnected(): void;
   /** The node has been silent for the connect timeout. Returns whether it is still worth waiting for. */
   onSilent(): boolean;
-  /** The node has told something that nobody asked for. */
+  /** Called with a push message. */
   onPush(push: Reply): void;
-  /** An answer has come to a call that has ended without it. */
+  /** Called with the reply to a call that has already timed out. */
   onLate(args: readonly Argument[], reply: Reply): void;
 }
 
-/** Output leaves in pieces of about this size, each when the network has taken the last. */
+/** Output is sent in chunks of about this size, each after the previous one has drained. */
 const SEND_BYTES = 256 * 1024;
 
 /** How often the owner is asked again about a silent node. */
 const SILENT_AGAIN_US = 250_000;
 
-/** One for all links, since a send empties it. */
+/** Shared by all links, since a send empties it. */
 const output = new OutputBuffer();
 
 export class Link implements ConnectionHandler {
@@ -75,11 +74,11 @@ export class Link implements ConnectionHandler {
   readonly #sent = new Fifo<Call>();
   #parser = new ReplyParser();
   #connection: Connection | undefined;
-  /** Whether the node is told of traces: it may be one that exports no spans. */
+  /** Whether to send trace context. False once the node turns out not to export spans. */
   #tellsTraces = true;
   #timer: Timer | undefined;
   #timerUs = Infinity;
-  /** Since when there was no byte from the node, though it has something to answer. */
+  /** Since when the node has sent nothing although replies are outstanding. */
   #silentSinceUs = 0;
   #onIdle: (() => void) | undefined;
 
@@ -116,19 +115,19 @@ export class Link implements ConnectionHandler {
     }
     this.#unsent.push(call);
     this.#wakeBy(call.deadlineUs);
-    // Where others wait to be sent, that is under way already.
+    // If other calls are queued, a flush is already scheduled.
     if (this.#unsent.length > 1 || this.#connection === undefined) return;
-    // After what is ready now has been served, so that calls made meanwhile leave together.
+    // Deferred, so that calls made in this turn are sent together.
     this.#runtime.timers.defer(() => this.#flush());
   }
 
-  /** Calls `done` once nobody waits for a call: at the last deadline at the latest. */
+  /** Calls `done` once no awaited call is pending, at the latest by the last deadline. */
   whenIdle(done: () => void): void {
     this.#onIdle = done;
     this.#checkIdle();
   }
 
-  /** Ends the connection; what is under way fails. */
+  /** Closes the connection, and fails the calls in flight. */
   close(): void {
     this.#dialer.cancel();
     this.#end(new CachectlError('ERR_CACHECTL_CLOSED', 'the client has been closed'));
@@ -209,7 +208,7 @@ export class Link implements ConnectionHandler {
     }
   }
 
-  /** Says which span the next request is a part of. */
+  /** Sends the parent span of the next request. */
   #tellTrace(traceParent: string, { deadlineUs }: Call): void {
     if (!this.#tellsTraces) return;
     const args = ['TRACE.PARENT', traceParent];
@@ -221,8 +220,8 @@ export class Link implements ConnectionHandler {
   }
 
   /**
-   * One timer serves all calls, set to the earliest deadline: with equal timeouts it fires about
-   * once in the length of one, where a timer a call would cost as much as encoding it.
+   * One timer serves all calls, set to the earliest deadline. With equal timeouts it fires about
+   * once per timeout, whereas a timer per call would cost as much as encoding the call.
    */
   #wakeBy(deadlineUs: number): void {
     if (deadlineUs >= this.#timerUs) return;
@@ -231,7 +230,7 @@ export class Link implements ConnectionHandler {
     const delayMs = Math.ceil((deadlineUs - this.#runtime.clock.monotonicUs()) / 1000);
     this.#timer = this.#runtime.timers.after(Math.max(delayMs, 0), () => {
       this.#timerUs = Infinity;
-      // Where this process has stood still, the answers may have come and not been read.
+      // If this process was stalled, replies may have arrived unread. Read them first.
       this.#runtime.timers.defer(() => this.#settleOverdue(this.#runtime.clock.monotonicUs()));
     });
   }
@@ -260,7 +259,7 @@ export class Link implements ConnectionHandler {
     this.#checkIdle();
   }
 
-  /** When a silent node is given up, or is considered again. */
+  /** When to disconnect a silent node, or to check it again. */
   #givenUpUs(nowUs: number): number {
     const soonestUs = this.#silentSinceUs + this.#settings.connectTimeoutMs * 1000;
     if (nowUs < soonestUs) return soonestUs;
@@ -282,7 +281,7 @@ export class Link implements ConnectionHandler {
     return new CachectlError('ERR_CACHECTL_CONNECT', `${this.name}: ${words}`, options);
   }
 
-  /** Its owner hears of it before the calls do, since what to do with them depends on it. */
+  /** Notifies the owner before failing the calls, since their retries depend on its state. */
   #lose(error: CachectlError): void {
     this.#owner.onLost();
     this.#end(error);

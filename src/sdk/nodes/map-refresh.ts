@@ -1,12 +1,11 @@
 /**
- * Keeps the map fresh: which node serves which slot. Any node can tell.
+ * Keeps the slot map current. Any node can provide it.
  *
- * - A node that redirects tells of one slot; the whole map is read behind it, at most once a second.
- * - The map is also read when a node is lost, does not answer in time, or says that it serves nothing
- *   now: then four times a second, since a failover takes about one, and from others first, since a
- *   node that is cut off from its cluster knows the old map only.
- * - However many calls fail, one refresh is under way. It asks one more node whenever those asked keep
- *   silent.
+ * - A redirect updates one slot, and triggers a full refresh, at most once a second.
+ * - The map is also refreshed when a node is lost, times out or replies `CLUSTERDOWN`: up to four
+ *   times a second, since a failover takes about one. Other nodes are asked first, since a
+ *   partitioned node has only the old map.
+ * - At most one refresh is in flight. It asks another node whenever the previous ones are slow.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import { TIMING } from '../../cluster/timing.ts';
@@ -18,29 +17,29 @@ import type { Topology } from './topology.ts';
 
 const GAP_MS = 1_000;
 const GAP_TROUBLE_MS = TIMING.mapAgainMs;
-/** A node that gave trouble is asked for the map only after all others, for this long. */
+/** For this long after a failure, a node is asked for the map last. */
 const DOUBT_US = 5_000_000;
-/** A node that has not told the map after this is not waited for: the next is asked as well. */
+/** If a node has not replied within this time, the next one is asked too. */
 const SILENCE_MS = 50;
-/** How often seeds are asked while none has a map: a cluster starts, or a node is restarted. */
+/** Retry interval while no seed has a map, as when a cluster or a node is starting. */
 const OPEN_RETRY_MS = 100;
 
-/** Why a node has told no map. */
+/** Why a node returned no map. */
 interface MapTrouble {
   readonly error: CachectlError;
-  /** It is there, and may have one soon. */
+  /** The node is reachable, and may have a map soon. */
   readonly hasNoMapYet: boolean;
 }
 
 export interface MapRefreshHost {
-  /** Sends a node what no caller waits for. */
+  /** Sends an internal request, which no caller waits for. */
   ask(
     node: Address,
     args: readonly string[],
     onReply: (reply: Reply) => void,
     onError: (error: CachectlError) => void,
   ): void;
-  /** The topology has the nodes of a new map; `hasChanged`: a slot has another owner than before. */
+  /** Called after a map was applied. `hasChanged`: some slot has a new owner. */
   onMap(hasChanged: boolean): void;
 }
 
@@ -56,7 +55,7 @@ export class MapRefresh {
   #isRefreshing = false;
   #refreshedUs = -Infinity;
   #isClosed = false;
-  /** When nodes last gave trouble. */
+  /** When each node last failed. */
   readonly #doubtedUs = new Map<string, number>();
 
   constructor(
@@ -72,9 +71,9 @@ export class MapRefresh {
   }
 
   /**
-   * Learns the map from the seed that answers first. Seeds that have none yet are asked again until the
-   * connect timeout, and so are those that are not reached, where the client awaits them. If the cache is
-   * optional, the calls that come ask them again.
+   * Takes the map from the first seed that replies. Seeds without a map are retried until the
+   * connect timeout, as are unreachable ones with `awaitsSeeds`. If the cache is optional, later
+   * calls trigger further attempts.
    */
   open(done: (error: CachectlError | undefined) => void): void {
     const { connectTimeoutMs, isOptional = false, awaitsSeeds = false } = this.#settings;
@@ -88,7 +87,7 @@ export class MapRefresh {
           this.#runtime.timers.after(OPEN_RETRY_MS, ask);
           return;
         }
-        // Who lets nobody in will not do so later.
+        // An authentication failure is permanent.
         const isOpen = isOptional && trouble?.error.code !== 'ERR_CACHECTL_AUTH';
         if (isOpen && trouble !== undefined) this.soonAfterTrouble();
         done(isOpen ? undefined : trouble?.error);
@@ -97,17 +96,17 @@ export class MapRefresh {
     ask();
   }
 
-  /** The map may be old. */
+  /** Schedules a refresh, because the map may be outdated. */
   soon(): void {
     this.#schedule(GAP_MS);
   }
 
-  /** The map is old, or somebody is about to take over. */
+  /** Schedules an early refresh, because the map is outdated or a failover is likely. */
   soonAfterTrouble(): void {
     this.#schedule(GAP_TROUBLE_MS);
   }
 
-  /** A node gave trouble, and may be cut off from its cluster. */
+  /** Records a failure of a node, which may be partitioned from its cluster. */
   doubt(node: Address): void {
     this.#doubtedUs.set(nameOf(node), this.#nowUs());
     this.soonAfterTrouble();
@@ -155,8 +154,8 @@ export class MapRefresh {
   }
 
   /**
-   * Nodes that gave no trouble first. Every other one is a seed, as long as there are some: where
-   * all nodes of the map are gone, one of the next to be asked knows the new ones.
+   * Nodes without recent failures come first. Seeds alternate with known nodes, so that a seed is
+   * asked early if all nodes of the map have been replaced.
    */
   #inOrderOfTrust(): Address[] {
     const doubtedSinceUs = this.#nowUs() - DOUBT_US;
@@ -183,7 +182,7 @@ export class MapRefresh {
       .map(({ node }) => node);
   }
 
-  /** Asks one node after the other, the next one early where there is no answer, until one tells. */
+  /** Asks nodes in turn until one returns a map, without waiting long for a silent one. */
   #refreshFrom(nodes: readonly Address[]): void {
     let asked = 0;
     let failed = 0;
@@ -213,7 +212,7 @@ export class MapRefresh {
     askNext();
   }
 
-  /** @param isWanted asked when the map comes: others may have told it in the meantime */
+  /** @param isWanted checked when the reply arrives: another node may have replied first */
   #askForMap(
     node: Address,
     isWanted: () => boolean,
@@ -247,7 +246,7 @@ export class MapRefresh {
   }
 }
 
-/** Names each seed. The kind is that of the one which came furthest: it was there, or let nobody in. */
+/** Combines the errors of all seeds. The code is that of the attempt that got furthest. */
 function troubleOfAll(troubles: readonly MapTrouble[]): MapTrouble {
   const furthest =
     troubles.find(({ hasNoMapYet }) => hasNoMapYet) ??

@@ -1,4 +1,4 @@
-/** How callers are told of a node: by its address, and with its own words. */
+/** Converts a node's error reply into an error that includes its address. */
 import { CachectlError } from '../../cluster/errors.ts';
 import type { ReplyError } from '../../resp/index.ts';
 import type { Address } from '../../runtime/index.ts';

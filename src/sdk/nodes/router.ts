@@ -1,6 +1,6 @@
 /**
- * Brings each call to the node that serves its key's slot: keeps a link to every node in use, and
- * follows nodes that send a call elsewhere. `map-refresh.ts` learns from the nodes who serves what.
+ * Routes each call to the node that serves its key's slot. It keeps a link to every node in use,
+ * and follows redirects. `map-refresh.ts` keeps the slot map current.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import { slotOfKey } from '../../cluster/slots.ts';
@@ -16,38 +16,38 @@ import { MapRefresh, speaksOfNoCluster } from './map-refresh.ts';
 import { errorOf, nameOf } from './node-errors.ts';
 import { Topology, readMoved } from './topology.ts';
 
-/** A call that is sent on more often runs in a circle. */
+/** More redirects than this indicate a loop. */
 const REDIRECTIONS_MAX = 5;
-/** A node that has been lost for longer has no successor, or its whole cluster is gone. */
+/** A node that has been lost for longer has no successor, or its whole cluster is down. */
 const TAKEOVER_US = 3_000_000;
 
 /**
- * What may come of trying a call again: it was not carried out and may be soon, it may have been
- * carried out, or it is of no use. `takeover`: it was not even sent, since its node was lost a moment
- * ago, and another is about to take over. To wait for that costs the cluster nothing.
+ * Whether a retry can help. `untouched`: the command was not executed, and may succeed soon.
+ * `unknown`: it may have been executed. `none`: a retry is useless. `takeover`: it was not sent,
+ * because its node was just lost and a failover is likely; waiting adds no load.
  */
 export type Chance = 'untouched' | 'takeover' | 'unknown' | 'none';
 
-/** What the client's other parts want to hear. */
+/** Events for the other parts of the client. */
 export interface RouterListener {
   onLost(node: string): void;
   onRegained(node: string): void;
-  /** A slot has another owner than before. */
+  /** Some slot has a new owner. */
   onMapChanged(): void;
-  /** A node has told something that nobody asked for. */
+  /** Called with a push message. */
   onPush(push: Reply): void;
-  /** An answer has come to a call that has ended without it. */
+  /** Called with the reply to a call that has already timed out. */
   onLate(args: readonly Argument[], reply: Reply): void;
 }
 
 export interface NodeStatus {
   /** `host:port` */
   readonly node: string;
-  /** `idle`: there was nothing to ask it yet, or not lately. */
+  /** `idle`: not connected, because no recent call has needed it. */
   readonly state: 'connected' | 'idle' | 'lost';
 }
 
-/** Errors by which a node refuses what it may do a moment later. */
+/** Transient errors: the command was not executed, and may succeed shortly. */
 const PASSING_CODES = new Set(['CLUSTERDOWN', 'LOADING', 'MASTERDOWN', 'TRYAGAIN']);
 
 const ignore = (): void => {};
@@ -66,19 +66,19 @@ export class Router {
   readonly #map: MapRefresh;
   readonly #links = new Map<string, Link>();
   readonly #listener: RouterListener;
-  /** Nodes that are not connected, though there is something to ask them. */
+  /** Nodes that are needed but unreachable. */
   readonly #lost = new Map<string, { readonly sinceUs: number }>();
   #isClosed = false;
-  /** Links that somebody still waits for after `close`. */
+  /** Links with pending calls after `close`. */
   #busyLinks = 0;
   readonly #onClosed: Array<() => void> = [];
-  /** Calls that a node has sent on to another. */
+  /** Number of redirects followed. */
   redirections = 0;
-  /** Undefined: hot keys are read as all others. */
+  /** Undefined if hot keys are read like any others. */
   readonly hot: HotReads | undefined;
-  /** Replicas that refuse reads where they are further behind than hot keys may be; or were asked to. */
+  /** Whether each replica has accepted the lag limit for hot keys. */
   readonly #bounded = new WeakMap<Link, 'asked' | 'agreed' | 'unable'>();
-  /** Connections on which a node tells more than it is asked. */
+  /** Connections that can receive push messages. */
   readonly #hearing = new WeakSet<Link>();
 
   constructor(runtime: ClientRuntime, settings: RouterSettings, listener = NOBODY) {
@@ -98,10 +98,10 @@ export class Router {
   }
 
   /**
-   * Learns who serves what.
+   * Loads the slot map.
    *
-   * @param done where no seed would do, gets what each of them said:
-   *   `ERR_CACHECTL_CONNECT`, `ERR_CACHECTL_TIMEOUT`, `ERR_CACHECTL_AUTH` or `ERR_CACHECTL_SERVER`.
+   * @param done if every seed fails, receives their combined error: `ERR_CACHECTL_CONNECT`,
+   *   `ERR_CACHECTL_TIMEOUT`, `ERR_CACHECTL_AUTH` or `ERR_CACHECTL_SERVER`
    */
   open(done: (error: CachectlError | undefined) => void): void {
     this.#map.open((error) => {
@@ -110,7 +110,7 @@ export class Router {
     });
   }
 
-  /** Calls one of the two: with a reply that is no error, or with the error. */
+  /** Calls exactly one callback. An error reply goes to `reject`. */
   call(
     key: Argument,
     args: readonly Argument[],
@@ -132,9 +132,9 @@ export class Router {
   }
 
   /**
-   * Asks a node that has a copy: false where there is none to ask.
+   * Sends a read to a replica. Returns false if none is eligible.
    *
-   * @param role `bounded`: the key is hot, and the copy has to keep to the bound of such reads
+   * @param role `bounded`: the key is hot, and the replica must enforce the lag limit
    */
   callReplica(
     role: 'replica' | 'bounded',
@@ -207,7 +207,7 @@ export class Router {
     this.#linkTo(node).submit(new Call(args, deadlineUs, onReply, onError));
   }
 
-  /** One that may be behind, in the own zone where there is one. */
+  /** Picks a replica with any lag, preferably in the client's zone. */
   #replicaOf(key: Argument): Address | undefined {
     const replicas = this.#topology.replicasOf(slotOf(key), this.#settings.zone);
     // The map may have been read before there were any.
@@ -216,7 +216,7 @@ export class Router {
     return undefined;
   }
 
-  /** One of all copies of a hot key; undefined where that is the primary, or it may be too far behind. */
+  /** Picks any copy of a hot key. Undefined if that is the primary, or may lag too much. */
   #boundedReplicaOf(key: Argument): Address | undefined {
     const { hot } = this;
     if (hot?.maySpread(key) !== true) return undefined;
@@ -227,7 +227,7 @@ export class Router {
     return this.#isBounded(node, hot.partMs) ? node : undefined;
   }
 
-  /** Nodes of earlier releases cannot keep to a bound of a client's: they are not asked for hot keys. */
+  /** Nodes of earlier releases cannot enforce a client's lag limit, so they get no hot reads. */
   #isBounded(node: Address, lagMsMax: number): boolean {
     const link = this.#linkTo(node, 'bounded');
     const state = this.#bounded.get(link);
@@ -241,7 +241,7 @@ export class Router {
     return false;
   }
 
-  /** Has the node of a key say when the load of another client ends. Else it is asked again and again. */
+  /** Enables pushes from the key's node when another client's load ends, to avoid polling. */
   hearOfLoads(key: Argument): void {
     const node = this.#nodeOf(key);
     if (node === undefined || this.#isClosed) return;
@@ -252,7 +252,7 @@ export class Router {
     this.#askForItself(link, ['HELLO', '3'], ignore, ignore);
   }
 
-  /** Who serves the key, as far as is known. */
+  /** The key's node, according to the current map. */
   ownerOf(key: Argument): string | undefined {
     const node = this.#nodeOf(key);
     return node === undefined ? undefined : nameOf(node);
@@ -267,7 +267,7 @@ export class Router {
     });
   }
 
-  /** Takes no more calls, waits for those under way, and closes all connections. */
+  /** Rejects new calls, waits for those in flight, and closes all connections. */
   close(done: () => void): void {
     this.#onClosed.push(done);
     this.#isClosed = true;
@@ -363,7 +363,7 @@ export class Router {
         if (this.#lost.delete(name)) this.#listener.onRegained(name);
         if (purpose.tracks || purpose.hearsPushes) this.#hearing.add(link);
         else this.#hearing.delete(link);
-        // A node that does not know the command has no hot keys to tell of.
+        // A node without this command reports no hot keys.
         if (purpose.hearsPushes) this.#askForItself(link, ['HOTKEYS', 'FOLLOW'], ignore, ignore);
       },
       onSilent: () => {
@@ -380,7 +380,7 @@ export class Router {
     return link;
   }
 
-  /** Asks what no caller waits for. */
+  /** Sends an internal request, which no caller waits for. */
   #askForItself(
     link: Link,
     args: readonly string[],

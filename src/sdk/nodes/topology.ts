@@ -9,10 +9,10 @@ const PORT_MAX = 65_535;
 const ZONE_FIELD = 'availability-zone';
 
 export class Topology {
-  /** The place in `#nodes` of each slot's node, or `NOBODY`. */
+  /** For each slot, the index of its node in `#nodes`, or `NOBODY`. */
   readonly #owners = new Int32Array(SLOT_COUNT).fill(NOBODY);
   #nodes: Address[] = [];
-  /** What the last map said, to tell whether another one differs. */
+  /** A signature of the last map, to detect changes. */
   #signature = '';
   #replicas: readonly SlotRange[] = [];
 
@@ -26,12 +26,12 @@ export class Topology {
     return owner?.host === node.host && owner.port === node.port;
   }
 
-  /** Undefined where no node is known to serve the slot. */
+  /** Undefined if no node is known to serve the slot. */
   ownerOf(slot: number): Address | undefined {
     return this.#nodes[this.#owners[slot]];
   }
 
-  /** Who has copies of the slot: those of this zone, where there are any. */
+  /** The slot's replicas: only those in this zone, if it has any. */
   replicasOf(slot: number, zone?: string): readonly Address[] {
     const range = this.#replicas.find(({ first, last }) => first <= slot && slot <= last);
     const all = range?.replicas ?? [];
@@ -39,12 +39,12 @@ export class Topology {
     return near.length > 0 ? near : all;
   }
 
-  /** All that have copies of some slot. */
+  /** The replicas of all slots. */
   get replicas(): readonly Address[] {
     return this.#replicas.flatMap(({ replicas }) => replicas);
   }
 
-  /** One node serves all: what speaks the protocol without being a cluster. */
+  /** Assigns all slots to a server without cluster support. */
   setAlone(node: Address): boolean {
     this.#nodes = [node];
     this.#owners.fill(0);
@@ -53,11 +53,11 @@ export class Topology {
   }
 
   /**
-   * Takes the answer to `CLUSTER SLOTS`; what it does not name is served by nobody.
+   * Applies a `CLUSTER SLOTS` reply. Slots that it omits have no owner.
    *
-   * @param asked the node that answered: a range whose host is empty is its own
-   * @returns undefined where the reply is not such an answer, or names no slot, which changes
-   *   nothing; else whether any slot has another owner than in the map before
+   * @param asked the node that replied, which an empty host refers to
+   * @returns whether any slot's owner has changed; undefined if the reply is invalid or empty,
+   *   which changes nothing
    */
   setSlots(reply: Reply, asked: Address): boolean | undefined {
     if (!isArray(reply) || reply.length === 0) return undefined;
@@ -81,7 +81,7 @@ export class Topology {
     return differs;
   }
 
-  /** One slot is served by this node now. */
+  /** Reassigns one slot, after a redirect. */
   move(slot: number, node: Address): void {
     this.#owners[slot] = this.#indexOf(node);
     this.#signature = '';
@@ -128,7 +128,7 @@ function readNode(entry: Reply | undefined, asked: Address): Address | undefined
   return { host: named === undefined || named === '' ? asked.host : named, port };
 }
 
-/** Behind host, port and id there is a map of what else is known, in RESP2 as a list. */
+/** Host, port and id are followed by a map of metadata, which is a flat list in RESP2. */
 function readZone(entry: Reply | undefined): string | undefined {
   const [, , , facts] = isArray(entry) ? entry : [];
   const pairs = facts instanceof ReplyMap ? facts.pairs.flat() : isArray(facts) ? facts : [];
@@ -154,7 +154,7 @@ export function readMoved(reply: Reply, asked: Address): Redirection | undefined
   if (!(reply instanceof ReplyError) || reply.code !== 'MOVED') return undefined;
   const [, slotText = '', place = ''] = reply.text.split(' ');
   const slot = Number(slotText);
-  // An address of IPv6 comes without brackets, and an empty host is that of the node asked.
+  // An IPv6 address has no brackets, and an empty host means the node that replied.
   const colon = place.lastIndexOf(':');
   const port = Number(place.slice(colon + 1));
   const isSlot = Number.isInteger(slot) && slot >= 0 && slot < SLOT_COUNT;
