@@ -1,7 +1,4 @@
-/**
- * What the cache keeps of a source: values with their tags, for as long as their callers say. Reads
- * store here what they have loaded, writes what they know already.
- */
+/** Stores a source's values in the cache, with their tags and TTLs, for both reads and writes. */
 import type { ClientRuntime } from '../../runtime/index.ts';
 import { CHANNELS } from '../channels.ts';
 import { type Codec, lossOf } from '../codecs.ts';
@@ -11,7 +8,7 @@ import { pack, type TagVersions } from './packing.ts';
 import type { FillSettings } from './read-options.ts';
 import { Tags } from './tags.ts';
 
-/** Another client that has begun to discard a value is done with it by then. */
+/** Enough time for another client to finish discarding a value. */
 const DISCARD_TRIES = 10;
 const DISCARD_PAUSE_MS = 5;
 const WARNINGS_MAX = 20;
@@ -22,15 +19,15 @@ export type TokenCheck = Promise<boolean | void>;
 export class CachedValues {
   readonly leases: LeaseProtocol;
   readonly tags: Tags;
-  /** Loaded values that were not stored, since the key was written meanwhile, or its token had ended. */
+  /** Loaded values that were not stored, because the key was written or the token had expired. */
   fillsOutdated = 0;
   readonly #runtime: ClientRuntime;
   readonly #ask: Ask;
-  /** Stores under way that no caller waits for. */
+  /** Background stores in flight. */
   readonly #storing = new Set<Promise<unknown>>();
   readonly #warned = new Set<string>();
 
-  /** @param callsMax that may be under way to a node */
+  /** @param callsMax limit for calls in flight to one node */
   constructor(runtime: ClientRuntime, ask: Ask, callsMax: number) {
     this.#runtime = runtime;
     this.#ask = ask;
@@ -38,16 +35,16 @@ export class CachedValues {
     this.tags = new Tags(runtime, ask, callsMax);
   }
 
-  /** Deletes the key, whatever the cache has of it. */
+  /** Deletes the key unconditionally. */
   async remove(key: string): Promise<void> {
     await this.#ask(key, ['DEL', key]);
   }
 
   /**
-   * Deletes what is of no use to its reader. Of all who find it one does so: a deletion ends the load of
-   * whoever was faster, and nobody would keep what that gives.
+   * Deletes an unusable value. Only one of the readers that find it does so: a second deletion
+   * would invalidate the faster reader's load, and no value would be stored.
    *
-   * @returns what the cache has then; undefined: it is to be asked again
+   * @returns the key's state, or undefined if it must be read again
    */
   async discard(
     key: string,
@@ -72,7 +69,7 @@ export class CachedValues {
     return undefined;
   }
 
-  /** What is stored, as the node has it now. */
+  /** Reads the stored bytes from the node. */
   async peek(key: string): Promise<Uint8Array | undefined> {
     // Not `GET`, which the near cache may answer.
     const stored = await this.#ask(key, ['GETEX', key]);
@@ -87,7 +84,7 @@ export class CachedValues {
     );
   }
 
-  /** Stores a value, whatever the cache has of the key. */
+  /** Stores a value unconditionally. */
   async put(key: string, encoded: Uint8Array | string, settings: FillSettings): Promise<void> {
     const tags = await this.tags.versions(settings.tags, settings);
     const packed = pack(encoded, tags, settings);
@@ -95,7 +92,7 @@ export class CachedValues {
     await this.#ask(key, ['SET', key, packed, 'PX', String(this.#livesMs(settings))]);
   }
 
-  /** @returns whether it was stored: not where anybody has written the key since the token was given */
+  /** @returns whether it was stored; false if the key was written since the token was issued */
   fill(
     key: string,
     token: string,
@@ -108,7 +105,7 @@ export class CachedValues {
     return this.leases.set(key, token, packed, this.#livesMs(settings));
   }
 
-  /** The same without a caller who waits. What a node refuses, for its size perhaps, others may load. */
+  /** Like `fill`, in the background. If the node refuses the value, the token is released. */
   fillSoon(
     key: string,
     token: string,
@@ -129,9 +126,9 @@ export class CachedValues {
   }
 
   /**
-   * The source has nothing. That is remembered as long as the settings say.
+   * Records that the source has no value, for `negativeTtl`.
    *
-   * @param isReplacing the cache has an old value, which goes
+   * @param isReplacing whether the cache has a stale value, which is deleted
    */
   forgetSoon(
     key: string,
@@ -152,7 +149,7 @@ export class CachedValues {
       try {
         isStored = await this.leases.setAbsent(key, token, note, livesMs);
       } catch (error) {
-        // A node of an earlier release takes no note: then this is not remembered, and the old value goes.
+        // Nodes of earlier releases refuse the note. Then only delete the stale value.
         if (note.length === 0) throw error;
         isStored = await this.leases.setAbsent(key, token, new Uint8Array(), 1);
       }
@@ -161,7 +158,7 @@ export class CachedValues {
     });
   }
 
-  /** Others may load the key. */
+  /** Releases a token, so that others may load the key. */
   giveBack(key: string, token: string | undefined): void {
     if (token !== undefined && token !== '') void this.release(key, token);
   }
@@ -171,12 +168,12 @@ export class CachedValues {
     return this.#inBackground(key, () => this.leases.drop(key, token));
   }
 
-  /** The cache has failed, and no caller is told. */
+  /** Reports a cache failure that no caller sees. */
   trouble(key: string, during: 'read' | 'store' | 'decode' | 'encode', error: unknown): void {
     if (CHANNELS.trouble.hasSubscribers) CHANNELS.trouble.publish({ key, during, error });
   }
 
-  /** Warns where the codec has not preserved the value. */
+  /** Warns if the codec has not preserved the value. */
   warnOfLoss(
     key: string,
     codec: Codec<unknown>,
@@ -196,12 +193,12 @@ export class CachedValues {
     this.#runtime.warn?.(`the value of '${key}' ${outcome}: ${cause}`);
   }
 
-  /** Resolves once nothing is on its way to the cache. */
+  /** Resolves once no background store is in flight. */
   async whenStored(): Promise<void> {
     while (this.#storing.size > 0) await Promise.all(this.#storing);
   }
 
-  /** Has the versions of its tags live as long as the value, which would end with them. */
+  /** Extends the TTLs of the tag versions, since their expiry would invalidate the value. */
   #prolong(key: string, tags: TagVersions, settings: FillSettings): void {
     void this.#inBackground(key, () => this.tags.prolong(tags, settings));
   }

@@ -1,19 +1,18 @@
 /**
- * How one read of a key through to its source goes on: ask the cache, load where this client is to,
- * wait where another does, and give the caller the best there is. Pure: input and time go in,
- * effects come out.
+ * The state machine of one read-through: query the cache, load if this client wins the lease, or
+ * wait if another has it. Pure: inputs and time go in, effects come out.
  *
- * - The caller is settled once, by the first of: a fresh value, a stale one whose reload takes
- *   longer than the caller wants to wait, what the source gave, or the source's error.
- * - Cache trouble costs the cache, not the caller: the source is asked, and nothing stored.
- * - One load is waited for. Where it ended without a value, whoever has waited loads at once, and not
- *   one after another. Where its process died, one of them loads for all.
- * - What was loaded is stored by the token that it was loaded for, or not at all.
+ * - The caller is settled once, by the first of: a fresh value, a stale one whose reload exceeds
+ *   the soft timeout, the loaded value, or the source's error.
+ * - A cache failure does not fail the caller: the value is loaded, and not stored.
+ * - A reader waits for one load. If that ends without a value, all waiters load at once instead of
+ *   in turn. If its process died, one of them loads for all.
+ * - A loaded value is stored only under the token that it was loaded for.
  */
 
-/** What the cache knows of a key. `leftMs` is what a value has to live, or a token. */
+/** A key's state in the cache. `leftMs` is the TTL of the value or the token. */
 export type Found<Value> =
-  /** `freshMs`: until it is past its time; undefined where that is not known. */
+  /** `freshMs`: time until it becomes stale; undefined if unknown. */
   | { readonly state: 'hit'; readonly value: Value; readonly freshMs?: number | undefined }
   | {
       readonly state: 'stale';
@@ -21,23 +20,23 @@ export type Found<Value> =
       readonly leftMs: number;
       readonly token: string | undefined;
     }
-  /** `isReplacing`: there is an old value, which this reader does not take. */
+  /** `isReplacing`: there is a value, but it is too stale for this reader. */
   | { readonly state: 'miss-won'; readonly token: string; readonly isReplacing?: boolean }
   | { readonly state: 'miss-wait'; readonly leftMs: number }
   | { readonly state: 'negative' };
 
 export type FillInput<Value> =
   | { readonly kind: 'found'; readonly found: Found<Value> }
-  /** What there is is of no use: it does not decode, or its tags were invalidated. */
+  /** The cached value does not decode, or its tags were invalidated. */
   | { readonly kind: 'unusable' }
-  /** The cache does not answer, or answers an error. */
+  /** The cache is unreachable, or replied with an error. */
   | { readonly kind: 'trouble' }
-  /** Undefined: the source has nothing. `isSkipped`: the cache is not to know. */
+  /** Undefined: the source has no value. `isSkipped`: the result must not be cached. */
   | { readonly kind: 'loaded'; readonly value: Value | undefined; readonly isSkipped?: boolean }
   | { readonly kind: 'load-failed'; readonly error: unknown }
   | { readonly kind: 'woken'; readonly by: Alarm };
 
-/** A pause between two questions is over; the caller waits no longer for a fresh value. */
+/** `pause`: time to poll again. `soft`: the soft timeout for a fresh value has expired. */
 export type Alarm = 'pause' | 'soft';
 
 export type FillEffect<Value> =
@@ -46,28 +45,30 @@ export type FillEffect<Value> =
   | { readonly kind: 'discard' }
   | { readonly kind: 'load'; readonly stale: Value | undefined }
   | { readonly kind: 'store'; readonly token: string; readonly value: Value }
-  /** The source has nothing: say so, or give the token back. `isReplacing`: an old value goes. */
+  /**
+   * The source has no value: cache that, or release the token. `isReplacing`: delete the old value.
+   */
   | { readonly kind: 'negate'; readonly token: string; readonly isReplacing: boolean }
   | { readonly kind: 'drop'; readonly token: string }
-  /** Give the token back in a moment. */
+  /** Release the token after a delay. */
   | { readonly kind: 'pause'; readonly token: string }
   | { readonly kind: 'wake'; readonly afterMs: number; readonly by: Alarm }
   | { readonly kind: 'settle'; readonly value: Value | undefined; readonly isStale: boolean }
   | { readonly kind: 'fail'; readonly error: unknown };
 
 export interface FillRules {
-  /** A value with less to live is past its time; with more, it is only loaded ahead of it. */
+  /** A value with a lower TTL is stale. With a higher one, a reload is only a refresh-ahead. */
   readonly graceMs: number;
-  /** How long a caller waits for a fresh value where there is a stale one. */
+  /** How long a caller waits for a fresh value if there is a stale one. */
   readonly softTimeoutMs: number;
-  /** How long others are waited for in all. Then the source is asked without a token. */
+  /** Total time to wait for other clients' loads, before loading without a token. */
   readonly patienceMs: number;
 }
 
 const PAUSE_MS_FIRST = 5;
 const PAUSE_MS_MAX = 100;
 const PAUSE_GROWTH = 1.5;
-/** How far apart two clocks may run while a load is waited for. */
+/** Allowed clock drift during the wait for a load. */
 const CLOCK_MS = 10;
 /** A node shortens a token to no more than this when its client disconnects. */
 const SHORTENED_MS_MAX = 400;
@@ -83,7 +84,7 @@ export class Fill<Value> {
   #pauseMs = PAUSE_MS_FIRST;
   #hasDiscarded = false;
   #askedMs: number;
-  /** When the token ends that was waited for first: between these. */
+  /** Bounds on the expiry time of the token that is being waited for. */
   #awaitedEnd: { readonly fromMs: number; readonly toMs: number } | undefined;
 
   constructor(rules: FillRules, nowMs: number) {
@@ -96,7 +97,7 @@ export class Fill<Value> {
     return this.#state === 'over';
   }
 
-  /** Whether it depends on the cache's next answer what is done. */
+  /** Whether it is waiting for a reply from the cache. */
   get isAsking(): boolean {
     return this.#state === 'asking';
   }
@@ -105,7 +106,7 @@ export class Fill<Value> {
     return [{ kind: 'ask' }];
   }
 
-  /** What comes when it is no longer waited for has no effect. */
+  /** An input that is no longer expected has no effect. */
   step(input: FillInput<Value>, nowMs: number): ReadonlyArray<FillEffect<Value>> {
     const state = this.#state;
     switch (input.kind) {
@@ -158,9 +159,9 @@ export class Fill<Value> {
   }
 
   /**
-   * Whether the load that was waited for has ended without a value, and another is under way: its token
-   * ends at another time, however long the answers were on their way. Where the first token has run out,
-   * its process may have died: then the next load is waited for as the first was.
+   * Whether the awaited load has ended without a value and another has begun, which shows in a
+   * different token expiry, allowing for latency. If the first token has expired, its process may
+   * have died: then the next load is awaited like the first.
    */
   #isAnotherLoad(leftMs: number, nowMs: number): boolean {
     const end = { fromMs: this.#askedMs + leftMs, toMs: nowMs + leftMs };
@@ -194,8 +195,8 @@ export class Fill<Value> {
   }
 
   /**
-   * The token is kept for a moment where there is a stale value to go on with, so that the next
-   * caller does not ask a source in trouble at once.
+   * If there is a stale value to serve, the token is held briefly, so that the next caller does not
+   * hit a failing source at once.
    */
   #failed(error: unknown): ReadonlyArray<FillEffect<Value>> {
     const token = this.#token;

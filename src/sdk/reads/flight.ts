@@ -1,7 +1,4 @@
-/**
- * One read of a key through to its source, which all callers of this process share that want the key at
- * that time: performs what `Fill` decides.
- */
+/** One read-through of a key, shared by concurrent callers. It executes the effects of `Fill`. */
 import type { CachectlError } from '../../cluster/errors.ts';
 import type { ClientRuntime, Timer } from '../../runtime/index.ts';
 import { CHANNELS, type ReadOutcome } from '../channels.ts';
@@ -17,34 +14,34 @@ import type { FillOptions, FillSettings } from './read-options.ts';
 import type { ReadStats } from './reader.ts';
 import { decodeWith } from './stored-value.ts';
 
-/** A value on its way to the callers. */
+/** A result to be returned to the callers. */
 export interface Payload {
-  /** Undefined where the codec could not encode it; then all get the value itself. */
+  /** Undefined if the codec could not encode it; all callers then share the same object. */
   readonly bytes: Uint8Array | undefined;
-  /** How long it stays fresh, where that is known. */
+  /** How long it stays fresh, if known. */
   readonly freshMs?: number | undefined;
-  /** Decoded already, for the first who asks. */
+  /** The decoded value, for the first caller. */
   value: unknown;
   isTaken: boolean;
 }
 
-/** What all reads of a client share. */
+/** State shared by all reads of a client. */
 export interface FlightHost {
   readonly runtime: ClientRuntime;
   readonly values: CachedValues;
   readonly stats: ReadStats;
-  /** Keys that the source is being asked for. */
+  /** Keys that are being loaded. */
   readonly loading: Set<string>;
   /** Keys that this client is writing through, with the number of such writes. */
   readonly saving: Map<string, number>;
   readonly loadTimes: LoadTimes;
   readonly pauses: Pauses;
-  /** Its callers have their answer. A load may go on for a while. */
+  /** Called when its callers have their result. A load may continue in the background. */
   onSettled(flight: Flight): void;
   onOver(flight: Flight): void;
 }
 
-/** Tags of other callers that a value gets as well: more would be a new one with each read. */
+/** Limit for tags inherited from other callers, which could otherwise grow with every read. */
 const FOREIGN_TAGS_MAX = 32;
 
 export class Flight {
@@ -52,9 +49,8 @@ export class Flight {
   readonly settings: FillSettings;
   readonly codec: Codec<unknown>;
   isSettled = false;
-  /** Whether the callers' answer is that of the cache. */
+  /** Whether the result came from the cache. */
   isHit = false;
-  /** Whether that is past its time. */
   isStale = false;
   readonly #host: FlightHost;
   readonly #options: FillOptions<unknown>;
@@ -63,12 +59,14 @@ export class Flight {
   readonly #result = withResolvers<Payload | undefined>();
   /** Versions of the tags before the load began. */
   #tags: TagVersions = {};
-  /** Those of a value that was of no use to this reader, and is to be of use to both. */
+  /**
+   * Tags of a value that this reader could not use. The new value keeps them, to suit both readers.
+   */
   #foreignTags: TagVersions = {};
-  /** What was found last, and is of no use. */
+  /** The last value found, to be discarded if it is unusable. */
   #unusable: Uint8Array = new Uint8Array();
   #load: Load | undefined;
-  /** What is loaded is kept by these. */
+  /** The settings for storing the loaded value. */
   #kept: FillSettings;
   #alarm: Timer | undefined;
   #tokenCheck: TokenCheck | undefined;
@@ -91,7 +89,7 @@ export class Flight {
     const rules = { graceMs, softTimeoutMs, patienceMs: loadTimeoutMs * 2 };
     this.#startedMs = this.#nowMs();
     this.#fill = new Fill<Payload>(rules, this.#startedMs);
-    // Its callers may all have been aborted.
+    // All of its callers may have aborted.
     this.#result.promise.catch(() => {});
   }
 
@@ -248,7 +246,7 @@ export class Flight {
         const isOfUse = await this.#hasTags(tags, unpack(found.packed).tags);
         return isOfUse ? { kind: 'found', found: { state: 'negative' } } : { kind: 'unusable' };
       }
-      // The write may be waiting for this very read: the source is asked, and nothing is stored.
+      // The write may be waiting for this read, so load without storing.
       if (found.state === 'miss-wait' && saving.has(key)) return { kind: 'trouble' };
       if (found.state !== 'hit' && found.state !== 'stale') return { kind: 'found', found };
       this.#unusable = found.value;
@@ -260,7 +258,7 @@ export class Flight {
       }
       return { kind: 'unusable' };
     } catch (error) {
-      // Without the versions nothing can be stored, so somebody else may load it.
+      // Nothing can be stored without the tag versions, so let another client load the key.
       finding.then(
         (found) => values.giveBack(key, 'token' in found ? found.token : undefined),
         () => {},
@@ -269,7 +267,7 @@ export class Flight {
     }
   }
 
-  /** Undefined where the value is of no use. */
+  /** Undefined if the value is unusable. */
   async #unpacked(packed: Uint8Array, wanted: TagVersions): Promise<Payload | undefined> {
     try {
       const { bytes, tags } = unpack(packed);
@@ -282,7 +280,7 @@ export class Flight {
     }
   }
 
-  /** Whether what was found has all tags that its reader names, and none that was invalidated. */
+  /** Whether the cached value has all the reader's tags, and none that was invalidated. */
   async #hasTags(wanted: TagVersions, tags: TagVersions): Promise<boolean> {
     const others = Object.entries(tags).filter(([tag]) => !Object.hasOwn(wanted, tag));
     const areCurrent = await this.#host.values.tags.areCurrent(Object.fromEntries(others));
@@ -291,7 +289,7 @@ export class Flight {
     if (missing.length === 0) {
       return Object.entries(wanted).every(([tag, version]) => tags[tag] === version);
     }
-    // Callers that name different tags would throw away each other's values for ever.
+    // Otherwise callers with different tags would keep discarding each other's values.
     this.#foreignTags = Object.fromEntries(others.slice(0, FOREIGN_TAGS_MAX));
     this.#host.stats.valuesUnusable++;
     const words = `the cached value of '${this.key}' lacks the requested tag '${missing[0]}'`;
@@ -300,9 +298,9 @@ export class Flight {
   }
 
   /**
-   * A value with less to live is to be loaded anew: its grace, and ahead of its end a random part of
-   * what its load takes. So a popular key is loaded by one client before it ends, seldom by two, and
-   * an unpopular one not at all.
+   * The TTL below which a value is reloaded: its grace, plus a random multiple of its load time
+   * (probabilistic early expiration). A popular key is thus refreshed before it expires, usually by
+   * one client, and an unpopular one is not.
    */
   #windowMs(): number {
     const { refreshAhead, graceMs, ttlMs } = this.settings;
@@ -316,7 +314,7 @@ export class Flight {
     const { runtime, stats, loading, loadTimes } = this.#host;
     const load = new Load(key, this.settings, stale?.value);
     this.#load = load;
-    // The loader may do to it what it likes.
+    // The loader may mutate it.
     if (stale !== undefined) stale.isTaken = true;
     const startedUs = runtime.clock.monotonicUs();
     const durationMs = (): number => (runtime.clock.monotonicUs() - startedUs) / 1000;
@@ -340,14 +338,14 @@ export class Flight {
     this.#feed(input);
   }
 
-  /** Undefined where the source has nothing. */
+  /** Undefined if the source has no value. */
   async #packed(value: unknown): Promise<Payload | undefined> {
     if (value === undefined) return undefined;
     try {
       const encoded = encodeWith(this.codec, value);
       this.#host.values.warnOfLoss(this.key, this.codec, value, encoded);
       const bytes = typeof encoded === 'string' ? Buffer.from(encoded) : encoded;
-      // What the first caller sees is what later ones will.
+      // Decode it, so that the first caller sees the same value as later ones.
       const freshMs = this.#kept.ttlMs;
       return { bytes, freshMs, value: await this.decode(bytes), isTaken: false };
     } catch (error) {

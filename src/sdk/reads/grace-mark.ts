@@ -1,9 +1,9 @@
 /**
- * A stored value says how long it may be given past its time, whoever reads it: in white space behind
- * its last byte, which JSON allows there. So other programs read the value as before.
+ * Encodes a value's grace period, for all readers, in trailing whitespace. JSON allows that, so
+ * other programs can still read the value.
  *
- * Each character stands for two bits, the lowest first: 24 for the grace in milliseconds, then four for
- * a sum of these, so that no text ends like that by chance.
+ * Each character holds two bits, least significant first: 24 characters for the grace in
+ * milliseconds, then four for a checksum, so that other text is unlikely to match.
  */
 const CHARACTERS = Buffer.from(' \t\r\n');
 const DIGITS = 24;
@@ -17,10 +17,10 @@ export function markOf(graceMs: number): Uint8Array {
   });
 }
 
-/** Milliseconds; undefined where the value does not say. */
+/** Undefined if the value has no mark. */
 export function markedGraceMs(stored: Uint8Array): number | undefined {
   const start = stored.length - GRACE_MARK_BYTES;
-  // Most values end with another byte, and this is asked at each read.
+  // Fast path: this runs on every read, and most values end with another byte.
   if (start < 0 || !CHARACTERS.includes(stored[stored.length - 1])) return undefined;
   const all = Array.from(stored.subarray(start), (byte) => CHARACTERS.indexOf(byte));
   if (all.includes(-1)) return undefined;
@@ -36,7 +36,7 @@ function numberOf(digits: readonly number[]): number {
   return digits.reduce((sum, digit, place) => sum + digit * 4 ** place, 0);
 }
 
-/** Not 0 for spaces alone. */
+/** Nonzero for a run of spaces. */
 function sumOf(digits: readonly number[]): number {
   return digits.reduce((sum, digit, place) => sum + digit * (place + 1), 0xa5) % 4 ** SUM_DIGITS;
 }

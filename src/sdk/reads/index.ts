@@ -1,12 +1,9 @@
 /**
- * Reads through to a source: one client loads what the cache lacks, and all others get its value.
+ * Read-through caching. Concurrent callers in a process share one read of a key, and the node's
+ * fill lease lets one process load it while the others wait. A value loaded before an invalidation
+ * is not stored. If the cache fails, reads go to the source.
  *
- * Read `fill.ts`, which decides how a read goes on, `flight.ts`, which does it, and `reader.ts`: who
- * shares it. `load.ts` is one load, with what its loader may say, and `load-many.ts` one of many keys; `read-options.ts` has what callers may
- * ask for. `lease-protocol.ts` has what is said to a node, `cached-values.ts` what the cache keeps:
- * `packing.ts`, `grace-mark.ts` and `stored-value.ts` say what is stored, `tags.ts` what makes it invalid.
- * `load-times.ts` says how early to load again, `pauses.ts` spares a source that has failed, and
- * `arguments-key.ts` makes keys for `wrap`. `near-cache.ts` keeps values in this process.
+ * Start with `fill.ts` (the state machine), `flight.ts` (its I/O) and `reader.ts` (sharing).
  */
 export { checkUnchanged, jsonOf } from './arguments-key.ts';
 export { CachedValues } from './cached-values.ts';

@@ -1,9 +1,9 @@
 /**
- * What a client says to a node of a key that it reads through to a source. `docs/leases.md` shows the
- * commands; who writes such a client in another language finds here what to make of the answers.
+ * The client side of fill leases. `docs/leases.md` describes the commands; this file is the
+ * reference for interpreting their replies.
  *
- * A server without fill leases, such as Redis, is asked by `GET` and `PTTL`. Each process then loads for
- * itself, with an empty token.
+ * A server without fill leases, such as Redis, is read with `GET` and `PTTL`. Each process then
+ * loads for itself, with an empty token.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import { type Reply, replyText } from '../../resp/index.ts';
@@ -14,36 +14,36 @@ import { DURATION_MS_MAX } from '../values.ts';
 import type { Found } from './fill.ts';
 import { markedGraceMs } from './grace-mark.ts';
 
-/** As stored; `packed` has the tags of a key that is known to be absent. */
+/** Still packed. For a negative entry, `packed` holds its tags. */
 export type FoundPacked =
   | Exclude<Found<Uint8Array>, { readonly state: 'negative' }>
   | { readonly state: 'negative'; readonly packed: Uint8Array };
 
-/** What is asked of a key. */
+/** The parameters of a read. */
 export interface Wish {
-  /** How long past its time its reader takes a value. */
+  /** How long after its TTL the reader accepts a value. */
   readonly graceMs: number;
-  /** A value with less to live, this grace included, is to be loaded anew. */
+  /** A value with a lower TTL, grace included, must be reloaded. */
   readonly windowMs: number;
   /** How long a load may take; 0: this client does not want to load. */
   readonly loadMs: number;
-  /** This process loads the key already, which a server without fill leases does not know. */
+  /** Whether this process is already loading the key, which a server without leases cannot know. */
   readonly isLoading: boolean;
 }
 
 interface Answer {
   readonly state: string;
   readonly value: Uint8Array | undefined;
-  /** How long the value or the token lives; `Infinity`: without an end. */
+  /** The TTL of the value or the token; `Infinity` if there is none. */
   readonly leftMs: number;
   readonly token: string | undefined;
 }
 
-/** Whatever ends ends within this: for who wants to replace a value, and so asks its node itself. */
+/** Covers every TTL. Used to claim a value for replacement, which bypasses the near cache. */
 export const CLAIM_WINDOW_MS = DURATION_MS_MAX;
-/** How long a node without fill leases is taken for one. */
+/** How long to remember that a server has no fill leases. */
 const PLAIN_US = 60_000_000;
-/** What `LEASE.GET` takes at most. */
+/** The longest lease that `LEASE.GET` accepts. */
 const LEASE_MS_MAX = 3_600_000;
 const NO_BYTES = new Uint8Array();
 
@@ -57,23 +57,23 @@ export class LeaseProtocol {
     this.#ask = ask;
   }
 
-  /** What the cache has of a key, and whether this client is to load it. */
+  /** Returns the key's state, and whether this client should load it. */
   async get(key: string, wish: Wish): Promise<FoundPacked> {
     const answer = await this.#answer(key, wish, wish.windowMs);
     const found = this.#judge(key, answer, wish);
     if (found !== undefined) return found;
-    // Past its time, which a node cannot know of a value that has a longer grace than its reader.
+    // The value is stale, but the node cannot tell: its grace is longer than the reader's.
     const next = await this.#answer(key, wish, Math.ceil(answer.leftMs));
     return this.#judge(key, next, wish) ?? foundIn({ ...next, state: 'hit' }, wish);
   }
 
-  /** What is stored, as if it were past its time: one of those who ask gets a token. */
+  /** Reads the value as if it were stale, so that one of the callers gets a token. */
   async claim(key: string, loadMs: number): Promise<FoundPacked> {
     const wish = { graceMs: 0, windowMs: 0, loadMs, isLoading: false };
     return foundIn(await this.#answer(key, wish, CLAIM_WINDOW_MS), wish);
   }
 
-  /** @returns whether it was stored: nobody has written the key since the token was given */
+  /** @returns whether it was stored; false if the key was written since the token was issued */
   async set(key: string, token: string, packed: Uint8Array, livesMs: number): Promise<boolean> {
     const life = ['PX', String(livesMs)];
     if (token === '') return (await this.#ask(key, ['SET', key, packed, ...life])) === 'OK';
@@ -81,9 +81,9 @@ export class LeaseProtocol {
   }
 
   /**
-   * The source has nothing, nor has the cache after this.
+   * Replaces any cached value with a negative entry.
    *
-   * @param note for those who ask; a node of an earlier release may refuse it
+   * @param note returned to readers; a node of an earlier release may refuse it
    */
   async setAbsent(key: string, token: string, note: Uint8Array, livesMs: number): Promise<boolean> {
     if (token === '') return typeof (await this.#ask(key, ['DEL', key])) === 'number';
@@ -96,14 +96,14 @@ export class LeaseProtocol {
     return token === '' || (await this.#ask(key, ['LEASE.DROP', key, token])) !== 0;
   }
 
-  /** By the value's own grace, where it says it. Undefined: the node has to be asked again. */
+  /** Classifies a reply by the value's own grace, if marked. Undefined: read it again. */
   #judge(key: string, answer: Answer, { graceMs, windowMs }: Wish): FoundPacked | undefined {
     const { state, value, leftMs, token } = answer;
     const ownGraceMs = value === undefined ? undefined : markedGraceMs(value);
     if (value === undefined || ownGraceMs === undefined || state === 'negative') {
       return foundIn(answer, { graceMs });
     }
-    // As if its grace were that of the reader.
+    // The TTL that it would have with the reader's grace.
     const comparableMs = leftMs - ownGraceMs + graceMs;
     if (comparableMs > windowMs) {
       if (token !== undefined) void this.drop(key, token).catch(() => {});
@@ -150,7 +150,7 @@ export class LeaseProtocol {
   }
 }
 
-/** The token in an answer to `LEASE.GET`, where there is one. */
+/** The token in a `LEASE.GET` reply, if any. */
 export function tokenIn([name]: readonly Argument[], reply: Reply): string | undefined {
   const token = name === 'LEASE.GET' && isArray(reply) ? reply[3] : undefined;
   return token === undefined || token === null ? undefined : replyText(token);
@@ -163,7 +163,7 @@ export function isLoadedElsewhere([name]: readonly Argument[], reply: Reply): bo
   return state !== null && replyText(state) === 'miss-wait';
 }
 
-/** How long a value that `LEASE.GET` called fresh will be so, for whoever asks. */
+/** How much longer a `LEASE.GET` hit stays fresh, for any reader. */
 export function freshMsIn(value: Uint8Array, leftMs: Reply | undefined, windowMs: number): number {
   const isEndless = typeof leftMs !== 'number' || leftMs < 0;
   return isEndless ? Infinity : leftMs - Math.max(windowMs, markedGraceMs(value) ?? 0);
@@ -180,7 +180,7 @@ function readAnswer(reply: Reply): Answer {
   };
 }
 
-/** Undefined for a value that has no end, or whose end is not known. */
+/** Undefined if the value has no known TTL. */
 function freshMsOf(leftMs: number, graceMs: number): number | undefined {
   return leftMs === Infinity ? undefined : Math.max(0, leftMs - graceMs);
 }

@@ -1,7 +1,7 @@
 /**
- * Loads of many keys that are asked of their source together. A read of many waits until the cache has
- * answered for all its keys, and then loads those that it lacks at once. What another client was loading,
- * and has not stored, comes in a later call.
+ * Batches the loads of a multi-key read. It waits until the cache has replied for all keys, then
+ * loads the missing ones in one call. Keys that another client was loading but did not store are
+ * loaded in a later call.
  */
 import { withResolvers } from '../promises.ts';
 import { refuse } from '../values.ts';
@@ -36,16 +36,16 @@ export class ManyLoads {
     this.#loadMany = loadMany;
   }
 
-  /** To be called once for each key, after `load` where it is to be loaded. */
+  /** Call once per key, after `load` if the key must be loaded. */
   readonly answered = (): void => {
     this.#unanswered--;
     if (this.#unanswered === 0) this.#ask();
   };
 
-  /** @param key as `loadMany` knows it */
+  /** @param key as passed to `loadMany` */
   async load(key: string, { signal }: LoadContext): Promise<unknown> {
     this.#wanted.push(key);
-    // The last to begin is the last to end.
+    // The latest load has the latest deadline.
     this.#signal = signal;
     const answer: Answer = this.#answer.promise;
     if (this.#unanswered <= 0) queueMicrotask(() => this.#ask());
@@ -69,7 +69,7 @@ async function askSource(
   return mapOf(await loadMany(keys, { signal }));
 }
 
-/** @throws where it is no list of pairs, which a loader in plain JavaScript may give */
+/** @throws if it is not a list of pairs, which an untyped loader may return */
 export function mapOf<Value>(found: Rows<Value>): Map<string, Value> {
   const given: unknown = found;
   const isIterable = typeof given === 'object' && given !== null && Symbol.iterator in given;

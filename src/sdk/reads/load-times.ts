@@ -1,10 +1,10 @@
-/** How long the loads of keys take: of the latest, so that memory is bounded. */
+/** Load durations of the most recently loaded keys. */
 const KEYS_MAX = 10_000;
 
 export class LoadTimes {
   readonly #durationsMs = new Map<string, number>();
 
-  /** 0 where it is not known. */
+  /** 0 if unknown. */
   of(key: string): number {
     return this.#durationsMs.get(key) ?? 0;
   }

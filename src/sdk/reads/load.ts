@@ -1,4 +1,4 @@
-/** One load of a key from its source: within its time, and with what the loader says of the value. */
+/** One call of a loader, with its timeout and its overrides of the cache settings. */
 import { CachectlError } from '../../cluster/errors.ts';
 import type { ClientRuntime } from '../../runtime/index.ts';
 import { withResolvers } from '../promises.ts';
@@ -6,11 +6,11 @@ import { type Duration, readDuration } from '../values.ts';
 import type { FillOptions, FillSettings, LoadContext, PlatformSignal } from './read-options.ts';
 
 export interface Loaded {
-  /** Undefined: the source has nothing. */
+  /** Undefined if the source has no value. */
   readonly value: unknown;
-  /** The caller's settings, unless the loader knew better. */
+  /** The caller's settings, with the loader's overrides. */
   readonly settings: FillSettings;
-  /** Its callers get it, and the cache does not. */
+  /** Whether the value is returned without being cached. */
   readonly isSkipped: boolean;
 }
 
@@ -22,12 +22,12 @@ export class Load {
   #settings: FillSettings;
   #isSkipped = false;
 
-  /** @param previous what the cache still has, for the loader to look at */
+  /** @param previous the cached value, which is passed to the loader */
   constructor(key: string, settings: FillSettings, previous: unknown) {
     this.#key = key;
     this.#settings = settings;
     this.#previous = previous;
-    // It may end before anybody waits.
+    // It may be rejected before it is awaited.
     this.#givenUp.promise.catch(() => {});
   }
 
@@ -73,7 +73,7 @@ function readGrace(grace: Duration): number {
   return grace === 0 ? 0 : readDuration('grace', grace);
 }
 
-/** A loader may also throw, or answer at once. */
+/** A loader may throw or return synchronously. */
 async function callLoader(load: FillOptions<unknown>['load'], context: LoadContext) {
   return load(context);
 }

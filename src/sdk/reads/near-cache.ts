@@ -1,14 +1,14 @@
 /**
- * The near cache: values that this process has read lately, in its own memory.
+ * The near cache: recently read values, in this process's memory.
  *
- * - Nodes tell when a key changes that was read (`CLIENT TRACKING`), on the connection that brought
- *   the value; so a value is old for as long as that message takes.
- * - Where no message can come it is emptied: a connection is lost, a slot has another owner, or a
- *   node does not answer for its keys. Each node with values here is asked once a second, and has a
- *   second to answer; one that is cut off from its cluster refuses within another, when its lease
- *   ends. That bounds how old a value can be: 3 s, or `ttl` where that is shorter.
- * - The time in which the machine sleeps counts: no message comes then either.
- * - Memory is bounded by bytes, and the engine of the nodes decides what stays (tinylfu).
+ * - Nodes push invalidations (`CLIENT TRACKING`) on the connection that returned the value, so a
+ *   value is stale only while that message is in flight.
+ * - It is emptied whenever invalidations could be missed: a connection is lost, a slot moves, or a
+ *   node stops serving its keys. Each node with values here is probed once a second, with a timeout
+ *   of a second; a partitioned node refuses within another, when its lease expires. So a value is
+ *   stale for at most 3 s, or `ttl` if that is shorter.
+ * - Time during a suspension counts, since no invalidation arrives then.
+ * - Memory is limited in bytes, and the nodes' engine evicts (tinylfu).
  */
 import { type Domain, Engine } from '../../engine/index.ts';
 import { type Reply, replyText } from '../../resp/index.ts';
@@ -25,16 +25,16 @@ export interface NearSettings {
 
 /** What it needs of the cluster. */
 export interface NearSource {
-  /** Who serves the key, by any name. */
+  /** Any unique name of the key's node. */
   ownerOf(key: Argument): string | undefined;
-  /** Asks whoever serves the key for it. */
+  /** Probes whether the key's node still serves it. */
   check(key: Argument, done: (isServed: boolean) => void): void;
 }
 
 const CHECK_MS = 1_000;
-/** A check that comes so much later says that this process has stood still, and the news waits unread. */
+/** A check that is this late means that the process was stalled, with invalidations unread. */
 const LATE_MS = 1_000;
-/** Bytes of records that are cleaned with each value that comes. */
+/** The engine's maintenance budget per stored value. */
 const MAINTAINED_BYTES = 16 * 1024;
 
 export class NearCache {
@@ -43,11 +43,11 @@ export class NearCache {
   readonly #settings: NearSettings;
   readonly #source: NearSource;
   readonly #engine: Engine;
-  /** Values as `GET` answered. */
+  /** Values returned by `GET`. */
   readonly #plain: Domain;
-  /** Those that `LEASE.GET` called fresh, until they are not. */
+  /** Hits of `LEASE.GET`, kept while they are fresh. */
   readonly #fresh: Domain;
-  /** One key for each node that has values here: asking for it shows whether the node is there. */
+  /** A key to probe for each node that has values here. */
   readonly #toCheck = new Map<string, Argument>();
   #timer: Timer | undefined;
   #checkDueMs = Infinity;
@@ -62,12 +62,12 @@ export class NearCache {
     this.#fresh = this.#engine.addDomain(1, 'tinylfu');
   }
 
-  /** The value, as far as it is known here; the caller's to keep. */
+  /** Returns a copy of the value, if it is cached here. */
   get(key: Argument): Uint8Array | undefined {
     return this.#find(this.#plain, key) ?? this.#find(this.#fresh, key);
   }
 
-  /** What a node would answer, as far as that is known here. */
+  /** Returns the reply that a node would send, if the value is cached here. */
   answer([name, key, , window]: readonly Argument[]): Reply | undefined {
     if (name === 'GET') return this.get(key);
     if (window === String(CLAIM_WINDOW_MS)) return undefined;
@@ -75,7 +75,7 @@ export class NearCache {
     return value === undefined ? undefined : ['hit', value, -1, null];
   }
 
-  /** To be called as the reply comes, before whatever comes after it on its connection. */
+  /** Call as the reply arrives, before any later message on its connection. */
   learn([name, key, , window]: readonly Argument[], reply: Reply): void {
     if (name === 'GET' && reply instanceof Uint8Array) {
       this.#keep(this.#plain, key, reply, Infinity);
@@ -86,7 +86,7 @@ export class NearCache {
     }
   }
 
-  /** A message of a node: the keys that have changed, or null for all of them. */
+  /** Handles an invalidation: the changed keys, or null for all. */
   onPush(push: Reply): void {
     if (!isArray(push)) return;
     const [kind, keys] = push;
@@ -170,7 +170,7 @@ export class NearCache {
     if (this.#toCheck.size > 0) this.#checkSoon();
   }
 
-  /** Whole, and above 0, which means no deadline. */
+  /** A positive integer, since 0 means no expiry. */
   #nowMs(): number {
     return Math.floor(boottimeUs(this.#runtime.clock) / 1000) + 1;
   }

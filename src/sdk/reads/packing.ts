@@ -10,12 +10,12 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { GRACE_MARK_BYTES, markedGraceMs, markOf } from './grace-mark.ts';
 import type { FillSettings } from './read-options.ts';
 
-/** No text and no JSON begins with it. */
+/** No text or JSON starts with this byte. */
 const HEAD = 0x01;
 const HEAD_BYTES = 6;
 const COMPRESSED = 1;
 
-/** What a packed value may become when it is unpacked. */
+/** Limit for the decompressed size. */
 const UNPACKED_BYTES_MAX = 512 * 1024 * 1024;
 
 /** Tags by name, each with its version when the value was loaded. */
@@ -35,7 +35,7 @@ export function pack(
   const bytes = typeof encoded === 'string' ? encoder.encode(encoded) : encoded;
   const hasTags = Object.keys(tags).length > 0;
   const isCompressed = bytes.length > compressAbove;
-  // What is behind compressed data is not read either.
+  // Decompression ignores trailing bytes too.
   const isMarked = graceMs > 0 && (endsItself || isCompressed);
   // A value that ends like a mark needs a real one, or `unpack` would remove its end.
   const mark = isMarked || markedGraceMs(bytes) !== undefined ? markOf(graceMs) : NOTHING;
@@ -50,7 +50,7 @@ export function pack(
   return Buffer.concat([head, names, isCompressed ? deflateRawSync(bytes) : bytes, mark]);
 }
 
-/** @throws where the bytes are no packed value */
+/** @throws if the bytes are not a valid packed value */
 export function unpack(packed: Uint8Array): { bytes: Uint8Array; tags: TagVersions } {
   const isMarked = markedGraceMs(packed) !== undefined;
   const stored = isMarked ? packed.subarray(0, -GRACE_MARK_BYTES) : packed;

@@ -1,6 +1,6 @@
 /**
- * Loads that have failed where an old value goes on: their tokens are kept for a moment, so that a
- * source in trouble is not asked by each caller, and then given back.
+ * Delays the release of a token after a failed reload, so that callers get the stale value instead
+ * of each hitting a failing source.
  */
 import type { ClientRuntime, Timer } from '../../runtime/index.ts';
 
@@ -9,7 +9,7 @@ const PAUSE_MS = 1_000;
 export class Pauses {
   readonly #timers: ClientRuntime['timers'];
   readonly #giveBack: (key: string, token: string) => void;
-  /** By token, how to end its pause. */
+  /** Pending releases, by token. */
   readonly #running = new Map<string, { readonly key: string; readonly timer: Timer }>();
 
   constructor(timers: ClientRuntime['timers'], giveBack: (key: string, token: string) => void) {
@@ -25,7 +25,7 @@ export class Pauses {
     this.#running.set(token, { key, timer });
   }
 
-  /** Others may load what this client no longer can. */
+  /** Releases all tokens now. */
   close(): void {
     for (const [token, { key, timer }] of this.#running) {
       timer.cancel();

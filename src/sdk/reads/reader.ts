@@ -1,9 +1,8 @@
 /**
- * Reads through to a source: who shares which read. All callers of this process that want a key at one
- * time share one, and the node's fill lease has one process load it.
+ * Deduplicates read-throughs. Concurrent callers in this process share one read of a key, and the
+ * node's fill lease lets only one process load it.
  *
- * Each caller gets a value of its own, decoded from the same bytes: what one does to it, the others
- * do not see.
+ * Each caller gets its own value, decoded from the same bytes, so mutations are not shared.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import { type Reply, replyText } from '../../resp/index.ts';
@@ -23,32 +22,32 @@ import { Pauses } from './pauses.ts';
 import type { FillOptions, FillSettings, LoadContext } from './read-options.ts';
 
 export interface ReadStats {
-  /** Reads that the cache has answered, known absence included, and those that it has not. */
+  /** Reads served by the cache, including negative entries, and all other reads. */
   hits: number;
   misses: number;
-  /** Times that the source was asked, and that it failed. */
+  /** Loads from the source, and those that failed. */
   loads: number;
   loadFailures: number;
-  /** Reads that got a value past its time. */
+  /** Reads that returned a stale value. */
   staleReads: number;
-  /** Stored values that were of no use: they did not decode, satisfy their schema, or have the reader's tags. */
+  /** Cached values that did not decode, failed their schema, or lacked the reader's tags. */
   valuesUnusable: number;
 }
 
-/** What there is to say of a value that was read, for headers such as `Cache-Status`. */
+/** Metadata of a read, for headers such as `Cache-Status`. */
 export interface ReadFacts {
-  /** Who had it. Who shares the load of another has it from the source as well. */
+  /** `source` also applies to a caller that shared another's load. */
   readonly from: 'cache' | 'source';
-  /** Whether it is past its time. */
+  /** Whether its TTL has expired. */
   readonly isStale: boolean;
-  /** For how many milliseconds it stays fresh; undefined where that is not known, or there is no value. */
+  /** How long it stays fresh; undefined if that is unknown, or there is no value. */
   readonly freshMs: number | undefined;
 }
 
-/** What the cache has of a key. */
+/** The cached state of a key. */
 export interface Lookup {
   readonly state: 'hit' | 'stale' | 'miss' | 'negative';
-  /** The value as the codec wrote it. */
+  /** The encoded value. */
   readonly value: Uint8Array | undefined;
 }
 
@@ -64,7 +63,7 @@ export class Reader {
   readonly #values: CachedValues;
   readonly #host: FlightHost;
   readonly #flights = new Map<string, Flight>();
-  /** Those that are still at work, the ones that no caller can join any more included. */
+  /** All unfinished flights, including those that can no longer be joined. */
   readonly #working = new Set<Flight>();
   #isClosed = false;
 
@@ -78,7 +77,7 @@ export class Reader {
       saving: new Map(),
       loadTimes: new LoadTimes(),
       pauses: new Pauses(runtime.timers, (key, token) => values.giveBack(key, token)),
-      // Who reads from then on is to see what others have written.
+      // Later reads must see the writes of other clients.
       onSettled: (flight) => this.#part(flight),
       onOver: (flight) => {
         this.#working.delete(flight);
@@ -118,9 +117,9 @@ export class Reader {
   }
 
   /**
-   * The values of many keys, in their order.
+   * Returns the values in the order of the keys.
    *
-   * @param named what the cache calls a key
+   * @param named maps a key to its cache key
    */
   async readMany(
     keys: readonly string[],
@@ -142,12 +141,12 @@ export class Reader {
     return values;
   }
 
-  /** Who reads from now on joins no load that began before. */
+  /** Later reads do not join a load that began before the invalidation. */
   async invalidateTags(tags: readonly string[]): Promise<void> {
     const invalidated = new Set(tags);
     const part = (): void => {
       for (const [key, { settings }] of this.#flights) {
-        // One that only reads may have found a value with tags that it does not name.
+        // A flight that is not loading may have found a value with tags that it did not request.
         const isOlder =
           !this.#host.loading.has(key) || settings.tags.some((tag) => invalidated.has(tag));
         if (isOlder) this.#flights.delete(key);
@@ -158,7 +157,7 @@ export class Reader {
     part();
   }
 
-  /** What the cache has of a key, without any wish to load it. Where it is in trouble that is nothing. */
+  /** Returns a key's cached state without loading it. A cache failure is a miss. */
   async lookup(key: string, graceMs: number): Promise<Lookup> {
     if (this.#isClosed) throw closedError();
     const wish = { graceMs, windowMs: graceMs, loadMs: 0, isLoading: false };
@@ -175,7 +174,7 @@ export class Reader {
     }
   }
 
-  /** The key was written or deleted by this client: who reads from now on joins no older read. */
+  /** Call when this client writes or deletes the key: later reads do not join an older one. */
   forget(key: Argument): void {
     if (this.#flights.size === 0) return;
     this.#flights.delete(typeof key === 'string' ? key : Buffer.from(key).toString());
@@ -195,32 +194,32 @@ export class Reader {
     }
   }
 
-  /** The same for all keys that begin so. */
+  /** Like `forget`, for all keys with a prefix. */
   forgetAll(prefix: string): void {
     for (const key of this.#flights.keys()) if (key.startsWith(prefix)) this.#flights.delete(key);
   }
 
-  /** Later reads of these keys do not join the loads in progress, which began before an outage ended. */
+  /** Later reads of these keys do not join loads that began before an outage ended. */
   forgetLoads(isAffected: (key: string) => boolean): void {
     for (const [key, flight] of this.#flights) {
       if (flight.hasBegunLoading && isAffected(key)) this.#flights.delete(key);
     }
   }
 
-  /** On connections that know of pushes a node tells whoever was to wait for a key's load of its end. */
+  /** Handles the push by which a node wakes clients that wait for another's load. */
   onPush(push: Reply): void {
     const [kind = null, key = null] = isArray(push) ? push : [];
     if (kind === null || replyText(kind) !== 'lease' || key === null) return;
     this.#flights.get(replyText(key) ?? '')?.wake();
   }
 
-  /** An answer has come after the time of its call: a token in it is given back, for others to load. */
+  /** Releases the token in a reply that arrived after its timeout, so that others can load. */
   onLate(args: readonly Argument[], reply: Reply): void {
     const [, key] = args;
     if (typeof key === 'string') this.#values.giveBack(key, tokenIn(args, reply));
   }
 
-  /** Waits for callers that are waiting; loads that only refresh are given up. */
+  /** Waits for reads that have callers, and aborts background refreshes. */
   async close(): Promise<void> {
     this.#isClosed = true;
     const error = closedError();
@@ -261,7 +260,7 @@ function closedError(): CachectlError {
   return new CachectlError('ERR_CACHECTL_CLOSED', 'the client has been closed');
 }
 
-/** The outcome for one of its callers, who may not want to wait for it any more. */
+/** The flight's result for one caller, who may abort the wait. */
 function resultOf({ result }: Flight, signal: Signal | undefined): Promise<Payload | undefined> {
   if (signal === undefined) return result;
   return new Promise((resolve, reject) => {

@@ -1,9 +1,9 @@
-/** What the cache has, and what callers make of it. */
+/** Decodes, validates and compares cached values. */
 import { type Codec, decodeCopy } from '../codecs.ts';
 import { unpack } from './packing.ts';
 import type { StandardSchema } from './read-options.ts';
 
-/** @throws where the bytes are not the codec's, or not what the schema asks for */
+/** @throws if the bytes do not decode, or the value fails the schema */
 export async function decodeWith(
   codec: Codec<unknown>,
   schema: StandardSchema | undefined,
@@ -19,7 +19,7 @@ export async function decodeWith(
   return 'value' in result ? result.value : value;
 }
 
-/** Whether the codec's bytes are stored as this. */
+/** Whether a stored value contains exactly these encoded bytes. */
 export function isStoredAs(packed: Uint8Array, encoded: Uint8Array): boolean {
   try {
     return Buffer.from(encoded).equals(unpack(packed).bytes);

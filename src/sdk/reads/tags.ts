@@ -1,11 +1,9 @@
 /**
- * Tags: each has a version in the cache, a random word. A value remembers the versions that were
- * there before it was loaded, and is of no use once one differs. So to invalidate a tag is to delete
- * one key, whatever has the tag; and a version that the cache has lost makes values go, never stay.
- * No clock is compared.
+ * Each tag has a random version in the cache. A value records the versions from before its load,
+ * and is invalid once one differs. So invalidating a tag deletes one key, and a lost version
+ * invalidates values instead of keeping them. No clocks are compared.
  *
- * Versions end some time after the values that have them. Whoever stores a value sees to it that its
- * versions live longer, which costs a call only where they would not.
+ * Versions expire after their values. Storing a value extends their TTLs if necessary.
  */
 import { CachectlError } from '../../cluster/errors.ts';
 import { type Reply, replyText } from '../../resp/index.ts';
@@ -16,27 +14,27 @@ import { inPortions, PORTION_MAX } from '../portions.ts';
 import type { FillSettings } from './read-options.ts';
 import { DURATION_MS_MAX } from '../values.ts';
 
-/** How long the values live that have the tags, and how long it takes to load them. */
+/** The lifetimes and load timeout of the tagged values. */
 type Lives = Pick<FillSettings, 'ttlMs' | 'graceMs' | 'negativeTtlMs' | 'loadTimeoutMs'>;
 
-/** Tags for which it is remembered how long their versions live. */
+/** Limit for remembered version expiries. */
 const ENDS_MAX = 10_000;
 
 export class Tags {
   readonly #runtime: ClientRuntime;
   readonly #ask: Ask;
   readonly #portion: number;
-  /** The version of each tag, and until when it lives at least. */
+  /** Each tag's version, and a lower bound on its expiry time. */
   readonly #ends = new Map<string, { readonly version: string; readonly untilMs: number }>();
 
-  /** @param callsMax that may be under way at a time */
+  /** @param callsMax limit for concurrent calls */
   constructor(runtime: ClientRuntime, ask: Ask, callsMax: number) {
     this.#runtime = runtime;
     this.#ask = ask;
     this.#portion = Math.min(PORTION_MAX, callsMax);
   }
 
-  /** Tags that have no version get one. */
+  /** Returns the tags' versions, creating missing ones. */
   async versions(tags: readonly string[], lives: Lives): Promise<TagVersions> {
     if (tags.length === 0) return {};
     const pairs = await inPortions(tags, this.#portion, async (tag) => {
@@ -45,7 +43,7 @@ export class Tags {
     return Object.fromEntries(pairs);
   }
 
-  /** Has these versions outlive a value that is stored now. */
+  /** Ensures that these versions outlive a value that is stored now. */
   async prolong(versions: TagVersions, lives: Lives): Promise<void> {
     const neededMs = valueMs(lives);
     const untilMs = this.#nowMs() + neededMs;
@@ -60,7 +58,7 @@ export class Tags {
       if (typeof leftMs === 'number' && leftMs >= neededMs) {
         this.#remember(tag, version, leftMs);
       } else if (leftMs !== NO_KEY) {
-        // One without an end is of an earlier release.
+        // A version without a TTL was written by an earlier release.
         await this.#ask(key, ['PEXPIRE', key, String(versionMs(lives))]);
         this.#remember(tag, version, versionMs(lives));
       }
@@ -95,11 +93,11 @@ export class Tags {
       return fresh;
     }
     const theirs = await this.#ask(key, ['GET', key]);
-    // It was invalidated again: then no value is to match.
+    // If it was invalidated again, return a version that no reader will match.
     return theirs === null ? fresh : textOf(theirs);
   }
 
-  /** @param livesMs as the node counted it a moment ago */
+  /** @param livesMs the TTL that the node has just reported or set */
   #remember(tag: string, version: string, livesMs: number): void {
     this.#ends.delete(tag);
     this.#ends.set(tag, { version, untilMs: this.#nowMs() + livesMs });
@@ -108,7 +106,7 @@ export class Tags {
     this.#ends.delete(oldest);
   }
 
-  /** Versions come nearer to their end while this machine sleeps. */
+  /** Includes suspensions of this machine, during which versions keep expiring. */
   #nowMs(): number {
     return boottimeUs(this.#runtime.clock) / 1000;
   }
@@ -121,7 +119,7 @@ function valueMs({ ttlMs, graceMs, negativeTtlMs }: Lives): number {
   return Math.min(DURATION_MS_MAX, Math.max(ttlMs + graceMs, negativeTtlMs));
 }
 
-/** Twice the life of a value, so that one call in that time is enough, however many are stored. */
+/** Twice a value's lifetime, so that one extension per lifetime suffices for all values. */
 function versionMs(lives: Lives): number {
   return Math.min(DURATION_MS_MAX, 2 * valueMs(lives) + lives.loadTimeoutMs);
 }
