@@ -1,4 +1,4 @@
-/** What calls about keys are given. Most have no options, and those cost nothing here. */
+/** Options of key commands. Most calls have none, and take a fast path. */
 import { checkSignal, type Signal } from './signals.ts';
 import {
   checkBytes,
@@ -81,12 +81,12 @@ export function readDeleteOptions(options: DeleteOptions) {
   return { ...settings, holdOffMs, keepTrying };
 }
 
-/** Where a method was passed to `map` or `forEach`, its options are a number, or the item once more. */
+/** If a method is passed to `map` or `forEach`, its second argument is an index or the item. */
 function isPlaceOfItem(options: CallOptions): boolean {
   return options === NO_OPTIONS || typeof options !== 'object';
 }
 
-/** The same for methods that have options of their own. */
+/** Like `readCallOptions`, for methods with additional options. */
 export function readOwnOptions(verb: keyof typeof NAMES_OF, options: CallOptions): CallSettings {
   return options === NO_OPTIONS ? NO_SETTINGS : read(verb, options, NAMES_OF[verb]);
 }
@@ -99,7 +99,7 @@ function read(verb: string, options: CallOptions, names: readonly string[]): Cal
   return { timeoutMs, signal };
 }
 
-/** What `SET` is told besides key and value. */
+/** The arguments of `SET` after the key and the value. */
 export function conditionsOf({ ttl, onlyIf }: SetOptions): string[] {
   const words = ttl === undefined ? [] : ['PX', String(readDuration('ttl', ttl))];
   if (onlyIf === undefined) return words;
@@ -107,7 +107,7 @@ export function conditionsOf({ ttl, onlyIf }: SetOptions): string[] {
   return [...words, isAbsent ? 'NX' : 'XX'];
 }
 
-/** All are checked before the first is stored. */
+/** Validates all entries before any is stored. */
 export function pairsOf(
   entries: Iterable<readonly [key: Key, value: Value]>,
 ): Array<readonly [key: Key, value: Value]> {

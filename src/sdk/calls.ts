@@ -1,7 +1,6 @@
 /**
- * Every call of a client to the cache: by the near cache where that knows the answer, else to the node
- * of its key, in as many attempts as fit into its time. It is counted and told of here, once, whatever
- * comes of it.
+ * The path of every call: it is served by the near cache, or else sent to its key's node, with
+ * retries within its timeout. It is counted and traced here once, whatever its outcome.
  */
 import { CachectlError } from '../cluster/errors.ts';
 import type { Reply } from '../resp/index.ts';
@@ -24,17 +23,17 @@ import { isLoadedElsewhere, NearCache } from './reads/index.ts';
 import { untilAborted } from './signals.ts';
 import { checkBytes } from './values.ts';
 
-/** Who reads and writes through to sources. */
+/** Events for read-through caching. */
 export interface CallsListener {
   /** A lost node is reachable again. */
   onRegained(node: string): void;
-  /** A node has told something that nobody asked for. */
+  /** Called with a push message. */
   onPush(push: Reply): void;
-  /** An answer has come to a call that has ended without it. */
+  /** Called with the reply to a call that has already timed out. */
   onLate(args: readonly Argument[], reply: Reply): void;
 }
 
-/** A node that does not answer for its keys within this may not tell of their changes. */
+/** A node that does not reply within this time may not be sending invalidations either. */
 const NEAR_CHECK_MS = 1_000;
 
 export class Calls {
@@ -46,7 +45,7 @@ export class Calls {
   readonly #runtime: ClientRuntime;
   readonly #timeoutMs: number;
   readonly #attempts: Attempts;
-  /** For what reads and writes through to sources ask. */
+  /** Limits the concurrent calls of `ask`. */
   readonly #gates: Gates;
 
   constructor(runtime: ClientRuntime, settings: Settings, listener: CallsListener) {
@@ -79,17 +78,17 @@ export class Calls {
     }
     this.#attempts = new Attempts(runtime, this.router, settings.hedge);
     const { callsPerNodeMax, timeoutMs, connectTimeoutMs } = settings;
-    // Half of them are left for other calls.
+    // Leave half of the limit for other calls.
     const callsMax = Math.min(PORTION_MAX, Math.ceil(callsPerNodeMax / 2));
     this.#gates = new Gates(runtime.clock, callsMax, Math.max(timeoutMs, connectTimeoutMs));
   }
 
-  /** Calls that were tried again, those of them that waited for a new primary, and hedged reads. */
+  /** Counts of retries, retries that waited for a failover, and hedged reads. */
   get attempts(): Pick<Attempts, 'retries' | 'takeovers' | 'hedges'> {
     return this.#attempts;
   }
 
-  /** For reads and writes through to a source: a burst of them waits for its turn. */
+  /** Sends a command for a read-through or a store. Bursts are queued instead of rejected. */
   ask(key: Key, args: readonly Argument[]): Promise<Reply> {
     const sent = wireKey(key);
     if (sent !== key) return this.ask(sent, args.with(1, sent));
@@ -109,8 +108,8 @@ export class Calls {
   }
 
   /**
-   * @param read makes of a reply what the caller gets, or an error where it is none of its kind
-   * @throws the reason of a signal that was aborted
+   * @param read converts the reply into the result, or into an error if it has the wrong type
+   * @throws the reason of an aborted signal
    */
   call<T>(
     key: Key,
@@ -166,7 +165,7 @@ export class Calls {
     this.#attempts.call({ key, args: traced, timeoutMs, isRead }, onReply, onError);
   }
 
-  /** Takes no more calls, and waits for those under way. */
+  /** Rejects new calls, and waits for those in flight. */
   async close(): Promise<void> {
     this.#attempts.close();
     await new Promise<void>((resolve) => {

@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-/** The client for services: the verbs, over the router. */
+/** The client's public methods. */
 import { CachectlError, type ErrorCode } from '../cluster/errors.ts';
 import type { Reply } from '../resp/index.ts';
 import type { ClientRuntime } from '../runtime/index.ts';
@@ -156,7 +156,7 @@ export class CacheClient implements AsyncDisposable {
 
   /** Returns a copy of the value's bytes, or `undefined` if the key is missing. */
   get(key: Key, options: CallOptions = NO_OPTIONS): Promise<Uint8Array | undefined> {
-    // Before anything is made that a call over the network needs: it costs more than the answer.
+    // Check first: setting up a network call costs more than a near cache hit.
     const known = this.#nearValue(key, options);
     if (known !== undefined) return Promise.resolve(known);
     return new Promise((resolve, reject) => {
@@ -546,7 +546,7 @@ export class CacheClient implements AsyncDisposable {
       checkBytes('key', key);
       if (readCallOptions('get', options).signal?.aborted === true) return undefined;
     } catch {
-      // The call says so.
+      // The regular path reports the error.
       return undefined;
     }
     const value = near.get(wireKey(key));
@@ -556,7 +556,7 @@ export class CacheClient implements AsyncDisposable {
     return value;
   }
 
-  /** A write: who reads through to the source from now on is to see it. */
+  /** Call on a write, so that later reads in this process see it. */
   #changes(key: Key): void {
     checkBytes('key', key);
     this.#reader.forget(key);
@@ -571,11 +571,11 @@ export class CacheClient implements AsyncDisposable {
   }
 }
 
-/** What `PTTL` answers in place of milliseconds. */
+/** Special replies of `PTTL`. */
 const NO_TTL = -1;
 const NO_KEY = -2;
 
-/** The cache's trouble, rather than the caller's mistake. */
+/** Failures of the cache, as opposed to errors of the caller. */
 const TROUBLE: ReadonlySet<ErrorCode> = new Set([
   'ERR_CACHECTL_TIMEOUT',
   'ERR_CACHECTL_CONNECT',

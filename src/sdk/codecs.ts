@@ -27,7 +27,7 @@ interface CodecOfAny {
 /**
  * The result shares no memory with the value.
  *
- * @throws what the codec throws, and where it gives neither text nor bytes
+ * @throws the codec's error, or if it returns neither a string nor bytes
  */
 export function encodeWith<Value>(codec: Codec<Value>, value: Value): Uint8Array | string {
   const encoded: unknown = codec.encode(value);
@@ -41,7 +41,7 @@ export function decodeCopy<Value>(codec: Codec<Value>, encoded: Uint8Array): Val
   return codec.decode(BUILT_IN.has(codec) ? encoded : copyOf(encoded));
 }
 
-/** What the codec has silently dropped or altered of a value; undefined: nothing that is known. */
+/** Describes what the codec has silently dropped or altered; undefined if no loss is known. */
 export function lossOf(
   codec: Codec<unknown>,
   value: unknown,
@@ -83,7 +83,7 @@ function writtenBy<Written>(write: (value: unknown) => Written, value: unknown):
 
 const json: Codec<unknown> = {
   encode(value) {
-    // It answers undefined for a function, whatever its type says.
+    // Despite its type, it returns undefined for a function.
     const text: unknown = writtenBy(JSON.stringify, value);
     if (typeof text !== 'string') throw refuse('the value', value, 'representable as JSON');
     return text;

@@ -1,4 +1,4 @@
-/** Tells listeners of events; one that fails harms neither the client nor the others. */
+/** Dispatches events. A failing listener affects neither the client nor other listeners. */
 import { CHANNELS } from './channels.ts';
 
 /**
@@ -9,7 +9,7 @@ export type ClientEvent = 'lost' | 'regained';
 
 export type Listener = (node: string) => Promise<void> | void;
 
-/** Runs what a caller gave to be told something. Its failure is told as trouble, and ends nothing. */
+/** Runs a user's callback. Its errors are published on the trouble channel, and never thrown. */
 export async function tellListener(key: string, listener: () => unknown): Promise<void> {
   try {
     await listener();
@@ -21,7 +21,7 @@ export async function tellListener(key: string, listener: () => unknown): Promis
 export class Events {
   readonly #listeners = new Map<ClientEvent, Set<Listener>>();
 
-  /** @returns takes the listener away */
+  /** @returns a function that removes the listener */
   on(name: ClientEvent, listener: Listener): () => void {
     const listeners = this.#listeners.get(name) ?? new Set();
     this.#listeners.set(name, listeners);
@@ -31,7 +31,7 @@ export class Events {
 
   emit(name: ClientEvent, node: string): void {
     for (const listener of this.#listeners.get(name) ?? []) {
-      // Later, as it may call the client, which is in the midst of something.
+      // Deferred, since the listener may call the client, which is not reentrant here.
       queueMicrotask(() => void tellListener(node, () => listener(node)));
     }
   }

@@ -1,16 +1,16 @@
 /**
- * `cachectl/fastify`: a plugin for Fastify that has the client at `app.cache`, closes it with the
- * application, and keeps answers of routes:
+ * `cachectl/fastify`: a Fastify plugin that exposes the client as `app.cache`, closes it with the
+ * application, and caches the responses of routes:
  *
  *     await app.register(cachePlugin, { cache: await connect({ seeds: ['127.0.0.1:7400'] }) });
  *     app.get('/rates', { config: { cache: { ttl: '10s' } } }, () => db.rates());
  *
- * The cache takes the place of the route's handler, so all hooks run for every request, authentication
- * included. One request runs the handler for all that want its response, in whatever process. So a route
- * with `cache` has to answer all admitted callers alike, or tell them apart by `key` or `Vary`.
+ * The cache replaces only the route's handler, so all hooks, including authentication, run for
+ * every request. One request runs the handler for all concurrent ones, across processes. So a route
+ * with `cache` must answer all admitted callers alike, or separate them by `key` or `Vary`.
  *
- * What is stored is the handler's payload and headers. Whether it may be shared is decided by the headers
- * that are finally sent: see `http-caching.ts`.
+ * The handler's payload and headers are stored. The headers that are finally sent decide whether
+ * they may be shared: see `http-caching.ts`.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteHandlerMethod } from 'fastify';
@@ -104,7 +104,7 @@ async function plugin(app: FastifyInstance, options: CachePluginOptions): Promis
     const own = { ...config.cache };
     const { key, ...fill } = own;
     if (key !== undefined) checkFunction('config.cache.key', key);
-    // Refuses what is not allowed now, and not at the first request.
+    // Validate the options now, not at the first request.
     answers.namespace('', fill);
     if (![method].flat().every((name) => name === 'GET' || name === 'HEAD')) {
       throw refuse('config.cache', method, 'for GET, the only method that can be cached');
@@ -192,7 +192,7 @@ async function findVariant(
   return undefined;
 }
 
-/** Undefined: this request is to run the handler, for itself at least. */
+/** Undefined if this request must run the handler. */
 function find(
   answers: CacheNamespace,
   { key, scope }: RequestKey,

@@ -6,10 +6,10 @@ export type HeaderValues = Readonly<Record<string, HeaderValue>>;
 /** The request headers that a response depends on, with the values that it was made for. */
 export type Variant = ReadonlyArray<readonly [name: string, value: string | undefined]>;
 
-/** They answer the credentials, conditions, range or rate of one request. */
+/** Statuses that depend on one request's credentials, conditions, range or rate. */
 const PERSONAL_STATUSES: ReadonlySet<number> = new Set([206, 304, 401, 403, 407, 412, 416, 429]);
 const PERSONAL_DIRECTIVES: ReadonlySet<string> = new Set(['private', 'no-store', 'no-cache']);
-/** They belong to one connection or one moment. */
+/** Headers that are specific to a connection or a point in time. */
 const HOP_HEADERS: ReadonlySet<string> = new Set(['connection', 'date', 'transfer-encoding']);
 
 /** The names in a comma-separated header, in lower case and without their arguments. */

@@ -1,20 +1,15 @@
 /**
  * The client for services.
  *
- * - A call is settled within its timeout, whatever the network does: with the node's answer or an
- *   error of a known kind. Cache trouble makes a read a miss, unless asked otherwise.
- * - It knows which node serves which slot, and follows when that changes.
- * - One connection a node carries all calls; those made together leave together. Nothing queues
- *   without bound.
+ * - A call settles within its timeout, whatever the network does, with a reply or a typed error. By
+ *   default, a read that fails because of the cache is a miss.
+ * - Calls are routed by slot, and follow changes of the slot map.
+ * - Calls to a node are pipelined on one connection. Every queue is bounded.
  *
- * Read `options.ts` and `client.ts`, what users see, with `call-options.ts`, `namespace.ts` and `keys-of.ts`; every call
- * goes through `calls.ts`, and `replies.ts` reads its answer. Then the three rooms, each with its own
- * reading order: `nodes/` (which node, and the way there), `reads/` (through to a source), `writes/` (that a
- * source sees, too). `codecs.ts` with `json-fields.ts` says what a value is in bytes, `channels.ts`, `events.ts` and `otel.ts`
- * what the client tells of itself, `keyv.ts` is a storage for Keyv, `next.ts` with `next-marks.ts` and `next-renders.ts`
- * has cache handlers for Next.js, and `fastify.ts` with `fastify-keys.ts` and `http-caching.ts` is a plugin for Fastify. `connect.ts` is the package's entry and puts the real runtime below,
- * once `node-version.ts` has found that new enough; everything else runs in the simulator as well. What all
- * share is in `values.ts` (checks of what callers pass in), `portions.ts`, `promises.ts` and `signals.ts`.
+ * Read-through caching and stores are built on these calls, and the adapters for Keyv, Next.js and
+ * Fastify on the public API. The client uses only the `Runtime`, so it also runs in the simulator.
+ *
+ * Start with `options.ts`, `client.ts` and `calls.ts`.
  */
 export { CachectlError, type ErrorCode } from '../cluster/errors.ts';
 export type {

@@ -1,10 +1,10 @@
 /**
- * `cachectl/keyv`: a storage for Keyv, and so for cache-manager and NestJS.
+ * `cachectl/keyv`: a storage adapter for Keyv, and so for cache-manager and NestJS.
  *
- * Keyv knows a storage by its methods, so nothing of Keyv is needed here, and versions 5 and 6 both work.
- * They pass on text, with times in milliseconds. Version 6 looks for functions that are declared `async`.
+ * Keyv duck-types its adapters, so this does not import it, and works with versions 5 and 6. Both
+ * pass strings, and times in milliseconds. Version 6 requires methods to be declared `async`.
  *
- * A storage belongs to one Keyv, whose namespace it keeps: two would read and clear each other's keys.
+ * An adapter holds the namespace of one Keyv: two would read and clear each other's keys.
  */
 import { CachectlError } from '../cluster/errors.ts';
 import type { CacheClient } from './client.ts';
@@ -20,7 +20,7 @@ interface Entry {
 }
 
 const NAMESPACE = 'keyv';
-/** Below whatever a client allows to be under way to one node, unless that is very little. */
+/** Below a client's limit for calls in flight to one node, unless that is set very low. */
 const ENTRIES_AT_ONCE = 100;
 /** Keyv reports a failed deletion like that of a missing key, so its caller would not retry. */
 const KEEP_TRYING = { keepTrying: true } as const;
@@ -38,7 +38,7 @@ export class KeyvStorage {
   #keys: CacheNamespace;
   #isClearOverdue = false;
   #retrying: Promise<boolean> | undefined;
-  /** Has Keyv emit an error; undefined: it belongs to none. */
+  /** Emits an error on the owning Keyv; undefined until there is one. */
   #emit: ((error: unknown) => void) | undefined;
 
   /** @param cache is closed by `disconnect` */
@@ -159,8 +159,8 @@ export class KeyvStorage {
   }
 
   /**
-   * What a write resolves to. Version 6 of Keyv throws an error that nobody listens to, and a service would
-   * fail with its cache: so Keyv is told of it, and the call resolves.
+   * Emits a cache failure on Keyv, and resolves with `otherwise`. Keyv 6 throws errors that have no
+   * listener, which would make a service fail with its cache.
    */
   async #unlessAway<Result>(writing: Promise<Result>, otherwise: Result): Promise<Result> {
     try {
@@ -170,7 +170,7 @@ export class KeyvStorage {
       try {
         this.#emit?.(error);
       } catch {
-        // Nobody listens.
+        // There is no listener.
       }
       return otherwise;
     }
@@ -181,7 +181,10 @@ function textOf(bytes: Uint8Array | undefined): string | undefined {
   return bytes === undefined ? undefined : text.decode(bytes);
 }
 
-/** 0 is no end, and so is the largest number, as Keyv's users write it. What has ended is gone at once. */
+/**
+ * By Keyv's conventions, 0 and the largest number mean no expiry. A past expiry takes effect at
+ * once.
+ */
 function lifeOf(ttlMs: number | undefined): { readonly ttl?: number } {
   if (ttlMs === undefined || ttlMs === 0) return {};
   return { ttl: Math.min(Math.max(ttlMs, 1), DURATION_MS_MAX) };

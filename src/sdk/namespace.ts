@@ -1,4 +1,4 @@
-/** A part of the keys under a name of its own, with the same verbs. */
+/** A view of a client that prefixes its keys. */
 import { types } from 'node:util';
 import {
   type CallOptions,
@@ -189,7 +189,7 @@ export class CacheNamespace {
     return new CacheNamespace(this.#cache, this.#host, prefix, this.#withDefaults(defaults));
   }
 
-  /** `load` is told of the key as it is given here. */
+  /** `load` receives the key without the prefix. */
   #readThrough(options: ReadThroughOptions<unknown>): ReadThroughOptions<unknown> {
     const full = this.#completed(options, (key) => this.#full(key));
     if (typeof full?.load !== 'function') return full;
@@ -197,12 +197,12 @@ export class CacheNamespace {
     return { ...full, load: (context) => load({ ...context, key }) };
   }
 
-  /** An option that is undefined is not given. */
+  /** An undefined option does not override a default. */
   #withDefaults<Options extends object>(options: Options): Options {
     return { ...options, ...definedOf(this.#defaults), ...definedOf(options) };
   }
 
-  /** What is no object stays as it is, and is refused for that. */
+  /** A non-object is passed on unchanged, for the client to reject. */
   #completed<Options extends { readonly key: unknown }>(
     options: Options,
     full: (key: Options['key']) => Options['key'],
@@ -224,7 +224,7 @@ export class CacheNamespace {
  */
 export type CacheCalls = Omit<CacheNamespace, 'clear'>;
 
-/** What is neither text nor bytes stays as it is, and is refused for that. */
+/** An invalid key is passed on unchanged, for the client to reject. */
 function bytesAfter(prefix: string, key: Uint8Array): Uint8Array {
   return types.isUint8Array(key) ? Buffer.concat([Buffer.from(prefix), key]) : key;
 }

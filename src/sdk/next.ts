@@ -1,10 +1,10 @@
 /**
- * `cachectl/next`: cache handlers for Next.js, so that all processes of an application share what it has
- * cached, and what one of them revalidates is revalidated for all.
+ * `cachectl/next`: cache handlers for Next.js, so that all processes of an application share cached
+ * entries and revalidations.
  *
- * `useCacheHandler` is for `cacheHandlers`, which keep what `use cache` marks, and `incrementalCacheHandler` for
- * `cacheHandler`: pages, route handlers and `fetch`. Next.js knows both by their methods, so nothing of it is
- * needed here.
+ * `useCacheHandler` is for `cacheHandlers`, which store `use cache` results, and
+ * `incrementalCacheHandler` for `cacheHandler`: pages, route handlers and `fetch`. Next.js
+ * duck-types both, so this does not import it.
  *
  * An entry is valid if its render began after the last revalidation of each of its tags and of the
  * request's path: see `next-marks.ts`.
@@ -47,7 +47,7 @@ interface Kept<Value> {
 type Found<Value> = Kept<Value> & { readonly isStale: boolean };
 
 const DAY_S = 86_400;
-/** How long a value is kept if Next.js names no end, or a later one. */
+/** The maximum TTL, which also applies if Next.js gives none. */
 const LIFE_S_MAX = 30 * DAY_S;
 /** Next.js reads another clock, which may differ from `Date.now()` by a little. */
 const STALE_MARGIN_MS = 500;
@@ -118,7 +118,7 @@ class NextValues {
  */
 export function useCacheHandler(cache: Cache | Promise<Cache>, name = 'next'): UseCacheHandler {
   const values = new NextValues(cache, name, 'use');
-  /** Values that are being made: who wants one meanwhile waits for it. */
+  /** Entries that are being generated. Readers wait for them. */
   const pending = new Map<string, Promise<void>>();
   type Stored = Omit<UseCacheEntry, 'value' | 'tags' | 'timestamp'> & {
     readonly bytes: Uint8Array;
@@ -145,14 +145,14 @@ export function useCacheHandler(cache: Cache | Promise<Cache>, name = 'next'): U
       };
     },
     async set(key, making) {
-      // What cannot be made or kept is made anew when it is next wanted.
+      // An entry that fails to generate or store is regenerated on its next read.
       const storing = store(key, making).catch(() => {});
       pending.set(key, storing);
       await storing;
       if (pending.get(key) === storing) pending.delete(key);
     },
     async refreshTags() {},
-    // So `get` is told of them.
+    // This makes Next.js pass the implicit tags to `get`.
     getExpiration: async () => Infinity,
     updateTags: (tags, durations) => values.revalidate(tags, durations),
   };
@@ -257,7 +257,7 @@ export function incrementalCacheHandler(
               { value: stored, tags, timestampMs },
               cacheControl?.expire ?? LIFE_S_MAX,
             );
-      // A page is given all the same.
+      // The page is served even if storing fails.
       await storing.catch(() => {});
     }
 

@@ -1,4 +1,4 @@
-/** Loaded before all else, so that a Node that is too old is told from a fault of the client. */
+/** Imported first, so that an unsupported Node.js version fails with a clear message. */
 import { needNode } from '../runtime/node/needed-version.ts';
 
 needNode(20, "The client of 'cachectl'");

@@ -1,4 +1,4 @@
-/** What a client can be told, with the defaults in one place. */
+/** The client's options and their defaults. */
 import { CachectlError } from '../cluster/errors.ts';
 import { ADDRESS_FORM, parseAddress, parseSize, SIZE_FORM } from '../cluster/quantities.ts';
 import type { Address } from '../runtime/index.ts';
@@ -97,20 +97,20 @@ const NAMES = Object.keys({
 const NEAR_TTL = '1m';
 const NEAR_BYTES_MIN = 1024 * 1024;
 
-/** What the connections to nodes need to know. */
+/** The settings for routing and connections. */
 export interface RouterSettings {
   readonly seeds: readonly Address[];
   readonly credentials: { readonly tenant: string; readonly secret: string } | undefined;
   readonly connectTimeoutMs: number;
-  /** Whether it opens where no seed is reached. */
+  /** Whether opening succeeds even if no seed is reachable. */
   readonly isOptional?: boolean;
-  /** Whether seeds that are not reached are asked again until the connect timeout. */
+  /** Whether unreachable seeds are retried until the connect timeout. */
   readonly awaitsSeeds?: boolean;
   readonly callsPerNodeMax: number;
-  /** Whether nodes are to tell when a key changes that was read. */
+  /** Whether to enable client tracking, for the near cache. */
   readonly tracks?: boolean;
   readonly zone?: string;
-  /** How old reads of hot keys may be. Undefined: nodes are not asked which these are. */
+  /** Maximum staleness of hot keys. If undefined, nodes are not asked to report them. */
   readonly hotLagMs?: number;
 }
 
@@ -179,7 +179,7 @@ function readNear(near: NearOptions): NearSettings {
 
 const URL_SCHEME = /^(?<scheme>rediss?):\/\/(?<place>[^/@]+)\/?$/;
 
-/** What connections to nodes are secured with; undefined: they are in plain text. */
+/** The TLS options; undefined for plaintext. */
 export function readTls(options: CacheOptions): TlsOptions | undefined {
   checkNames('connect', options, NAMES);
   const { seeds, tls } = options;

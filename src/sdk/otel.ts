@@ -1,9 +1,9 @@
 /**
- * `cachectl/otel`: OpenTelemetry spans and metrics of all clients of this process, made of what they
- * tell on their diagnostics channels (`channels.ts`). It lives in the real process alone.
+ * `cachectl/otel`: OpenTelemetry spans and metrics for all clients of this process, built from
+ * their diagnostics channels (`channels.ts`). It does not run in the simulator.
  *
- * A span is made where its caller has one, so that calls of nobody make no traces. Names are those of
- * the semantic conventions for databases, where there are any. Nodes go on with the trace of a call.
+ * A span is created only under a parent span, so background calls start no traces. Names follow the
+ * semantic conventions for databases, where they apply. Nodes continue a call's trace.
  */
 import {
   type Attributes,
@@ -63,7 +63,7 @@ export function instrument(options: InstrumentOptions = {}): () => void {
 
   const stops = [
     listen(CHANNELS.call.start, (call: Messages['call']) => {
-      // Samplers decide by what a span begins with.
+      // Samplers see only the attributes that a span starts with.
       const span = begin(call.command, SpanKind.CLIENT, call.key, { known: attributesOf(call) });
       if (span === undefined) return;
       spans.set(call, span);
@@ -110,7 +110,7 @@ function listen(channel: Subscribable, listener: (message: never) => void): () =
     try {
       untyped(message);
     } catch (error) {
-      // A provider has failed. What a channel's listener throws would end the process.
+      // A provider has failed. An exception in a channel's subscriber would crash the process.
       diag.error('cachectl: failed to record a span or metric', error);
     }
   };

@@ -1,4 +1,4 @@
-/** Batches: so many calls of one are under way at a time, and each has a timeout of its own. */
+/** Splits batches into portions, to limit concurrent calls. Each call has its own timeout. */
 import type { ClientRuntime } from '../runtime/index.ts';
 
 export const PORTION_MAX = 1_000;
@@ -19,7 +19,7 @@ export async function inPortions<Item, Result>(
   return results;
 }
 
-/** The same for work of this process itself, which lets others have their turn in between. */
+/** Like `inPortions`, for local work. Yields to the event loop between portions. */
 export async function inPieces<Item, Result>(
   timers: ClientRuntime['timers'],
   items: readonly Item[],

@@ -1,4 +1,4 @@
-/** What promises lack. */
+/** Promise helpers. */
 
 /** `Promise.withResolvers`, which Node 20 does not have. */
 export function withResolvers<Value>(): PromiseWithResolvers<Value> {

@@ -1,4 +1,4 @@
-/** What callers get of a node's replies, or an error where one is none of its kind. */
+/** Converts replies into results, or into errors if they have the wrong type. */
 import { CachectlError } from '../cluster/errors.ts';
 import type { Reply } from '../resp/index.ts';
 
@@ -15,7 +15,7 @@ export function integerOf(reply: Reply): number | CachectlError {
   return typeof reply === 'number' ? reply : unexpected(reply, 'an integer below 2^53');
 }
 
-/** One that is too large has been stored all the same: who tries again would add twice. */
+/** A sum that is too large was stored anyway, so a retry would add twice. */
 export function sumOf(reply: Reply): number | CachectlError {
   if (typeof reply !== 'bigint') return integerOf(reply);
   return new CachectlError(

@@ -1,10 +1,10 @@
 /**
- * Signals that end the waits of many calls, such as all those of one request. Each signal has one
- * listener, however many wait: Node warns of more than ten.
+ * Abort signals that many calls share, such as those of one request. Each signal gets a single
+ * listener, since Node warns of more than ten.
  */
 import { refuse } from './values.ts';
 
-/** What of an `AbortSignal` is used, so that these types need no others. */
+/** The subset of `AbortSignal` that is used, so that these types need no platform types. */
 export interface Signal {
   readonly aborted: boolean;
   readonly reason?: unknown;
@@ -27,7 +27,7 @@ interface Waits {
 
 const waitsOf = new WeakMap<Signal, Waits>();
 
-/** @returns takes the listener away */
+/** @returns a function that removes the listener */
 function onceAborted(signal: Signal, listener: () => void): () => void {
   const waits = waitsOf.get(signal) ?? listenTo(signal);
   waits.listeners.add(listener);
@@ -36,7 +36,7 @@ function onceAborted(signal: Signal, listener: () => void): () => void {
   };
 }
 
-/** Settles a caller once: by what comes, or by the signal's reason where that aborts before. */
+/** Settles a caller with the result, or with the signal's reason if it aborts first. */
 export function untilAborted<Value, Failure>(
   signal: Signal,
   { resolve, reject }: Caller<Value, Failure>,

@@ -1,6 +1,6 @@
 /**
- * Checks of what callers pass in, who may write plain JavaScript. Whatever is wrong is an
- * `ERR_CACHECTL_VALUE` that names the option and its value.
+ * Validates arguments, which may come from untyped code. Each error is an `ERR_CACHECTL_VALUE` that
+ * names the option and its value.
  */
 import { types } from 'node:util';
 import { CachectlError } from '../cluster/errors.ts';
@@ -10,18 +10,18 @@ import { ARGUMENT_BYTES_CEILING } from '../resp/limits.ts';
 /** Milliseconds, or a text with a unit: `250`, `'250ms'`, `'10m'`. */
 export type Duration = number | string;
 
-/** What a stored deadline can hold. */
+/** The longest TTL that a node can store. */
 export const DURATION_MS_MAX = 1_000 * 365 * 86_400_000;
 const SHOWN_LENGTH_MAX = 100;
 
-/** Refuses what is no object, and options that the verb does not have: they would do nothing. */
+/** Rejects non-objects, and unknown options, which would otherwise be ignored. */
 export function checkNames(verb: string, options: unknown, names: readonly string[]): void {
   const isObject = typeof options === 'object' && options !== null;
-  // Neither lists and maps nor promises have options by name.
+  // Iterables and promises are not option objects.
   if (!isObject || Symbol.iterator in options || 'then' in options) {
     throw refuse(`the argument of ${verb}`, options, `an object with ${names.join(', ')}`);
   }
-  // Calls come here one by one, so no list of the entries is made.
+  // Runs on every call, so avoid allocating a list of entries.
   for (const name in options) {
     if (names.includes(name) || !Object.hasOwn(options, name)) continue;
     if (Reflect.get(options, name) === undefined) continue;
@@ -30,7 +30,7 @@ export function checkNames(verb: string, options: unknown, names: readonly strin
   }
 }
 
-/** What is given as undefined is not given. */
+/** Drops the options that are undefined. */
 export function definedOf<Options extends object>(options: Options): Partial<Options> {
   const defined: Partial<Options> = { ...options };
   for (const name in defined) if (defined[name] === undefined) delete defined[name];
@@ -93,7 +93,7 @@ export function readChoice<Choice extends string>(
 
 export function refuse(name: string, value: unknown, form: string, hint?: string): CachectlError {
   if (types.isPromise(value)) {
-    // Nobody else waits for it: its error must not end the process on top of this one.
+    // The promise is never awaited, so avoid an unhandled rejection on top of this error.
     value.catch(() => {});
     return refusal(`${name} is a promise, which is not ${form}`, 'Await it first.');
   }

@@ -1,4 +1,4 @@
-/** What a read through to the source can be told, with the defaults in one place. */
+/** The options of read-through calls, and their defaults. */
 import { type Codec, codecs } from '../codecs.ts';
 import type { LoadMany } from './load-many.ts';
 import { checkSignal, type Signal } from '../signals.ts';
@@ -12,7 +12,7 @@ import {
   refuse,
 } from '../values.ts';
 
-/** `AbortSignal`, wherever the platform's types are there. */
+/** `AbortSignal`, if the platform's types are available. */
 // oxlint-disable-next-line architecture/seam -- a type, of which nothing is left when it runs
 export type PlatformSignal = typeof globalThis extends { AbortSignal: { prototype: infer Own } }
   ? Own
@@ -131,19 +131,19 @@ const NAMES_OF = {
   namespace: NAMES,
 };
 
-/** `FillOptions`, checked and complete, less what is about types. */
+/** Validated `FillOptions` with defaults, except those that depend on the value's type. */
 export interface FillSettings {
   readonly ttlMs: number;
   readonly jitter: number;
   readonly graceMs: number;
   readonly softTimeoutMs: number;
-  /** 0: it is not remembered. */
+  /** 0 disables negative caching. */
   readonly negativeTtlMs: number;
   readonly refreshAhead: number;
   readonly tags: readonly string[];
   readonly compressAbove: number;
   readonly loadTimeoutMs: number;
-  /** Whether readers take no notice of what stands behind the codec's bytes. */
+  /** Whether readers ignore bytes after the encoded value. */
   readonly endsItself: boolean;
 }
 
