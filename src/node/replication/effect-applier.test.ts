@@ -3,11 +3,12 @@ import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/support/effort.ts';
 import { asEpoch, asShardId, SLOT_COUNT } from '../../cluster/index.ts';
 import { Engine } from '../../engine/index.ts';
-import { withView } from '../../runtime/index.ts';
+import { giveBytes, POOLED_BYTES_MIN, takeAtLeast, withView } from '../../runtime/index.ts';
 import { BacklogPool } from './backlog.ts';
 import { EffectApplier } from './effect-applier.ts';
 import { bytesOfDel, bytesOfSet, writeDel, writeSet } from './effects.ts';
 import { HeldShard } from './held-shard.ts';
+import { Resync } from './resync.ts';
 
 const NOW_MS = 1_800_000_000_000;
 const NAMESPACE = 0;
@@ -69,10 +70,14 @@ function setUp() {
   const engine = new Engine({ memoryBytes: 1024 * 1024, random });
   engine.nowMs = NOW_MS;
   const domain = engine.addDomain(0, 'lru');
+  const lookedUp = new Set<number>();
   const spaces = {
     engine,
     all: () => [domain],
-    numbered: (namespace: number) => (namespace === NAMESPACE ? domain : undefined),
+    numbered: (namespace: number) => {
+      lookedUp.add(namespace);
+      return namespace === NAMESPACE ? domain : undefined;
+    },
     numberOf: () => NAMESPACE,
     wasRemoved: (namespace: number) => namespace === REMOVED,
   };
@@ -99,7 +104,8 @@ function setUp() {
     }
     return found;
   };
-  return { applier: new EffectApplier({ spaces, onApplied: () => {} }), held, contents };
+  const applier = new EffectApplier({ spaces, onApplied: () => {} });
+  return { applier, held, contents, spaces, lookedUp };
 }
 
 test('a copy becomes what the effects say, whichever rows of a frame are passed over', () => {
@@ -126,4 +132,38 @@ test('a copy becomes what the effects say, whichever rows of a frame are passed 
     expect(contents()).toEqual(expected);
   });
   fc.assert(property, { numRuns: 100 * EFFORT });
+});
+
+test('a resync ignores what an earlier user has left in its pooled buffer', () => {
+  const { applier, held, contents, spaces, lookedUp } = setUp();
+  const own = { namespace: NAMESPACE, key: 1, value: 'own', endsInMs: undefined };
+  const pooled = takeAtLeast(POOLED_BYTES_MIN);
+  pooled.set(encode([own, { ...own, namespace: REMOVED }]));
+  giveBytes(pooled);
+
+  const deferred: Array<() => void> = [];
+  const resync = new Resync(held, {
+    runtime: {
+      clock: { monotonicUs: () => 0, wallUs: () => NOW_MS * 1000 },
+      timers: { after: () => ({ cancel() {} }), defer: (run) => void deferred.push(run) },
+      log: { write() {} },
+    },
+    spaces,
+    isBuffered: true,
+    apply: (effects, start, end) => {
+      expect(effects.buffer).toBe(pooled.buffer);
+      applier.begin();
+      applier.apply(held, effects, start, end, true);
+    },
+    prune: (done) => done(),
+    onEnd() {},
+  });
+  const effects = encode([own]);
+  resync.add(effects, 0, effects.length);
+  resync.complete(() => {});
+  for (const run of deferred) run();
+
+  expect(contents()).toEqual(new Map([[1, contentOf('own', 0)]]));
+  // On a node, looking up a database creates it.
+  expect([...lookedUp]).toEqual([NAMESPACE]);
 });

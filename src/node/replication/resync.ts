@@ -163,7 +163,8 @@ export class Resync {
     // Before the records are stored: they may need the memory that the buffer was charged.
     this.#charge(buffer.end - this.#committed);
     try {
-      this.#host.apply(readBytes, readStart, end);
+      // The applier prefetches to the end of its array, and the rest of a chunk is uninitialized.
+      this.#host.apply(readBytes.subarray(0, end), readStart, end);
     } catch (error) {
       if (!isRecoverable(error)) throw error;
       const message = `failed to apply a part of a full sync: ${error.stack ?? error.message}`;
