@@ -105,7 +105,7 @@ export class Publications {
 
   #send(node: MapNode, tenant: number, request: Uint8Array): void {
     const { dataPath, tenants } = this.#host;
-    dataPath.awaits('pubsub', node.id, tenants.withNumber(tenant)?.tenant);
+    dataPath.awaits('pubsub', node.id, tenants.tenantWithNumber(tenant));
     if (this.#runtime.clock.monotonicUs() < (this.#unreached.get(node.id) ?? 0)) {
       this.#lose(tenant);
       return;

@@ -69,6 +69,7 @@ export class Tenants {
   readonly #engine: Engine;
   readonly #byName = new Map<string, TenantState>();
   readonly #byNumber = new Map<number, NamespaceState>();
+  readonly #byTenantNumber = new Map<number, TenantState>();
   /** The single-slot namespaces. */
   readonly #inOneSlot = new Set<NamespaceState>();
   /** Ids of removed domains, to be reused once the engine has freed them. */
@@ -92,6 +93,7 @@ export class Tenants {
     this.default.databases.set(0, domain);
     tenant.namespaces.set(DEFAULT_NAMESPACE, this.default);
     this.#byName.set(DEFAULT_TENANT, tenant);
+    this.#byTenantNumber.set(tenant.record.number, tenant);
     this.#byNumber.set(0, this.default);
     this.#byDomain[domain.id] = this.default;
     this.#numbers[domain.id] = 0;
@@ -103,6 +105,10 @@ export class Tenants {
 
   named(tenant: string): TenantState | undefined {
     return this.#byName.get(tenant);
+  }
+
+  tenantWithNumber(number: number): TenantState | undefined {
+    return this.#byTenantNumber.get(number);
   }
 
   find(tenant: string, namespace: string): NamespaceState | undefined {
@@ -309,6 +315,7 @@ export class Tenants {
     this.#inOneSlot.delete(namespace);
     if (tenant.namespaces.size > 0) return;
     this.#byName.delete(tenant.record.name);
+    this.#byTenantNumber.delete(tenant.record.number);
     this.active.delete(tenant);
   }
 
@@ -323,6 +330,7 @@ export class Tenants {
       }
     }
     tenant.record = record;
+    this.#byTenantNumber.set(record.number, tenant);
     this.#limit(tenant, nowUs);
   }
 
