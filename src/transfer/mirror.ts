@@ -143,6 +143,9 @@ export class Mirror {
     if (extra > tally.kept.count + this.backlog) {
       await this.#deletions.sweep({ doubt: 'the cutover', isAnnounced });
     }
+    // These scans can have caused evictions too.
+    await source.check();
+    await target.check();
   }
 
   /** One round, and a scan of the slots that need one. Returns whether there were none. */

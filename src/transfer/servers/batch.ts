@@ -70,6 +70,16 @@ export class Batch {
     return slotOfKey(this.out.bytes, this.#marks[index * 3 + 1], this.#marks[index * 3 + 2]);
   }
 
+  /** These of its requests; the batch itself if that is all of them. */
+  slice(first: number, count: number): Batch {
+    if (count === this.count) return this;
+    const part = new Batch(this.database, 256);
+    this.copyTo(part.out, first, count);
+    const marks = this.#marks.slice(first * 3, (first + count) * 3);
+    for (const mark of marks) part.#marks.push(mark - marks[0]);
+    return part;
+  }
+
   copyTo(out: OutputBuffer, first: number, count = 1): void {
     const marks = this.#marks;
     out.append(this.out.bytes, marks[first * 3], marks.at((first + count) * 3) ?? this.out.length);

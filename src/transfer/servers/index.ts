@@ -5,11 +5,12 @@
  * Reading order: `link.ts` (one connection) with `login.ts` and `shared-link.ts`, `batch.ts` (requests with
  * their keys), `retry.ts`, `server.ts` (routing) with `sentinel.ts`, `slot-changes.ts` (what a failover may
  * have affected), `info.ts`, `scan.ts` with `migrations.ts` and `slot-keys.ts`, `count-keys.ts`,
- * `read-keys.ts` with `read-budget.ts`, `libraries.ts`, and `change-feed.ts` (which keys are modified).
+ * `read-keys.ts` with `read-budget.ts` and `headroom.ts`, `libraries.ts`, and `change-feed.ts` (which keys are modified).
  */
 export { Batch } from './batch.ts';
 export { ChangeFeed } from './change-feed.ts';
 export { absentKeys, countSelected } from './count-keys.ts';
+export { HISTOGRAM_BYTES } from './headroom.ts';
 export {
   growthOf,
   type Info,

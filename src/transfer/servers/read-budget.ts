@@ -5,29 +5,52 @@
  * against `maxmemory`. So the limit follows the free memory of the fullest node, and is lowered for good when
  * the server evicts keys or drops a connection.
  */
+import { freeBytesOf, headroomOf, type Role } from './headroom.ts';
 import { sumOf, type Info } from './info.ts';
 
 const BYTES_MAX = 4 * 1024 * 1024;
-/** About what a connection costs anyway. */
-const BYTES_MIN = 64 * 1024;
+/** Replies of this size fit the buffer that a connection has anyway. */
+const BYTES_MIN = 8 * 1024;
+/** The minimum where an eviction is impossible or allowed. */
+const HARMLESS_BYTES_MIN = 64 * 1024;
 /** Free memory is sampled, and other clients need it too. */
 const FREE_SHARE = 1 / 8;
-/** A cache is normally full. A value up to this size, or this share of its memory, displaces next to nothing. */
-const NEGLIGIBLE_BYTES = 256 * 1024;
-const NEGLIGIBLE_SHARE = 0.001;
+/** `DUMP` serializes a value, and then copies it to the reply. */
+const DUMP_COPIES = 2;
 const SMALL_KEY_BYTES = 2048;
 
 export class ReadBudget {
-  /** A larger value cannot be read without making the server evict keys. */
-  valueBytesMax = Infinity;
+  /** The number of transfers that use the server at the same time, each with its own budget. */
+  sharers = 1;
+  readonly #role: Role;
+  readonly #allowsEviction: boolean;
+  #headroomBytes = Infinity;
   #ceilingBytes = BYTES_MAX;
   #freeBytes = Infinity;
   #usedBytes = 0;
   #bytesInFlight = 0;
   readonly #waiting: Array<{ readonly bytes: number; readonly resolve: () => void }> = [];
 
+  constructor(role: Role = 'source', allowsEviction = false) {
+    this.#role = role;
+    this.#allowsEviction = allowsEviction;
+  }
+
+  /** What this transfer can make the fullest node allocate without an eviction. Infinity if that is no concern. */
+  get headroomBytes(): number {
+    return this.#allowsEviction ? Infinity : this.#headroomBytes / this.sharers;
+  }
+
   get bytesMax(): number {
-    return Math.max(BYTES_MIN, Math.min(this.#ceilingBytes, this.#freeBytes * FREE_SHARE));
+    const { headroomBytes } = this;
+    const share = Math.min(this.#freeBytes, headroomBytes) * FREE_SHARE;
+    const bytesMin = headroomBytes === Infinity ? HARMLESS_BYTES_MIN : BYTES_MIN;
+    return Math.max(bytesMin, Math.min(this.#ceilingBytes, share));
+  }
+
+  /** A larger value cannot be read without making the server evict keys. */
+  get valueBytesMax(): number {
+    return Math.max(BYTES_MIN, (this.headroomBytes - this.bytesMax) / DUMP_COPIES);
   }
 
   /**
@@ -43,22 +66,10 @@ export class ReadBudget {
   }
 
   observe(infos: Iterable<Info>): void {
-    this.#freeBytes = this.valueBytesMax = Infinity;
-    this.#usedBytes = 0;
-    for (const info of infos) {
-      const field = (name: string): number => sumOf([info], name);
-      const limit = field('maxmemory');
-      this.#usedBytes += field('used_memory');
-      // cachectl keeps replies outside the memory of its keys, and a replica ignores its limit.
-      if (limit === 0 || info.get('server_name') === 'cachectl' || info.get('role') === 'slave') {
-        continue;
-      }
-      const free = limit - field('used_memory') + field('mem_not_counted_for_evict');
-      this.#freeBytes = Math.min(this.#freeBytes, free);
-      if (info.get('maxmemory_policy') === 'noeviction') continue;
-      const harmless = Math.max(free - this.bytesMax, NEGLIGIBLE_BYTES, limit * NEGLIGIBLE_SHARE);
-      this.valueBytesMax = Math.min(this.valueBytesMax, harmless);
-    }
+    const all = [...infos];
+    this.#usedBytes = sumOf(all, 'used_memory');
+    this.#freeBytes = Math.min(...all.map(freeBytesOf));
+    this.#headroomBytes = Math.min(...all.map((info) => headroomOf(info, this.#role)));
   }
 
   shrink(): void {

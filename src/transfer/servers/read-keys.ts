@@ -56,14 +56,14 @@ export class KeyReader {
     visit: Visitor,
     averageBytes?: number,
   ): Promise<void> {
-    const { budget, endpoint } = this.#server;
+    const { budget } = this.#server;
     const entry = new RdbEntry();
     entry.database = database;
     let sizes =
       averageBytes === undefined
         ? await this.#measure(database, keys)
         : keys.map(() => averageBytes);
-    const bytesMax = endpoint.allowsEviction === true ? Infinity : budget.valueBytesMax;
+    const bytesMax = budget.valueBytesMax;
     const open: number[] = [];
     for (let index = 0; index < keys.length; index++) {
       const size = sizes[index];

@@ -5,6 +5,7 @@ import type { Address, ClientRuntime } from '../../runtime/index.ts';
 import { readMoved, Topology } from '../../sdk/nodes/topology.ts';
 import type { DatabaseMap } from '../selection.ts';
 import { indexesBelow, type Batch } from './batch.ts';
+import { CONNECTION_BYTES } from './headroom.ts';
 import { infoOf, modeOf, type Info } from './info.ts';
 import { itemsOf, Link, LOST, type Request } from './link.ts';
 import { Login } from './login.ts';
@@ -23,7 +24,7 @@ export interface Endpoint {
   /** If a seed is a Sentinel: the name of the primary, and the Sentinel's own password. */
   readonly sentinelPrimary?: string | undefined;
   readonly sentinelPassword?: string | undefined;
-  /** Whether to read values that are larger than the server's free memory. */
+  /** Whether to read and write more than fits the server's free memory. */
   readonly allowsEviction?: boolean;
   /** How to supply credentials, for the error when they are refused. */
   readonly loginHint?: string;
@@ -45,7 +46,7 @@ export class Server implements Disposable {
   /** For messages, such as `the source 10.0.0.5:6379`. */
   readonly name: string;
   readonly changes = new SlotChanges();
-  readonly budget = new ReadBudget();
+  readonly budget: ReadBudget;
   /** `INFO` of the first node that answered. */
   info: Info = new Map();
   /** How far its clock is ahead of this machine's; NaN if it does not tell. */
@@ -66,6 +67,7 @@ export class Server implements Disposable {
 
   private constructor(endpoint: Endpoint) {
     this.endpoint = endpoint;
+    this.budget = new ReadBudget(endpoint.role, endpoint.allowsEviction);
     this.#login = new Login(endpoint.username, endpoint.password);
     this.name = `the ${endpoint.role} ${formatAddress(endpoint.seeds[0])}`;
   }
@@ -214,6 +216,15 @@ export class Server implements Disposable {
       if (lost instanceof ReplyError) await retry.after(lost);
       else return new Map(nodes.map((node, at) => [formatAddress(node), replies[at]]));
     }
+  }
+
+  /** Fails if the commands of a transfer, and this many more connections, could make the server evict keys. */
+  requireHeadroom(connections: number): void {
+    if (this.budget.headroomBytes >= connections * CONNECTION_BYTES) return;
+    const message = `nothing was changed, because ${this.name} is so full that a copy would make it evict keys`;
+    throw new CachectlError('ERR_CACHECTL_SERVER', message, {
+      hint: 'Raise its maxmemory by 1 MB or more, or pass --allow-eviction.',
+    });
   }
 
   /** Fails if the server does not have this database. */

@@ -8,15 +8,18 @@ import { ReplyError, writeBulk, writeBulkHeader, writeBulkInteger } from '../../
 import { withView } from '../../runtime/index.ts';
 import type { Sink } from '../contracts.ts';
 import { InFlight } from '../in-flight.ts';
-import { Batch, libraryName, loadLibrary, type Server } from '../servers/index.ts';
+import { Batch, HISTOGRAM_BYTES, libraryName, loadLibrary, type Server } from '../servers/index.ts';
 import { NO_DATABASE, type Tally } from '../tally.ts';
 import { writeInPieces } from './large-values.ts';
+import { NO_ROOM, WriteBudget, writeCostOf } from './write-budget.ts';
 
 /** Larger collections are written in pieces, so that no single command stalls the server. */
 export const LARGE_BYTES = 1024 * 1024;
 const BATCH_KEYS = 1024;
 const BATCH_BYTES = 192 * 1024;
 const BATCHES_IN_FLIGHT = 8;
+/** Writing in pieces can be the first use of several commands. */
+const PIECES_COST_BYTES = 6 * HISTOGRAM_BYTES;
 
 const SET = Batch.head('SET', 1);
 const SET_EXPIRING = Batch.head('SET', 3);
@@ -36,7 +39,10 @@ export class ServerWriter implements Sink {
   readonly #options: Options;
   readonly #tasks = new InFlight();
   readonly #value = new Span();
+  readonly #budget: WriteBudget;
   #batch = new Batch(0);
+  /** Of each request in `#batch`. */
+  #costs: number[] = [];
   /** Writes in pieces, by key. A scan can return a key twice, and their pieces must not interleave. */
   readonly #piecewise = new Map<string, Promise<unknown>>();
   #hasLarge = false;
@@ -46,6 +52,7 @@ export class ServerWriter implements Sink {
     this.#server = server;
     this.#tally = tally;
     this.#options = options;
+    this.#budget = new WriteBudget(server);
     this.#readClock();
   }
 
@@ -68,6 +75,7 @@ export class ServerWriter implements Sink {
 
   remove(database: number, key: Buffer): void {
     this.#batchFor(database).begin(DEL, key);
+    this.#costs.push(0);
   }
 
   backPressure(): Promise<void> | undefined {
@@ -104,6 +112,7 @@ export class ServerWriter implements Sink {
     const batch = this.#batchFor(entry.database);
     batch.begin(deadlineMs === 0 ? SET : SET_EXPIRING, key.bytes, key.start, key.end);
     writeBulk(batch.out, value.bytes, value.start, value.end);
+    this.#costs.push(writeCostOf(entry));
     this.#hasLarge ||= entry.size > LARGE_BYTES;
     if (deadlineMs === 0) return;
     batch.out.append(PXAT);
@@ -124,17 +133,27 @@ export class ServerWriter implements Sink {
     writeBulkHeader(out, 1 + value.end - value.start + FOOTER_BYTES);
     appendDump(out, entry.code, entry.isValkey, value);
     out.append(RESTORE_END);
+    this.#costs.push(writeCostOf(entry));
   }
 
   async #putPieces(entry: RdbEntry): Promise<void> {
     const name = `${entry.database} ${entry.keyBytes().toString('latin1')}`;
     const before = this.#piecewise.get(name) ?? Promise.resolve();
-    const writing = before.then(() => writeInPieces(this.#server, entry));
+    const writing = before.then(() => this.#writePieces(entry));
     this.#piecewise.set(name, writing);
     const refusal = await writing;
     if (this.#piecewise.get(name) === writing) this.#piecewise.delete(name);
     if (refusal === undefined) this.#tally.wrote(1);
     else this.#tally.skipped.add(refusal, entry.database, entry.keyBytes());
+  }
+
+  /** Returns the reason, if the value could not be written. */
+  async #writePieces(entry: RdbEntry): Promise<string | undefined> {
+    let refusal: string | undefined = NO_ROOM;
+    await this.#budget.spend([writeCostOf(entry) + PIECES_COST_BYTES], async () => {
+      refusal = await writeInPieces(this.#server, entry);
+    });
+    return refusal;
   }
 
   #batchFor(database: number): Batch {
@@ -150,7 +169,15 @@ export class ServerWriter implements Sink {
     if (batch.count === 0 && batch.database === database) return;
     this.#batch = new Batch(database, Math.min(batch.out.length, BATCH_BYTES) + 4096);
     this.#readClock();
-    if (batch.count > 0) this.#tasks.add(this.#run(batch));
+    if (batch.count > 0) this.#tasks.add(this.#runWithinBudget(batch, this.#costs));
+    this.#costs = [];
+  }
+
+  async #runWithinBudget(batch: Batch, costs: readonly number[]): Promise<void> {
+    const refused = await this.#budget.spend(costs, (first, count) =>
+      this.#run(batch.slice(first, count)),
+    );
+    for (const at of refused) this.#tally.skipped.add(NO_ROOM, batch.database, batch.keyAt(at));
   }
 
   async #run(batch: Batch): Promise<void> {

@@ -54,6 +54,8 @@ export class ServerSource implements Source {
   suspicion: string | undefined;
   /** When `check` last found new evictions. */
   evictedAtMs = -Infinity;
+  /** Whether `check` fails once the source has evicted a key. */
+  refusesEviction = false;
   readonly #reader: KeyReader;
   readonly #tally: Tally;
   #feed: ChangeFeed | undefined;
@@ -289,7 +291,14 @@ export class ServerSource implements Source {
   }
 
   #noteEvictions({ before, now }: Observation): void {
-    if (growthOf(before, now, 'evicted_keys') === 0) return;
+    const evicted = growthOf(before, now, 'evicted_keys');
+    if (evicted === 0) return;
+    if (this.refusesEviction) {
+      const message = `${this.name} is full and evicts keys (${evicted} so far), so the copy was stopped`;
+      throw new CachectlError('ERR_CACHECTL_REFUSED', message, {
+        hint: 'Raise its memory limit, or pass --allow-eviction to accept that. With --live, evicted keys are then deleted on the target too.',
+      });
+    }
     this.evictedAtMs = this.server.endpoint.runtime.clock.monotonicUs() / 1000;
     this.server.budget.shrink();
     this.#tally.warnings.add(`${this.name} is full and evicts keys, so it is read more slowly`);

@@ -50,7 +50,7 @@ export const transferFlags = {
   ...selectionFlags,
   'allow-eviction': Flags.boolean({
     summary:
-      'Continue when the target evicts keys, read values that can make the source evict, and with --live delete the keys that the source evicts.',
+      'Read and write values that can make either side evict keys, continue when one does, and with --live delete the keys that the source evicts.',
   }),
   'allow-deletion': Flags.boolean({
     summary:
@@ -121,6 +121,9 @@ export abstract class TransferCommand extends BaseCommand {
       const { tally, source, server } = await route();
       if (source instanceof ServerSource) refuseSame(source.server, server);
       const target = await Target.open(server, tally, mode['allow-eviction'] || mode.verify);
+      if (!mode.verify && !mode['allow-eviction']) {
+        preventEviction(source, server, mode.live, routes.length);
+      }
       const selected = await source.countSelected();
       await target.requireDatabases(selected.keys());
       const job = { tally, source, target, total: sumOfKeys(selected) };
@@ -362,6 +365,19 @@ async function confirmDeletion(question: string): Promise<boolean> {
 export function release({ source, target }: Part & { readonly target?: Target }): void {
   if (source instanceof ServerSource) source.server.release();
   target?.server.release();
+}
+
+/** Fails if either side has no room for a copy, and makes the copy stop if its source evicts keys. */
+function preventEviction(source: Source, target: Server, isLive: boolean, parts: number): void {
+  // Live parts run at the same time, each with its own connections and change feed.
+  const sharers = isLive ? parts : 1;
+  const connections = sharers > 1 ? 1 : 0;
+  target.budget.sharers = sharers;
+  target.requireHeadroom(connections);
+  if (!(source instanceof ServerSource)) return;
+  source.refusesEviction = true;
+  source.server.budget.sharers = sharers;
+  source.server.requireHeadroom(isLive ? connections + 1 : 0);
 }
 
 /** Two tenants of one cluster are different keyspaces. */
