@@ -57,7 +57,7 @@ export default class Export extends TransferCommand {
   static override flags = {
     format: Flags.option({
       summary:
-        'Oldest server that loads the file. Default: redis-7.0, which Valkey loads too, but which cannot hold hashes with field TTLs.',
+        'Oldest server that loads the file. Default: redis-7.0, which Valkey loads too, but which cannot hold hashes with field TTLs. With --all-namespaces: redis-7.4.',
       options: ['redis-7.0', 'redis-7.4', 'valkey-9'] as const,
     })(),
     'all-namespaces': Flags.boolean({
@@ -134,7 +134,10 @@ export default class Export extends TransferCommand {
       writeAtomically(name, (output) => {
         const copy = (index: number, write: (bytes: Uint8Array) => void): Promise<void> => {
           const part = parts[index];
-          const writer = new RdbFileWriter(flags.format ?? 'redis-7.0', write);
+          const writer = new RdbFileWriter(
+            flags.format ?? (isBackup ? 'redis-7.4' : 'redis-7.0'),
+            write,
+          );
           return this.timed(part, () => copyToFile(part.source, writer, part.tally, stop));
         };
         if (!isBackup) return copy(0, output.append);

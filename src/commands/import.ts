@@ -17,7 +17,7 @@ import { withProgress } from './frame/output/progress.ts';
 import { isBackup, readBackup } from './frame/transfer/backup-file.ts';
 import { isUrl, redisEndpoint } from './frame/transfer/endpoints.ts';
 import { openInput } from './frame/transfer/files.ts';
-import { warnOfDatabases } from './frame/transfer/notices.ts';
+import { otherNamespaces, warnOfDatabases } from './frame/transfer/notices.ts';
 import { Plan } from './frame/transfer/selection-flags.ts';
 import { TenantAccess } from './frame/transfer/tenant-access.ts';
 import { TransferCommand, transferFlags, type Route } from './frame/transfer/transfer-command.ts';
@@ -158,6 +158,14 @@ export default class Import extends TransferCommand {
       });
     }
     if (flags.verify) tenant.require(chosen.map(({ name }) => name));
+    if (flags.verify && !isOne) {
+      const others = await otherNamespaces(tenant, new Set(all.map(({ name }) => name)));
+      if (others.length > 0) {
+        this.warn(
+          `namespaces of '${tenant.name}' that the backup lacks are not compared: ${others.join(', ')}`,
+        );
+      }
+    }
     const jobs = await this.prepare(present, flags);
     const created = chosen.filter(({ name }) => !tenant.has(name));
     await tenant.create(created);

@@ -39,24 +39,46 @@ export async function requireAbilities(
  * @param allowsDeletion whether only a type that the source lacks is reason enough
  */
 export function whyNotHeld(
-  { server, infos, keys }: ServerSource,
+  source: ServerSource,
   entry: RdbEntry,
   allowsEviction: boolean,
   allowsDeletion: boolean,
 ): string | undefined {
-  if (entry.type === 'unsupported') return entry.description;
-  if (entry.type === 'timed hash' && !hasFieldTtls(server)) return 'hash with field TTLs';
-  if (allowsDeletion || !server.isCachectl) return undefined;
+  const { server, infos, keys } = source;
+  const typeReason = whyNotStored(source, entry, undefined);
+  if (typeReason !== undefined || allowsDeletion || !server.isCachectl) return typeReason;
   if (!keys.has(entry.database)) return 'in a database that is empty on the source';
   if (!allowsEviction && sumOf(infos.values(), 'evicted_keys') > 0) return 'possibly evicted';
+  return whyNotStored(source, entry, LARGE_BYTES);
+}
+
+/**
+ * Why the source may have refused this value of the target.
+ *
+ * @param bytesMax a limit besides the source's own; undefined: only the type counts
+ */
+export function whyNotStored(
+  { server, infos }: ServerSource,
+  entry: RdbEntry,
+  bytesMax: number | undefined,
+): string | undefined {
+  if (entry.type === 'unsupported') {
+    const isUnread = /^too large|^unreadable/.test(entry.description);
+    return isUnread ? `the value on the target is ${entry.description}` : entry.description;
+  }
+  if (entry.type === 'timed hash' && !hasFieldTtls(server)) return 'hash with field TTLs';
+  if (bytesMax === undefined) return undefined;
   // A node that does not report its limits may have refused any key.
   const limit = (field: string) =>
     Math.min(...[...infos.values()].map((info) => sumOf([info], field)));
   const fits =
     entry.keyBytes().length <= limit('max_key_size') &&
-    entry.size <= Math.min(limit('max_value_size'), LARGE_BYTES);
+    entry.size <= Math.min(limit('max_value_size'), bytesMax);
   return fits ? undefined : 'possibly refused for its size';
 }
+
+export const reportsLimits = ({ infos }: ServerSource): boolean =>
+  [...infos.values()].every((info) => info.has('max_value_size'));
 
 function hasFieldTtls({ isCachectl, info }: Server): boolean {
   const valkey = info.get('valkey_version');

@@ -45,3 +45,5 @@ export interface Source {
 }
 
 export const STEP_MS = 500;
+/** A key with this TTL counts as expired. It allows for the lag of a copy, and for clocks that differ a little. */
+export const EXPIRING_MS = 2000;

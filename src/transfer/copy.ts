@@ -2,6 +2,8 @@
 import { CachectlError } from '../cluster/index.ts';
 import type { RdbFileWriter } from '../rdb/index.ts';
 import type { Source } from './contracts.ts';
+import { OutdatedKeys } from './outdated.ts';
+import { Overwrites } from './overwrites.ts';
 import type { SlotSet } from './servers/index.ts';
 import { FileSink, ServerWriter } from './sinks/index.ts';
 import { ServerSource } from './sources/index.ts';
@@ -24,12 +26,17 @@ export async function copyToServer(
     keepsExpired: source instanceof ServerSource,
   });
   const changed = target.server.changes.watch();
+  const overwrites = new Overwrites(source, tally);
+  await overwrites.survey(target, false, stop);
+  const outdated = new OutdatedKeys(target.server, tally);
+  outdated.watch();
   let slots: SlotSet | undefined;
   for (let pass = 1; pass <= PASSES_MAX; pass++) {
     await writer.putLibraries(await source.libraries());
     const { expired } = tally;
-    for await (const _ of source.read(writer, slots)) {
+    for await (const _ of source.read(overwrites.guard(writer), slots)) {
       await writer.flush();
+      await outdated.check();
       await target.check();
       stop.throwIfAborted();
     }

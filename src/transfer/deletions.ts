@@ -14,7 +14,18 @@
 import { CachectlError } from '../cluster/index.ts';
 import type { RdbEntry } from '../rdb/index.ts';
 import { whyNotHeld } from './abilities.ts';
-import { Batch, KeyReader, totalOf, type ChangeFeed, type SlotSet } from './servers/index.ts';
+import { EXPIRING_MS } from './contracts.ts';
+import { nameOf } from './key-set.ts';
+import type { OutdatedKeys } from './outdated.ts';
+import type { Overwrites } from './overwrites.ts';
+import {
+  absentKeys,
+  Batch,
+  KeyReader,
+  totalOf,
+  type ChangeFeed,
+  type SlotSet,
+} from './servers/index.ts';
 import type { ServerWriter } from './sinks/index.ts';
 import type { ServerSource } from './sources/index.ts';
 import { RecentLoss, UNUSUAL, UNUSUAL_ON_WAY_BACK, isUnusual, WINDOW_MS } from './recent-loss.ts';
@@ -23,8 +34,6 @@ import type { Target } from './target.ts';
 
 const PTTL = Batch.head('PTTL', 0);
 const NO_KEY = -2;
-/** Allows for the lag of the copy, and for clocks that differ a little. */
-const EXPIRING_MS = 2000;
 /** A sweep holds this many names at most. */
 const SWEPT_KEYS_MAX = 500_000;
 const PAGE_KEYS = 1000;
@@ -44,6 +53,8 @@ interface Parts {
   readonly target: Target;
   readonly writer: ServerWriter;
   readonly tally: Tally;
+  readonly overwrites: Overwrites;
+  readonly outdated: OutdatedKeys;
 }
 
 export interface Key {
@@ -63,8 +74,6 @@ export interface Sweep {
   readonly stop?: AbortSignal | undefined;
 }
 
-const nameOf = (database: number, key: Buffer): string => `${database} ${key.toString('latin1')}`;
-
 export class Deletions {
   readonly #parts: Parts;
   readonly #options: DeletionOptions;
@@ -82,6 +91,16 @@ export class Deletions {
     this.#confirmedUntilMs = options.allowsDeletion ? Infinity : -Infinity;
   }
 
+  /** Call it before these announced keys are copied: those that the target lacks are new. */
+  async noteChanged(database: number, keys: readonly Buffer[]): Promise<void> {
+    for (let at = 0; at < keys.length; at += PAGE_KEYS) {
+      const page = keys.slice(at, at + PAGE_KEYS);
+      // If that is unknown, none counts as new, which only makes the guard stricter.
+      const absent = await absentKeys(this.#parts.target.server, database, page).catch(() => []);
+      for (const key of absent) this.#recent.noteNew(database, key);
+    }
+  }
+
   noteCopied(entry: RdbEntry): void {
     const { kept } = this.#parts.tally;
     if (kept.count === 0 || !kept.has(entry.database, entry.keyBytes())) return;
@@ -95,9 +114,13 @@ export class Deletions {
    * @returns the keys that must wait for a sweep
    */
   async settle(missing: readonly Key[], sinceMs: number): Promise<readonly Key[]> {
-    const { source, feed } = this.#parts;
+    const { source, feed, overwrites } = this.#parts;
     // Without a complete feed, a deletion can be as old as the last scan.
     this.#recent.advance(feed.isComplete ? this.#nowMs : 0);
+    if (missing.some(({ database, key }) => overwrites.protects(database, key))) {
+      await this.#checkSource();
+      for (const { database, key } of missing) overwrites.noteDeleted(database, key, source);
+    }
     const keys = await this.#needingProof(missing);
     if (keys.length === 0) return [];
     await this.#checkSource();
@@ -159,9 +182,10 @@ export class Deletions {
 
   /** Leaves out the keys that the target lacks or keeps, and deletes those that are about to expire. */
   async #needingProof(missing: readonly Key[]): Promise<Key[]> {
-    const { target, writer, tally } = this.#parts;
+    const { target, writer, tally, overwrites } = this.#parts;
     const isKept = ({ database, key }: Key): boolean =>
-      tally.kept.has(database, key) && !this.#replaced.has(nameOf(database, key));
+      overwrites.protects(database, key) ||
+      (tally.kept.has(database, key) && !this.#replaced.has(nameOf(database, key)));
     const open = missing.filter((key) => !isKept(key));
     const needing: Key[] = [];
     for (const [database, all] of Map.groupBy(open, (key) => key.database)) {
@@ -172,7 +196,8 @@ export class Deletions {
         for (const [index, ttlMs] of (await target.server.run(batch)).entries()) {
           const isExpiring = typeof ttlMs === 'number' && ttlMs >= 0 && ttlMs <= EXPIRING_MS;
           if (isExpiring) writer.remove(database, page[index].key);
-          else if (ttlMs !== NO_KEY) needing.push(page[index]);
+          if (isExpiring || ttlMs === NO_KEY) this.#noteGone(page[index], false);
+          else needing.push(page[index]);
         }
       }
     }
@@ -207,7 +232,7 @@ export class Deletions {
     if (this.#nowMs < this.#confirmedUntilMs) return true;
     await this.#ask(
       `${loss.lost} of ${loss.had} keys ${how}`,
-      'The target keeps them. If the source has the right data, run the command again with --allow-deletion.',
+      'The target keeps those that it still has. If the source has the right data, run the command again with --allow-deletion.',
     );
     this.#confirmedUntilMs = this.#nowMs + 2 * WINDOW_MS;
     return true;
@@ -215,7 +240,7 @@ export class Deletions {
 
   async #ask(problem: string, hint: string): Promise<void> {
     if (await this.#options.confirm(`${problem}. Delete them on the target?`)) return;
-    throw new CachectlError('ERR_CACHECTL_REFUSED', `${problem}, so they were not deleted`, {
+    throw new CachectlError('ERR_CACHECTL_REFUSED', `${problem}, so the command has stopped`, {
       hint,
     });
   }
@@ -224,7 +249,9 @@ export class Deletions {
     const { kept, warnings } = this.#parts.tally;
     kept.add(reason, database, key);
     this.#replaced.delete(nameOf(database, key));
-    warnings.add(`the target keeps keys that the source does not have: ${reason}`);
+    warnings.add(
+      `keys that only the target has are kept, because it may have the last copy. Reason: ${reason}`,
+    );
   }
 
   /** @param wereStale whether the keys were never part of this copy */
@@ -235,6 +262,11 @@ export class Deletions {
       await writer.backPressure();
     }
     await writer.flush();
-    if (!wereStale) this.#recent.add(keys.length);
+    if (!wereStale) for (const key of keys) this.#noteGone(key, true);
+  }
+
+  #noteGone({ database, key }: Key, wasDeleted: boolean): void {
+    this.#recent.noteGone(database, key, wasDeleted);
+    this.#parts.outdated.forget(database, key);
   }
 }

@@ -7,10 +7,12 @@
  * - It limits what the source has to buffer, so that reading does not make it evict keys.
  * - A key that is not copied is reported, and a failover of either side loses none.
  * - It deletes a key of the target only with proof that it was deleted on the source.
+ * - A copy from cachectl does not overwrite a value that cachectl could not have held.
  * - It succeeds only with proof that it has covered the whole source.
  *
  * Reading order: `contracts.ts` (sources and sinks), `selection.ts` and `tally.ts` (results); then the operations:
- * `copy.ts` with `target.ts` and `abilities.ts`; `mirror.ts` (`--live`) with `deletions.ts`, `recent-loss.ts`
+ * `copy.ts` with `target.ts`, `abilities.ts`, `overwrites.ts` and `outdated.ts`;
+ * `mirror.ts` (`--live`) with `deletions.ts`, `recent-loss.ts`
  * and `cutover.ts`; `verify.ts`; and `check/` (imported on demand). They are built from `sources/`, `sinks/`
  * and `servers/`, with `in-flight.ts` and `key-set.ts`.
  */

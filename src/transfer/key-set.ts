@@ -14,6 +14,10 @@ interface Table {
   count: number;
 }
 
+/** Identifies a key in a `Map` or `Set`. */
+export const nameOf = (database: number, key: Buffer): string =>
+  `${database} ${key.toString('latin1')}`;
+
 export class KeySet {
   readonly #tables = new Map<number, Table>();
 

@@ -10,6 +10,8 @@ import { SLOT_COUNT } from '../cluster/index.ts';
 import type { Sink } from './contracts.ts';
 import { compareCounts, noteUnheardSlots, requireAllKeys } from './cutover.ts';
 import { Deletions, type DeletionOptions, type Key } from './deletions.ts';
+import { OutdatedKeys } from './outdated.ts';
+import { Overwrites } from './overwrites.ts';
 import { sleep, type ChangeFeed, type SlotSet } from './servers/index.ts';
 import { LARGE_BYTES, ServerWriter } from './sinks/index.ts';
 import type { ServerSource } from './sources/index.ts';
@@ -40,6 +42,9 @@ export class Mirror {
   readonly #feed: ChangeFeed;
   readonly #writer: ServerWriter;
   readonly #deletions: Deletions;
+  readonly #overwrites: Overwrites;
+  readonly #outdated: OutdatedKeys;
+  readonly #allowsDeletion: boolean;
   readonly #sink: Sink;
   /** Keys are Latin-1 strings here. They are without a database, as the feed reports them. */
   #dirty = new Set<string>();
@@ -63,8 +68,12 @@ export class Mirror {
     this.#tally = tally;
     const feed = (this.#feed = source.follow((key) => this.#mark(key.toString('latin1'))));
     const writer = (this.#writer = new ServerWriter(target.server, tally, { keepsExpired: true }));
-    this.#deletions = new Deletions({ source, feed, target, writer, tally }, options);
-    this.#sink = {
+    const overwrites = (this.#overwrites = new Overwrites(source, tally));
+    const outdated = (this.#outdated = new OutdatedKeys(target.server, tally));
+    this.#allowsDeletion = options.allowsDeletion;
+    const parts = { source, feed, target, writer, tally, overwrites, outdated };
+    this.#deletions = new Deletions(parts, options);
+    this.#sink = overwrites.guard({
       put: (entry) => {
         this.#note(entry);
         writer.put(entry);
@@ -72,7 +81,7 @@ export class Mirror {
       remove: (database, key) => void this.#missing.push({ database, key }),
       backPressure: () => writer.backPressure(),
       flush: () => writer.flush(),
-    };
+    });
   }
 
   /** False if changes can go unnoticed until the cutover, which then scans everything again. */
@@ -100,6 +109,8 @@ export class Mirror {
     }
     this.#watches = [source, this.#target].map(({ server }) => server.changes.watch());
     await source.check();
+    await this.#overwrites.survey(this.#target, this.#allowsDeletion, stop);
+    this.#outdated.watch();
     await this.#scan(undefined, stop);
     this.hasScanned = true;
     while (!stop.aborted) {
@@ -198,8 +209,13 @@ export class Mirror {
     }
     this.#tally.isUpdating = true;
     const keys = names.map((name) => Buffer.from(name, 'latin1'));
-    for (const database of this.#databases) await source.readAgain(this.#sink, database, keys);
+    for (const database of this.#databases) {
+      // During the first scan, the target also lacks keys that are not new.
+      if (this.hasScanned) await this.#deletions.noteChanged(database, keys);
+      await source.readAgain(this.#sink, database, keys);
+    }
     await this.#writer.flush();
+    await this.#outdated.check();
     const waiting = await this.#deletions.settle(this.#missing.splice(0), this.#markedSinceMs);
     for (const { key } of waiting) this.#mark(key.toString('latin1'));
     if (!isHoldingMarks && waiting.length === 0) this.#markedSinceMs = startMs;
@@ -240,6 +256,7 @@ export class Mirror {
 
   #note(entry: RdbEntry): void {
     this.#deletions.noteCopied(entry);
+    if (this.#tally.outdated.count > 0) this.#outdated.forget(entry.database, entry.keyBytes());
     if (entry.type === 'stream') this.#streams.add(entry.keyBytes().toString('latin1'));
     if (entry.size <= LARGE_BYTES) return;
     const untilMs = this.#nowMs + entry.size / BUSY_KEY_BYTES_PER_MS;

@@ -1,13 +1,17 @@
 /**
  * How many of the selected keys a source has lost in the last one to two minutes. The loss is net of new
- * keys: a job queue deletes all its keys many times over, and loses none.
+ * keys: a job queue deletes all its keys many times over, and loses none. The source's counts alone
+ * cannot show that, because they also fall when keys expire.
  */
+import { nameOf } from './key-set.ts';
 import { totalOf } from './servers/index.ts';
 import type { ServerSource } from './sources/index.ts';
 import type { Tally } from './tally.ts';
 import type { Target } from './target.ts';
 
 export const WINDOW_MS = 60_000;
+/** Further new keys count as old ones. */
+const NEW_KEYS_MAX = 200_000;
 
 export interface Loss {
   readonly had: number;
@@ -30,6 +34,10 @@ interface Window {
   /** The source's count at its start. A burst of keys that comes and goes is no loss. */
   readonly keys: number;
   deleted: number;
+  /** Keys that were created since its start, and still exist. */
+  readonly created: Set<string>;
+  /** Deletions since its start, of keys that are older. */
+  deletedOld: number;
 }
 
 export class RecentLoss {
@@ -54,8 +62,20 @@ export class RecentLoss {
     }
   }
 
-  add(deleted: number): void {
-    this.#current.deleted += deleted;
+  noteNew(database: number, key: Buffer): void {
+    const name = nameOf(database, key);
+    for (const { created } of [this.#previous, this.#current]) {
+      if (created.size < NEW_KEYS_MAX) created.add(name);
+    }
+  }
+
+  /** @param wasDeleted false if it has expired, or never reached the target */
+  noteGone(database: number, key: Buffer, wasDeleted: boolean): void {
+    const name = nameOf(database, key);
+    if (wasDeleted) this.#current.deleted++;
+    for (const window of [this.#previous, this.#current]) {
+      if (!window.created.delete(name) && wasDeleted) window.deletedOld++;
+    }
   }
 
   /** The loss, if this many more keys are deleted. */
@@ -65,12 +85,13 @@ export class RecentLoss {
     const deleted = previous.deleted + current.deleted;
     const keysMax = Math.max(previous.keys, current.keys);
     const shrinkage = keysMax - totalOf(source.keys);
-    if (!source.selection.hasPatterns)
-      return { had: keysMax, lost: Math.min(deleted + count, shrinkage) };
+    const netOf = ({ deletedOld, created }: Window): number => deletedOld + count - created.size;
+    const net = Math.max(netOf(previous), netOf(current));
+    if (!source.selection.hasPatterns) return { had: keysMax, lost: Math.min(net, shrinkage) };
     // The counts of both sides can include other keys, and each update can have been a new key.
     const had = Math.min(keysMax, totalOf(this.#target.keysOf(source)) + deleted, keys + updates);
     const unreplaced = deleted + count - (updates - previous.updates);
-    return { had, lost: Math.min(deleted + count, had, Math.max(shrinkage, unreplaced)) };
+    return { had, lost: Math.min(net, had, Math.max(shrinkage, unreplaced)) };
   }
 
   #open(startMs: number): Window {
@@ -79,6 +100,8 @@ export class RecentLoss {
       updates: this.#tally.updates,
       keys: totalOf(this.#source.keys),
       deleted: 0,
+      created: new Set(),
+      deletedOld: 0,
     };
   }
 }

@@ -1,6 +1,6 @@
 /** What an operation has done so far, for progress and for its report. */
 import { isUtf8 } from 'node:buffer';
-import { KeySet } from './key-set.ts';
+import { KeySet, nameOf } from './key-set.ts';
 
 const EXAMPLES_MAX = 10;
 /** Reasons can quote the data. Further ones are counted together. */
@@ -27,17 +27,20 @@ export function keyText(key: Buffer): string {
 /** Keys grouped by what is wrong with them. Each is counted once. */
 class Findings {
   count = 0;
+  /** Called for every `add`, also of a key that is already listed. */
+  onAdd: ((database: number, key: Buffer) => void) | undefined;
   readonly #byReason = new Map<string, Finding>();
   readonly #seen = new KeySet();
+  readonly #withdrawn = new Set<string>();
 
   get all(): Finding[] {
-    return [...this.#byReason.values()];
+    return [...this.#byReason.values()].filter(({ count }) => count > 0);
   }
 
   add(given: string, database: number, key: Buffer): void {
-    if (!this.#seen.add(database, key)) return;
-    const hasRoom = this.#byReason.has(given) || this.#byReason.size < REASONS_MAX;
-    const reason = hasRoom ? given.replaceAll(/\p{C}/gu, '?') : 'other reasons';
+    this.onAdd?.(database, key);
+    if (!this.#seen.add(database, key) && !this.#withdrawn.delete(nameOf(database, key))) return;
+    const reason = this.#listedAs(given);
     const finding = this.#byReason.get(reason) ?? { reason, count: 0, examples: [] };
     this.#byReason.set(reason, finding);
     this.count++;
@@ -45,7 +48,25 @@ class Findings {
   }
 
   has(database: number, key: Buffer): boolean {
-    return this.count > 0 && this.#seen.has(database, key);
+    if (this.count === 0 || !this.#seen.has(database, key)) return false;
+    return !this.#withdrawn.has(nameOf(database, key));
+  }
+
+  /** Removes a key, if it is listed. The reason must be the one that it was added with. */
+  withdraw(given: string, database: number, key: Buffer): void {
+    const finding = this.has(database, key) ? this.#byReason.get(this.#listedAs(given)) : undefined;
+    if (finding === undefined) return;
+    this.#withdrawn.add(nameOf(database, key));
+    this.count--;
+    finding.count--;
+    const text = keyText(key);
+    const at = finding.examples.findIndex((it) => it.database === database && it.key === text);
+    if (at !== -1) finding.examples.splice(at, 1);
+  }
+
+  #listedAs(given: string): string {
+    const hasRoom = this.#byReason.has(given) || this.#byReason.size < REASONS_MAX;
+    return hasRoom ? given.replaceAll(/\p{C}/gu, '?') : 'other reasons';
   }
 }
 
@@ -65,6 +86,8 @@ export class Tally {
   expired = 0;
   libraries = 0;
   readonly skipped = new Findings();
+  /** Skipped keys for which the target has an earlier value. */
+  readonly outdated = new Findings();
   /** Keys that a live copy has left on the target, although the source does not have them. */
   readonly kept = new Findings();
   readonly differences = new Findings();

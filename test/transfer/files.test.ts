@@ -192,6 +192,8 @@ describe.skipIf(redisServerIsMissing())('files', () => {
     const path = join(newDirectory(), 'timed.rdb');
     const { exit, text } = await run(['export', path], at(node));
     expect([exit, text]).toEqual([5, expect.stringMatching(/field TTLs.*\n +timed/)]);
+    const backup = ['export', `${path}.tar`, '--all-namespaces'];
+    expect(await run(backup, at(node))).toMatchObject({ exit: 0 });
     for (const format of ['redis-7.4', 'valkey-9']) {
       await using other = await startCacheNode();
       await run(['export', path, '--format', format, '--yes'], at(node));

@@ -147,6 +147,78 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     expect([(await allowed.cutOver()).exit, await target.dbsize()]).toEqual([0, 89]);
   });
 
+  test('says that a skipped key is outdated, and the way back overwrites it only after a write', async () => {
+    await using redis = await startRedisServer();
+    await using node = await startCacheNode({ valueBytesMax: 2048 });
+    using old = clientOf(redis.port);
+    using cache = clientOf(node.port);
+    const names = ['doc', 'expiring', 'written', 'deleted'];
+    const large = 'x'.repeat(3000);
+    for (const name of [...names, 'plain']) await old.set(name, 'stale');
+    await using live = startLive(['import', urlOf(redis)], at(node));
+    await live.untilInSync();
+    for (const name of [...names, 'new']) await old.set(name, large);
+    const imported = await live.cutOver();
+    expect([imported.exit, imported.text, await cache.get('doc')]).toEqual([
+      5,
+      expect.stringMatching(/Outdated on the target:\n.*: 4\n +doc/),
+      'stale',
+    ]);
+
+    await cache.set('plain', 'changed');
+    const copied = await run(['export', urlOf(redis), '--yes'], at(node));
+    expect([copied.exit, copied.text]).toEqual([
+      5,
+      expect.stringMatching(/not overwritten.*: 4\n/),
+    ]);
+    await using back = startLive(['export', urlOf(redis), '--yes'], at(node));
+    await back.untilInSync();
+    expect(await old.mget(...names, 'plain')).toEqual([...names.map(() => large), 'changed']);
+    await cache.pexpire('expiring', 1000);
+    await send(cache, [
+      ['SET', 'written', 'fresh'],
+      ['DEL', 'deleted'],
+      ['EXPIRE', 'doc', 3600],
+    ]);
+    await until('the key has expired', async () => (await cache.exists('expiring')) === 0);
+    const { exit, text } = await back.cutOver();
+    expect([exit, text]).toEqual([5, expect.stringMatching(/not overwritten.*: 2\n/)]);
+    expect(await old.mget(names)).toEqual([large, large, 'fresh', null]);
+  });
+
+  test('lets expiry, a queue and an empty flush pass together, but not a loss among them', async () => {
+    await using redis = await startRedisServer();
+    await using node = await startCacheNode();
+    using source = clientOf(redis.port);
+    using target = clientOf(node.port);
+    await send(source, [
+      ...each(200, (index) => ['SET', `kept:${index}`, 1]),
+      ...each(400, (index) => ['SET', `session:${index}`, 1, 'EX', 3600]),
+    ]);
+    await using live = startLive(['import', urlOf(redis)], at(node));
+    await live.untilInSync();
+    await send(
+      source,
+      each(400, (index) => ['PEXPIRE', `session:${index}`, 1000]),
+    );
+    await until('they have expired', async () => (await source.dbsize()) === 200);
+    await send(source, [['SELECT', 5], ['FLUSHDB'], ['SELECT', 0]]);
+    for (let turn = 0; turn < 6; turn++) {
+      await send(source, [
+        ...each(50, (index) => ['SET', `job:${turn}:${index}`, 1, 'EX', 3600]),
+        ...each(50, (index) => ['DEL', `job:${turn - 1}:${index}`]),
+      ]);
+      await until(
+        'the jobs are copied',
+        async () => live.process.exitCode !== null || (await target.exists(`job:${turn}:49`)) === 1,
+      );
+    }
+    await source.del(await source.keys('*:*'));
+    const { exit, text } = await resultOf(live);
+    expect([exit, text]).toEqual([7, expect.stringMatching(/2\d\d of 600 keys/)]);
+    expect(await target.keys('kept:*')).toHaveLength(200);
+  });
+
   test('follows one of the primaries of a Sentinel that has its own password', async () => {
     await using redis = await startRedisServer('--requirepass', 'data');
     await using node = await startCacheNode();

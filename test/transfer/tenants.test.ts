@@ -122,6 +122,14 @@ describe.skipIf(redisServerIsMissing())('a tenant with namespaces', () => {
     expect(returned.exit, returned.text).toBe(0);
     expect(await contentsOf(redis.port)).toEqual(original);
     expect(await run(['import', backup, '--verify'], proxied(copy))).toMatchObject({ exit: 0 });
+    const small = join(directory, 'small.tar');
+    await run(
+      ['export', small, '--all-namespaces'],
+      proxied(await shape.createAccount({}, 'small')),
+    );
+    expect((await run(['import', small, '--verify'], proxied(copy))).text).toContain(
+      'not compared: queues (36 keys)',
+    );
     expect(shape.failures()).toEqual([]);
   });
 });

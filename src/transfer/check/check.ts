@@ -55,6 +55,7 @@ export async function checkSource(
   const dataBytes = survey.estimate((await survey.usedBytes()) - emptyBytes);
   await new ServerWriter(node, tally).putLibraries(await source.libraries());
   const isServer = source instanceof ServerSource;
+  if (isServer) warnOfNoWayBack(source, tally);
   const missingCommands = isServer ? commandsMissing(source, tally) : [];
   const settings = isServer ? translate(await parametersOf(source, tally)) : [];
   const databases = [...counts.keys()].map((database) => source.selection.targetOf(database));
@@ -74,6 +75,13 @@ function versionOf({ server: { info, isCluster, primaries } }: ServerSource): st
   const name = info.get('server_name') ?? 'redis';
   const version = info.get(`${name}_version`) ?? info.get('redis_version') ?? '';
   return `${name} ${version}${isCluster ? `, cluster of ${primaries.length} primaries` : ''}`;
+}
+
+function warnOfNoWayBack({ server: { info } }: ServerSource, { warnings }: Tally): void {
+  if (!(Number.parseInt(info.get('redis_version') ?? '', 10) < 7)) return;
+  warnings.add(
+    'there is no way back to this server for keys other than strings: `cachectl export` needs Redis 7.0 or later, or Valkey',
+  );
 }
 
 function commandsMissing(source: ServerSource, tally: Tally): CheckResult['missingCommands'] {

@@ -7,3 +7,4 @@
 export { Comparer, type Difference } from './comparer.ts';
 export { FileSink } from './file-sink.ts';
 export { LARGE_BYTES, ServerWriter } from './server-writer.ts';
+export { digestOf } from './value-digest.ts';

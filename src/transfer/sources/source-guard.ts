@@ -64,22 +64,28 @@ function restartIn({ before, now }: Observation): string | undefined {
 function wipeIn({ before, now, wasInvalidated, selection }: Observation): string | undefined {
   // While a primary is being replaced, its keys are not counted.
   const keys = [...before.keys()].every((node) => now.has(node)) ? keysByDatabase(now) : undefined;
-  const shrunkTo = (share: number, countMin = 0): number | undefined =>
+  const shrunkTo = (share: number, countMin = 0, expired = 0): number | undefined =>
     [...keysByDatabase(before)].find(
       ([database, count]) =>
         selection.covers(database) &&
         count >= countMin &&
         keys !== undefined &&
-        (keys.get(database) ?? 0) < count * share,
+        (keys.get(database) ?? 0) + expired < count * share,
     )?.[0];
   const hasStatistics = [...now.values()].some(
     (info) => info.has('cmdstat_info') && info.get('server_name') !== 'cachectl',
   );
   if (hasStatistics) {
-    const isHit = selection.databases === undefined || shrunkTo(HIT_SHARE) !== undefined;
-    const commands = isHit ? ['flushall', 'flushdb', 'swapdb'] : ['flushall'];
-    const command = commands.find((it) => growthOf(before, now, `cmdstat_${it}`) > 0);
-    if (command !== undefined) return `has executed ${command.toUpperCase()}`;
+    const hasRun = (command: string): boolean => growthOf(before, now, `cmdstat_${command}`) > 0;
+    if (hasRun('flushall')) return 'has executed FLUSHALL';
+    const expired = growthOf(before, now, 'expired_keys');
+    const hit = shrunkTo(HIT_SHARE, 0, expired);
+    const command = ['flushdb', 'swapdb'].find((it) => hasRun(it));
+    if (command !== undefined && hit !== undefined)
+      return `has executed ${command.toUpperCase()} (database ${hit})`;
+    if (hasRun('swapdb') && selection.databases === undefined) return 'has executed SWAPDB';
+    // In a cluster, the flush of one node can leave most keys of its database.
+    if (hasRun('flushdb') && now.size > 1) return 'has executed FLUSHDB (database 0)';
     if (!wasInvalidated) return undefined;
   }
   const database = shrunkTo(FLUSHED_SHARE, wasInvalidated ? 0 : FLUSHED_KEYS_MIN);

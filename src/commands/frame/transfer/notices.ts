@@ -64,15 +64,24 @@ export async function warnOfNamespaces(
     );
     return;
   }
-  const others: string[] = [];
-  for (const { name } of tenant.namespaces.filter((it) => !exported.has(it.name))) {
-    const count = await countKeys(tenant, name).catch(() => undefined);
-    if (count !== 0) others.push(count === undefined ? name : `${name} (${counted(count, 'key')})`);
-  }
+  const others = await otherNamespaces(tenant, new Set(exported.keys()));
   if (others.length === 0) return;
   warnings.add(
     `other namespaces of '${tenant.name}' are left out: ${others.join(', ')}. To include them, use ${remedy}`,
   );
+}
+
+/** The tenant's other namespaces with their numbers of keys, except those that are known to be empty. */
+export async function otherNamespaces(
+  tenant: TenantAccess,
+  known: ReadonlySet<string>,
+): Promise<string[]> {
+  const others: string[] = [];
+  for (const { name } of tenant.namespaces?.filter((it) => !known.has(it.name)) ?? []) {
+    const count = await countKeys(tenant, name).catch(() => undefined);
+    if (count !== 0) others.push(count === undefined ? name : `${name} (${counted(count, 'key')})`);
+  }
+  return others;
 }
 
 async function countKeys(tenant: TenantAccess, namespace: string): Promise<number> {

@@ -10,8 +10,26 @@ export function counted(count: number, one: string, many = `${one}s`): string {
 export const sumOfKeys = (keys: ReadonlyMap<number, number>): number =>
   [...keys.values()].reduce((sum, count) => sum + count, 0);
 
-export function dataOf({ keys, updates, deleted, expired, libraries, skipped, kept }: Tally) {
-  return { keys, updates, deleted, expired, libraries, skipped: skipped.all, kept: kept.all };
+export function dataOf({
+  keys,
+  updates,
+  deleted,
+  expired,
+  libraries,
+  skipped,
+  kept,
+  outdated,
+}: Tally) {
+  return {
+    keys,
+    updates,
+    deleted,
+    expired,
+    libraries,
+    skipped: skipped.all,
+    kept: kept.all,
+    outdated: outdated.all,
+  };
 }
 
 function findingLines(title: string, findings: readonly Finding[]): string[] {
@@ -40,6 +58,7 @@ export function copyReport(kind: string, tally: Tally, durationMs: number): Repo
     ...(deleted === 0 ? [] : [`Deleted ${counted(deleted, 'key')} that the source does not have.`]),
     ...(expired === 0 ? [] : [`Left out ${counted(expired, 'expired key')}.`]),
     ...findingLines('Skipped', skipped.all),
+    ...findingLines('Outdated on the target', tally.outdated.all),
     ...findingLines('Kept on the target, although the source does not have them', kept.all),
   ];
   const data = { ...dataOf(tally), durationMs: Math.round(durationMs) };
