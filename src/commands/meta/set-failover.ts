@@ -8,9 +8,14 @@ import { badValue } from '../frame/input/kinds.ts';
 const waitFlag = Flags.custom<number | 'forever'>({
   helpValue: '<duration>|forever',
   parse: (text) => {
-    const kind = duration(FAILOVER_WAIT_RANGE_MS);
-    const value = text.toLowerCase() === 'forever' ? 'forever' : kind.parse(text);
-    if (value === undefined) throw badValue('--wait', text, `${kind.form}, or forever`);
+    const value =
+      text.toLowerCase() === 'forever' ? 'forever' : duration(FAILOVER_WAIT_RANGE_MS).parse(text);
+    if (value === undefined)
+      throw badValue(
+        '--wait',
+        text,
+        "a duration from 10s to 7d, such as '90s' or '5m', or forever",
+      );
     return Promise.resolve(value);
   },
 });

@@ -285,7 +285,12 @@ function* idleNodes(
     .map(({ name }) => name);
   if (idle.length === 0 || !isUneven(context, surroundings)) return;
   const [subject, verb] = idle.length === 1 ? ['node', 'is'] : ['nodes', 'are'];
-  yield `${subject} ${few(idle)} ${verb} primary of no shard. Balance them with: cachectl rebalance`;
+  const { state } = context.fleet;
+  const isReturned = ({ id, name }: NodeView): boolean =>
+    !idle.includes(name) || state.revisionOf(METADATA_KEYS.failback(id)) > 0;
+  const isPending = failoverSettingsOf(state.settings).failback && nodes.every(isReturned);
+  const advice = isPending ? 'Wait for the failback, or balance' : 'Balance';
+  yield `${subject} ${few(idle)} ${verb} primary of no shard. ${advice} them with: cachectl rebalance`;
 }
 
 function* burningBudgets(context: Reading): Generator<string> {

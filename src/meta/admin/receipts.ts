@@ -48,7 +48,14 @@ export function* receiptWarnings(context: Reading): Generator<string> {
   ];
   const time = roughTime(Math.max(MINUTE_MS, ...costly.map(({ atMs }) => nowMs - atMs)));
   const hint = 'See: cachectl receipt list --since 1h';
-  yield `failovers in the last ${time} ${losses.join(', and ')}. ${hint}`;
+  const hasSyncTenants = [...context.fleet.state.tenants.values()].some(
+    ({ ack }) => ack !== 'primary',
+  );
+  const areSyncWritesKept = hasSyncTenants && costly.every(({ isProven }) => isProven === true);
+  const safe = areSyncWritesKept
+    ? ' None of them was acknowledged with --ack replica or quorum.'
+    : '';
+  yield `failovers in the last ${time} ${losses.join(', and ')}.${safe} ${hint}`;
   const unproven = kept.filter(({ isUnproven }) => isUnproven === true).length;
   if (unproven === 0) return;
   yield `${plural(unproven, 'shard')} failed over without the nodes that may have had writes acknowledged with --ack replica or quorum. ${hint}`;
@@ -65,13 +72,15 @@ function* newestReceipts(context: Reading, shard?: number): Generator<ReceiptVie
 }
 
 export function receiptView(receipt: Receipt, nodes: Nodes): ReceiptView {
-  const { oldEpoch: _oldEpoch, bound: _bound, writesAtRisk: writesEstimated, ...shown } = receipt;
+  const { oldEpoch, bound: _bound, writesAtRisk: writesEstimated, ...shown } = receipt;
   const bound = lossBoundOf(receipt);
   return {
     ...shown,
     writesAtRisk: bound?.writes ?? null,
     bytesAtRisk: bound?.bytes ?? null,
     ...(bound === undefined && writesEstimated > 0 ? { writesEstimated } : {}),
+    // Receipts from below feature version 3 have neither field, and prove nothing.
+    ...(oldEpoch === undefined || receipt.isUnproven === true ? {} : { isProven: true }),
     oldPrimaryName: nameOf(nodes, receipt.oldPrimary),
     newPrimaryName: nameOf(nodes, receipt.newPrimary),
   };

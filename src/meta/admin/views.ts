@@ -326,6 +326,9 @@ export const statusSchema = z.strictObject({
 export const receiptViewSchema = receiptSchema.omit({ oldEpoch: true, bound: true }).extend({
   writesAtRisk: count.nullable().meta({ description: 'An upper bound. Null: unknown.' }),
   bytesAtRisk: count.nullable().meta({ description: 'An upper bound. Null: unknown.' }),
+  isProven: z.literal(true).optional().meta({
+    description: 'No write with `ack` of `replica` or `quorum` was lost.',
+  }),
   writesEstimated: count.optional().meta({
     description: 'An estimate, while `writesAtRisk` is null. Absent: there is no basis for one.',
   }),

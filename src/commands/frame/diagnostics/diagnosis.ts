@@ -197,7 +197,7 @@ function nodes({ status }: Facts): Check {
   const down = status.nodes.filter(({ isAlive }) => !isAlive).map(({ name }) => name);
   const { length } = status.nodes;
   if (down.length === 0) return ok(check, `${length} of ${length} are up`);
-  const remedy = `Restart them, or remove them: cachectl node remove ${down[0]} --force`;
+  const remedy = `Reconnect or restart them or, to give up any data that only they have: cachectl node remove ${down[0]} --force`;
   return failure(check, `down: ${few(down)}`, remedy);
 }
 

@@ -22,7 +22,10 @@ export function keyInWords(found: Whereabouts, answer: Answer | null, reasons: r
     ['key', `${key}: ${state}`],
     ['slot', `${slot}, in shard ${shard.id} (${shard.slotFirst}-${shard.slotLast})`],
     ['epoch', String(shard.epoch)],
-    ['owner', owner === null ? 'none' : `${owner.name} at ${formatAddress(owner)}`],
+    [
+      'owner',
+      owner === null ? 'none (see: cachectl status)' : `${owner.name} at ${formatAddress(owner)}`,
+    ],
     ['replicas', replicas.length === 0 ? 'none' : replicas.join('; ')],
   ];
   if (facts !== null) {

@@ -84,6 +84,9 @@ export class PromotionLoop implements ControllerLoop {
   /** Since when each holder of a lost shard has been sending heartbeats, during this failover. */
   readonly #livingSinceUs = new Map<NodeId, number>();
 
+  /** The last primary of each shard, which the map forgets when it restarts or is removed. */
+  readonly #oldPrimaries = new Map<ShardId, NodeId>();
+
   constructor(times: LeaseTimes, rules: ControllerRules) {
     this.#times = times;
     this.#rules = rules;
@@ -91,6 +94,9 @@ export class PromotionLoop implements ControllerLoop {
 
   step(fleet: Fleet, time: LoopTime): LoopStep {
     const lost = fleet.state.map.shards.filter((shard) => isLost(fleet, shard));
+    for (const { id, primary } of fleet.state.map.shards) {
+      if (primary !== null) this.#oldPrimaries.set(id, primary);
+    }
     if (!fleet.isAnyUp) this.#lostSinceUs.clear();
     keepTime(this.#lostSinceUs, new Set(lost.map(({ id }) => id)), time.nowUs);
     const asked = lost.flatMap(({ replicas, learners }) => [...replicas, ...learners]);
@@ -270,11 +276,12 @@ export class PromotionLoop implements ControllerLoop {
         promotion,
         epoch,
       );
-      change.put(METADATA_KEYS.receipt(epoch, id), receipt);
+      const oldPrimary = this.#oldPrimaries.get(id) ?? null;
+      change.put(METADATA_KEYS.receipt(epoch, id), { ...receipt, oldPrimary });
       change.event({
         operation: 'shard.failover',
         subject: `shard ${id}`,
-        words: `from ${fleet.nameOf(primary)} to ${fleet.nameOf(to)}${caveatOf(promotion)}`,
+        words: `from ${fleet.nameOf(oldPrimary)} to ${fleet.nameOf(to)}${caveatOf(promotion)}`,
       });
     }
     return change;

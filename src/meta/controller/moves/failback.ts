@@ -3,8 +3,8 @@
  * of a rebalance. Admission marks such a node, and each mark is used once, so an operator's later
  * placement stays. A node that has never held a shard still waits for `cachectl rebalance`.
  *
- * It waits until no node has changed its state for a while, so a flapping machine gets nothing
- * back.
+ * It waits until no node has changed its state or been late for a while, so it adds no work to an
+ * overloaded cluster, and a flapping machine gets nothing back.
  */
 import {
   holders,
@@ -12,6 +12,7 @@ import {
   METADATA_KEYS,
   planMoves,
   plural,
+  STALE_AFTER_MS,
   takesShards,
   type NodeId,
   type NodeRecord,
@@ -47,7 +48,10 @@ export class FailbackLoop implements ControllerLoop {
       0,
       ...nodes.map(({ id }) => state.revisionOf(METADATA_KEYS.node(id))),
     );
-    if (revision !== this.#nodesRevision) {
+    const isAnyLate = nodes.some(
+      ({ id }) => fleet.isLive(id) && (fleet.heardAgoMs(id) ?? Infinity) > STALE_AFTER_MS,
+    );
+    if (revision !== this.#nodesRevision || isAnyLate) {
       this.#nodesRevision = revision;
       this.#stableSinceUs = nowUs;
     }

@@ -186,7 +186,9 @@ function replace(
   const waiting = awaiting.size === 0 ? '' : `; copies of ${awaiting.size} shards may be recovered`;
   const memory =
     resumed.size === 0 ? 'empty memory' : `the saved data of ${plural(resumed.size, 'shard')}`;
-  const words = `restarted with ${memory}${waiting}`;
+  const emptied = renewed.length - resumed.size;
+  const lost = emptied === 0 ? '' : `; all keys of ${plural(emptied, 'shard')} are lost`;
+  const words = `restarted with ${memory}${lost}${waiting}`;
   const departure = METADATA_KEYS.departure(id);
   const hasComeBack = state.revisionOf(departure) > 0;
   if (hasComeBack) {

@@ -165,6 +165,8 @@ export class NodeFeed {
   readonly #maps: EncodedMaps;
   /** Unconfirmed repeats, by topic. */
   readonly #repeats = new Map<'map' | 'tenants' | 'config', number>();
+  /** By topic: the heartbeat on which its last repeat was counted. */
+  readonly #countedAt = new Map<string, HeartbeatCall | undefined>();
   #known: HeartbeatCall | undefined;
   /** Digest of the nodes in the map that the node had when the session began. */
   #nodesDigest: string | undefined;
@@ -311,7 +313,11 @@ export class NodeFeed {
 
   #count(topic: 'map' | 'tenants' | 'config', isMissing: boolean, isRepeat: boolean): void {
     if (!isMissing) this.#repeats.delete(topic);
-    else if (isRepeat) this.#repeats.set(topic, (this.#repeats.get(topic) ?? 0) + 1);
+    // The last heartbeat of a silent node is no evidence that it has rejected anything.
+    else if (isRepeat && this.#countedAt.get(topic) !== this.#known) {
+      this.#countedAt.set(topic, this.#known);
+      this.#repeats.set(topic, (this.#repeats.get(topic) ?? 0) + 1);
+    }
   }
 }
 

@@ -110,15 +110,16 @@ describe('a shard whose complete copies are cut off', () => {
   });
 
   test('waits for as long as the operator chose', () => {
-    const { cluster, read, heal, isServed } = waiting('forever');
+    const { cluster, ask, read, heal, isServed } = waiting('forever');
     cluster.run(40_000);
     expect(isServed()).toBe(false);
+    expect(ask('cluster.status').problems.join()).not.toContain('rejects');
     heal();
     expect(read()).toBe(25);
   });
 
   test.each(['removed', 'restarted', 'the wait is lowered'])('stops waiting: %s', (how) => {
-    const { cluster, ask, read, receipts, missing, heal, isServed } = waiting('forever');
+    const { cluster, primary, ask, read, receipts, missing, heal, isServed } = waiting('forever');
     cluster.run(10_000);
     expect(isServed()).toBe(false);
     if (how === 'the wait is lowered') ask('meta.set-failover', { waitMs: 10_000 });
@@ -130,7 +131,7 @@ describe('a shard whose complete copies are cut off', () => {
     if (how === 'restarted') heal();
     expect(cluster.until(isServed)).toBeLessThan(3000);
     expect(read()).toBe(5);
-    expect(receipts()).toMatchObject([{ isUnproven: true }]);
+    expect(receipts()).toMatchObject([{ isUnproven: true, oldPrimary: nodeIdOfName(primary) }]);
   });
 });
 
@@ -148,7 +149,7 @@ describe('a failover does not wait', () => {
     const isReplaced = () => cluster.hasLeader && cluster.shardOf(KEY).primary !== id;
     expect(cluster.until(isReplaced)).toBeLessThan(3000);
     expect(read()).toBe(5);
-    expect(receipts()).toEqual([expect.not.objectContaining({ isUnproven: true })]);
+    expect(receipts()).toMatchObject([{ isProven: true }]);
   });
 
   test('for a second node, once the last replica has caught up', () => {
