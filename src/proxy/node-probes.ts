@@ -26,6 +26,11 @@ const TOLERATED_US = HOLD_MS * 1000 - EVERY_US;
 
 /** A node that has not answered a probe for this long is reported to the leader. */
 const SILENT_US = 1_000_000;
+/**
+ * A silence longer than this is still reported for as long after it ends: the connections that carry
+ * requests may need another retransmission or connection attempt.
+ */
+const RECOVERY_US = 2_000_000;
 
 class Probe implements LinkOwner {
   readonly underWay: UnderWay;
@@ -36,6 +41,7 @@ class Probe implements LinkOwner {
   #askedAtUs = -Infinity;
   /** When the oldest probe since the last answer was sent. */
   #unansweredSinceUs: number | undefined;
+  #lastOutage = { forUs: 0, endedAtUs: -Infinity };
   #link: Link | undefined;
   readonly #host: NodeProbesHost;
 
@@ -50,7 +56,13 @@ class Probe implements LinkOwner {
 
   /** The time that the node spends in a long script does not count. */
   silentUs(node: MapNode, nowUs: number): number {
-    if (this.#unansweredSinceUs === undefined || node.state === 'down') return 0;
+    if (node.state === 'down') return 0;
+    const { forUs, endedAtUs } = this.#lastOutage;
+    return nowUs < endedAtUs + RECOVERY_US ? forUs : this.#unansweredUs(node, nowUs);
+  }
+
+  #unansweredUs(node: MapNode, nowUs: number): number {
+    if (this.#unansweredSinceUs === undefined) return 0;
     return Math.min(nowUs - this.#unansweredSinceUs, this.#host.destinationOf(node).sinceBusyUs());
   }
 
@@ -71,6 +83,9 @@ class Probe implements LinkOwner {
     ));
     // A node of an earlier release answers with an error: it is reachable, and no more is known.
     const taker = whenWhole(NOBODY, (reply) => {
+      const endedAtUs = this.#host.runtime.clock.monotonicUs();
+      const forUs = this.#unansweredUs(node, endedAtUs);
+      if (forUs > RECOVERY_US) this.#lastOutage = { forUs, endedAtUs };
       this.#unansweredSinceUs = undefined;
       this.#found(parseHealth(Buffer.from(reply).toString())?.shardsUnserved ?? 0, nowUs);
     });
