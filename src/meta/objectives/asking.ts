@@ -30,6 +30,12 @@ export class Asking {
     node.againUs = AGAIN_US;
   }
 
+  /** Whether reports arrive, and no live node has stopped sending them. */
+  areCurrent(nowUs: number): boolean {
+    const heard = [...this.#nodes.values()].filter(({ heardUs }) => heardUs > -Infinity);
+    return heard.length > 0 && heard.every(({ heardUs }) => nowUs - heardUs < SILENT_US);
+  }
+
   /** @param wanted a canonical text for the wanted tenants; empty if there are none */
   due(alive: ReadonlySet<NodeId>, wanted: string, nowUs: number): NodeId[] {
     for (const id of this.#nodes.keys()) if (!alive.has(id)) this.#nodes.delete(id);

@@ -322,3 +322,18 @@ test('an alert begins once and ends once, in the audit log and for others, whoev
     [true, false],
   ]);
 });
+
+test('an alert does not end while reports are missing', () => {
+  const scene = new Scene();
+  const [, ...others] = NOTHING;
+  for (let seconds = 0; seconds < 10; seconds++) {
+    scene.count('a', [{ all: 1000, bad: 100 }, ...others]);
+    scene.report('a');
+    scene.pass(1000, 0, true);
+  }
+  for (let seconds = 0; seconds < 2500; seconds += 5) scene.pass(5000, 0, true);
+  expect(scene.events).toEqual(['objective.alert']);
+  scene.report('a');
+  scene.pass(1000, 0, true);
+  expect(scene.events).toEqual(['objective.alert', 'objective.alert-end']);
+});

@@ -146,11 +146,13 @@ export class ObjectiveLoop implements ControllerLoop {
 
   /** Stores the alerts that start or end, in one commit with their events. */
   #changedAlerts(state: ClusterState, { nowUs, wallMs }: LoopTime): Change | undefined {
+    // Without reports the burn rate falls, but that is no evidence of recovery.
+    const isUnknown = !this.#asking.areCurrent(nowUs);
     const entries = [...this.#books].flatMap(([tenant, book]): Entry[] => {
       const before = alertingOf(state, tenant);
       // An alert stays on for a minimum time, to avoid flapping.
       const isFresh = nowUs - (this.#begunUs.get(tenant) ?? -Infinity) < ALERT_US_MIN;
-      const alerting = new Set([...book.burning(), ...(isFresh ? before : [])]);
+      const alerting = new Set([...book.burning(), ...(isFresh || isUnknown ? before : [])]);
       const news = book.objectives.filter(({ kind }) => before.has(kind) !== alerting.has(kind));
       if (news.length === 0) return [];
       if (news.some(({ kind }) => alerting.has(kind))) this.#begunUs.set(tenant, nowUs);
