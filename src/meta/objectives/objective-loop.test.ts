@@ -331,7 +331,7 @@ test('an alert does not end while reports are missing', () => {
     scene.report('a');
     scene.pass(1000, 0, true);
   }
-  for (let seconds = 0; seconds < 2500; seconds += 5) scene.pass(5000, 0, true);
+  for (let seconds = 0; seconds < 25_000; seconds += 5) scene.pass(5000, 0, true);
   expect(scene.events).toEqual(['objective.alert']);
   scene.report('a');
   scene.pass(1000, 0, true);
