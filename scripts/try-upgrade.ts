@@ -16,7 +16,7 @@ import { cachectlBin } from '../test/support/cachectl.ts';
 import { ClusterProcesses, type Part } from '../test/support/cluster-processes.ts';
 import { KnownWrites } from './known-writes.ts';
 
-const RELEASES = ['e95b7d1', 'a0fac94', '6de3ecd'];
+const RELEASES = ['e95b7d1', 'a0fac94', '6de3ecd', '00c5a4a'];
 /** Their leaders would evict below a memory quota. */
 const NEED_QUOTAS_LIFTED = new Set(['e95b7d1', 'a0fac94']);
 /** Twice what the keys take. */
