@@ -42,11 +42,11 @@ export class ConnectionShares {
     const byTenant = new Map(demands.map((demand) => [demand.tenant, demand]));
     this.#members.set(id, { isProxy, demands: byTenant, heardAtMs: nowMs });
     if (nowMs >= this.#dueAtMs) this.#divideAll(nowMs);
-    // A member that has just appeared has no share yet.
-    return Array.from(this.#divided, ([tenant, { shares }]) => ({
-      tenant,
-      connections: shares.get(id) ?? 0,
-    }));
+    // A member that has just appeared keeps the share that it has until the next division.
+    return [...this.#divided].flatMap(([tenant, { shares }]) => {
+      const connections = shares.get(id);
+      return connections === undefined ? [] : [{ tenant, connections }];
+    });
   }
 
   #divideAll(nowMs: number): void {
