@@ -9,17 +9,17 @@
  */
 import { cpus, release } from 'node:os';
 import { parseArgs } from 'node:util';
-import { median } from '../src/load/index.ts';
-import { rounded } from '../src/sim/service/expectation.ts';
-import { compile, recordRun } from '../src/sim/service/index.ts';
-import { measure, type MeasureName } from '../src/sim/service/measures.ts';
-import type { Recorder } from '../src/sim/service/recorder.ts';
+import { median } from '../src/tools/load/index.ts';
+import { rounded } from '../src/sim/scenarios/service/expectation.ts';
+import { compile, recordRun } from '../src/sim/scenarios/service/index.ts';
+import { measure, type MeasureName } from '../src/sim/scenarios/service/measures.ts';
+import type { Recorder } from '../src/sim/scenarios/service/recorder.ts';
 import {
   SERVICE_FILE_VERSION,
   serviceFileSchema,
   type ServiceFile,
-} from '../src/sim/service/schema.ts';
-import type { ScenarioInput } from '../src/sim/service/simulate.ts';
+} from '../src/sim/scenarios/service/schema.ts';
+import type { ScenarioInput } from '../src/sim/scenarios/service/simulate.ts';
 import { ClusterProcesses } from '../test/support/cluster-processes.ts';
 import { playReally } from './support/real-scenario.ts';
 

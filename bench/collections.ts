@@ -12,7 +12,7 @@
  */
 import { parseArgs } from 'node:util';
 import { Redis } from 'ioredis';
-import { median } from '../src/load/index.ts';
+import { median } from '../src/tools/load/index.ts';
 import { compareStalls, stallsOfMoves } from './support/collection-stalls.ts';
 import { inTurn, peerOptions, startAll, stopAll } from './support/peers.ts';
 import { measure, type Sample } from './support/redis-client.ts';

@@ -11,10 +11,10 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { median } from '../src/load/index.ts';
+import { median } from '../src/tools/load/index.ts';
 import { COMMANDS } from '../src/node/commands/index.ts';
-import { encodeRequest } from '../src/resp/index.ts';
-import { OutputBuffer } from '../src/runtime/index.ts';
+import { encodeRequest } from '../src/base/resp/index.ts';
+import { OutputBuffer } from '../src/base/runtime/index.ts';
 import { ClusterProcesses } from '../test/support/cluster-processes.ts';
 import { WireClient } from '../test/support/wire-client.ts';
 import { CYCLES, fillOf, requestsOf, TAG, WITHOUT_CYCLE } from './support/command-cycles.ts';

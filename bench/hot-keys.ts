@@ -9,12 +9,17 @@
  * on the machine does not count. Printed are the medians of the turns, and of the rounds' ratios.
  */
 import { parseArgs } from 'node:util';
-import { median } from '../src/load/index.ts';
+import { median } from '../src/tools/load/index.ts';
 import { CacheNode, NODE_SETTINGS } from '../src/node/index.ts';
 import { MemoryNetwork } from '../src/node/warm-up/memory-network.ts';
-import { encodeRequest } from '../src/resp/index.ts';
-import { OutputBuffer, type Connection, type Timer, type Timers } from '../src/runtime/index.ts';
-import { createRuntime } from '../src/runtime/node/index.ts';
+import { encodeRequest } from '../src/base/resp/index.ts';
+import {
+  OutputBuffer,
+  type Connection,
+  type Timer,
+  type Timers,
+} from '../src/base/runtime/index.ts';
+import { createRuntime } from '../src/base/runtime/node/index.ts';
 import { describeMachine } from './support/redis-servers.ts';
 
 const { values: flags } = parseArgs({

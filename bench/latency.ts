@@ -20,7 +20,7 @@ import { spawnSync } from 'node:child_process';
 import { setPriority } from 'node:os';
 import { parseArgs } from 'node:util';
 import { Redis } from 'ioredis';
-import { median } from '../src/load/index.ts';
+import { median } from '../src/tools/load/index.ts';
 import { writeExpiring } from './support/expiring-records.ts';
 import type { Span } from './support/noted-collections.ts';
 import { NOTED_WORKLOAD, NotingLoad, percentilesOf } from './support/noting-load.ts';

@@ -10,8 +10,8 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { Worker } from 'node:worker_threads';
 import { MUTANTS } from '../src/raft/testing/mutants.ts';
-import { CLUSTER_MUTANTS } from '../src/sim/cluster/index.ts';
-import { SDK_MUTANTS } from '../src/sim/sdk/index.ts';
+import { CLUSTER_MUTANTS } from '../src/sim/worlds/cluster/index.ts';
+import { SDK_MUTANTS } from '../src/sim/worlds/sdk/index.ts';
 import type { Catch, Hunt } from './support/mutant-hunt.ts';
 
 const { values } = parseArgs({

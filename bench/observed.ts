@@ -12,7 +12,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
-import { Fleet, median, readCpuTime, type Workload } from '../src/load/index.ts';
+import { Fleet, median, readCpuTime, type Workload } from '../src/tools/load/index.ts';
 import { freePort } from '../test/support/redis-server.ts';
 import {
   CLIENT_CORE,

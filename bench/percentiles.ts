@@ -25,7 +25,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Redis } from 'ioredis';
-import { Fleet, median, type Workload } from '../src/load/index.ts';
+import { Fleet, median, type Workload } from '../src/tools/load/index.ts';
 import { describeMachine, SERVER_CORE } from './support/redis-servers.ts';
 import { SHARES, type Ask, type Ports, type Told } from './support/stamped-node.ts';
 

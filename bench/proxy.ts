@@ -18,7 +18,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Fleet, median, type Workload } from '../src/load/index.ts';
+import { Fleet, median, type Workload } from '../src/tools/load/index.ts';
 import { ClusterProcesses } from '../test/support/cluster-processes.ts';
 import { freePort } from '../test/support/redis-server.ts';
 import { WireClient } from '../test/support/wire-client.ts';

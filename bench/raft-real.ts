@@ -21,7 +21,7 @@ import { cpus, release, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { replyText } from '../src/resp/index.ts';
+import { replyText } from '../src/base/resp/index.ts';
 import { checkLinearizable, explainViolation, registerModel } from '../src/sim/index.ts';
 import { RealClient } from './support/raft-real-client.ts';
 import { RealCluster } from './support/raft-real-cluster.ts';

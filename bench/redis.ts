@@ -11,7 +11,7 @@
  */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { median, readCpuTime } from '../src/load/index.ts';
+import { median, readCpuTime } from '../src/tools/load/index.ts';
 import { runBullMqJobs } from './support/bullmq-load.ts';
 import { inTurn } from './support/peers.ts';
 import { measure, type Sample } from './support/redis-client.ts';

@@ -14,7 +14,7 @@ import { cpus, release } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Redis } from 'ioredis';
-import { median, readCpuTime } from '../src/load/index.ts';
+import { median, readCpuTime } from '../src/tools/load/index.ts';
 import { ClusterProcesses } from '../test/support/cluster-processes.ts';
 import { RedisCluster } from './support/redis-cluster.ts';
 

@@ -7,7 +7,7 @@
  *     npm run bench -- resp
  */
 
-import { OutputBuffer } from '../src/runtime/index.ts';
+import { OutputBuffer } from '../src/base/runtime/index.ts';
 import {
   encodeRequest,
   INCOMPLETE,
@@ -18,7 +18,7 @@ import {
   writeBulk,
   writeEncoded,
   writeInteger,
-} from '../src/resp/index.ts';
+} from '../src/base/resp/index.ts';
 
 const ROUNDS = 60;
 const OPERATIONS_PER_ROUND = 96_000;

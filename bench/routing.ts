@@ -5,7 +5,7 @@
  * `redis.ts`. Prints medians of the rounds.
  */
 import { parseArgs } from 'node:util';
-import { median } from '../src/load/index.ts';
+import { median } from '../src/tools/load/index.ts';
 import {
   mapOf,
   namespaceOf,
@@ -13,7 +13,7 @@ import {
   tenantsPush,
   TestLeader,
 } from '../src/node/cluster/test-support.ts';
-import { createRuntime } from '../src/runtime/node/index.ts';
+import { createRuntime } from '../src/base/runtime/node/index.ts';
 import { until } from '../test/support/cluster-nodes.ts';
 import { type Command, measure } from './support/redis-client.ts';
 import { describeMachine, fill, startNode } from './support/redis-servers.ts';

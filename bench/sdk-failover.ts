@@ -10,7 +10,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { median } from '../src/load/index.ts';
+import { median } from '../src/tools/load/index.ts';
 import { ClusterProcesses } from '../test/support/cluster-processes.ts';
 import { describeMachine } from './support/redis-servers.ts';
 import { ClientProcess } from './support/client-process.ts';

@@ -11,7 +11,7 @@
  */
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { median } from '../src/load/index.ts';
+import { median } from '../src/tools/load/index.ts';
 import { connect } from '../src/sdk/connect.ts';
 import { ClientProcess } from './support/client-process.ts';
 import { CLIENT_CORE, describeMachine, startNode } from './support/redis-servers.ts';

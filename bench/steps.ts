@@ -8,9 +8,9 @@
 import { connect, type Socket } from 'node:net';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
-import { median, readCpuTime } from '../src/load/index.ts';
-import { encodeRequest } from '../src/resp/index.ts';
-import { OutputBuffer } from '../src/runtime/index.ts';
+import { median, readCpuTime } from '../src/tools/load/index.ts';
+import { encodeRequest } from '../src/base/resp/index.ts';
+import { OutputBuffer } from '../src/base/runtime/index.ts';
 import { startAll } from './support/peers.ts';
 import { describeMachine, type Contender } from './support/redis-servers.ts';
 

@@ -8,10 +8,10 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { nodeIdOfName, type NodeFacts } from '../src/cluster/index.ts';
+import { nodeIdOfName, type NodeFacts } from '../src/model/index.ts';
 import { decodeSnapshotFile } from '../src/meta/snapshot/index.ts';
-import { RpcClient, type RpcOutcome } from '../src/rpc/index.ts';
-import { createRuntime } from '../src/runtime/node/index.ts';
+import { RpcClient, type RpcOutcome } from '../src/base/rpc/index.ts';
+import { createRuntime } from '../src/base/runtime/node/index.ts';
 import { ControlPlane, run } from '../test/support/control-plane.ts';
 
 const { values: flags } = parseArgs({

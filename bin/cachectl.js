@@ -29,7 +29,7 @@ const [v8Major, v8Minor] = process.versions.v8.split('.').map(Number);
 const isNewerV8 = v8Major > 14 || (v8Major === 14 && v8Minor > 6);
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
-const sources = join(root, 'src', 'commands', 'frame', 'main.ts');
+const sources = join(root, 'src', 'cli', 'main.ts');
 
 async function findNode() {
   if (!existsSync(sources)) return findOwnNode();
@@ -107,9 +107,7 @@ if (fallback !== undefined) {
     // On a busy machine, the thread that frees dead buffers falls behind by 100 MB.
     setFlagsFromString('--no-concurrent-array-buffer-sweeping');
   }
-  const file = existsSync(sources)
-    ? sources
-    : join(root, 'program', 'commands', 'frame', 'main.js');
+  const file = existsSync(sources) ? sources : join(root, 'program', 'cli', 'main.js');
   const { main } = await import(pathToFileURL(file).href);
   await main(process.argv.slice(2));
 } else {

@@ -1,5 +1,5 @@
 /**
- * Whether this Node has the internals that `src/runtime/node/stream-binding.ts` needs. They are not
+ * Whether this Node has the internals that `src/base/runtime/node/stream-binding.ts` needs. They are not
  * a public API, so a later Node may lack them.
  */
 const HANDLE_MEMBERS = [

@@ -14,8 +14,8 @@ export const consoleBundle = join(sources, 'bundle');
 const OTHERS = [
   'package-lock.json',
   'scripts/console.ts',
-  'src/cluster/quantities.ts',
-  'src/cluster/slots.ts',
+  'src/model/quantities.ts',
+  'src/model/slots.ts',
   'src/meta/admin/key-words.ts',
   'src/meta/admin/words.ts',
 ];

@@ -42,7 +42,7 @@ test('ARCHITECTURE.md links to every source folder, and names only files that ex
   );
   // The folders of command groups, such as `src/commands/tenant`, are described together.
   const folders = new Set(
-    files.filter((path) => /^src\/(?!commands\/(?!frame))/.test(path)).map((path) => dirname(path)),
+    files.filter((path) => /^src\/(?!commands\/)/.test(path)).map((path) => dirname(path)),
   );
   expect([...folders].filter((folder) => !linked.has(folder))).toEqual([]);
   const named = Array.from(page.matchAll(/`([\w/-]+\.ts)`/g), ([, name]) => name);

@@ -2,8 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatted } from './formatted.ts';
-import { manifestJsonSchema } from '../src/manifest/index.ts';
-import { serviceFileJsonSchema } from '../src/sim/service/index.ts';
+import { manifestJsonSchema } from '../src/tools/manifest/index.ts';
+import { serviceFileJsonSchema } from '../src/sim/scenarios/service/index.ts';
 import { adminApiPage } from './docs/admin-api.ts';
 import { commandsPage } from './docs/commands.ts';
 import { differencesPage } from './docs/differences.ts';

@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, globSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BUILD_FILE, buildOf } from '../src/commands/frame/build.ts';
+import { BUILD_FILE, buildOf } from '../src/cli/build.ts';
 import { buildConsole, consoleBundle } from './console.ts';
 
 const sources = join(import.meta.dirname, '..', 'src');
@@ -15,10 +15,10 @@ const sources = join(import.meta.dirname, '..', 'src');
  * thread. Beside these whatever looks for files from where it is itself.
  */
 const ENTRIES = [
-  ...globSync('commands/**/*.ts', { cwd: sources, exclude: ['commands/frame/**', '**/*.test.ts'] }),
-  ...['main', 'manifest', 'help', 'not-found'].map((name) => `commands/frame/${name}.ts`),
-  ...['load/worker.ts', 'sim/host/worker.ts', 'sim/host/drill-worker.ts'],
-  ...['load/fleet.ts', 'sim/host/campaign-runner.ts', 'sim/host/drill-pool.ts'],
+  ...globSync('commands/**/*.ts', { cwd: sources, exclude: ['**/*.test.ts'] }),
+  ...['main', 'manifest', 'help', 'not-found'].map((name) => `cli/${name}.ts`),
+  ...['tools/load/worker.ts', 'sim/host/worker.ts', 'sim/host/drill-worker.ts'],
+  ...['tools/load/fleet.ts', 'sim/host/campaign-runner.ts', 'sim/host/drill-pool.ts'],
   'meta/http/console.ts',
 ];
 
@@ -60,8 +60,8 @@ export async function buildProgram(folder: string): Promise<void> {
 /** The list of commands, made by what was built, so that it is tried before it is shipped. */
 function describeCommands(folder: string): void {
   const script = `
-    import { describePackage } from './commands/frame/main.js';
-    import { writeManifest } from './commands/frame/manifest.js';
+    import { describePackage } from './cli/main.js';
+    import { writeManifest } from './cli/manifest.js';
     const isWritten = await writeManifest(process.cwd(), describePackage());
     process.exit(isWritten ? 0 : 1);`;
   const args = ['--input-type=module', '--eval', script];

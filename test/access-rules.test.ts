@@ -8,7 +8,7 @@ import {
   RuleError,
   rulesText,
   type AccessRules,
-} from '../src/cluster/index.ts';
+} from '../src/model/index.ts';
 import { CATEGORIES, commandNames } from '../src/node/index.ts';
 import { EFFORT } from './support/effort.ts';
 import {

@@ -1,6 +1,6 @@
 /** Where clients and other nodes are sent, where that is not where a node listens. */
 import { describe, expect, test } from 'vitest';
-import { refuseStranded } from '../src/commands/frame/serve/announced-host.ts';
+import { refuseStranded } from '../src/cli/serve/announced-host.ts';
 import { startCachectl } from './support/cachectl.ts';
 import { startClusterNodes } from './support/cluster-nodes.ts';
 import { WireClient } from './support/wire-client.ts';

@@ -1,10 +1,10 @@
 /** Pipelines to a node that has just handed a shard over: nobody who sends one notices. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { asEpoch, asRevision, type NodeId, type ShardMap } from '../src/cluster/index.ts';
+import { asEpoch, asRevision, type NodeId, type ShardMap } from '../src/model/index.ts';
 import { mapOf } from '../src/node/cluster/test-support.ts';
-import { encodeRequest } from '../src/resp/index.ts';
-import { OutputBuffer } from '../src/runtime/index.ts';
+import { encodeRequest } from '../src/base/resp/index.ts';
+import { OutputBuffer } from '../src/base/runtime/index.ts';
 import { startClusterNodes, until, type ClusterNodes } from './support/cluster-nodes.ts';
 import { WireClient } from './support/wire-client.ts';
 

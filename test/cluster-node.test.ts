@@ -3,7 +3,7 @@ import { scryptSync } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import type { Tenant } from '../src/cluster/index.ts';
+import type { Tenant } from '../src/model/index.ts';
 import {
   idOf,
   mapOf,

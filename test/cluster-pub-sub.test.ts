@@ -2,7 +2,7 @@
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, it, test } from 'vitest';
-import { nodeIdOfName } from '../src/cluster/index.ts';
+import { nodeIdOfName } from '../src/model/index.ts';
 import { mapOf, namespaceOf, tenantOf, tenantsPush } from '../src/node/cluster/test-support.ts';
 import { startCacheNode } from './support/cache-node.ts';
 import { startClusterNodes, until, type ClusterNodes } from './support/cluster-nodes.ts';

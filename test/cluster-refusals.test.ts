@@ -6,14 +6,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { z } from 'zod';
-import { nodeIdOfName, slotOfKey } from '../src/cluster/index.ts';
+import { nodeIdOfName, slotOfKey } from '../src/model/index.ts';
 import {
   FRAME_BYTES_MAX,
   FrameReader,
   REPLICATION_VERSION,
   writeFrame,
 } from '../src/node/replication/frames.ts';
-import { OutputBuffer } from '../src/runtime/index.ts';
+import { OutputBuffer } from '../src/base/runtime/index.ts';
 import { cachectlBin } from './support/cachectl.ts';
 import { ClusterProcesses, type Part } from './support/cluster-processes.ts';
 import { WireClient } from './support/wire-client.ts';

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster, Redis } from 'ioredis';
 import { afterAll, describe, expect, test } from 'vitest';
-import { SeededRandom } from '../src/load/random.ts';
-import { Zipf } from '../src/load/zipf.ts';
-import { Source } from '../src/sim/scenario-source.ts';
-import { readServiceFile } from '../src/sim/service/index.ts';
+import { SeededRandom } from '../src/tools/load/random.ts';
+import { Zipf } from '../src/tools/load/zipf.ts';
+import { Source } from '../src/sim/scenarios/scenario-source.ts';
+import { readServiceFile } from '../src/sim/scenarios/service/index.ts';
 import { startCachectl } from './support/cachectl.ts';
 import { ClusterProcesses } from './support/cluster-processes.ts';
 

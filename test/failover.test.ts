@@ -1,7 +1,7 @@
 /** A planned switch as its operator sees it: from whom to whom, and the receipt that it leaves. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
-import { asShardId } from '../src/cluster/index.ts';
+import { asShardId } from '../src/model/index.ts';
 import { ClusterProcesses } from './support/cluster-processes.ts';
 
 let cluster: ClusterProcesses;

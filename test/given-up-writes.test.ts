@@ -6,9 +6,9 @@ import { describe, expect, test } from 'vitest';
 import { Forwarder } from '../src/node/client-compat/forwarder.ts';
 import { Link } from '../src/proxy/link.ts';
 import { CHANGES, NOBODY } from '../src/proxy/request.ts';
-import { encodeRequest } from '../src/resp/index.ts';
-import { RpcWorld } from '../src/rpc/test-support.ts';
-import { OutputBuffer, type Connection, type Runtime } from '../src/runtime/index.ts';
+import { encodeRequest } from '../src/base/resp/index.ts';
+import { RpcWorld } from '../src/base/rpc/test-support.ts';
+import { OutputBuffer, type Connection, type Runtime } from '../src/base/runtime/index.ts';
 
 const PRIMARY = { host: 'primary', port: 7000 };
 const WAY = [PRIMARY, 'plain'] as const;

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { EXIT } from '../src/cluster/index.ts';
+import { EXIT } from '../src/model/index.ts';
 import { ClusterProcesses } from './support/cluster-processes.ts';
 import { run } from './support/control-plane.ts';
 import { freePort } from './support/redis-server.ts';

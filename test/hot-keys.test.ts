@@ -1,8 +1,8 @@
 /** Hot keys on a real node: what `HOTKEYS` measures, and what is always found. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { SeededRandom } from '../src/load/random.ts';
-import { Zipf } from '../src/load/zipf.ts';
-import { keyText } from '../src/node/hot-keys/key-text.ts';
+import { SeededRandom } from '../src/tools/load/random.ts';
+import { Zipf } from '../src/tools/load/zipf.ts';
+import { keyText } from '../src/node/observability/hot-keys/key-text.ts';
 import { mapOf } from '../src/node/cluster/test-support.ts';
 import { startCacheNode, type RunningNode } from './support/cache-node.ts';
 import { startClusterNodes, until } from './support/cluster-nodes.ts';

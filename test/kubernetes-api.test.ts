@@ -2,7 +2,7 @@
 import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { firstToGo } from '../src/commands/frame/admin/stateful-set.ts';
+import { firstToGo } from '../src/cli/admin/stateful-set.ts';
 import { until } from './conformance/until.ts';
 import { KubernetesApi, kubernetesIsMissing } from './support/kubernetes-api.ts';
 import { isCustom, rendered } from './support/kubernetes.ts';

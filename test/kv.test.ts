@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { nodesOf } from '../src/commands/frame/data/data-client.ts';
+import { nodesOf } from '../src/cli/data/data-client.ts';
 import { cachectlBin, startCachectl, type Started } from './support/cachectl.ts';
 import { ControlPlane } from './support/control-plane.ts';
 import { freePort } from './support/redis-server.ts';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { testFiles } from '../src/runtime/node/tls/test-support.ts';
+import { testFiles } from '../src/base/runtime/node/tls/test-support.ts';
 import { ClusterProcesses } from './support/cluster-processes.ts';
 
 /** Longer than a proxy waits for a silent node. */

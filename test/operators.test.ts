@@ -1,7 +1,7 @@
 /** What an operator sees of a running cluster, on real processes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { AdminClient } from '../src/commands/frame/admin/admin-client.ts';
+import { AdminClient } from '../src/cli/admin/admin-client.ts';
 import { connect } from '../src/sdk/connect.ts';
 import { startCachectl } from './support/cachectl.ts';
 import { ClusterProcesses } from './support/cluster-processes.ts';

@@ -1,7 +1,7 @@
 /** Nodes that answer what is no answer, or nothing: it costs whoever has asked, and nobody else. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { slotOfKey } from '../src/cluster/index.ts';
+import { slotOfKey } from '../src/model/index.ts';
 import { GarbledNetwork } from './support/garbled-network.ts';
 import { startProxiedCluster, type ProxiedCluster } from './support/proxied-cluster.ts';
 import { WireClient, type Request } from './support/wire-client.ts';

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { EXIT } from '../src/cluster/index.ts';
+import { EXIT } from '../src/model/index.ts';
 import { ClientLoad } from './support/client-load.ts';
 import { ClusterProcesses } from './support/cluster-processes.ts';
 import { run } from './support/control-plane.ts';

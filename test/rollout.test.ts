@@ -1,7 +1,7 @@
 /** Rollouts of config documents, over real processes: wave by wave, and back by themselves. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { nodeIdOfName, type Rollout } from '../src/cluster/index.ts';
+import { nodeIdOfName, type Rollout } from '../src/model/index.ts';
 import { ControlPlane } from './support/control-plane.ts';
 import { WireClient } from './support/wire-client.ts';
 

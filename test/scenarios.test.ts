@@ -60,7 +60,7 @@ test(
   'what ships is the same run in another process, event by event',
   { timeout: TIMEOUT_MS },
   () => {
-    // The tests of `src/sim/service` run all of them: some tell whether another process sees the same.
+    // The tests of `src/sim/scenarios/service` run all of them: some tell whether another process sees the same.
     const files = readdirSync(shipped)
       .toSorted()
       .filter((_, index) => (IS_CAMPAIGN ? index % 7 === 0 : index === 0))

@@ -10,10 +10,10 @@ import { setImmediate as tick, setTimeout as sleep } from 'node:timers/promises'
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { startLocalNode } from '../src/memory/local-node.ts';
-import { clientRuntime } from '../src/runtime/node/client.ts';
-import { crypto } from '../src/runtime/node/crypto.ts';
-import { createDisk } from '../src/runtime/node/disk.ts';
-import { idleTimers } from '../src/runtime/node/idle-timers.ts';
+import { clientRuntime } from '../src/base/runtime/node/client.ts';
+import { crypto } from '../src/base/runtime/node/crypto.ts';
+import { createDisk } from '../src/base/runtime/node/disk.ts';
+import { idleTimers } from '../src/base/runtime/node/idle-timers.ts';
 import { Calls } from '../src/sdk/calls.ts';
 import { CacheClient } from '../src/sdk/index.ts';
 import { keysOf } from '../src/sdk/keys-of.ts';

@@ -4,9 +4,9 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { LIVE_SETTINGS } from '../src/cluster/index.ts';
-import { nodeOptionsOf } from '../src/commands/frame/serve/node-settings.ts';
-import { keyText } from '../src/node/hot-keys/key-text.ts';
+import { LIVE_SETTINGS } from '../src/model/index.ts';
+import { nodeOptionsOf } from '../src/cli/serve/node-settings.ts';
+import { keyText } from '../src/node/observability/hot-keys/key-text.ts';
 import type { NodeSettings } from '../src/node/index.ts';
 import { PARAMETERS } from '../src/node/parameters.ts';
 import { startCacheNode, type RunningNode } from './support/cache-node.ts';

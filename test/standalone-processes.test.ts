@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { testFiles } from '../src/runtime/node/tls/test-support.ts';
+import { testFiles } from '../src/base/runtime/node/tls/test-support.ts';
 import { startCachectl, type Started } from './support/cachectl.ts';
 import { freePort, freePorts } from './support/redis-server.ts';
 import { WireClient } from './support/wire-client.ts';

@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { testFiles, type TestFiles } from '../src/runtime/node/tls/test-support.ts';
+import { testFiles, type TestFiles } from '../src/base/runtime/node/tls/test-support.ts';
 import { connect } from '../src/sdk/connect.ts';
 import { startCachectl } from './support/cachectl.ts';
 import { ClusterProcesses } from './support/cluster-processes.ts';

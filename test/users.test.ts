@@ -2,10 +2,10 @@
 import assert from 'node:assert';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { digestOf, parseRules, rulesText, type User } from '../src/cluster/index.ts';
+import { digestOf, parseRules, rulesText, type User } from '../src/model/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../src/node/cluster/test-support.ts';
-import { categoriesOf } from '../src/node/command/command-description.ts';
-import type { Command } from '../src/node/command/command.ts';
+import { categoriesOf } from '../src/node/exec/command-description.ts';
+import type { Command } from '../src/node/exec/command.ts';
 import { until } from './support/cluster-nodes.ts';
 import { EFFORT } from './support/effort.ts';
 import { startProxiedCluster, type ProxiedCluster } from './support/proxied-cluster.ts';

@@ -1,4 +1,4 @@
-/** Warm restarts of real processes. src/sim/warm-restart has the crashes and the disk faults. */
+/** Warm restarts of real processes. src/sim/worlds/warm-restart has the crashes and the disk faults. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs';

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SLOT_COUNT, slotOfKey } from '../../src/cluster/index.ts';
+import { SLOT_COUNT, slotOfKey } from '../../src/model/index.ts';
 
 const BATCH_BYTES = 256 * 1024;
 const REPLY_BYTES = '+OK\r\n'.length;

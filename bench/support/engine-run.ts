@@ -6,7 +6,7 @@ import {
   type MemoryReport,
   type PolicyName,
 } from '../../src/engine/index.ts';
-import type { Random } from '../../src/runtime/index.ts';
+import type { Random } from '../../src/base/runtime/index.ts';
 import { timeCalls, type Timing } from './call-timer.ts';
 
 const KEY_BYTES = 16;

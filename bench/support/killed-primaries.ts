@@ -1,7 +1,7 @@
 /** Primaries of a real cluster that are killed, and how long their slots take no writes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
-import { LEASE_TIMES, nodeIdOfName, slotOfKey } from '../../src/cluster/index.ts';
+import { LEASE_TIMES, nodeIdOfName, slotOfKey } from '../../src/model/index.ts';
 import type { ClusterProcesses, Part } from '../../test/support/cluster-processes.ts';
 import { untilWritten } from './first-write.ts';
 

@@ -16,9 +16,9 @@ import {
   type PushTopic,
   type Shard,
   type ShardId,
-} from '../../src/cluster/index.ts';
-import { RpcClient } from '../../src/rpc/index.ts';
-import type { Address, Runtime } from '../../src/runtime/index.ts';
+} from '../../src/model/index.ts';
+import { RpcClient } from '../../src/base/rpc/index.ts';
+import type { Address, Runtime } from '../../src/base/runtime/index.ts';
 
 const HEARTBEAT_MS = 250;
 const CALL_MS = 900;

@@ -1,6 +1,6 @@
 /** A large cluster that is only told of: answers of the admin API that change from one to the next. */
 import { createHash } from 'node:crypto';
-import { asEpoch, asNodeId, asRevision, asShardId, shardSlots } from '../../src/cluster/index.ts';
+import { asEpoch, asNodeId, asRevision, asShardId, shardSlots } from '../../src/model/index.ts';
 import type {
   CopyView,
   NodeView,

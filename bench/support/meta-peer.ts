@@ -3,12 +3,12 @@
  * disk, reached by RPC: `put {key, value}` answers the revision, `role` what the peer is.
  */
 import { z } from 'zod';
-import { CachectlError } from '../../src/cluster/index.ts';
+import { CachectlError } from '../../src/model/index.ts';
 import { RaftMetadataStore, StoreMachine } from '../../src/meta/store/index.ts';
 import type { RaftPeer } from '../../src/raft/index.ts';
-import { RpcServer } from '../../src/rpc/index.ts';
-import type { Runtime } from '../../src/runtime/index.ts';
-import { createRuntime } from '../../src/runtime/node/index.ts';
+import { RpcServer } from '../../src/base/rpc/index.ts';
+import type { Runtime } from '../../src/base/runtime/index.ts';
+import { createRuntime } from '../../src/base/runtime/node/index.ts';
 import { HOST, openPlanned, type PeerPlan, peerPlan, stop } from './peer-plan.ts';
 
 const TIMEOUT_MS = 5000;

@@ -8,15 +8,15 @@
 import { findDisagreement } from '../../src/raft/testing/any-leader.ts';
 import { MUTANTS } from '../../src/raft/testing/mutants.ts';
 import { findViolation, TURNS, worldOf } from '../../src/raft/testing/world.ts';
-import { CLUSTER_MUTANTS, clusterWorldWith } from '../../src/sim/cluster/index.ts';
-import { SDK_MUTANTS, sdkWorld } from '../../src/sim/sdk/index.ts';
+import { CLUSTER_MUTANTS, clusterWorldWith } from '../../src/sim/worlds/cluster/index.ts';
+import { SDK_MUTANTS, sdkWorld } from '../../src/sim/worlds/sdk/index.ts';
 import {
   runScenarioAsync,
   shrinkScenarioAsync,
   type ScenarioOperation,
   type World,
 } from '../../src/sim/index.ts';
-import { raftWorldWith } from '../../src/sim/raft/index.ts';
+import { raftWorldWith } from '../../src/sim/worlds/raft/index.ts';
 
 export interface Hunt {
   readonly name: string;

@@ -3,12 +3,12 @@
  * for: while another process has its core, or while its own garbage is collected, it neither sends nor
  * reads, and the server has no part in that.
  */
-import { Driver } from '../../src/load/driver.ts';
-import type { Workload } from '../../src/load/index.ts';
-import { RequestWriter } from '../../src/load/requests.ts';
-import { LoadSource } from '../../src/load/source.ts';
-import type { Runtime } from '../../src/runtime/index.ts';
-import { createRuntime } from '../../src/runtime/node/index.ts';
+import { Driver } from '../../src/tools/load/driver.ts';
+import type { Workload } from '../../src/tools/load/index.ts';
+import { RequestWriter } from '../../src/tools/load/requests.ts';
+import { LoadSource } from '../../src/tools/load/source.ts';
+import type { Runtime } from '../../src/base/runtime/index.ts';
+import { createRuntime } from '../../src/base/runtime/node/index.ts';
 import type { Span } from './noted-collections.ts';
 
 const CONNECTIONS = 50;

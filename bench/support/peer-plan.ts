@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { asClusterId, asPeerId, openPeer, PeerTransport } from '../../src/raft/index.ts';
 import type { PeerOptions, RaftPeer } from '../../src/raft/index.ts';
-import type { Address } from '../../src/runtime/index.ts';
+import type { Address } from '../../src/base/runtime/index.ts';
 
 /** What the parent says on the command line, as JSON. */
 export const peerPlan = z.object({

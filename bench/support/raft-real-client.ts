@@ -1,7 +1,7 @@
 /** A client of the peers: one request at a time, on a connection to each of them. */
 import { connect, type Socket } from 'node:net';
-import { OutputBuffer } from '../../src/runtime/index.ts';
-import { encodeRequest, INCOMPLETE, type Reply, ReplyParser } from '../../src/resp/index.ts';
+import { OutputBuffer } from '../../src/base/runtime/index.ts';
+import { encodeRequest, INCOMPLETE, type Reply, ReplyParser } from '../../src/base/resp/index.ts';
 
 /** `unsent`: nobody has got it. `lost`: nobody knows what came of it. */
 export type Answer = { readonly reply: Reply } | 'unsent' | 'lost';

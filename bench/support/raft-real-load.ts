@@ -1,6 +1,6 @@
 /** Clients that read and write a few keys, and remember what they were told. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Reply, ReplyError, replyText } from '../../src/resp/index.ts';
+import { type Reply, ReplyError, replyText } from '../../src/base/resp/index.ts';
 import type { RegisterInput, RegisterOperation, RegisterOutput } from '../../src/sim/index.ts';
 import { RealClient } from './raft-real-client.ts';
 

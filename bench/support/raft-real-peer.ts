@@ -6,9 +6,9 @@
  * key`; `STATUS` tells how it stands and what its syncs cost since the last time.
  */
 import { z } from 'zod';
-import { invariant, OutputBuffer } from '../../src/runtime/index.ts';
-import type { Connection, Runtime } from '../../src/runtime/index.ts';
-import { createRuntime } from '../../src/runtime/node/index.ts';
+import { invariant, OutputBuffer } from '../../src/base/runtime/index.ts';
+import type { Connection, Runtime } from '../../src/base/runtime/index.ts';
+import { createRuntime } from '../../src/base/runtime/node/index.ts';
 import type { PeerOptions, ProposeOutcome, RaftPeer, StateMachine } from '../../src/raft/index.ts';
 import {
   INCOMPLETE,
@@ -19,7 +19,7 @@ import {
   writeInteger,
   writeNull,
   writeSimpleString,
-} from '../../src/resp/index.ts';
+} from '../../src/base/resp/index.ts';
 import { HOST, openPlanned, type PeerPlan, peerPlan, stop } from './peer-plan.ts';
 
 /** What `STATUS` answers, as JSON. */

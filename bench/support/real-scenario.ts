@@ -4,18 +4,18 @@
  * their scheduled times, however many are in flight.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatAddress } from '../../src/cluster/index.ts';
-import type { Address } from '../../src/runtime/index.ts';
-import { createRuntime } from '../../src/runtime/node/index.ts';
+import { formatAddress } from '../../src/model/index.ts';
+import type { Address } from '../../src/base/runtime/index.ts';
+import { createRuntime } from '../../src/base/runtime/node/index.ts';
 import { connect } from '../../src/sdk/connect.ts';
-import { shardOfKey } from '../../src/sim/cluster/parts.ts';
-import { CALM_NETWORK } from '../../src/sim/network.ts';
-import { PlainClient } from '../../src/sim/service/plain-client.ts';
-import { isRefusal, Recorder, type CallOutcome } from '../../src/sim/service/recorder.ts';
-import type { ServiceFile, Step } from '../../src/sim/service/schema.ts';
-import { GroupTraffic, keyOf } from '../../src/sim/service/traffic.ts';
-import { transportOf } from '../../src/sim/service/transport.ts';
-import { Simulation } from '../../src/sim/simulation.ts';
+import { shardOfKey } from '../../src/sim/worlds/cluster/parts.ts';
+import { CALM_NETWORK } from '../../src/sim/kernel/network.ts';
+import { PlainClient } from '../../src/sim/scenarios/service/plain-client.ts';
+import { isRefusal, Recorder, type CallOutcome } from '../../src/sim/scenarios/service/recorder.ts';
+import type { ServiceFile, Step } from '../../src/sim/scenarios/service/schema.ts';
+import { GroupTraffic, keyOf } from '../../src/sim/scenarios/service/traffic.ts';
+import { transportOf } from '../../src/sim/scenarios/service/transport.ts';
+import { Simulation } from '../../src/sim/kernel/simulation.ts';
 import type { ClusterProcesses, Part } from '../../test/support/cluster-processes.ts';
 
 const LOOK_MS = 20;

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
-import { readCpuTime } from '../../src/load/index.ts';
+import { readCpuTime } from '../../src/tools/load/index.ts';
 import { CLIENT_CORE } from './redis-servers.ts';
 
 const ARGUMENT_BYTES_MAX = 1000;

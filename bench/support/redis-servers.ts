@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { installed, setup as buildPackage } from '../../scripts/test-program.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { Fleet, type Workload } from '../../src/load/index.ts';
+import { Fleet, type Workload } from '../../src/tools/load/index.ts';
 import { freePort } from '../../test/support/redis-server.ts';
 
 export const SERVER_CORE = 0;

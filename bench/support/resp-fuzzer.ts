@@ -22,7 +22,7 @@ import {
   type RequestLimits,
   RequestReader,
   VerbatimText,
-} from '../../src/resp/index.ts';
+} from '../../src/base/resp/index.ts';
 
 export interface FuzzCounts {
   inputs: number;

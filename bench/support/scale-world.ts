@@ -5,10 +5,10 @@
  * What a peer's code takes of this machine's processor passes in the simulation, too: so a leader that has
  * much to do is late, and times do not depend on what else this machine does.
  */
-import { LEASE_TIMES } from '../../src/cluster/index.ts';
+import { LEASE_TIMES } from '../../src/model/index.ts';
 import { adminCalls } from '../../src/meta/admin/index.ts';
 import { openMetaPeer, type MetaPeer } from '../../src/meta/index.ts';
-import { OutputBuffer, type Address, type Runtime } from '../../src/runtime/index.ts';
+import { OutputBuffer, type Address, type Runtime } from '../../src/base/runtime/index.ts';
 import { CALM_NETWORK, Simulation, type SimProcess } from '../../src/sim/index.ts';
 import { CacheNode } from '../../src/node/index.ts';
 import { LightNode } from './light-node.ts';

@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
-import { median } from '../../src/load/index.ts';
+import { median } from '../../src/tools/load/index.ts';
 import { folder, installFromNpm } from '../../scripts/libraries/packages.ts';
 import { ClientProcess } from './client-process.ts';
 import { startRedisServer } from '../../test/support/redis-server.ts';

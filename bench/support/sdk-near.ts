@@ -1,6 +1,6 @@
 /** A hit in the near cache beside `lru-cache` alone, by CPU time: others may want the core, too. */
 import { LRUCache } from 'lru-cache';
-import { median } from '../../src/load/index.ts';
+import { median } from '../../src/tools/load/index.ts';
 import { connect } from '../../src/sdk/connect.ts';
 
 const KEYS = 10_000;

@@ -11,7 +11,7 @@ import type {
   ListenHandler,
   Network,
   OutputBuffer,
-} from '../../src/runtime/index.ts';
+} from '../../src/base/runtime/index.ts';
 
 /** Gets how long a GET, or a SET, was in the node. */
 type Note = (isWrite: boolean, tookUs: number) => void;

@@ -1,8 +1,8 @@
 /** The node of `percentiles.ts`: as `cachectl node start` runs one, on a network that takes times. */
 import { createHistogram } from 'node:perf_hooks';
-import { runNode, runNodeHttp } from '../../src/commands/frame/serve/running-node.ts';
+import { runNode, runNodeHttp } from '../../src/cli/serve/running-node.ts';
 import { startNodeHttp } from '../../src/observe/http/node-server.ts';
-import { network } from '../../src/runtime/node/network.ts';
+import { network } from '../../src/base/runtime/node/network.ts';
 import { StampedNetwork } from './stamped-network.ts';
 
 /** What the node's process is asked for. */

@@ -1,6 +1,6 @@
 /** The flags of `npm run bench -- traces`. */
 import { parseArgs } from 'node:util';
-import { formatSize, parseSize, SIZE_FORM } from '../../src/cluster/index.ts';
+import { formatSize, parseSize, SIZE_FORM } from '../../src/model/index.ts';
 import { POLICY_NAMES, type PolicyName } from '../../src/engine/policy/index.ts';
 
 /** How much a cache holds: so many entries, or objects of so many bytes together. */

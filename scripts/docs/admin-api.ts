@@ -1,4 +1,4 @@
-import { ERRORS } from '../../src/cluster/index.ts';
+import { ERRORS } from '../../src/model/index.ts';
 import { COMMON_ERRORS, OPERATIONS, type Operation } from '../../src/meta/admin/index.ts';
 import { httpShapeOf } from '../../src/meta/admin/openapi.ts';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { Plugin, type Command } from '@oclif/core';
-import { describePackage } from '../../src/commands/frame/main.ts';
+import { describePackage } from '../../src/cli/main.ts';
 
 /** The CLI commands that are not hidden, sorted by name. */
 export async function listCommands(): Promise<Command.Cached[]> {

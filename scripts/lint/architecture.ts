@@ -3,32 +3,35 @@
  * touch. `plugin.ts` turns them into two lint rules. Everything not named here is refused.
  */
 
-/** The floors of `src`: what each folder may import, besides itself. */
+/** The layers of `src`: what each folder may import, besides itself. */
 export const FLOORS: Readonly<Record<string, readonly string[]>> = (() => {
-  const ground = ['runtime', 'resp', 'engine', 'raft', 'cluster', 'rpc'];
+  const ground = ['base/runtime', 'base/resp', 'engine', 'raft', 'model', 'base/rpc'];
   const parts = ['meta', 'node', 'sdk', 'observe'];
+  const tools = ['tools/manifest', 'tools/load', 'tools/transfer'];
+  const program = [...ground, ...parts, ...tools, 'proxy', 'sim', 'base/rdb'];
   return {
-    runtime: [],
-    resp: ['runtime'],
-    engine: ['runtime'],
-    lua: ['runtime'],
-    cluster: ['runtime'],
-    rdb: ['runtime', 'resp'],
-    raft: ['runtime', 'resp'],
-    rpc: ['runtime', 'resp', 'cluster'],
+    'base/runtime': [],
+    'base/resp': ['base/runtime'],
+    engine: ['base/runtime'],
+    'base/lua': ['base/runtime'],
+    model: ['base/runtime'],
+    'base/rdb': ['base/runtime', 'base/resp'],
+    raft: ['base/runtime', 'base/resp'],
+    'base/rpc': ['base/runtime', 'base/resp', 'model'],
     meta: ground,
-    node: [...ground, 'lua', 'rdb'],
+    node: [...ground, 'base/lua', 'base/rdb'],
     sdk: ground,
     observe: ground,
-    load: [...ground, 'sdk'],
     memory: [...ground, 'node', 'sdk'],
     proxy: [...ground, 'node', 'sdk'],
-    transfer: [...ground, 'rdb', 'node', 'sdk', 'memory'],
-    manifest: [...ground, 'meta'],
-    sim: [...ground, ...parts, 'proxy', 'manifest'],
-    commands: [...ground, ...parts, 'proxy', 'manifest', 'load', 'sim', 'rdb', 'transfer'],
-    // It takes types of these, and the few files that load nothing.
-    console: ['cluster', 'meta'],
+    'tools/load': [...ground, 'sdk'],
+    'tools/transfer': [...ground, 'base/rdb', 'node', 'sdk', 'memory'],
+    'tools/manifest': [...ground, 'meta'],
+    sim: [...ground, ...parts, 'proxy', 'tools/manifest'],
+    cli: program,
+    commands: [...program, 'cli'],
+    // Types only, and the few files that import nothing.
+    console: ['model', 'meta'],
   };
 })();
 
@@ -37,22 +40,23 @@ export const BROWSER = 'console';
 
 /**
  * Files, or folders where they end in `/`, that live only in the real process, or in a browser: they
- * may use what they find there and `src/runtime/node` freely, and the simulator never runs them.
+ * may use what they find there and `src/base/runtime/node` freely, and the simulator never runs them.
  */
 export const REAL_PROCESS: readonly string[] = [
-  'src/runtime/node/',
+  'src/base/runtime/node/',
+  'src/cli/',
   'src/commands/',
   'src/console/',
-  'src/load/',
+  'src/tools/load/',
   'src/memory/memory-cache.ts',
   // Reads code of the program, as an import does.
-  'src/lua/binary.ts',
+  'src/base/lua/binary.ts',
   'src/meta/http/',
   'src/observe/http/',
-  'src/sim/globals.ts',
+  'src/sim/kernel/globals.ts',
   'src/sim/host/',
   'src/sim/node-version.ts',
-  'src/sim/promises.ts',
+  'src/sim/kernel/promises.ts',
   'src/sdk/connect.ts',
   'src/sdk/fastify.ts',
   'src/sdk/fastify-keys.ts',
@@ -64,7 +68,7 @@ export const REAL_PROCESS: readonly string[] = [
 ];
 
 /** The real implementation of the seam, closed to code that the simulator runs. */
-export const REAL_RUNTIME = 'src/runtime/node/';
+export const REAL_RUNTIME = 'src/base/runtime/node/';
 
 /** Modules of Node that are pure functions of their arguments; `names` limits what is taken. */
 export const PURE_MODULES: Readonly<Record<string, { readonly names: readonly string[] | 'all' }>> =

@@ -85,7 +85,7 @@ const WORLDLY = [
   "import 'node:worker_threads';",
   "import { createRequire } from 'node:module';\nexport const r = createRequire('/');",
   "import pino from 'pino';\nexport const log = pino();",
-  "import { NodeRuntime } from '../runtime/node/index.ts';\nexport const r = NodeRuntime;",
+  "import { NodeRuntime } from '../base/runtime/node/index.ts';\nexport const r = NodeRuntime;",
 ];
 
 describe('the seam', () => {
@@ -97,7 +97,7 @@ describe('the seam', () => {
 
   test('leaves adapters, commands, tests, benchmarks and scripts free', () => {
     const source = "import { connect } from 'node:net';\nconnect(Math.random() * Date.now());";
-    const folders = ['src/runtime/node', 'src/commands', 'bench', 'scripts', 'test'];
+    const folders = ['src/base/runtime/node', 'src/commands', 'bench', 'scripts', 'test'];
     const refusals = lint([
       ...folders.map((folder) => [folder, source] as const),
       ['src/raft', source, 'planted.test.ts'],
@@ -108,7 +108,7 @@ describe('the seam', () => {
   test('lets a core compute', () => {
     const source = `
       import { createHash } from 'node:crypto';
-      import type { Runtime } from '../runtime/index.ts';
+      import type { Runtime } from '../base/runtime/index.ts';
       interface Date { day: number }
       export function performance(runtime: Runtime, process: string): Promise<Date> {
         const setTimeout = runtime.timers.after;
@@ -121,28 +121,29 @@ describe('the seam', () => {
 });
 
 describe('the floors', () => {
+  const up = (folder: string) => '../'.repeat(folder.split('/').length);
   const above: ReadonlyArray<readonly [floor: string, above: readonly string[]]> = [
-    ['runtime', ['resp', 'engine', 'cluster', 'node']],
-    ['resp', ['engine', 'raft', 'cluster', 'node']],
-    ['engine', ['resp', 'raft', 'cluster', 'node']],
-    ['cluster', ['resp', 'engine', 'raft', 'meta', 'sdk']],
-    ['raft', ['engine', 'cluster', 'meta', 'sim']],
+    ['base/runtime', ['base/resp', 'engine', 'model', 'node']],
+    ['base/resp', ['engine', 'raft', 'model', 'node']],
+    ['engine', ['base/resp', 'raft', 'model', 'node']],
+    ['model', ['base/resp', 'engine', 'raft', 'meta', 'sdk']],
+    ['raft', ['engine', 'model', 'meta', 'sim']],
     ['meta', ['node', 'sdk', 'observe', 'sim']],
     ['node', ['meta', 'sdk', 'observe', 'sim']],
     ['sdk', ['meta', 'node', 'observe', 'sim']],
     ['observe', ['meta', 'node', 'sdk', 'sim']],
     ['sim', ['commands']],
-    ['console', ['runtime', 'node', 'sdk', 'commands']],
+    ['console', ['base/runtime', 'node', 'sdk', 'commands']],
   ];
 
   test('none may import what is above it, in any way', () => {
     const planted = above.flatMap(([from, targets]) =>
       targets
         .flatMap((to) => [
-          `import { a } from '../${to}/index.ts';\nexport const b = a;`,
-          `import type { A } from '../../src/${to}/index.ts';\nexport type B = A;`,
-          `export * from '../${to}/a.ts';`,
-          `export const a = import('../${to}/a.ts');`,
+          `import { a } from '${up(from)}${to}/index.ts';\nexport const b = a;`,
+          `import type { A } from '${up(from)}../src/${to}/index.ts';\nexport type B = A;`,
+          `export * from '${up(from)}${to}/a.ts';`,
+          `export const a = import('${up(from)}${to}/a.ts');`,
         ])
         .map((source) => [`src/${from}`, source] as const),
     );
@@ -152,18 +153,18 @@ describe('the floors', () => {
 
   test('imports run down', () => {
     const down = [
-      ['resp', 'runtime'],
-      ['raft', 'resp'],
+      ['base/resp', 'base/runtime'],
+      ['raft', 'base/resp'],
       ['node', 'engine'],
-      ['sdk', 'cluster'],
-      ['load', 'sdk'],
+      ['sdk', 'model'],
+      ['tools/load', 'sdk'],
       ['sim', 'node'],
       ['commands', 'sim'],
     ];
     const refusals = lint(
       down.map(([from, to]) => [
         `src/${from}`,
-        `import { a } from '../${to}/index.ts';\nexport const b = a;`,
+        `import { a } from '${up(from)}${to}/index.ts';\nexport const b = a;`,
       ]),
     );
     expect(refusals).toEqual(down.map(() => []));

@@ -61,7 +61,7 @@ function pathOf(context: Context): string {
 const isReal = (path: string) =>
   REAL_PROCESS.some((real) => (real.endsWith('/') ? path.startsWith(real) : path === real));
 
-const folderOf = (path: string) => /^src\/([^/]+)\//.exec(path)?.[1];
+const folderOf = (path: string) => /^src\/((?:base\/|tools\/)?[^/]+)\//.exec(path)?.[1];
 
 /** Calls `visit` for each import, export-from, dynamic import and import type of a file. */
 function imports(visit: (node: Node, specifier: string) => void, onComputed: (node: Node) => void) {

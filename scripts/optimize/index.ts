@@ -9,7 +9,7 @@ import { withConstantBindings } from './constant-bindings.ts';
 import { withPlainFields } from './plain-fields.ts';
 
 /** Paths below `src`. */
-const REQUEST_PATH = /^\/(engine|lua|node|proxy|rdb|resp|runtime(?!\/node\/tls))\/.*\.ts$/;
+const REQUEST_PATH = /^\/(engine|node|proxy|base\/(lua|rdb|resp|runtime(?!\/node\/tls)))\/.*\.ts$/;
 
 export function optimizeRequestPath(sources: string): Plugin {
   const root = normalizePath(sources);

@@ -4,8 +4,14 @@
  */
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
-import { encodeRequest, REPLY, ReplyError, ReplyParser, type Reply } from '../../src/resp/index.ts';
-import { OutputBuffer, type Address } from '../../src/runtime/index.ts';
+import {
+  encodeRequest,
+  REPLY,
+  ReplyError,
+  ReplyParser,
+  type Reply,
+} from '../../src/base/resp/index.ts';
+import { OutputBuffer, type Address } from '../../src/base/runtime/index.ts';
 
 const GREETING_MS = 3000;
 const RECONNECT_MS = 200;

@@ -5,7 +5,7 @@
  * leave a complete copy of every shard that returns within the failover wait, so no write with
  * `--ack replica` or `quorum` may be lost in them.
  */
-import { Stream, type Draws } from '../../src/sim/keyed-random.ts';
+import { Stream, type Draws } from '../../src/sim/kernel/keyed-random.ts';
 
 /** The default failover wait of 10 s, less the time to reconnect and register. */
 const RETURN_MS = 7000;

@@ -7,7 +7,7 @@ import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeMachine } from '../../bench/support/redis-servers.ts';
-import { median } from '../../src/load/index.ts';
+import { median } from '../../src/tools/load/index.ts';
 import { CachectlCluster } from './cachectl-cluster.ts';
 import type { Deployment, Site } from './deployment.ts';
 import { acknowledged, isIn, longestGapMs } from './history.ts';

@@ -4,9 +4,9 @@
  */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { LEASE_TIMES, shardSlots } from '../../src/cluster/index.ts';
-import { replyText } from '../../src/resp/index.ts';
-import type { Address } from '../../src/runtime/index.ts';
+import { LEASE_TIMES, shardSlots } from '../../src/model/index.ts';
+import { replyText } from '../../src/base/resp/index.ts';
+import type { Address } from '../../src/base/runtime/index.ts';
 import { Connection } from './connection.ts';
 import type { Deployment, Site } from './deployment.ts';
 import type { SlotRange } from './history.ts';

@@ -3,9 +3,9 @@
  * write. Readers ask every node for every durable key, so a second primary would be seen.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatAddress, SLOT_COUNT, slotOfKey } from '../../src/cluster/index.ts';
-import { ReplyError, replyText, type Reply } from '../../src/resp/index.ts';
-import type { Address } from '../../src/runtime/index.ts';
+import { formatAddress, SLOT_COUNT, slotOfKey } from '../../src/model/index.ts';
+import { ReplyError, replyText, type Reply } from '../../src/base/resp/index.ts';
+import type { Address } from '../../src/base/runtime/index.ts';
 import { Connection, type Access } from './connection.ts';
 import type { KeyHistory } from './history.ts';
 import { nowMs, waitFor, within } from './tools.ts';

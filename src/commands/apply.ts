@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
-import { CachectlError, EXIT } from '../cluster/errors.ts';
-import { few, plural } from '../cluster/few.ts';
+import { CachectlError, EXIT } from '../model/errors.ts';
+import { few, plural } from '../model/few.ts';
 import {
   changesOf,
   executePlan,
@@ -10,14 +10,14 @@ import {
   resolveSecrets,
   type Ask,
   type Change,
-} from '../manifest/index.ts';
-import { random } from '../runtime/node/random.ts';
-import { AdminCommand, adminFlags } from './frame/admin/admin-command.ts';
-import { confirmOrRefuse, yesFlag } from './frame/input/confirm.ts';
-import { overlapFlag } from './frame/input/flags.ts';
-import { progressBar, withProgress } from './frame/output/progress.ts';
-import { applyReport, deletionLines } from './frame/setup/apply-report.ts';
-import { readManifest, readSecret } from './frame/setup/manifest-files.ts';
+} from '../tools/manifest/index.ts';
+import { random } from '../base/runtime/node/random.ts';
+import { AdminCommand, adminFlags } from '../cli/admin/admin-command.ts';
+import { confirmOrRefuse, yesFlag } from '../cli/input/confirm.ts';
+import { overlapFlag } from '../cli/input/flags.ts';
+import { progressBar, withProgress } from '../cli/output/progress.ts';
+import { applyReport, deletionLines } from '../cli/setup/apply-report.ts';
+import { readManifest, readSecret } from '../cli/setup/manifest-files.ts';
 
 export default class Apply extends AdminCommand {
   static override summary = 'Make the cluster match a manifest of tenants and settings.';

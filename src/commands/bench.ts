@@ -1,5 +1,5 @@
 import { Flags } from '@oclif/core';
-import { CachectlError, EXIT } from '../cluster/errors.ts';
+import { CachectlError, EXIT } from '../model/errors.ts';
 import {
   KEY_COUNT_MAX,
   type BenchPlan,
@@ -9,18 +9,18 @@ import {
   keyBytesMin,
   runBench,
   threadsByDefault,
-} from '../load/index.ts';
+} from '../tools/load/index.ts';
 import { roughSize } from '../meta/admin/words.ts';
-import type { Address } from '../runtime/index.ts';
-import { BaseCommand, outputFlags } from './frame/base-command.ts';
-import { namedTarget, targetSettings } from './frame/admin/cluster-target.ts';
-import { clientSettings, nodesOf, readClientSettings, tlsCaOf } from './frame/data/data-client.ts';
-import { benchReport, benchWarnings } from './frame/data/bench-report.ts';
-import { canPrompt, confirmOrRefuse, yesFlag } from './frame/input/confirm.ts';
-import { addressFlag, countFlag, durationFlag } from './frame/input/flags.ts';
-import { address as addressKind, badValue } from './frame/input/kinds.ts';
-import { decimalFlag, spanFlag } from './frame/data/load-flags.ts';
-import { flagsOf } from './frame/input/settings.ts';
+import type { Address } from '../base/runtime/index.ts';
+import { BaseCommand, outputFlags } from '../cli/base-command.ts';
+import { namedTarget, targetSettings } from '../cli/admin/cluster-target.ts';
+import { clientSettings, nodesOf, readClientSettings, tlsCaOf } from '../cli/data/data-client.ts';
+import { benchReport, benchWarnings } from '../cli/data/bench-report.ts';
+import { canPrompt, confirmOrRefuse, yesFlag } from '../cli/input/confirm.ts';
+import { addressFlag, countFlag, durationFlag } from '../cli/input/flags.ts';
+import { address as addressKind, badValue } from '../cli/input/kinds.ts';
+import { decimalFlag, spanFlag } from '../cli/data/load-flags.ts';
+import { flagsOf } from '../cli/input/settings.ts';
 
 const DURATION_MS = 10_000;
 const ROUNDS_COMPARED = 5;
@@ -140,7 +140,7 @@ export default class Bench extends BaseCommand {
       throw badValue('--key-size', String(flags['key-size'].min), form);
     }
     const tlsCa = tlsCaOf(flags, cluster);
-    const ca = tlsCa && (await import('./frame/tls/running-tls.ts')).authoritiesOf(tlsCa);
+    const ca = tlsCa && (await import('../cli/tls/running-tls.ts')).authoritiesOf(tlsCa);
     const targets: Target[] = [{ address, tenant, secret, ca }];
     if (flags.against !== undefined) {
       targets.push({ address: flags.against, tenant: undefined, secret: undefined });

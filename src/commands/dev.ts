@@ -1,13 +1,13 @@
 import { Flags } from '@oclif/core';
-import { BaseCommand } from './frame/base-command.ts';
-import { countFlag } from './frame/input/flags.ts';
-import type { LocalPart } from './frame/processes/local-part.ts';
-import type { DevSession } from './frame/dev/session.ts';
-import { LOCAL_NODES_MAX, LocalCluster } from './frame/dev/local-cluster.ts';
-import { nodeSettings } from './frame/serve/node-settings.ts';
-import type { Report } from './frame/output/output.ts';
-import { flagsOf, readSettings } from './frame/input/settings.ts';
-import { untilStopped } from './frame/serve/until-stopped.ts';
+import { BaseCommand } from '../cli/base-command.ts';
+import { countFlag } from '../cli/input/flags.ts';
+import type { LocalPart } from '../cli/processes/local-part.ts';
+import type { DevSession } from '../cli/dev/session.ts';
+import { LOCAL_NODES_MAX, LocalCluster } from '../cli/dev/local-cluster.ts';
+import { nodeSettings } from '../cli/serve/node-settings.ts';
+import type { Report } from '../cli/output/output.ts';
+import { flagsOf, readSettings } from '../cli/input/settings.ts';
+import { untilStopped } from '../cli/serve/until-stopped.ts';
 
 const { memory, policy } = nodeSettings;
 const settings = { memory, policy };
@@ -51,7 +51,7 @@ export default class Dev extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(Dev);
     const values = readSettings(settings, { flags, environment: process.env });
-    const { withProgress } = await import('./frame/output/progress.ts');
+    const { withProgress } = await import('../cli/output/progress.ts');
     const options = {
       basePort: flags['base-port'],
       metaPeers: flags.meta,
@@ -88,7 +88,7 @@ export default class Dev extends BaseCommand {
           this.say(`\nWith TLS:\n  ${command}`);
         }
         if (live) {
-          const { DevSession: Session } = await import('./frame/dev/session.ts');
+          const { DevSession: Session } = await import('../cli/dev/session.ts');
           session = new Session(cluster);
           await session.play(stopped);
           session = undefined;

@@ -1,14 +1,14 @@
-import { CachectlError, EXIT } from '../cluster/errors.ts';
-import { timeoutOf } from './frame/admin/admin-command.ts';
-import { targetOf } from './frame/admin/cluster-target.ts';
-import { clientSettings, readClientSettings } from './frame/data/data-client.ts';
-import { diagnose, type Check, type Facts } from './frame/diagnostics/diagnosis.ts';
-import { HealthCommand, healthFlags } from './frame/diagnostics/health-command.ts';
-import { probeNode, type Caller } from './frame/diagnostics/node-probe.ts';
-import { stoppedProxies } from './frame/diagnostics/stopped-proxies.ts';
-import { paint } from './frame/output/paint.ts';
-import { flagsOf } from './frame/input/settings.ts';
-import { versionsOf } from './frame/admin/versions.ts';
+import { CachectlError, EXIT } from '../model/errors.ts';
+import { timeoutOf } from '../cli/admin/admin-command.ts';
+import { targetOf } from '../cli/admin/cluster-target.ts';
+import { clientSettings, readClientSettings } from '../cli/data/data-client.ts';
+import { diagnose, type Check, type Facts } from '../cli/diagnostics/diagnosis.ts';
+import { HealthCommand, healthFlags } from '../cli/diagnostics/health-command.ts';
+import { probeNode, type Caller } from '../cli/diagnostics/node-probe.ts';
+import { stoppedProxies } from '../cli/diagnostics/stopped-proxies.ts';
+import { paint } from '../cli/output/paint.ts';
+import { flagsOf } from '../cli/input/settings.ts';
+import { versionsOf } from '../cli/admin/versions.ts';
 
 const COLOURS = { ok: 'green', warning: 'yellow', failure: 'red' } as const;
 const { tenant, secret } = clientSettings;

@@ -1,8 +1,8 @@
 import { Args, Flags, type Interfaces } from '@oclif/core';
-import { CachectlError } from '../cluster/errors.ts';
-import { RdbFileWriter } from '../rdb/index.ts';
-import { clock } from '../runtime/node/clock.ts';
-import { ReplyError } from '../resp/index.ts';
+import { CachectlError } from '../model/errors.ts';
+import { RdbFileWriter } from '../base/rdb/index.ts';
+import { clock } from '../base/runtime/node/clock.ts';
+import { ReplyError } from '../base/resp/index.ts';
 import {
   copyToFile,
   librariesOf,
@@ -11,22 +11,22 @@ import {
   ServerSource,
   type Selection,
   type Tally,
-} from '../transfer/index.ts';
-import { confirmOrRefuse } from './frame/input/confirm.ts';
-import { BackupWriter } from './frame/transfer/backup-file.ts';
-import { isUrl, redisEndpoint } from './frame/transfer/endpoints.ts';
-import { checkOutput, writeAtomically } from './frame/transfer/files.ts';
-import { warnOfDatabases, warnOfNamespaces } from './frame/transfer/notices.ts';
-import { Plan } from './frame/transfer/selection-flags.ts';
-import { TenantAccess } from './frame/transfer/tenant-access.ts';
+} from '../tools/transfer/index.ts';
+import { confirmOrRefuse } from '../cli/input/confirm.ts';
+import { BackupWriter } from '../cli/transfer/backup-file.ts';
+import { isUrl, redisEndpoint } from '../cli/transfer/endpoints.ts';
+import { checkOutput, writeAtomically } from '../cli/transfer/files.ts';
+import { warnOfDatabases, warnOfNamespaces } from '../cli/transfer/notices.ts';
+import { Plan } from '../cli/transfer/selection-flags.ts';
+import { TenantAccess } from '../cli/transfer/tenant-access.ts';
 import {
   release,
   TransferCommand,
   transferFlags,
   type Part,
   type Route,
-} from './frame/transfer/transfer-command.ts';
-import { copyReport, sumOfKeys } from './frame/transfer/transfer-report.ts';
+} from '../cli/transfer/transfer-command.ts';
+import { copyReport, sumOfKeys } from '../cli/transfer/transfer-report.ts';
 
 type ExportFlags = Interfaces.InferredFlags<typeof Export.flags>;
 

@@ -1,8 +1,8 @@
 import { Flags } from '@oclif/core';
-import { AdminCommand, adminFlags } from './frame/admin/admin-command.ts';
-import { moveReport } from './frame/admin/admin-views.ts';
-import { shardArgument } from './frame/input/arguments.ts';
-import { failWhereAborted, untilOver, waitFlag } from './frame/admin/wait-for-moves.ts';
+import { AdminCommand, adminFlags } from '../cli/admin/admin-command.ts';
+import { moveReport } from '../cli/admin/admin-views.ts';
+import { shardArgument } from '../cli/input/arguments.ts';
+import { failWhereAborted, untilOver, waitFlag } from '../cli/admin/wait-for-moves.ts';
 
 export default class Failover extends AdminCommand {
   static override summary = 'Switch the primary of a shard without losing data.';

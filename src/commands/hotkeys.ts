@@ -1,12 +1,12 @@
 import { Flags } from '@oclif/core';
 import type { HotKeyView } from '../meta/admin/index.ts';
-import { AdminCommand, adminFlags } from './frame/admin/admin-command.ts';
-import { roughSize } from './frame/admin/admin-views.ts';
-import { silenceOf } from './frame/diagnostics/load-picture.ts';
-import { LiveRegion } from './frame/dev/live-region.ts';
-import { countFlag, durationFlag } from './frame/input/flags.ts';
-import { table, type Report } from './frame/output/output.ts';
-import { repeatedly } from './frame/output/repeatedly.ts';
+import { AdminCommand, adminFlags } from '../cli/admin/admin-command.ts';
+import { roughSize } from '../cli/admin/admin-views.ts';
+import { silenceOf } from '../cli/diagnostics/load-picture.ts';
+import { LiveRegion } from '../cli/dev/live-region.ts';
+import { countFlag, durationFlag } from '../cli/input/flags.ts';
+import { table, type Report } from '../cli/output/output.ts';
+import { repeatedly } from '../cli/output/repeatedly.ts';
 
 type Given = Readonly<Record<string, unknown>> & {
   readonly tenant?: string | undefined;

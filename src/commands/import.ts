@@ -1,10 +1,10 @@
 import { Args, Flags, type Interfaces } from '@oclif/core';
-import { CachectlError } from '../cluster/errors.ts';
-import { clientRuntime } from '../runtime/node/client.ts';
-import { processor } from '../runtime/node/clock.ts';
-import { crypto } from '../runtime/node/crypto.ts';
-import { createDisk } from '../runtime/node/disk.ts';
-import { idleTimers } from '../runtime/node/idle-timers.ts';
+import { CachectlError } from '../model/errors.ts';
+import { clientRuntime } from '../base/runtime/node/client.ts';
+import { processor } from '../base/runtime/node/clock.ts';
+import { crypto } from '../base/runtime/node/crypto.ts';
+import { createDisk } from '../base/runtime/node/disk.ts';
+import { idleTimers } from '../base/runtime/node/idle-timers.ts';
 import {
   openFiles,
   type LocalRuntime,
@@ -12,16 +12,16 @@ import {
   type Selection,
   type Source,
   type Tally,
-} from '../transfer/index.ts';
-import { withProgress } from './frame/output/progress.ts';
-import { isBackup, readBackup } from './frame/transfer/backup-file.ts';
-import { isUrl, redisEndpoint } from './frame/transfer/endpoints.ts';
-import { openInput } from './frame/transfer/files.ts';
-import { otherNamespaces, warnOfDatabases } from './frame/transfer/notices.ts';
-import { Plan } from './frame/transfer/selection-flags.ts';
-import { TenantAccess } from './frame/transfer/tenant-access.ts';
-import { TransferCommand, transferFlags, type Route } from './frame/transfer/transfer-command.ts';
-import { checkReport, sumOfKeys } from './frame/transfer/transfer-report.ts';
+} from '../tools/transfer/index.ts';
+import { withProgress } from '../cli/output/progress.ts';
+import { isBackup, readBackup } from '../cli/transfer/backup-file.ts';
+import { isUrl, redisEndpoint } from '../cli/transfer/endpoints.ts';
+import { openInput } from '../cli/transfer/files.ts';
+import { otherNamespaces, warnOfDatabases } from '../cli/transfer/notices.ts';
+import { Plan } from '../cli/transfer/selection-flags.ts';
+import { TenantAccess } from '../cli/transfer/tenant-access.ts';
+import { TransferCommand, transferFlags, type Route } from '../cli/transfer/transfer-command.ts';
+import { checkReport, sumOfKeys } from '../cli/transfer/transfer-report.ts';
 
 const runtime: LocalRuntime = {
   ...clientRuntime,
@@ -105,7 +105,7 @@ export default class Import extends TransferCommand {
 
   async #check(open: Opener, selection: Selection): Promise<void> {
     const { tally } = this;
-    const { checkSource } = await import('../transfer/check/index.ts');
+    const { checkSource } = await import('../tools/transfer/check/index.ts');
     const source = await open(tally, selection);
     const part = { tally, source, total: sumOfKeys(await source.countSelected()) };
     this.describe(part);

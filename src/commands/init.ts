@@ -1,14 +1,14 @@
 import { join, resolve } from 'node:path';
 import { Args, Flags } from '@oclif/core';
-import { CachectlError } from '../cluster/errors.ts';
-import { contextName } from './frame/admin/cluster-target.ts';
-import { readContexts, writeContexts } from './frame/admin/contexts.ts';
-import { BaseCommand, outputFlags } from './frame/base-command.ts';
-import { ClusterDirectory } from './frame/setup/cluster-directory.ts';
-import { machineFlags, parsed, readMachineOrder } from './frame/setup/init-input.ts';
-import { machineReport, nextSteps, weaknessesOf } from './frame/setup/init-report.ts';
-import { newMachines } from './frame/setup/inventory.ts';
-import { metaAddresses } from './frame/setup/machine-files.ts';
+import { CachectlError } from '../model/errors.ts';
+import { contextName } from '../cli/admin/cluster-target.ts';
+import { readContexts, writeContexts } from '../cli/admin/contexts.ts';
+import { BaseCommand, outputFlags } from '../cli/base-command.ts';
+import { ClusterDirectory } from '../cli/setup/cluster-directory.ts';
+import { machineFlags, parsed, readMachineOrder } from '../cli/setup/init-input.ts';
+import { machineReport, nextSteps, weaknessesOf } from '../cli/setup/init-report.ts';
+import { newMachines } from '../cli/setup/inventory.ts';
+import { metaAddresses } from '../cli/setup/machine-files.ts';
 
 export default class Init extends BaseCommand {
   static override summary = 'Generate the files for a secured cluster.';

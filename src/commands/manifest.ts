@@ -1,6 +1,6 @@
-import { manifestDocument, manifestText, readLiveState } from '../manifest/index.ts';
-import { AdminCommand, adminFlags } from './frame/admin/admin-command.ts';
-import { withProgress } from './frame/output/progress.ts';
+import { manifestDocument, manifestText, readLiveState } from '../tools/manifest/index.ts';
+import { AdminCommand, adminFlags } from '../cli/admin/admin-command.ts';
+import { withProgress } from '../cli/output/progress.ts';
 
 export default class Manifest extends AdminCommand {
   static override summary = 'Print the tenants and settings of the cluster as a manifest.';

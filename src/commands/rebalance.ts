@@ -1,15 +1,15 @@
 import { Flags } from '@oclif/core';
-import { few, plural } from '../cluster/few.ts';
-import { CachectlError, EXIT } from '../cluster/errors.ts';
-import { asEpoch } from '../cluster/ids.ts';
+import { few, plural } from '../model/few.ts';
+import { CachectlError, EXIT } from '../model/errors.ts';
+import { asEpoch } from '../model/ids.ts';
 import type { MoveView, Plan } from '../meta/admin/index.ts';
-import { AdminCommand, adminFlags } from './frame/admin/admin-command.ts';
-import { moveReport, planReport } from './frame/admin/admin-views.ts';
-import { confirmOrRefuse, yesFlag } from './frame/input/confirm.ts';
-import { countFlag, sizeFlag } from './frame/input/flags.ts';
-import { render } from './frame/output/output.ts';
-import { pause } from './frame/output/pause.ts';
-import { failWhereAborted, untilOver, waitFlag } from './frame/admin/wait-for-moves.ts';
+import { AdminCommand, adminFlags } from '../cli/admin/admin-command.ts';
+import { moveReport, planReport } from '../cli/admin/admin-views.ts';
+import { confirmOrRefuse, yesFlag } from '../cli/input/confirm.ts';
+import { countFlag, sizeFlag } from '../cli/input/flags.ts';
+import { render } from '../cli/output/output.ts';
+import { pause } from '../cli/output/pause.ts';
+import { failWhereAborted, untilOver, waitFlag } from '../cli/admin/wait-for-moves.ts';
 
 /**
  * How many plans one call with --yes carries out. Between two of them the map has time to settle.

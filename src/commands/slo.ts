@@ -1,5 +1,5 @@
-import { AdminCommand, adminFlags } from './frame/admin/admin-command.ts';
-import { objectiveReport } from './frame/tenants/objective-report.ts';
+import { AdminCommand, adminFlags } from '../cli/admin/admin-command.ts';
+import { objectiveReport } from '../cli/tenants/objective-report.ts';
 
 export default class Slo extends AdminCommand {
   static override summary =

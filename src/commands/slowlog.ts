@@ -1,11 +1,11 @@
 import { Flags } from '@oclif/core';
-import { few } from '../cluster/few.ts';
+import { few } from '../model/few.ts';
 import type { SlowCommandView } from '../meta/admin/index.ts';
 import { roughLatency } from '../meta/admin/words.ts';
-import { AdminCommand, adminFlags } from './frame/admin/admin-command.ts';
-import { when } from './frame/admin/admin-views.ts';
-import { limitOfList } from './frame/input/flags.ts';
-import type { Report } from './frame/output/output.ts';
+import { AdminCommand, adminFlags } from '../cli/admin/admin-command.ts';
+import { when } from '../cli/admin/admin-views.ts';
+import { limitOfList } from '../cli/input/flags.ts';
+import type { Report } from '../cli/output/output.ts';
 
 export default class SlowLog extends AdminCommand {
   static override summary = 'Show recent slow commands from all nodes.';

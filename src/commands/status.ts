@@ -1,15 +1,15 @@
-import { plural } from '../cluster/few.ts';
-import { EXIT } from '../cluster/errors.ts';
-import { FIRST_FEATURE_VERSION } from '../cluster/features.ts';
-import { formatDuration } from '../cluster/quantities.ts';
-import { LEASE_TIMES } from '../cluster/timing.ts';
+import { plural } from '../model/few.ts';
+import { EXIT } from '../model/errors.ts';
+import { FIRST_FEATURE_VERSION } from '../model/features.ts';
+import { formatDuration } from '../model/quantities.ts';
+import { LEASE_TIMES } from '../model/timing.ts';
 import type { ClusterStatus } from '../meta/admin/index.ts';
-import { HealthCommand, healthFlags } from './frame/diagnostics/health-command.ts';
-import { nodeReport, roughSize } from './frame/admin/admin-views.ts';
-import { table } from './frame/output/output.ts';
-import { HEALTH_COLOURS, paint } from './frame/output/paint.ts';
-import { type VersionedPeer, versionsInWords, versionsOf } from './frame/admin/versions.ts';
-import { failoverText } from './frame/admin/failover-text.ts';
+import { HealthCommand, healthFlags } from '../cli/diagnostics/health-command.ts';
+import { nodeReport, roughSize } from '../cli/admin/admin-views.ts';
+import { table } from '../cli/output/output.ts';
+import { HEALTH_COLOURS, paint } from '../cli/output/paint.ts';
+import { type VersionedPeer, versionsInWords, versionsOf } from '../cli/admin/versions.ts';
+import { failoverText } from '../cli/admin/failover-text.ts';
 
 export default class Status extends HealthCommand {
   static override summary = 'Show the health of the cluster.';

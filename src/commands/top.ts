@@ -1,12 +1,12 @@
-import { plural } from '../cluster/few.ts';
-import { clock } from '../runtime/node/clock.ts';
-import { AdminCommand, adminFlags } from './frame/admin/admin-command.ts';
-import { LiveRegion } from './frame/dev/live-region.ts';
-import { countFlag, durationFlag } from './frame/input/flags.ts';
-import { loadReport, pictureOf, silenceOf, type Look } from './frame/diagnostics/load-picture.ts';
-import { table } from './frame/output/output.ts';
-import { pause } from './frame/output/pause.ts';
-import { repeatedly } from './frame/output/repeatedly.ts';
+import { plural } from '../model/few.ts';
+import { clock } from '../base/runtime/node/clock.ts';
+import { AdminCommand, adminFlags } from '../cli/admin/admin-command.ts';
+import { LiveRegion } from '../cli/dev/live-region.ts';
+import { countFlag, durationFlag } from '../cli/input/flags.ts';
+import { loadReport, pictureOf, silenceOf, type Look } from '../cli/diagnostics/load-picture.ts';
+import { table } from '../cli/output/output.ts';
+import { pause } from '../cli/output/pause.ts';
+import { repeatedly } from '../cli/output/repeatedly.ts';
 
 type Flags = Readonly<Record<string, unknown>>;
 

@@ -1,4 +1,4 @@
-import { BaseCommand, outputFlags } from './frame/base-command.ts';
+import { BaseCommand, outputFlags } from '../cli/base-command.ts';
 
 export default class Version extends BaseCommand {
   static override summary = 'Show the version.';

@@ -1,13 +1,13 @@
 import { Args } from '@oclif/core';
-import { CachectlError, EXIT } from '../cluster/errors.ts';
+import { CachectlError, EXIT } from '../model/errors.ts';
 import { placeOfKey } from '../meta/admin/key-words.ts';
-import { AdminCommand, adminFlags, timeoutOf } from './frame/admin/admin-command.ts';
-import { targetOf } from './frame/admin/cluster-target.ts';
-import { clientSettings, readClientSettings } from './frame/data/data-client.ts';
-import { askForKey, type Answer } from './frame/diagnostics/key-facts.ts';
-import { keyInWords, reasonsWhy, type Whereabouts } from './frame/diagnostics/key-report.ts';
-import { pause } from './frame/output/pause.ts';
-import { flagsOf } from './frame/input/settings.ts';
+import { AdminCommand, adminFlags, timeoutOf } from '../cli/admin/admin-command.ts';
+import { targetOf } from '../cli/admin/cluster-target.ts';
+import { clientSettings, readClientSettings } from '../cli/data/data-client.ts';
+import { askForKey, type Answer } from '../cli/diagnostics/key-facts.ts';
+import { keyInWords, reasonsWhy, type Whereabouts } from '../cli/diagnostics/key-report.ts';
+import { pause } from '../cli/output/pause.ts';
+import { flagsOf } from '../cli/input/settings.ts';
 
 /** The leader may hear of a switch a little later than the owner. */
 const TRIES = 5;

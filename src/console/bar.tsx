@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import { FIRST_FEATURE_VERSION } from '../cluster/features.ts';
+import { FIRST_FEATURE_VERSION } from '../model/features.ts';
 import type { Sight, Trouble } from './live.ts';
 import { Mark, type MarkKind } from './mark.tsx';
 import { VIEWS, type ViewName } from './address.ts';

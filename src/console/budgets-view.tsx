@@ -1,5 +1,5 @@
 /** What tenants were promised, and how much of what may go wrong is left. */
-import { formatDuration } from '../cluster/quantities.ts';
+import { formatDuration } from '../model/quantities.ts';
 import type { ObjectiveView } from '../meta/admin/index.ts';
 import { Absent } from './absent.tsx';
 import type { Sight } from './live.ts';

@@ -1,5 +1,5 @@
 import { useRef, useState } from 'preact/hooks';
-import { formatAddress } from '../cluster/quantities.ts';
+import { formatAddress } from '../model/quantities.ts';
 import type { ClusterStatus } from '../meta/admin/index.ts';
 import { roughTime, stateOf } from '../meta/admin/words.ts';
 import { addressOf, type Chosen } from './address.ts';

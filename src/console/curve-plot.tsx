@@ -1,5 +1,5 @@
 /** What a tenant would hit with more or less memory. The table says the same to all who see no line. */
-import { plottedRates } from '../cluster/hit-curve.ts';
+import { plottedRates } from '../model/hit-curve.ts';
 import { useState } from 'preact/hooks';
 import type { CurveView } from '../meta/admin/index.ts';
 import { roughSize } from '../meta/admin/words.ts';

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { formatAddress } from '../cluster/quantities.ts';
+import { formatAddress } from '../model/quantities.ts';
 import type { ClusterStatus, NodeView } from '../meta/admin/index.ts';
 import { roughSize, roughTime, stateOf } from '../meta/admin/words.ts';
 import { addressOf } from './address.ts';

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { asRevision } from '../cluster/index.ts';
+import { asRevision } from '../model/index.ts';
 import type { Answers } from './api.ts';
 import { pathOf, type CellKind } from './cells.ts';
 import { keysOfChanges } from './changes-stream.ts';

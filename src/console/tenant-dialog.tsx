@@ -3,7 +3,7 @@
  * place of the form.
  */
 import { useState } from 'preact/hooks';
-import { formatSize, parseSize, SIZE_FORM } from '../cluster/quantities.ts';
+import { formatSize, parseSize, SIZE_FORM } from '../model/quantities.ts';
 import type { TenantView } from '../meta/admin/index.ts';
 import { ApiError } from './api.ts';
 import { useCluster } from './cluster-context.ts';

@@ -1,5 +1,5 @@
 /** Frees memory for writes: first from flushed and expired records, then by eviction. */
-import { invariant } from '../runtime/index.ts';
+import { invariant } from '../base/runtime/index.ts';
 import { STREAM_WRITES, type Arena } from './arena.ts';
 import type { Cleaner } from './cleaner.ts';
 import { Crowding } from './crowding.ts';

@@ -22,7 +22,7 @@
  * walked; a segment's live bytes are the sum of its unfreed records; a retiring segment has no hole
  * behind the cleaner's position.
  */
-import { copyBytes, invariant, viewOf, withView } from '../runtime/index.ts';
+import { copyBytes, invariant, viewOf, withView } from '../base/runtime/index.ts';
 import {
   COPY_MASK,
   gatherChains,

@@ -6,7 +6,7 @@
  * Invariant: each entry is a lower bound for everything below it. A page's entry may be too early,
  * because records are deleted and TTLs extended. The sweep corrects it when it comes due.
  */
-import { invariant } from '../runtime/index.ts';
+import { invariant } from '../base/runtime/index.ts';
 
 /** A page is 16 KiB (2^11 units of 8 bytes), or one segment if that is smaller. */
 const PAGE_SHIFT = 11;

@@ -5,7 +5,7 @@
  * Invariants: a number belongs to one domain at a time. An id, by which the engine's owner knows a
  * domain, stays reserved until all records of the removed domain are freed.
  */
-import { invariant } from '../runtime/index.ts';
+import { invariant } from '../base/runtime/index.ts';
 import { DOMAIN_MAX } from './record-sizes.ts';
 import type { Domain } from './domain.ts';
 

@@ -1,5 +1,5 @@
 /** Creates the domains' eviction policies, replica-aware if the engine can hold replicas. */
-import { invariant, type Random } from '../runtime/index.ts';
+import { invariant, type Random } from '../base/runtime/index.ts';
 import type { Arena } from './arena.ts';
 import type { Domain } from './domain.ts';
 import type { KeyHash } from './hash.ts';

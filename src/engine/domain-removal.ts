@@ -1,5 +1,5 @@
 /** Incrementally frees the records of removed and flushed domains, one domain at a time. */
-import { invariant } from '../runtime/index.ts';
+import { invariant } from '../base/runtime/index.ts';
 import type { Arena } from './arena.ts';
 import { DomainAccount } from './domain-account.ts';
 import type { DomainNumbers } from './domain-numbers.ts';

@@ -2,7 +2,7 @@ import { ok, strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EFFORT } from '../../test/support/effort.ts';
-import type { Random } from '../runtime/index.ts';
+import type { Random } from '../base/runtime/index.ts';
 import { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
 import { Engine } from './engine.ts';

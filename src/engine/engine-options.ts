@@ -1,5 +1,5 @@
 /** The engine's options and listeners. */
-import type { Random } from '../runtime/index.ts';
+import type { Random } from '../base/runtime/index.ts';
 import type { Domain } from './domain.ts';
 import type { IsOwn } from './domain-policies.ts';
 

@@ -11,7 +11,7 @@
  * evicted. A write evicts from its own tenant, unless it is replicated, or the node is full and
  * another tenant exceeds its share.
  */
-import { copyBytes, invariant, type Random } from '../runtime/index.ts';
+import { copyBytes, invariant, type Random } from '../base/runtime/index.ts';
 import { Arena, STREAM_SURVIVORS, STREAM_WRITES } from './arena.ts';
 import { Cleaner } from './cleaner.ts';
 import { Collections, CollectionStore, Parts } from './collections/index.ts';

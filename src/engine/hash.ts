@@ -1,4 +1,4 @@
-import { viewOf } from '../runtime/index.ts';
+import { viewOf } from '../base/runtime/index.ts';
 import type { Arena } from './arena.ts';
 
 /**

@@ -8,7 +8,7 @@
  * Invariants: bucket b holds the records whose hash h has `bucketOf(h) === b`; all buckets below
  * `#count` exist, none above.
  */
-import { invariant } from '../runtime/index.ts';
+import { invariant } from '../base/runtime/index.ts';
 import type { Arena } from './arena.ts';
 import type { KeyHash } from './hash.ts';
 import { GatheredRecords } from './key-search.ts';

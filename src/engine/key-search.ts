@@ -5,7 +5,7 @@
  * Loads for different keys are independent, so a tight loop overlaps their cache misses. With a
  * million keys this takes less than half the time of sequential lookups.
  */
-import { haveSameBytes, viewOf } from '../runtime/index.ts';
+import { haveSameBytes, viewOf } from '../base/runtime/index.ts';
 
 export const IS_LITTLE_ENDIAN = new Uint8Array(Uint32Array.of(1).buffer)[0] === 1;
 /** Size of the record header; see `Arena`. */

@@ -2,7 +2,7 @@
  * Divides the engine's memory between tables and segments. Live records never fill all segments,
  * because the cleaner needs free space to work in.
  */
-import { invariant } from '../runtime/index.ts';
+import { invariant } from '../base/runtime/index.ts';
 import type { Arena } from './arena.ts';
 import type { Domain } from './domain.ts';
 import type { EngineOptions, RecordObserver } from './engine-options.ts';

@@ -1,5 +1,5 @@
 /** Picks a random unexpired record of a domain. */
-import type { Random } from '../runtime/index.ts';
+import type { Random } from '../base/runtime/index.ts';
 import type { Domain } from './domain.ts';
 
 /** Gives up after drawing this many expired records that cannot be removed yet. */

@@ -13,7 +13,7 @@
  * Invariants: a slab's spans are sorted by offset and do not overlap; nothing beyond `touchedBytes`
  * has been written.
  */
-import { invariant } from '../runtime/index.ts';
+import { invariant } from '../base/runtime/index.ts';
 
 /**
  * Slab size in blocks, aiming for about 16 slabs per limit. Each reservation costs a V8 collection,

@@ -1,4 +1,4 @@
-import { copyBytes } from '../runtime/index.ts';
+import { copyBytes } from '../base/runtime/index.ts';
 import type { Arena } from './arena.ts';
 
 /**

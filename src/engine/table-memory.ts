@@ -4,7 +4,7 @@
  *
  * Invariant: a block is held as long as one of its chunks is lent.
  */
-import { invariant } from '../runtime/index.ts';
+import { invariant } from '../base/runtime/index.ts';
 import { CHUNK_BYTES, CHUNK_WORDS, type ChunkSource } from './policy/index.ts';
 import type { Slabs, Span } from './slabs.ts';
 

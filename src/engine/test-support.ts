@@ -1,5 +1,5 @@
 /** What several of the engine's tests need. */
-import type { Random } from '../runtime/index.ts';
+import type { Random } from '../base/runtime/index.ts';
 
 /** A fixed sequence of numbers: the engine's only source of chance. */
 export function sequence(seed: number): Random {

@@ -7,7 +7,7 @@
  * It shows whether the hash is still visible and when to sweep it, without reading any field. The
  * latest expiry is Infinity while any field has no TTL.
  */
-import { viewOf } from '../runtime/index.ts';
+import { viewOf } from '../base/runtime/index.ts';
 import { FLAGS_AT, ROOT_BYTES } from './record-sizes.ts';
 
 /** Flag: the record has the extended header. */

@@ -1,6 +1,6 @@
 /** A standalone node in this process, which clients reach through a loopback network. */
 import { CacheNode, type NodeOptions } from '../node/index.ts';
-import type { Address, Runtime } from '../runtime/index.ts';
+import type { Address, Runtime } from '../base/runtime/index.ts';
 import { Loopback } from './loopback.ts';
 
 const ADDRESS = { host: 'memory', port: 7400 };

@@ -12,7 +12,7 @@ import {
   type OutputBuffer,
   SystemError,
   type Timers,
-} from '../runtime/index.ts';
+} from '../base/runtime/index.ts';
 
 type Arrival = (handler: ConnectionHandler) => void;
 

@@ -2,10 +2,10 @@
  * An in-process cache for testing services. It is a real node with real clients, so it behaves like
  * a cluster, including leases and tags.
  */
-import { clientRuntime } from '../runtime/node/client.ts';
-import { crypto } from '../runtime/node/crypto.ts';
-import { createDisk } from '../runtime/node/disk.ts';
-import { idleTimers } from '../runtime/node/idle-timers.ts';
+import { clientRuntime } from '../base/runtime/node/client.ts';
+import { crypto } from '../base/runtime/node/crypto.ts';
+import { createDisk } from '../base/runtime/node/disk.ts';
+import { idleTimers } from '../base/runtime/node/idle-timers.ts';
 import { CacheClient, type CacheOptions, type Duration } from '../sdk/index.ts';
 import { readDuration } from '../sdk/values.ts';
 import { startLocalNode } from './local-node.ts';

@@ -1,5 +1,5 @@
 /** A clock that can be advanced ahead of the real one, and timers that follow it. */
-import type { Clock, Timer, Timers } from '../runtime/index.ts';
+import type { Clock, Timer, Timers } from '../base/runtime/index.ts';
 
 interface Waiting {
   readonly dueUs: number;

@@ -1,6 +1,6 @@
 /** Who leads while the machines of the meta peers are busy. */
 import { describe, expect, test } from 'vitest';
-import { TIMING } from '../cluster/index.ts';
+import { TIMING } from '../model/index.ts';
 import type { SimProcess } from '../sim/index.ts';
 import { type Keeper, MetaWorld } from './test-support.ts';
 

@@ -1,5 +1,5 @@
 /** The leader's metrics of the data path: the same facts as in `status`. */
-import { sample, type MetricRow, type MetricSample } from '../cluster/index.ts';
+import { sample, type MetricRow, type MetricSample } from '../model/index.ts';
 import { brokenLinks, isReporting, refusals, unwritableShards, type Fleet } from './fleet/index.ts';
 import type { MetaPeer } from './peer.ts';
 

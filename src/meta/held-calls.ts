@@ -2,8 +2,8 @@
  * Calls that arrive while there is no leader, or a silent one. They are held briefly, because an
  * election ends sooner than a refused caller would retry or give up connecting to a lost leader.
  */
-import { TIMING } from '../cluster/index.ts';
-import type { Timers } from '../runtime/index.ts';
+import { TIMING } from '../model/index.ts';
+import type { Timers } from '../base/runtime/index.ts';
 
 /** Calls beyond this limit are not held. */
 const CALLS_MAX = 4096;

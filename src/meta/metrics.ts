@@ -12,9 +12,9 @@ import {
   type MetricSample,
   type MetricSteps,
   type Objective,
-} from '../cluster/index.ts';
+} from '../model/index.ts';
 import type { PeerStatus } from '../raft/index.ts';
-import type { TlsFacts } from '../runtime/index.ts';
+import type { TlsFacts } from '../base/runtime/index.ts';
 import { DATA_PATH_METRICS } from './data-path-metrics.ts';
 import type { ObjectiveStatus } from './objectives/index.ts';
 import type { MetaPeer } from './peer.ts';

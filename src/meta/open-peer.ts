@@ -1,5 +1,5 @@
 /** Opens a meta peer whose log is on its own disk or in an external store. */
-import { hasFeature, TIMING } from '../cluster/index.ts';
+import { hasFeature, TIMING } from '../model/index.ts';
 import {
   asClusterId,
   asPeerId,
@@ -8,7 +8,7 @@ import {
   readLogOwner,
   type PeerId,
 } from '../raft/index.ts';
-import { invariant, type Runtime } from '../runtime/index.ts';
+import { invariant, type Runtime } from '../base/runtime/index.ts';
 import { ExternalMembership, openExternalPeer, type ExternalKeeping } from './external/index.ts';
 import { FOUNDING_RULES, Membership, nameOf } from './group/index.ts';
 import { currentDirectory } from './migration/index.ts';

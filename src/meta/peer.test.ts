@@ -5,8 +5,8 @@ import {
   receiptSchema,
   type Receipt,
   type Shard,
-} from '../cluster/index.ts';
-import type { RpcOutcome } from '../rpc/index.ts';
+} from '../model/index.ts';
+import type { RpcOutcome } from '../base/rpc/index.ts';
 import { put } from './store/test-support.ts';
 import type { CallTable } from './index.ts';
 import { at, idOf, KEEPERS, MetaWorld, StubNode } from './test-support.ts';

@@ -19,7 +19,7 @@ import {
   type LoadSample,
   type ObjectiveKind,
   type Tenant,
-} from '../cluster/index.ts';
+} from '../model/index.ts';
 import {
   type PeerTransport,
   type PeerObserver,
@@ -28,7 +28,7 @@ import {
   type RaftLimits,
   type Role,
 } from '../raft/index.ts';
-import { RpcClient, RpcServer, type RpcOutcome, type RpcSession } from '../rpc/index.ts';
+import { RpcClient, RpcServer, type RpcOutcome, type RpcSession } from '../base/rpc/index.ts';
 import type {
   Address,
   ClientRuntime,
@@ -36,7 +36,7 @@ import type {
   ListenHandler,
   Runtime,
   SystemError,
-} from '../runtime/index.ts';
+} from '../base/runtime/index.ts';
 import { CONTROLLER_RULES, type ControllerRules } from './rules.ts';
 import { ClusterState, type Fleet, unheardFleet } from './fleet/index.ts';
 import { TokenHolders } from './token-holders.ts';
@@ -128,7 +128,7 @@ export interface MetaPeerOptions {
   readonly onFailure?: (error: Error) => void;
 }
 
-/** The methods that nodes call; see `src/cluster/wire.ts`. */
+/** The methods that nodes call; see `src/model/wire.ts`. */
 const NODE_CALLS: ReadonlySet<string> = new Set(NODE_METHODS);
 
 /** Timeout for a new peer's identity, which allows for one that has just been started. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CachectlError, ROLES, type AdminToken } from '../cluster/index.ts';
+import { CachectlError, ROLES, type AdminToken } from '../model/index.ts';
 import { OPERATIONS } from './admin/index.ts';
 import { NODE_METHODS } from './controller/index.ts';
 import { asHolder } from './roles.ts';

@@ -1,7 +1,7 @@
 /**
  * Role-based authorization of tokens. The cluster token, which meta peers have, is unrestricted.
  */
-import { CachectlError, type AdminToken } from '../cluster/index.ts';
+import { CachectlError, type AdminToken } from '../model/index.ts';
 import { isRead } from './admin/reads.ts';
 
 /** Operations that need the role `admin`, mostly because they grant access or reveal secrets. */

@@ -22,8 +22,8 @@ import {
   type ShardReport,
   type WitnessRecord,
   type WitnessSet,
-} from '../cluster/index.ts';
-import { adaptiveTimeouts } from '../runtime/index.ts';
+} from '../model/index.ts';
+import { adaptiveTimeouts } from '../base/runtime/index.ts';
 
 /** The position that a holder of a shard reported after it was fenced. */
 export type Candidate = ReachedPosition;

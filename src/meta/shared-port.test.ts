@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { encodeRequest } from '../resp/index.ts';
-import { OutputBuffer } from '../runtime/index.ts';
+import { encodeRequest } from '../base/resp/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
 import { speakerOf } from './shared-port.ts';
 
 const bytesOf = (...args: string[]): Uint8Array<ArrayBuffer> => {

@@ -2,7 +2,7 @@
  * Multiplexes two protocols on one port: a connection's first request identifies it as a meta peer
  * or a client. Nothing is answered here; the chosen handler gets all bytes from the start.
  */
-import type { Connection, Runtime } from '../runtime/index.ts';
+import type { Connection, Runtime } from '../base/runtime/index.ts';
 
 export interface PortTakers {
   /** A peer of the group. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../test/support/effort.ts';
-import { TIMING } from '../cluster/index.ts';
+import { TIMING } from '../model/index.ts';
 import type { RaftLimits } from '../raft/index.ts';
 import { idOf, KEEPERS, MetaWorld, StubNode, type Keeper } from './test-support.ts';
 

@@ -17,12 +17,16 @@ import {
   type RegisterAnswer,
   type Shard,
   type ShardPosition,
-} from '../cluster/index.ts';
-import { RpcClient, type RpcOutcome } from '../rpc/index.ts';
-import type { Address, Runtime } from '../runtime/index.ts';
+} from '../model/index.ts';
+import { RpcClient, type RpcOutcome } from '../base/rpc/index.ts';
+import type { Address, Runtime } from '../base/runtime/index.ts';
 import { CALM_NETWORK, type NetworkSettings, type SimProcess, Simulation } from '../sim/index.ts';
-import { EtcdData, ETCD_PORT, runEtcdMember, type EtcdPace } from '../sim/etcd/index.ts';
-import { runZooKeeperMember, ZooKeeperData, ZOOKEEPER_PORT } from '../sim/zookeeper/index.ts';
+import { EtcdData, ETCD_PORT, runEtcdMember, type EtcdPace } from '../sim/worlds/etcd/index.ts';
+import {
+  runZooKeeperMember,
+  ZooKeeperData,
+  ZOOKEEPER_PORT,
+} from '../sim/worlds/zookeeper/index.ts';
 import { connectStore, type ExternalStore } from './external/index.ts';
 import { put } from './store/test-support.ts';
 import { type Destination, type MetaPeer, type MetaPeerOptions, openMetaPeer } from './index.ts';

@@ -2,9 +2,9 @@
  * The tokens that a meta peer accepts besides the cluster token: the stored ones, and the
  * configured join token, which lets nodes join before any token has been created.
  */
-import { CachectlError, digestOf, METADATA_KEYS, type AdminToken } from '../cluster/index.ts';
-import type { RpcSession } from '../rpc/index.ts';
-import type { Runtime } from '../runtime/index.ts';
+import { CachectlError, digestOf, METADATA_KEYS, type AdminToken } from '../model/index.ts';
+import type { RpcSession } from '../base/rpc/index.ts';
+import type { Runtime } from '../base/runtime/index.ts';
 import type { ClusterState } from './fleet/index.ts';
 import { asHolder } from './roles.ts';
 import type { MetadataStore } from './store/index.ts';

@@ -1,5 +1,5 @@
 /** A node's start-up options. */
-import type { Address, SystemError } from '../runtime/index.ts';
+import type { Address, SystemError } from '../base/runtime/index.ts';
 import type { ClusterOptions } from './cluster/cluster-options.ts';
 import type { WarmRestartOptions } from './persistence/rules.ts';
 import type { NodeSettings } from './settings.ts';

@@ -3,8 +3,8 @@
  * is true of this node, and says what to do instead of setting it. Parameters of features that a
  * node lacks have Redis's defaults.
  */
-import { DEFAULT_TENANT, LEASE_TIMES } from '../cluster/index.ts';
-import { LATENCY_PERCENTILES } from './monitoring/latency-histogram.ts';
+import { DEFAULT_TENANT, LEASE_TIMES } from '../model/index.ts';
+import { LATENCY_PERCENTILES } from './observability/latency-histogram.ts';
 import type { NodeParts } from './node-parts.ts';
 
 export interface FixedParameter {

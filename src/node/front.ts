@@ -2,11 +2,11 @@
  * The hook that turns a node into a proxy. Clients connect as to any node, but their key commands
  * are forwarded to the cluster's nodes. A proxy serves no shard itself.
  */
-import type { Call } from './command/call.ts';
-import type { Command } from './command/command.ts';
+import type { Call } from './exec/call.ts';
+import type { Command } from './exec/command.ts';
 import type { Session } from './connection/session.ts';
 import type { NodeParts } from './node-parts.ts';
-import type { SilentNode } from './reports/data-path.ts';
+import type { SilentNode } from './observability/reports/data-path.ts';
 
 export interface FrontCounts {
   /** Requests queued for an unavailable shard. */

@@ -4,8 +4,8 @@
  * In this world whatever the node times takes time, and two tenants ask for more than it can do.
  */
 import { expect, test } from 'vitest';
-import { encodeRequest } from '../resp/index.ts';
-import { OutputBuffer, type Connection } from '../runtime/index.ts';
+import { encodeRequest } from '../base/resp/index.ts';
+import { OutputBuffer, type Connection } from '../base/runtime/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from './cluster/test-support.ts';
 import { NodeWorld } from './test-support.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { asRevision, parseHealth } from '../cluster/index.ts';
+import { asRevision, parseHealth } from '../model/index.ts';
 import { NodeWorld } from './test-support.ts';
 
 function ask(world: NodeWorld, ...words: string[]): string {

@@ -1,5 +1,5 @@
 /** Whether a node or proxy serves: the one source for `HEALTH`, `/readyz` and the metrics. */
-import { plural, type ServingHealth } from '../cluster/index.ts';
+import { plural, type ServingHealth } from '../model/index.ts';
 import type { Cluster } from './cluster/index.ts';
 import type { Front } from './front.ts';
 import type { NodeParts } from './node-parts.ts';

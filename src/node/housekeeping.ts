@@ -11,8 +11,8 @@ import {
   type HousekeepingState,
   type RemovalReason,
 } from '../engine/index.ts';
-import type { Runtime, Timer } from '../runtime/index.ts';
-import type { LatencyMonitor } from './monitoring/latency-monitor.ts';
+import type { Runtime, Timer } from '../base/runtime/index.ts';
+import type { LatencyMonitor } from './observability/latency-monitor.ts';
 
 const ROUND_MS = 100;
 /** The pause between turns when there is no backlog. */

@@ -7,13 +7,13 @@
  * together.
  *
  * Key changes reach `CacheNode.keyChanged`, which passes them to replication, fill leases, blocked
- * clients and the observers in `watching/`. In a cluster, `cluster/` adds the shard map and the
+ * clients and the observers in `notifications/`. In a cluster, `cluster/` adds the shard map and the
  * lease, without which the node does not serve as a primary. A proxy is a node with a `Front`. All
  * I/O, time and randomness go through the `Runtime`, so the simulator runs the same code.
  *
  * Start with `node-parts.ts` (the components), then `node.ts` (the request path) and `settings.ts`.
  */
-export { CATEGORIES } from './command/command-description.ts';
+export { CATEGORIES } from './exec/command-description.ts';
 export { commandNames } from './commands/index.ts';
 export {
   DUTY,
@@ -38,19 +38,19 @@ export {
 export type { Routing } from './cluster/routing.ts';
 export { clusterCursor, OTHER_EPOCH, readClusterCursor } from './commands/cluster-scan.ts';
 export { parseScanOptions } from './commands/keyspace.ts';
-export { Arguments } from './command/request.ts';
+export { Arguments } from './exec/request.ts';
 export { PARAMETERS, parseMemory } from './parameters.ts';
-export type { Call, Command } from './command/index.ts';
+export type { Call, Command } from './exec/index.ts';
 export { slotIn } from './slots.ts';
-export { describeNode } from './monitoring/info.ts';
-export { NO_SLOT } from './command/transaction.ts';
+export { describeNode } from './observability/info.ts';
+export { NO_SLOT } from './exec/transaction.ts';
 export type { NodeOptions, NodeRules } from './config.ts';
 export type { Session } from './connection/index.ts';
 export type { Front, FrontCounts, MakeFront } from './front.ts';
 export { DATABASES_MAX } from './tenants/database-numbers.ts';
-export { DATABASES_DEFAULT } from './command/numbered-databases.ts';
-export { NODE_METRICS, NodeMetrics, SHARDS_SHOWN } from './metrics/node-metrics.ts';
-export { TENANTS_NAMED } from './metrics/tenant-counts.ts';
+export { DATABASES_DEFAULT } from './exec/numbered-databases.ts';
+export { NODE_METRICS, NodeMetrics, SHARDS_SHOWN } from './observability/metrics/node-metrics.ts';
+export { TENANTS_NAMED } from './observability/metrics/tenant-counts.ts';
 export { CacheNode } from './node.ts';
 export type { NodeParts } from './node-parts.ts';
 export {

@@ -1,8 +1,8 @@
 /** A node shows its credential for internal traffic to no client, not even to an administrator. */
 import { expect, test } from 'vitest';
-import { bootFingerprint } from '../cluster/index.ts';
-import { encodeRequest } from '../resp/index.ts';
-import { OutputBuffer } from '../runtime/index.ts';
+import { bootFingerprint } from '../model/index.ts';
+import { encodeRequest } from '../base/resp/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
 import { factsOf } from './cluster/test-support.ts';
 import { NodeWorld } from './test-support.ts';
 

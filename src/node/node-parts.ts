@@ -3,11 +3,11 @@
  * not depend on it: each declares a small host interface of its own.
  */
 import type { Cluster } from './cluster/cluster.ts';
-import type { CommandTable } from './command/command-table.ts';
-import type { CommandSpec } from './command/command.ts';
-import type { Databases } from './command/numbered-databases.ts';
-import type { LongCommands } from './command/long-commands.ts';
-import type { AtomicExecution } from './command/atomic-execution.ts';
+import type { CommandTable } from './exec/command-table.ts';
+import type { CommandSpec } from './exec/command.ts';
+import type { Databases } from './exec/numbered-databases.ts';
+import type { LongCommands } from './exec/long-commands.ts';
+import type { AtomicExecution } from './exec/atomic-execution.ts';
 import type { NodeOptions } from './config.ts';
 import type { BlockedClients } from './connection/blocked-clients.ts';
 import type { ClientMemory } from './connection/client-memory.ts';
@@ -16,25 +16,25 @@ import type { Pause } from './connection/pause.ts';
 import type { Session } from './connection/session.ts';
 import type { Turn } from './connection/turn.ts';
 import type { Domain, Engine } from '../engine/index.ts';
-import type { NodeId } from '../cluster/index.ts';
-import type { Address, Runtime } from '../runtime/index.ts';
+import type { NodeId } from '../model/index.ts';
+import type { Address, Runtime } from '../base/runtime/index.ts';
 import type { Front } from './front.ts';
-import type { HotKeys } from './hot-keys/hot-keys.ts';
-import type { LatencyMonitor } from './monitoring/latency-monitor.ts';
-import type { Monitors } from './monitoring/monitors.ts';
-import type { RequestTimes } from './monitoring/request-times.ts';
-import type { SlowLog } from './monitoring/slow-log.ts';
-import type { NodeStats } from './monitoring/stats.ts';
-import type { Traces } from './monitoring/traces.ts';
+import type { HotKeys } from './observability/hot-keys/hot-keys.ts';
+import type { LatencyMonitor } from './observability/latency-monitor.ts';
+import type { Monitors } from './observability/monitors.ts';
+import type { RequestTimes } from './observability/request-times.ts';
+import type { SlowLog } from './observability/slow-log.ts';
+import type { NodeStats } from './observability/stats.ts';
+import type { Traces } from './observability/traces.ts';
 import type { ProcessFacts } from './process-facts.ts';
 import type { FunctionLibraries } from './scripts/function-libraries.ts';
 import type { Scripts } from './scripts/scripts.ts';
 import type { NodeSettings } from './settings.ts';
-import type { FillCoordinator } from './watching/fill-coordinator.ts';
-import type { PubSub } from './watching/pub-sub.ts';
-import type { Tracking } from './watching/tracking.ts';
-import type { WaitingClients } from './watching/waiting-clients.ts';
-import type { Watches } from './watching/watches.ts';
+import type { FillCoordinator } from './notifications/fill-coordinator.ts';
+import type { PubSub } from './notifications/pub-sub.ts';
+import type { Tracking } from './notifications/tracking.ts';
+import type { WaitingClients } from './notifications/waiting-clients.ts';
+import type { Watches } from './notifications/watches.ts';
 
 /** A row of the command table. */
 export type NodeCommand = CommandSpec<NodeParts>;

@@ -11,10 +11,10 @@ import {
   LoginAttempts,
   REPLICATED_VALUE_BYTES_MAX,
   type NodeId,
-} from '../cluster/index.ts';
+} from '../model/index.ts';
 import { Engine, type Domain } from '../engine/index.ts';
-import type { RequestLimits } from '../resp/index.ts';
-import { OutputBuffer, type Address, type Runtime } from '../runtime/index.ts';
+import type { RequestLimits } from '../base/resp/index.ts';
+import { OutputBuffer, type Address, type Runtime } from '../base/runtime/index.ts';
 import { Admission, reviewRights, wayOf, wayOfQueued, WAYS, type Way } from './admission/index.ts';
 import { Cluster, ShardSizes } from './cluster/index.ts';
 import {
@@ -31,7 +31,7 @@ import {
   type QueuedRequest,
   WrongTypeError,
   type RequestArguments,
-} from './command/index.ts';
+} from './exec/index.ts';
 import { COMMANDS } from './commands/index.ts';
 import { NODE_RULES, type NodeOptions, type NodeRules, type Started } from './config.ts';
 import {
@@ -46,7 +46,7 @@ import {
   type Session,
 } from './connection/index.ts';
 import type { Front, MakeFront } from './front.ts';
-import { HotKeys } from './hot-keys/index.ts';
+import { HotKeys } from './observability/hot-keys/index.ts';
 import { NodeHousekeeping } from './housekeeping.ts';
 import {
   describeRequest,
@@ -57,7 +57,7 @@ import {
   SlowLog,
   Traces,
   type SlowRequest,
-} from './monitoring/index.ts';
+} from './observability/index.ts';
 import type { NodeParts } from './node-parts.ts';
 import { WarmRestart } from './persistence/index.ts';
 import type { ProcessFacts } from './process-facts.ts';
@@ -73,7 +73,7 @@ import {
   Tracking,
   WaitingClients,
   Watches,
-} from './watching/index.ts';
+} from './notifications/index.ts';
 
 const DEFAULT_DOMAIN = 0;
 /** The output buffer's initial size. */

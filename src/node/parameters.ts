@@ -10,8 +10,8 @@ import {
   POLICY_NAMES,
   type PolicyName,
 } from '../engine/index.ts';
-import { parseEventClasses, REPLICATED_VALUE_BYTES_MAX } from '../cluster/index.ts';
-import { INT32_MIN } from './command/numbers.ts';
+import { parseEventClasses, REPLICATED_VALUE_BYTES_MAX } from '../model/index.ts';
+import { INT32_MIN } from './exec/numbers.ts';
 import type { NodeSettings } from './settings.ts';
 import { FIXED_PARAMETERS } from './fixed-parameters.ts';
 import type { NodeParts } from './node-parts.ts';

@@ -1,6 +1,6 @@
 /** Settings that can change at run time. The docs are generated from the frozen defaults. */
 import type { PolicyName } from '../engine/index.ts';
-import { REQUEST_LIMITS, type RequestLimits } from '../resp/index.ts';
+import { REQUEST_LIMITS, type RequestLimits } from '../base/resp/index.ts';
 
 export interface NodeSettings {
   /** The memory limit for keys, values, index and eviction state, in bytes. */

@@ -5,7 +5,7 @@
  * Always use `slotIn` to find a key's shard: a key filed under another slot is lost when its shard
  * moves. `npm run check` forbids importing `slotOfKey` elsewhere in nodes and proxies.
  */
-import { slotOfKey } from '../cluster/index.ts';
+import { slotOfKey } from '../model/index.ts';
 import type { Domain } from '../engine/index.ts';
 
 /** The slot in which this domain keeps the key in `bytes[start, end)`. */

@@ -2,12 +2,12 @@
  * A whole node in the simulator, between parties that a test speaks for: the meta leader, a client,
  * and a follower of the node's shards.
  */
-import { asShardId, type Ack, type ShardMap, type Tenant } from '../cluster/index.ts';
-import { encodeRequest } from '../resp/index.ts';
-import { OutputBuffer, type Connection, type Runtime } from '../runtime/index.ts';
+import { asShardId, type Ack, type ShardMap, type Tenant } from '../model/index.ts';
+import { encodeRequest } from '../base/resp/index.ts';
+import { OutputBuffer, type Connection, type Runtime } from '../base/runtime/index.ts';
 import { CALM_NETWORK, Simulation } from '../sim/index.ts';
-import type { SimProcess } from '../sim/process.ts';
-import { withScriptTime } from '../sim/script-time.ts';
+import type { SimProcess } from '../sim/kernel/process.ts';
+import { withScriptTime } from '../sim/kernel/script-time.ts';
 import type { LeaseRules } from './cluster/lease.ts';
 import {
   factsOf,

@@ -5,7 +5,7 @@
  * Each part is atomic; the whole is not, like `MSET` across shards. Nothing is sent unless each
  * command is valid and each shard can take requests. No part is sent twice.
  */
-import { hasFeature } from '../cluster/index.ts';
+import { hasFeature } from '../model/index.ts';
 import {
   Arguments,
   slotIn,
@@ -14,8 +14,8 @@ import {
   type NodeParts,
   type Session,
 } from '../node/index.ts';
-import { encodeRequest, parseInteger, writeArrayHeader, writeBulk } from '../resp/index.ts';
-import { OutputBuffer } from '../runtime/index.ts';
+import { encodeRequest, parseInteger, writeArrayHeader, writeBulk } from '../base/resp/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
 import { elementsOf, isError, joinBy, JoinedReply, type Join } from './joined-reply.ts';
 import type { KeySpaces } from './key-spaces.ts';
 import type { NearCaches } from './near-caches.ts';

@@ -5,7 +5,7 @@
  * an earlier one waits: see `isTurnOf`. Connection state, such as the name or an open transaction,
  * is kept at the proxy, as at any node.
  */
-import type { MapNode } from '../cluster/index.ts';
+import type { MapNode } from '../model/index.ts';
 import {
   type Call,
   type Command,
@@ -14,7 +14,7 @@ import {
   type NodeParts,
   type Session,
 } from '../node/index.ts';
-import { OutputBuffer, type Timer } from '../runtime/index.ts';
+import { OutputBuffer, type Timer } from '../base/runtime/index.ts';
 import { takerWith, trackedKeys, trackOnReply } from './client-reply.ts';
 import { Config } from './config.ts';
 import { drain } from './draining.ts';

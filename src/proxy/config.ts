@@ -5,9 +5,9 @@
  * - `maxmemory` is the total of all nodes, as in `INFO`;
  * - all others at the nodes.
  */
-import type { MapNode } from '../cluster/index.ts';
+import type { MapNode } from '../model/index.ts';
 import { PARAMETERS, type Call, type Command, type NodeParts } from '../node/index.ts';
-import { REPLIES, writeBulkText } from '../resp/index.ts';
+import { REPLIES, writeBulkText } from '../base/resp/index.ts';
 import { answerHere } from './answer-here.ts';
 import type { Everywhere } from './everywhere.ts';
 import { contentOf, elementsOf, headerEnd, isError, type Join } from './joined-reply.ts';

@@ -1,5 +1,5 @@
 /** Fans commands out to all nodes, and merges their replies into one. */
-import { isProxy, type MapNode } from '../cluster/index.ts';
+import { isProxy, type MapNode } from '../model/index.ts';
 import {
   describeNode,
   parseScanOptions,
@@ -8,7 +8,7 @@ import {
   type NodeParts,
   type Session,
 } from '../node/index.ts';
-import { writeNull, writeVerbatim } from '../resp/index.ts';
+import { writeNull, writeVerbatim } from '../base/resp/index.ts';
 import { answerHere } from './answer-here.ts';
 import { joinInfo } from './joined-info.ts';
 import { HELD_IN_VAIN, HOLD_MS } from './held-shard.ts';

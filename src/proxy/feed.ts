@@ -2,9 +2,9 @@
  * Receives invalidations for one database, or keyspace events for one tenant, from all primaries.
  * It keeps one connection to each while any client listens.
  */
-import type { MapNode } from '../cluster/index.ts';
-import { INCOMPLETE, PROTOCOL_ERROR, ReplyParser, type Reply } from '../resp/index.ts';
-import type { ClientRuntime, Connection } from '../runtime/index.ts';
+import type { MapNode } from '../model/index.ts';
+import { INCOMPLETE, PROTOCOL_ERROR, ReplyParser, type Reply } from '../base/resp/index.ts';
+import type { ClientRuntime, Connection } from '../base/runtime/index.ts';
 import { Dialer } from '../sdk/nodes/index.ts';
 import type { Destination } from './link.ts';
 

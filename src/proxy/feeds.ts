@@ -3,10 +3,10 @@
  * ... BCAST`, or by subscribing to keyspace events. Such a command is answered once its feed is
  * connected to all primaries. `MONITOR` does the same with sibling proxies.
  */
-import type { MapNode } from '../cluster/index.ts';
+import type { MapNode } from '../model/index.ts';
 import type { Domain } from '../engine/index.ts';
 import type { Call, Command, NodeParts, Session } from '../node/index.ts';
-import type { Reply } from '../resp/index.ts';
+import type { Reply } from '../base/resp/index.ts';
 import { Feed } from './feed.ts';
 import type { KeySpaces } from './key-spaces.ts';
 import type { Destination } from './link.ts';

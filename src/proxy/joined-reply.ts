@@ -1,6 +1,6 @@
 /** Merges the replies of several nodes into one. */
-import { ReplySkimmer, writeArrayHeader, writeInteger } from '../resp/index.ts';
-import { copyBytes, invariant, newBytes, OutputBuffer } from '../runtime/index.ts';
+import { ReplySkimmer, writeArrayHeader, writeInteger } from '../base/resp/index.ts';
+import { copyBytes, invariant, newBytes, OutputBuffer } from '../base/runtime/index.ts';
 import { HELD_IN_VAIN } from './held-shard.ts';
 import { clientsOf, giveError, type ReplyTaker } from './request.ts';
 

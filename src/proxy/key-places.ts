@@ -1,5 +1,5 @@
 /** The slot of a request's keys. Pure. */
-import { SLOT_COUNT } from '../cluster/index.ts';
+import { SLOT_COUNT } from '../model/index.ts';
 import type { Call, Command } from '../node/index.ts';
 
 /** The request has no keys, or a number of keys that is invalid. */

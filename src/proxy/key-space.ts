@@ -9,9 +9,9 @@
  *   repeated write could overwrite newer writes of other clients.
  * - A slow command delays only its own client: see `stalls.ts`.
  */
-import type { MapNode, NodeId } from '../cluster/index.ts';
+import type { MapNode, NodeId } from '../model/index.ts';
 import { CARRY_AGAIN, type Routing } from '../node/index.ts';
-import { encodeRequest } from '../resp/index.ts';
+import { encodeRequest } from '../base/resp/index.ts';
 import { HeldShard, HOLD_MS, type HoldBudget } from './held-shard.ts';
 import { Link, type Destination, type LinkOwner, type LostRequests } from './link.ts';
 import { livingAmong } from './node-links.ts';

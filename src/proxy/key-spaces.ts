@@ -1,8 +1,8 @@
 /** The key spaces of this proxy's clients. One that stays unused has its connections closed. */
-import type { MapNode } from '../cluster/index.ts';
+import type { MapNode } from '../model/index.ts';
 import type { Domain } from '../engine/index.ts';
 import { CARRY, type NodeParts, type Routing, type Session } from '../node/index.ts';
-import type { RespVersion } from '../resp/index.ts';
+import type { RespVersion } from '../base/resp/index.ts';
 import { HoldBudget } from './held-shard.ts';
 import { contentOf, elementsOf } from './joined-reply.ts';
 import { KeySpace } from './key-space.ts';

@@ -8,9 +8,9 @@
  * - An exception while delivering a reply disconnects only that client.
  * - It connects on demand. If it is lost, unanswered requests are returned to its owner.
  */
-import type { CachectlError } from '../cluster/index.ts';
+import type { CachectlError } from '../model/index.ts';
 import { isSentBack } from '../node/index.ts';
-import { encodeRequest, ReplySkimmer, SKIMMED_ERROR } from '../resp/index.ts';
+import { encodeRequest, ReplySkimmer, SKIMMED_ERROR } from '../base/resp/index.ts';
 import {
   invariant,
   OutputBuffer,
@@ -18,7 +18,7 @@ import {
   type Connection,
   type ConnectionHandler,
   type Security,
-} from '../runtime/index.ts';
+} from '../base/runtime/index.ts';
 import { Dialer } from '../sdk/nodes/index.ts';
 import { outlive, type ProxyRuntime } from './outlive.ts';
 import { CHANGES, NOBODY, READS, type Effect, type ReplyTaker, type Request } from './request.ts';

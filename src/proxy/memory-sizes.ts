@@ -3,9 +3,9 @@
  * for it: right after a change, the shard map has the new size of some nodes and the old size of
  * others.
  */
-import type { MapNode } from '../cluster/index.ts';
+import type { MapNode } from '../model/index.ts';
 import { parseMemory } from '../node/index.ts';
-import { REPLIES } from '../resp/index.ts';
+import { REPLIES } from '../base/resp/index.ts';
 import type { SurveyOptions } from './everywhere.ts';
 import { contentOf, elementsOf, isError } from './joined-reply.ts';
 import { encoded } from './request.ts';

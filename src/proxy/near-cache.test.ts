@@ -1,7 +1,7 @@
 /** Values from memory are never older than what the proxy itself has let through. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { slotOfKey } from '../cluster/index.ts';
+import { slotOfKey } from '../model/index.ts';
 import { NearCache } from './near-cache.ts';
 import type { ReplyTaker } from './request.ts';
 

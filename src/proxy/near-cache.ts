@@ -8,7 +8,7 @@
  * - Identical reads are coalesced only within one turn of the event loop. A later read might follow
  *   a write that the first did not see.
  */
-import { SLOT_COUNT } from '../cluster/index.ts';
+import { SLOT_COUNT } from '../model/index.ts';
 import type { Call } from '../node/index.ts';
 import type { ReplyTaker } from './request.ts';
 

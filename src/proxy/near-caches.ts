@@ -1,8 +1,8 @@
 /** Manages the near caches. Only busy databases have one, with its connections. */
 import type { Domain } from '../engine/index.ts';
 import { slotIn, type NodeParts, type Session } from '../node/index.ts';
-import { encodeRequest } from '../resp/index.ts';
-import { OutputBuffer } from '../runtime/index.ts';
+import { encodeRequest } from '../base/resp/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
 import type { KeySpace } from './key-space.ts';
 import { listIn, TRACKING, type KeySpaces } from './key-spaces.ts';
 import { NearCache } from './near-cache.ts';

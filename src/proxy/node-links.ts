@@ -2,8 +2,8 @@
  * Separate connections for fan-out commands, which can be slow and must not block keyed requests.
  * There are a few to each node. Nothing is retried here: errors go to the caller.
  */
-import type { MapNode } from '../cluster/index.ts';
-import type { OutputBuffer } from '../runtime/index.ts';
+import type { MapNode } from '../model/index.ts';
+import type { OutputBuffer } from '../base/runtime/index.ts';
 import { Link, type Destination, type LinkOwner, type LostRequests } from './link.ts';
 import type { ProxyRuntime } from './outlive.ts';
 import { CHANGES, giveError, NO_SHARD, READS, type ReplyTaker, type Request } from './request.ts';

@@ -2,9 +2,9 @@
  * Finds the shards that a proxy cannot serve, by probing their primaries regularly. Client traffic
  * cannot show that, because a load balancer sends none to a proxy that is not ready.
  */
-import { HEALTH_COMMAND, parseHealth, type MapNode, type NodeId } from '../cluster/index.ts';
+import { HEALTH_COMMAND, parseHealth, type MapNode, type NodeId } from '../model/index.ts';
 import type { Routing } from '../node/index.ts';
-import { encodeRequest } from '../resp/index.ts';
+import { encodeRequest } from '../base/resp/index.ts';
 import { HOLD_MS } from './held-shard.ts';
 import { Link, type Destination, type LinkOwner } from './link.ts';
 import type { ProxyRuntime } from './outlive.ts';

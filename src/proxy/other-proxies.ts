@@ -2,7 +2,7 @@
  * The other proxies of the cluster. Those that share this one's port are its siblings: the kernel
  * picks one of them for each connection, so they have to answer questions about clients together.
  */
-import { isProxy, type MapNode } from '../cluster/index.ts';
+import { isProxy, type MapNode } from '../model/index.ts';
 import {
   CARRY_LISTENERS,
   type Call,
@@ -10,8 +10,8 @@ import {
   type NodeParts,
   type Session,
 } from '../node/index.ts';
-import { writeInteger, writeVerbatim } from '../resp/index.ts';
-import { OutputBuffer } from '../runtime/index.ts';
+import { writeInteger, writeVerbatim } from '../base/resp/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
 import { answerHere } from './answer-here.ts';
 import { contentOf, integerIn, isError, JoinedReply } from './joined-reply.ts';
 import type { KeySpaces } from './key-spaces.ts';

@@ -1,5 +1,5 @@
 /** An exception fails only the request that caused it. */
-import { InvariantError, type ClientRuntime, type Runtime } from '../runtime/index.ts';
+import { InvariantError, type ClientRuntime, type Runtime } from '../base/runtime/index.ts';
 
 export type ProxyRuntime = ClientRuntime & Pick<Runtime, 'log'>;
 

@@ -5,10 +5,10 @@
  * A watching client must always expect its transaction to abort. So a lost node or a moved shard
  * aborts the transaction, and `WATCH` itself never fails.
  */
-import type { MapNode } from '../cluster/index.ts';
+import type { MapNode } from '../model/index.ts';
 import { CARRY_AGAIN, type Call, type Session } from '../node/index.ts';
-import { REPLIES, writeNullArray } from '../resp/index.ts';
-import { invariant, OutputBuffer } from '../runtime/index.ts';
+import { REPLIES, writeNullArray } from '../base/resp/index.ts';
+import { invariant, OutputBuffer } from '../base/runtime/index.ts';
 import { ERRORS } from './errors.ts';
 import { HOLD_MS } from './held-shard.ts';
 import { Link, type Destination, type LinkOwner, type LostRequests } from './link.ts';

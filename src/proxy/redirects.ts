@@ -3,7 +3,7 @@
  * a program cannot choose where its two connections arrive. Invalidations are passed on to the
  * listener's proxy.
  */
-import type { MapNode } from '../cluster/index.ts';
+import type { MapNode } from '../model/index.ts';
 import { CARRY_INVALIDATE, type Call, type NodeParts, type Session } from '../node/index.ts';
 import { integerIn } from './joined-reply.ts';
 import type { OtherProxies } from './other-proxies.ts';

@@ -1,6 +1,6 @@
 /** Types and helpers for a forwarded request and the receiver of its reply. */
-import { encodeRequest, writeArrayHeader, writeBulk } from '../resp/index.ts';
-import { OutputBuffer } from '../runtime/index.ts';
+import { encodeRequest, writeArrayHeader, writeBulk } from '../base/resp/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
 import type { Script } from './script-texts.ts';
 
 /**

@@ -15,7 +15,7 @@
  * shard, so they take the first form for the start of a scan, or refuse it.
  */
 import { createHash } from 'node:crypto';
-import type { MapNode, NodeId, Shard } from '../cluster/index.ts';
+import type { MapNode, NodeId, Shard } from '../model/index.ts';
 
 const CURSOR_BITS = 53;
 const SLOT_UNIT = 2 ** 39;

@@ -1,7 +1,7 @@
 /** One call of `SCAN`: node by node, or shard by shard. `scan-cursor.ts` says when and why. */
 import { clusterCursor, OTHER_EPOCH, readClusterCursor } from '../node/index.ts';
-import { writeArrayHeader, writeBulkText } from '../resp/index.ts';
-import { OutputBuffer } from '../runtime/index.ts';
+import { writeArrayHeader, writeBulkText } from '../base/resp/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
 import { elementsOf, headerEnd, isError } from './joined-reply.ts';
 import type { KeySpace } from './key-space.ts';
 import { encoded, give, giveError, READS, whenWhole, type ReplyTaker } from './request.ts';

@@ -3,7 +3,7 @@
  * keys.
  */
 import type { Arguments, Call, Command, Session } from '../node/index.ts';
-import { writeArrayHeader, writeInteger } from '../resp/index.ts';
+import { writeArrayHeader, writeInteger } from '../base/resp/index.ts';
 import type { Everywhere } from './everywhere.ts';
 import { elementsOf, integerIn, type Join } from './joined-reply.ts';
 import type { OtherProxies } from './other-proxies.ts';

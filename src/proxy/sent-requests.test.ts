@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Connection, OutputBuffer } from '../runtime/index.ts';
+import type { Connection, OutputBuffer } from '../base/runtime/index.ts';
 import { CHANGES, NOBODY, READS } from './request.ts';
 import { SentRequests } from './sent-requests.ts';
 

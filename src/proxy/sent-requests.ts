@@ -5,7 +5,7 @@
  * Requests are stored in parallel arrays, with no object each. Their bytes are sent from the buffer
  * that they were written to: an array per write would make V8 collect garbage ten times a second.
  */
-import { invariant, OutputBuffer, SharedOutput, type Connection } from '../runtime/index.ts';
+import { invariant, OutputBuffer, SharedOutput, type Connection } from '../base/runtime/index.ts';
 import { CHANGES, READS, type Effect, type ReplyTaker, type Request } from './request.ts';
 
 const REQUESTS_INITIAL = 64;

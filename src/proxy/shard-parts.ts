@@ -1,7 +1,7 @@
 /** Splits a multi-key request by shard, and merges the replies. */
 import type { Call, Command } from '../node/index.ts';
-import { writeArrayHeader, writeBulk } from '../resp/index.ts';
-import { OutputBuffer } from '../runtime/index.ts';
+import { writeArrayHeader, writeBulk } from '../base/resp/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
 import { joinBy, joinInPlaces, JoinedReply, joinLists } from './joined-reply.ts';
 import type { KeySpace } from './key-space.ts';
 import { CHANGES, READS, type Effect, type ReplyTaker } from './request.ts';

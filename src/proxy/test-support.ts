@@ -1,6 +1,6 @@
 /** Whole nodes and proxies, as simulated processes next to the meta peers of an `AdminWorld`. */
 import { CacheNode } from '../node/index.ts';
-import type { Runtime } from '../runtime/index.ts';
+import type { Runtime } from '../base/runtime/index.ts';
 import { makeProxy } from './index.ts';
 
 export const PORT = 7400;

@@ -1,7 +1,7 @@
 /** Analyzes a transaction before the proxy sends it to a node. */
 import { Arguments, type Session } from '../node/index.ts';
-import { encodeRequest } from '../resp/index.ts';
-import { OutputBuffer } from '../runtime/index.ts';
+import { encodeRequest } from '../base/resp/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
 import { trackedKeys } from './client-reply.ts';
 import { writeRequest } from './request.ts';
 import type { Script } from './script-texts.ts';

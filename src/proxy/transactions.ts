@@ -10,8 +10,8 @@ import {
   writeEncoded,
   writeInteger,
   writeNullArray,
-} from '../resp/index.ts';
-import { OutputBuffer } from '../runtime/index.ts';
+} from '../base/resp/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
 import { Batches, isPlainBatch, isPlainWrite } from './batches.ts';
 import {
   invalidateOnReply,

@@ -11,7 +11,7 @@
  * no quorum. In the joint configuration every decision needs both majorities, so the old and the
  * new voters can never decide independently.
  */
-import type { Address } from '../runtime/ports.ts';
+import type { Address } from '../base/runtime/ports.ts';
 import { isJoint, makeConfiguration } from './configuration.ts';
 import type { ConfigurationChange } from './effects.ts';
 import type { Configuration, PeerId } from './types.ts';

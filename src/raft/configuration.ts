@@ -4,8 +4,8 @@
  * A peer uses a configuration as soon as its entry is in the peer's log, committed or not (Raft
  * §6), and reverts if the entry is truncated.
  */
-import { invariant } from '../runtime/invariant.ts';
-import type { Address } from '../runtime/ports.ts';
+import { invariant } from '../base/runtime/invariant.ts';
+import type { Address } from '../base/runtime/ports.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { asPeerId } from './types.ts';
 import type { Configuration, PeerId } from './types.ts';

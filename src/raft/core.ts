@@ -5,8 +5,8 @@
  * passed in. This file has the rules common to all roles: message filtering, term handling and role
  * changes. The roles are in `election.ts`, `follower.ts` and `leader.ts`.
  */
-import { invariant } from '../runtime/invariant.ts';
-import type { Random } from '../runtime/ports.ts';
+import { invariant } from '../base/runtime/invariant.ts';
+import type { Random } from '../base/runtime/ports.ts';
 import { answerPreVote, answerVote, Candidacy, isLoyal, mayStand } from './election.ts';
 import type { AdministrationOutcome, Effects, Input, Role } from './effects.ts';
 import { Follower } from './follower.ts';

@@ -21,7 +21,7 @@ import type {
   SnapshotMetadata,
   Term,
 } from './types.ts';
-import type { Address } from '../runtime/ports.ts';
+import type { Address } from '../base/runtime/ports.ts';
 
 /**
  * Data to make durable, in the order of `sequence` (1, 2, 3, …).

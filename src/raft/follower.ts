@@ -4,7 +4,7 @@
  * Every message here is from the leader of the current term. A follower acknowledges only the
  * prefix that the message has verified, and its responses wait in the outbox until that is durable.
  */
-import { invariant } from '../runtime/invariant.ts';
+import { invariant } from '../base/runtime/invariant.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import type { RaftState } from './state.ts';
 import { asIndex } from './types.ts';

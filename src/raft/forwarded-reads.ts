@@ -5,7 +5,7 @@
  * restart cannot match a new request. Requests fail after an election timeout or when the leader is
  * lost, and the caller may retry.
  */
-import type { Random } from '../runtime/ports.ts';
+import type { Random } from '../base/runtime/ports.ts';
 import type { RaftState } from './state.ts';
 import type { Index } from './types.ts';
 

@@ -8,7 +8,7 @@ import { encodeConfiguration, initialConfiguration } from './configuration.ts';
 import type { AdministrationOutcome } from './effects.ts';
 import type { RaftState } from './state.ts';
 import { asIndex, asTerm, type PeerId } from './types.ts';
-import type { Address } from '../runtime/ports.ts';
+import type { Address } from '../base/runtime/ports.ts';
 
 /** The index of the snapshot that `seedPeer` writes. */
 export const SEED_INDEX = 1;

@@ -8,7 +8,7 @@
  *
  * An unprepared disk never takes the id of a prepared one, whose votes it would not remember.
  */
-import type { Address } from '../runtime/index.ts';
+import type { Address } from '../base/runtime/index.ts';
 import { EMPTY_CONFIGURATION, initialConfiguration } from './configuration.ts';
 import { HANDED_OVER_INDEX, PREPARED_INDEX } from './founding.ts';
 import { openLogOf, openSnapshots } from './peer-open.ts';

@@ -4,7 +4,7 @@
  * Each message is identified by its last index. Acknowledging an index frees that message and all
  * earlier ones.
  */
-import { invariant } from '../runtime/invariant.ts';
+import { invariant } from '../base/runtime/invariant.ts';
 import type { Index } from './types.ts';
 
 export class Inflights {

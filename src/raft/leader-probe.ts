@@ -1,8 +1,8 @@
 /**
- * A follower on a busy machine waits longer for a silent leader (`runtime/lag.ts`). That only helps
+ * A follower on a busy machine waits longer for a silent leader (`base/runtime/lag.ts`). That only helps
  * if the leader is late, so the follower probes the leader's machine in the meantime.
  */
-import { probeMachine, type Address, type Runtime, type Timer } from '../runtime/index.ts';
+import { probeMachine, type Address, type Runtime, type Timer } from '../base/runtime/index.ts';
 import type { RaftLimits } from './options.ts';
 
 /** A leader is silent once it has missed this many heartbeats. */

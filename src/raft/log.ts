@@ -12,7 +12,7 @@
  * And it tracks which write covers which entries, so that a late completion never marks entries as
  * durable that have since replaced those written.
  */
-import { invariant } from '../runtime/invariant.ts';
+import { invariant } from '../base/runtime/invariant.ts';
 import { decodeConfiguration, EMPTY_CONFIGURATION } from './configuration.ts';
 import type { StoredThrough } from './rules.ts';
 import { asIndex, asTerm } from './types.ts';

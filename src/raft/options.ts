@@ -1,5 +1,5 @@
 /** The core's settings: identity, timeouts and limits. */
-import { invariant } from '../runtime/invariant.ts';
+import { invariant } from '../base/runtime/invariant.ts';
 import type { ClusterId, PeerId } from './types.ts';
 
 export interface RaftLimits {
@@ -7,7 +7,7 @@ export interface RaftLimits {
    * A follower campaigns after hearing from no leader for a random time in [this, twice this). A
    * leader steps down after hearing from no majority for this long. Too short a timeout causes
    * needless elections, and too long a one prolongs outages. Set it to several heartbeat intervals.
-   * It is extended while the peer's machine is busy (`runtime/lag.ts`).
+   * It is extended while the peer's machine is busy (`base/runtime/lag.ts`).
    */
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;

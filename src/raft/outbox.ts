@@ -6,7 +6,7 @@
  * if that is durable, and otherwise held until the write completes. A held message is dropped if
  * the term changes.
  */
-import { invariant } from '../runtime/invariant.ts';
+import { invariant } from '../base/runtime/invariant.ts';
 import type {
   AdministrationOutcome,
   Effects,

@@ -6,7 +6,7 @@
  * applied.
  */
 import { crc32 } from 'node:zlib';
-import { invariant, SystemError } from '../runtime/index.ts';
+import { invariant, SystemError } from '../base/runtime/index.ts';
 import type { SessionAnswer, SessionStateMachine } from './sessions.ts';
 import { runSteps, waitFor } from './steps.ts';
 import type { Steps } from './steps.ts';

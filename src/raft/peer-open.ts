@@ -1,8 +1,8 @@
 /**
  * Starts a peer: opens its snapshots and its log, reconciles them, and restores the state machine.
  */
-import { SystemError } from '../runtime/index.ts';
-import type { Address, Runtime } from '../runtime/index.ts';
+import { SystemError } from '../base/runtime/index.ts';
+import type { Address, Runtime } from '../base/runtime/index.ts';
 import { encodeConfiguration, initialConfiguration } from './configuration.ts';
 import { RaftCore } from './core.ts';
 import { RAFT_LIMITS } from './options.ts';

@@ -4,8 +4,8 @@
  * All entries of its log are applied. Only the group could tell which were committed, but they
  * include every write that was committed with this peer's acknowledgement.
  */
-import { SystemError } from '../runtime/index.ts';
-import type { Runtime } from '../runtime/index.ts';
+import { SystemError } from '../base/runtime/index.ts';
+import type { Runtime } from '../base/runtime/index.ts';
 import { restoreSteps } from './peer-machine.ts';
 import { openLogOf, openSnapshots } from './peer-open.ts';
 import { reconcile } from './recovery.ts';

@@ -8,8 +8,8 @@
  * After a disk error or a failed invariant the peer stops responding, and the others elect another
  * leader. Restarting it is up to its owner.
  */
-import { adaptiveTimeouts, InvariantError, localLagUs, markFatal } from '../runtime/index.ts';
-import type { Address, Runtime, Timer } from '../runtime/index.ts';
+import { adaptiveTimeouts, InvariantError, localLagUs, markFatal } from '../base/runtime/index.ts';
+import type { Address, Runtime, Timer } from '../base/runtime/index.ts';
 import type { RaftCore } from './core.ts';
 import type {
   AdministrationOutcome,

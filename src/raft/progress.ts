@@ -13,7 +13,7 @@
  * Always `match < next`. `match` is what the follower has acknowledged as durable. It never falls,
  * unless the follower itself says that its disk has lost entries.
  */
-import { invariant } from '../runtime/invariant.ts';
+import { invariant } from '../base/runtime/invariant.ts';
 import type { Inflights } from './inflights.ts';
 import { asIndex } from './types.ts';
 import type { Index, SnapshotMetadata } from './types.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../test/support/effort.ts';
-import type { Runtime } from '../runtime/index.ts';
+import type { Runtime } from '../base/runtime/index.ts';
 import { PendingProposals } from './peer-requests.ts';
 import type { SubmitOutcome } from './peer-requests.ts';
 import { Proposer } from './proposer.ts';

@@ -6,7 +6,7 @@
  * applied continue in a new one. The rest end as `unknown`, because only the caller can decide
  * whether to repeat them.
  */
-import type { Runtime } from '../runtime/index.ts';
+import type { Runtime } from '../base/runtime/index.ts';
 import type { SubmitOutcome } from './peer-requests.ts';
 import type { SessionCommand } from './sessions.ts';
 import type { RefusalReason } from './types.ts';

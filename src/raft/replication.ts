@@ -5,7 +5,7 @@
  * It keeps one `Progress` per member, and only makes the logs converge within the flow control
  * limits. It does not decide what is committed.
  */
-import { invariant } from '../runtime/invariant.ts';
+import { invariant } from '../base/runtime/invariant.ts';
 import { isVoter, membersOf } from './configuration.ts';
 import { Inflights } from './inflights.ts';
 import { entryBytes } from './log.ts';

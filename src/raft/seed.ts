@@ -5,8 +5,8 @@
  * in term 1. The directory must be empty: existing data is never overwritten.
  */
 import { crc32 } from 'node:zlib';
-import type { Runtime } from '../runtime/index.ts';
-import { SystemError } from '../runtime/index.ts';
+import type { Runtime } from '../base/runtime/index.ts';
+import { SystemError } from '../base/runtime/index.ts';
 import { EMPTY_CONFIGURATION } from './configuration.ts';
 import { SEED_INDEX } from './founding.ts';
 import { SESSION_LIMITS, SESSION_RULES, SessionStateMachine } from './sessions.ts';

@@ -9,7 +9,7 @@
  * A session's id is the index of the entry that opened it, so it is unique. A command of an unknown
  * or evicted session is never applied: `sessionUnknown`.
  */
-import { invariant } from '../runtime/invariant.ts';
+import { invariant } from '../base/runtime/invariant.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import type { StateMachine } from './stores.ts';
 import type { Index } from './types.ts';

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 
 import { describe, expect, test } from 'vitest';
 
-import type { SystemError } from '../runtime/index.ts';
+import type { SystemError } from '../base/runtime/index.ts';
 import type { DiskImage } from '../sim/index.ts';
 import {
   type FileSnapshotStore,

@@ -9,8 +9,8 @@
  */
 import { crc32 } from 'node:zlib';
 
-import { invariant, SystemError } from '../runtime/index.ts';
-import type { AppendFile, FileLock } from '../runtime/index.ts';
+import { invariant, SystemError } from '../base/runtime/index.ts';
+import type { AppendFile, FileLock } from '../base/runtime/index.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { runSteps, type Steps, waitFor } from './steps.ts';
 import type { SnapshotSink, SnapshotStore } from './stores.ts';

@@ -4,7 +4,7 @@
  * The roles (`election.ts`, `follower.ts`, `leader.ts`) operate on this object, and `core.ts`
  * dispatches to them.
  */
-import { invariant } from '../runtime/invariant.ts';
+import { invariant } from '../base/runtime/invariant.ts';
 import type { RaftIdentity, RaftLimits } from './options.ts';
 import { RaftLog } from './log.ts';
 import { Outbox } from './outbox.ts';

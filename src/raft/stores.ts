@@ -5,7 +5,7 @@
  * Callbacks are never called synchronously. Any store error is fatal: the peer steps down and
  * stops, because the disk's contents are unknown after a failed sync.
  */
-import type { Address, SystemError } from '../runtime/ports.ts';
+import type { Address, SystemError } from '../base/runtime/ports.ts';
 import type {
   Entry,
   HardState,

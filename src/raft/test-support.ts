@@ -1,5 +1,5 @@
 /** A simulated machine for the tests of what this peer keeps on its disk. */
-import type { LogLevel, Runtime, SystemError } from '../runtime/index.ts';
+import type { LogLevel, Runtime, SystemError } from '../base/runtime/index.ts';
 import {
   type DiskCall,
   type DiskImage,

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 
 import { EFFORT } from '../../test/support/effort.ts';
-import { OutputBuffer } from '../runtime/index.ts';
-import { REQUEST, RequestReader } from '../resp/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
+import { REQUEST, RequestReader } from '../base/resp/index.ts';
 import { makeConfiguration } from './configuration.ts';
 import { decodeMessage, encodeMessage, type Route } from './transport-codec.ts';
 import {

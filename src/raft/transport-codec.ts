@@ -7,7 +7,7 @@
  *
  * The entries of a decoded message are views of one shared buffer.
  */
-import { InvariantError } from '../runtime/index.ts';
+import { InvariantError } from '../base/runtime/index.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import {
   asIndex,

@@ -14,7 +14,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 
-import type { Address, OutputBuffer } from '../runtime/index.ts';
+import type { Address, OutputBuffer } from '../base/runtime/index.ts';
 import {
   encodeRequest,
   type Reply,
@@ -22,7 +22,7 @@ import {
   writeArrayHeader,
   writeBulkText,
   writeInteger,
-} from '../resp/index.ts';
+} from '../base/resp/index.ts';
 import { readUint32 } from './bytes.ts';
 import type { Route } from './transport-codec.ts';
 import { asClusterId, asPeerId } from './types.ts';

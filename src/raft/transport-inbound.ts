@@ -4,8 +4,8 @@
  * Any invalid input closes the connection with an error that gives the reason. The sender
  * reconnects, and Raft resends what was lost.
  */
-import { OutputBuffer } from '../runtime/index.ts';
-import type { Connection, Runtime, Timer } from '../runtime/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
+import type { Connection, Runtime, Timer } from '../base/runtime/index.ts';
 import {
   INCOMPLETE,
   REQUEST,
@@ -13,7 +13,7 @@ import {
   RequestReader,
   writeError,
   writeSimpleString,
-} from '../resp/index.ts';
+} from '../base/resp/index.ts';
 import { decodeMessage } from './transport-codec.ts';
 import {
   CHECKSUM_BYTES,

@@ -7,7 +7,7 @@
  * - A connection that answers no ping is closed, even if the kernel considers it healthy: after a
  *   partition, TCP may wait minutes before it retransmits.
  */
-import { OutputBuffer } from '../runtime/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
 import type {
   Address,
   ConnectAttempt,
@@ -16,7 +16,7 @@ import type {
   Runtime,
   SystemError,
   Timer,
-} from '../runtime/index.ts';
+} from '../base/runtime/index.ts';
 import {
   INCOMPLETE,
   PROTOCOL_ERROR,
@@ -24,7 +24,7 @@ import {
   ReplyError,
   ReplyParser,
   encodeRequest,
-} from '../resp/index.ts';
+} from '../base/resp/index.ts';
 import {
   CHECKSUM_BYTES,
   type Hello,

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 
 import { EFFORT } from '../../test/support/effort.ts';
-import { OutputBuffer } from '../runtime/index.ts';
-import type { Address, Connection, Runtime } from '../runtime/index.ts';
-import { createRuntime } from '../runtime/node/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
+import type { Address, Connection, Runtime } from '../base/runtime/index.ts';
+import { createRuntime } from '../base/runtime/node/index.ts';
 import { CALM_NETWORK, type NetworkSettings, type SimProcess, Simulation } from '../sim/index.ts';
 import { entry } from './test-support.ts';
 import { PeerTransport, TRANSPORT_LIMITS, type TransportOptions } from './transport.ts';

@@ -7,8 +7,8 @@
  *
  * `transport-frames.ts` has the protocol, and `transport-codec.ts` the message encoding.
  */
-import { invariant } from '../runtime/index.ts';
-import type { Address, Connection, Done, Listener, Runtime } from '../runtime/index.ts';
+import { invariant } from '../base/runtime/index.ts';
+import type { Address, Connection, Done, Listener, Runtime } from '../base/runtime/index.ts';
 import type { Transport, TransportHandler } from './stores.ts';
 import { encodeMessage } from './transport-codec.ts';
 import { type Hello, isProven, proofOf, VERSION_MAX, VERSION_MIN } from './transport-frames.ts';

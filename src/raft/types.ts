@@ -9,8 +9,8 @@
  *
  * See `effects.ts` for a step's inputs and effects, and `stores.ts` for the I/O interfaces.
  */
-import { invariant } from '../runtime/invariant.ts';
-import type { Address } from '../runtime/ports.ts';
+import { invariant } from '../base/runtime/invariant.ts';
+import type { Address } from '../base/runtime/ports.ts';
 
 declare const brand: unique symbol;
 

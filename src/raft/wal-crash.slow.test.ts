@@ -11,7 +11,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 
 import { EFFORT } from '../../test/support/effort.ts';
-import type { SystemError } from '../runtime/index.ts';
+import type { SystemError } from '../base/runtime/index.ts';
 import type { DiskImage } from '../sim/index.ts';
 import type { LogBatch, LogContents } from './stores.ts';
 import {

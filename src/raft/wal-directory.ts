@@ -1,6 +1,6 @@
 /** Locks a directory for one process. */
-import { SystemError } from '../runtime/index.ts';
-import type { Disk, FileLock } from '../runtime/index.ts';
+import { SystemError } from '../base/runtime/index.ts';
+import type { Disk, FileLock } from '../base/runtime/index.ts';
 import { type Steps, waitFor } from './steps.ts';
 import { StorageError } from './wal-error.ts';
 

@@ -15,7 +15,7 @@
  */
 import { crc32 } from 'node:zlib';
 
-import { invariant, InvariantError } from '../runtime/index.ts';
+import { invariant, InvariantError } from '../base/runtime/index.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { decodeConfiguration, encodeConfiguration } from './configuration.ts';
 import {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import type { SystemError } from '../runtime/index.ts';
+import type { SystemError } from '../base/runtime/index.ts';
 import {
   answerOf,
   append,

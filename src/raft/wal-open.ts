@@ -5,8 +5,8 @@
  * `onDamage` is `repair`. Then the entries before the damage are rewritten, the damaged segments
  * are renamed, and the lost entries must be replicated again (`LogContents.lostThrough`).
  */
-import { SystemError } from '../runtime/index.ts';
-import type { FileLock } from '../runtime/index.ts';
+import { SystemError } from '../base/runtime/index.ts';
+import type { FileLock } from '../base/runtime/index.ts';
 import { inPortions, runSteps, type Steps, waitFor } from './steps.ts';
 import type { LogContents } from './stores.ts';
 import { asTerm, type ClusterId, type PeerId, type SnapshotMetadata } from './types.ts';

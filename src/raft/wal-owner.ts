@@ -1,6 +1,6 @@
 /** Reads which peer owns a log directory, without opening the log. */
-import { SystemError } from '../runtime/index.ts';
-import type { Disk } from '../runtime/index.ts';
+import { SystemError } from '../base/runtime/index.ts';
+import type { Disk } from '../base/runtime/index.ts';
 import { runSteps, type Steps, waitFor } from './steps.ts';
 import { asClusterId, asPeerId, type ClusterId, type PeerId } from './types.ts';
 import { readSegmentHeader, SEGMENT_HEADER_BYTES_MAX } from './wal-format.ts';

@@ -14,7 +14,7 @@
  *
  * References: Alagappan et al., "Protocol-aware recovery for consensus-based storage" (FAST 2018).
  */
-import { invariant } from '../runtime/index.ts';
+import { invariant } from '../base/runtime/index.ts';
 import type { LogContents } from './stores.ts';
 import { asIndex, asTerm } from './types.ts';
 import type { Entry, HardState, Position, SnapshotMetadata } from './types.ts';

@@ -12,8 +12,8 @@
  *
  * See `wal-format.ts` for the format, and `wal-open.ts` and `wal-recovery.ts` for startup.
  */
-import { invariant, SystemError } from '../runtime/index.ts';
-import type { AppendFile, FileLock, Runtime } from '../runtime/index.ts';
+import { invariant, SystemError } from '../base/runtime/index.ts';
+import type { AppendFile, FileLock, Runtime } from '../base/runtime/index.ts';
 import { runSteps, type Steps, waitFor } from './steps.ts';
 import type { LogBatch, LogStore } from './stores.ts';
 import type { HardState, Index, Position, SnapshotMetadata } from './types.ts';

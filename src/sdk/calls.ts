@@ -2,9 +2,9 @@
  * The path of every call: it is served by the near cache, or else sent to its key's node, with
  * retries within its timeout. It is counted and traced here once, whatever its outcome.
  */
-import { CachectlError } from '../cluster/errors.ts';
-import type { Reply } from '../resp/index.ts';
-import type { ClientRuntime } from '../runtime/index.ts';
+import { CachectlError } from '../model/errors.ts';
+import type { Reply } from '../base/resp/index.ts';
+import type { ClientRuntime } from '../base/runtime/index.ts';
 import { type CallSettings, type Key, NO_SETTINGS } from './call-options.ts';
 import { CHANNELS, tellCall } from './channels.ts';
 import { type ClientEvent, Events } from './events.ts';

@@ -3,7 +3,7 @@
  * channel without subscribers. Keys are as the caller passed them.
  */
 import { channel, tracingChannel } from 'node:diagnostics_channel';
-import type { Clock } from '../runtime/index.ts';
+import type { Clock } from '../base/runtime/index.ts';
 
 /** The message type of each channel in `CHANNELS`. */
 export interface Messages {

@@ -6,10 +6,10 @@
  * the slot's primary both before and after its scan. Every primary that any node names is scanned
  * too, which finds new nodes, and the successor of a primary that is unaware of its failover.
  */
-import { CachectlError } from '../cluster/errors.ts';
-import { SLOT_COUNT } from '../cluster/slots.ts';
-import { TIMING } from '../cluster/timing.ts';
-import type { Address, ClientRuntime } from '../runtime/index.ts';
+import { CachectlError } from '../model/errors.ts';
+import { SLOT_COUNT } from '../model/slots.ts';
+import { TIMING } from '../model/timing.ts';
+import type { Address, ClientRuntime } from '../base/runtime/index.ts';
 import type { Key } from './call-options.ts';
 import { keysOf } from './keys-of.ts';
 import { nameOf, type Router } from './nodes/index.ts';

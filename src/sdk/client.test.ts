@@ -10,8 +10,8 @@ import {
   type RedisServer,
 } from '../../test/support/redis-server.ts';
 import { startCachectl } from '../../test/support/cachectl.ts';
-import { slotOfKey } from '../cluster/index.ts';
-import { clientRuntime } from '../runtime/node/client.ts';
+import { slotOfKey } from '../model/index.ts';
+import { clientRuntime } from '../base/runtime/node/client.ts';
 import { connect } from './connect.ts';
 import { CacheClient, type CacheOptions, DEFAULTS } from './index.ts';
 

@@ -1,8 +1,8 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** The client's public methods. */
-import { CachectlError, type ErrorCode } from '../cluster/errors.ts';
-import type { Reply } from '../resp/index.ts';
-import type { ClientRuntime } from '../runtime/index.ts';
+import { CachectlError, type ErrorCode } from '../model/errors.ts';
+import type { Reply } from '../base/resp/index.ts';
+import type { ClientRuntime } from '../base/runtime/index.ts';
 import {
   type CallOptions,
   conditionsOf,

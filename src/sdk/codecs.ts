@@ -1,7 +1,7 @@
 /** How values become bytes, and which types come back. */
 import { types } from 'node:util';
 import { deserialize, serialize } from 'node:v8';
-import { CachectlError } from '../cluster/errors.ts';
+import { CachectlError } from '../model/errors.ts';
 import { findUnsupported } from './json-fields.ts';
 import { refuse } from './values.ts';
 

@@ -1,7 +1,7 @@
 /** `cachectl`, the package's main entry: the client on the real network and clock. */
 import './node-version.ts';
-import type { ClientRuntime } from '../runtime/index.ts';
-import { clientRuntime } from '../runtime/node/client.ts';
+import type { ClientRuntime } from '../base/runtime/index.ts';
+import { clientRuntime } from '../base/runtime/node/client.ts';
 import { CacheClient } from './client.ts';
 import { readTls, type CacheOptions } from './options.ts';
 
@@ -25,7 +25,7 @@ async function runtimeFor(options: CacheOptions): Promise<ClientRuntime> {
   const tls = readTls(options);
   if (tls === undefined) return clientRuntime;
   const { serverName, ca, cert, key } = tls;
-  const { secureClientRuntime } = await import('../runtime/node/tls/secure-client.ts');
+  const { secureClientRuntime } = await import('../base/runtime/node/tls/secure-client.ts');
   return secureClientRuntime({
     ...(ca === undefined ? {} : { ca: Buffer.from(ca) }),
     ...(cert === undefined ? {} : { cert: Buffer.from(cert) }),

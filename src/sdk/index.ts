@@ -11,7 +11,7 @@
  *
  * Start with `options.ts`, `client.ts` and `calls.ts`.
  */
-export { CachectlError, type ErrorCode } from '../cluster/errors.ts';
+export { CachectlError, type ErrorCode } from '../model/errors.ts';
 export type {
   CallOptions,
   DeleteOptions,

@@ -1,7 +1,7 @@
 /** Scans one node for the keys with a prefix, in pages, so that it serves other clients meanwhile. */
-import { CachectlError } from '../cluster/errors.ts';
-import type { Reply } from '../resp/index.ts';
-import type { Address } from '../runtime/index.ts';
+import { CachectlError } from '../model/errors.ts';
+import type { Reply } from '../base/resp/index.ts';
+import type { Address } from '../base/runtime/index.ts';
 import { isArray, type Router } from './nodes/index.ts';
 
 const COUNT = '1000';

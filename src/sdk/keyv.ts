@@ -6,7 +6,7 @@
  *
  * An adapter holds the namespace of one Keyv: two would read and clear each other's keys.
  */
-import { CachectlError } from '../cluster/errors.ts';
+import { CachectlError } from '../model/errors.ts';
 import type { CacheClient } from './client.ts';
 import { codecs } from './codecs.ts';
 import type { CacheNamespace } from './namespace.ts';

@@ -15,7 +15,7 @@
  */
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CachectlError } from '../cluster/errors.ts';
+import { CachectlError } from '../model/errors.ts';
 import type { CacheNamespace } from './namespace.ts';
 
 /** Times are in Unix milliseconds. */

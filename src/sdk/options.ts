@@ -1,7 +1,7 @@
 /** The client's options and their defaults. */
-import { CachectlError } from '../cluster/errors.ts';
-import { ADDRESS_FORM, parseAddress, parseSize, SIZE_FORM } from '../cluster/quantities.ts';
-import type { Address } from '../runtime/index.ts';
+import { CachectlError } from '../model/errors.ts';
+import { ADDRESS_FORM, parseAddress, parseSize, SIZE_FORM } from '../model/quantities.ts';
+import type { Address } from '../base/runtime/index.ts';
 import type { NearSettings } from './reads/near-cache.ts';
 import {
   checkNames,

@@ -1,5 +1,5 @@
 /** Splits batches into portions, to limit concurrent calls. Each call has its own timeout. */
-import type { ClientRuntime } from '../runtime/index.ts';
+import type { ClientRuntime } from '../base/runtime/index.ts';
 
 export const PORTION_MAX = 1_000;
 

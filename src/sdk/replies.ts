@@ -1,6 +1,6 @@
 /** Converts replies into results, or into errors if they have the wrong type. */
-import { CachectlError } from '../cluster/errors.ts';
-import type { Reply } from '../resp/index.ts';
+import { CachectlError } from '../model/errors.ts';
+import type { Reply } from '../base/resp/index.ts';
 
 export function bytesOf(reply: Reply): Uint8Array | undefined | CachectlError {
   if (reply === null) return undefined;

@@ -1,8 +1,8 @@
 /** What the tests of this folder share: a client's router and a node in a simulated world. */
-import type { CachectlError } from '../cluster/index.ts';
+import type { CachectlError } from '../model/index.ts';
 import { CacheNode } from '../node/index.ts';
-import { REQUEST, RequestReader, type Reply } from '../resp/index.ts';
-import { type Connection, OutputBuffer, type Runtime } from '../runtime/index.ts';
+import { REQUEST, RequestReader, type Reply } from '../base/resp/index.ts';
+import { type Connection, OutputBuffer, type Runtime } from '../base/runtime/index.ts';
 import { CALM_NETWORK, Simulation, type NetworkSettings, type SimProcess } from '../sim/index.ts';
 import { type CacheOptions, readOptions } from './options.ts';
 import { Router } from './nodes/router.ts';

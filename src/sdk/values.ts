@@ -3,9 +3,9 @@
  * names the option and its value.
  */
 import { types } from 'node:util';
-import { CachectlError } from '../cluster/errors.ts';
-import { DURATION_FORM, parseDurationMs } from '../cluster/quantities.ts';
-import { ARGUMENT_BYTES_CEILING } from '../resp/limits.ts';
+import { CachectlError } from '../model/errors.ts';
+import { DURATION_FORM, parseDurationMs } from '../model/quantities.ts';
+import { ARGUMENT_BYTES_CEILING } from '../base/resp/limits.ts';
 
 /** Milliseconds, or a text with a unit: `250`, `'250ms'`, `'10m'`. */
 export type Duration = number | string;

@@ -2,9 +2,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runScenarioAsync } from './run.ts';
-import { parseFailureFile } from './scenario-file.ts';
-import { WORLDS } from './worlds.ts';
+import { runScenarioAsync } from './runner/run.ts';
+import { parseFailureFile } from './scenarios/scenario-file.ts';
+import { WORLDS } from './worlds/index.ts';
 
 const regressions = join(import.meta.dirname, '../../scenarios/regressions');
 

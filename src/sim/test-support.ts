@@ -5,14 +5,14 @@
  * Its bugs can be switched on. Each is one that real systems have had.
  */
 import { z } from 'zod';
-import { invariant, OutputBuffer } from '../runtime/index.ts';
-import type { AppendFile, Connection, Runtime } from '../runtime/index.ts';
-import { drawDisk, drawFaults, drawNetwork, drawPeers } from './draw.ts';
-import { hashBytes, Stream } from './keyed-random.ts';
-import type { SimProcess } from './process.ts';
-import type { Scenario } from './scenario.ts';
-import { OracleViolation, type Simulation } from './simulation.ts';
-import type { BuildHooks, Subject, World } from './world.ts';
+import { invariant, OutputBuffer } from '../base/runtime/index.ts';
+import type { AppendFile, Connection, Runtime } from '../base/runtime/index.ts';
+import { drawDisk, drawFaults, drawNetwork, drawPeers } from './runner/draw.ts';
+import { hashBytes, Stream } from './kernel/keyed-random.ts';
+import type { SimProcess } from './kernel/process.ts';
+import type { Scenario } from './runner/scenario.ts';
+import { OracleViolation, type Simulation } from './kernel/simulation.ts';
+import type { BuildHooks, Subject, World } from './runner/world.ts';
 
 const BUGS = ['none', 'ackBeforeSync', 'ackBeforeBackup', 'trustBytes', 'useDate', 'spin'] as const;
 

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { listCommands } from '../../scripts/docs/commands.ts';
-import { testFiles } from '../../src/runtime/node/tls/test-support.ts';
+import { testFiles } from '../../src/base/runtime/node/tls/test-support.ts';
 import { startCachectl, type Started } from '../support/cachectl.ts';
 import { freeBasePort, freePort } from '../support/redis-server.ts';
 import { WireClient } from '../support/wire-client.ts';

@@ -2,7 +2,7 @@
  * Each command in each way: refused by each guard without an effect, and unchanged by guards that it
  * does not violate. Each function returns the cells that failed.
  */
-import { categoriesOf } from '../../src/node/command/command-description.ts';
+import { categoriesOf } from '../../src/node/exec/command-description.ts';
 import { describeData, isError, load, send, type Deployment, type Route } from './deployment.ts';
 import { EXAMPLES, type Example } from './examples.ts';
 import { INTERNAL, type Guard } from './guards.ts';

@@ -4,8 +4,8 @@
  * placeholder has a value here.
  */
 import { createHash } from 'node:crypto';
-import { commandOf, type Command } from '../../src/node/command/command.ts';
-import { CommandTable } from '../../src/node/command/command-table.ts';
+import { commandOf, type Command } from '../../src/node/exec/command.ts';
+import { CommandTable } from '../../src/node/exec/command-table.ts';
 import { COMMANDS } from '../../src/node/commands/index.ts';
 import { TAG } from './shapes.ts';
 

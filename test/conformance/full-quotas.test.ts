@@ -1,6 +1,6 @@
 /** Tenants at their quotas in the production shape: TLS, proxies and an ACL user. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { DumpWriter } from '../../src/rdb/index.ts';
+import { DumpWriter } from '../../src/base/rdb/index.ts';
 import { startCacheNode } from '../support/cache-node.ts';
 import { clientOf, collectionOf, itemsOf, send } from '../transfer/data.ts';
 import { run, urlOf } from '../transfer/run.ts';

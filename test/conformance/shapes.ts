@@ -12,7 +12,7 @@ import { get as getHttp, type IncomingMessage } from 'node:http';
 import { get as getHttps } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { DEFAULT_TENANT, slotOfKey } from '../../src/cluster/index.ts';
+import { DEFAULT_TENANT, slotOfKey } from '../../src/model/index.ts';
 import type { OperationInput } from '../../src/meta/admin/index.ts';
 import { startCachectl, type Started } from '../support/cachectl.ts';
 import {

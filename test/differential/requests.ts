@@ -3,8 +3,8 @@
  * breaks servers: a few keys, edge values, options in every position, arguments missing or extra.
  */
 import * as fc from 'fast-check';
-import type { CommandSpec } from '../../src/node/command/command.ts';
-import { dumpString } from '../../src/rdb/index.ts';
+import type { CommandSpec } from '../../src/node/exec/command.ts';
+import { dumpString } from '../../src/base/rdb/index.ts';
 import {
   parseSyntax,
   type ArgumentType,

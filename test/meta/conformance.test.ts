@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { z } from 'zod';
-import { CachectlError } from '../../src/cluster/index.ts';
+import { CachectlError } from '../../src/model/index.ts';
 import { ControlPlane, run } from '../support/control-plane.ts';
 import { Gate } from '../support/gate.ts';
 import { MetadataStoreServers, storeIsMissing } from '../support/metadata-stores.ts';

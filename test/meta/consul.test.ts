@@ -7,8 +7,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { z } from 'zod';
 import type { ExternalWrite } from '../../src/meta/external/external-store.ts';
 import { connectStore, parseStoreAddress } from '../../src/meta/external/index.ts';
-import { secureClientRuntime } from '../../src/runtime/node/tls/secure-client.ts';
-import { testFiles, type TestFiles } from '../../src/runtime/node/tls/test-support.ts';
+import { secureClientRuntime } from '../../src/base/runtime/node/tls/secure-client.ts';
+import { testFiles, type TestFiles } from '../../src/base/runtime/node/tls/test-support.ts';
 import { until } from '../conformance/until.ts';
 import { ClusterProcesses } from '../support/cluster-processes.ts';
 import { storeIsMissing } from '../support/metadata-stores.ts';

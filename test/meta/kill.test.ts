@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { nodeIdOfName, registerAnswerSchema, type NodeFacts } from '../../src/cluster/index.ts';
-import { RpcClient, type RpcOutcome } from '../../src/rpc/index.ts';
-import { encodeRequest } from '../../src/resp/index.ts';
-import { OutputBuffer } from '../../src/runtime/index.ts';
-import { createRuntime } from '../../src/runtime/node/index.ts';
+import { nodeIdOfName, registerAnswerSchema, type NodeFacts } from '../../src/model/index.ts';
+import { RpcClient, type RpcOutcome } from '../../src/base/rpc/index.ts';
+import { encodeRequest } from '../../src/base/resp/index.ts';
+import { OutputBuffer } from '../../src/base/runtime/index.ts';
+import { createRuntime } from '../../src/base/runtime/node/index.ts';
 import { exchange, startCachectl, type Started } from '../support/cachectl.ts';
 import { freePort } from '../support/redis-server.ts';
 

@@ -7,7 +7,7 @@ import {
   parseStoreAddress,
   type ExternalStore,
 } from '../../src/meta/external/index.ts';
-import { createRuntime } from '../../src/runtime/node/index.ts';
+import { createRuntime } from '../../src/base/runtime/node/index.ts';
 import { MetadataStoreServers, storeIsMissing } from '../support/metadata-stores.ts';
 import { freePort } from '../support/redis-server.ts';
 

@@ -12,14 +12,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { checkLinearizable } from '../../src/sim/linearizability.ts';
-import { explainViolation } from '../../src/sim/linearizability-explain.ts';
-import { registerModel } from '../../src/sim/linearizability-register.ts';
+import { checkLinearizable } from '../../src/sim/checkers/linearizability.ts';
+import { explainViolation } from '../../src/sim/checkers/linearizability-explain.ts';
+import { registerModel } from '../../src/sim/checkers/linearizability-register.ts';
 import type {
   RegisterInput,
   RegisterOperation,
   RegisterOutput,
-} from '../../src/sim/linearizability-register.ts';
+} from '../../src/sim/checkers/linearizability-register.ts';
 import type { Reply, Request } from './peer-process.ts';
 import { freePorts } from './real-cluster.ts';
 

@@ -3,7 +3,7 @@
  *
  * Arguments: the data directory, the peer's name, and all peers as `name=port,…`.
  */
-import { createRuntime } from '../../src/runtime/node/index.ts';
+import { createRuntime } from '../../src/base/runtime/node/index.ts';
 import { asClusterId, asPeerId, openPeer } from '../../src/raft/index.ts';
 import type { RaftPeer, SessionCommand } from '../../src/raft/index.ts';
 import { PeerTransport } from '../../src/raft/transport.ts';

@@ -1,7 +1,7 @@
 /** The shell over real disks and real sockets. */
 import { afterEach, describe, expect, test } from 'vitest';
-import { SystemError } from '../../src/runtime/index.ts';
-import type { AppendFile, Disk } from '../../src/runtime/index.ts';
+import { SystemError } from '../../src/base/runtime/index.ts';
+import type { AppendFile, Disk } from '../../src/base/runtime/index.ts';
 import { asClusterId } from '../../src/raft/types.ts';
 import { RealCluster } from './real-cluster.ts';
 

@@ -4,8 +4,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Address, Disk, Listener, Runtime } from '../../src/runtime/index.ts';
-import { createRuntime } from '../../src/runtime/node/index.ts';
+import type { Address, Disk, Listener, Runtime } from '../../src/base/runtime/index.ts';
+import { createRuntime } from '../../src/base/runtime/node/index.ts';
 import { openPeer } from '../../src/raft/peer-open.ts';
 import type { PeerOptions } from '../../src/raft/peer-open.ts';
 import type { RaftPeer } from '../../src/raft/peer.ts';

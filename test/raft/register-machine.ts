@@ -1,5 +1,8 @@
 /** Registers by name, replicated: what the history checker's register model describes. */
-import type { RegisterInput, RegisterOutput } from '../../src/sim/linearizability-register.ts';
+import type {
+  RegisterInput,
+  RegisterOutput,
+} from '../../src/sim/checkers/linearizability-register.ts';
 import type { StateMachine } from '../../src/raft/index.ts';
 
 export interface RegisterCommand {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { createRuntime } from '../../src/runtime/node/index.ts';
+import { createRuntime } from '../../src/base/runtime/node/index.ts';
 import { startCacheNode, type RunningNode } from '../support/cache-node.ts';
 import { exchange } from '../support/cachectl.ts';
 import {

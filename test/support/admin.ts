@@ -1,6 +1,6 @@
 /** Has an operation carried out as a command would, and starts no process for it. */
-import { AdminClient } from '../../src/commands/frame/admin/admin-client.ts';
-import type { ClusterTarget } from '../../src/commands/frame/admin/cluster-target.ts';
+import { AdminClient } from '../../src/cli/admin/admin-client.ts';
+import type { ClusterTarget } from '../../src/cli/admin/cluster-target.ts';
 import type { OperationInput, OperationName, OperationOutput } from '../../src/meta/admin/index.ts';
 
 /** Long enough for an election, and for a machine that has other work. */

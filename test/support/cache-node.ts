@@ -1,7 +1,7 @@
 /** A cache node in the test's own process, on the real network and clock. */
 import { CacheNode, type NodeOptions } from '../../src/node/index.ts';
-import type { Clock } from '../../src/runtime/index.ts';
-import { createRuntime } from '../../src/runtime/node/index.ts';
+import type { Clock } from '../../src/base/runtime/index.ts';
+import { createRuntime } from '../../src/base/runtime/node/index.ts';
 
 export interface RunningNode extends AsyncDisposable {
   readonly port: number;

@@ -5,7 +5,7 @@
  * not known whether it was carried out is the last one to its key: it may still be under way.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { judgeKey, type KeyRead, type KeyWrite } from '../../src/sim/cluster/key-history.ts';
+import { judgeKey, type KeyRead, type KeyWrite } from '../../src/sim/worlds/cluster/key-history.ts';
 
 /** What is used of a client. */
 export interface LoadClient {

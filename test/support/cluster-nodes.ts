@@ -1,5 +1,5 @@
 /** Cache nodes of one cluster in the test's own process, on the real network and clock. */
-import { nodeIdOfName, type MapNode, type NodeId } from '../../src/cluster/index.ts';
+import { nodeIdOfName, type MapNode, type NodeId } from '../../src/model/index.ts';
 import {
   TestLeader,
   tenantOf,
@@ -7,7 +7,7 @@ import {
   tenantsPush,
 } from '../../src/node/cluster/test-support.ts';
 import { CacheNode, type ClusterOptions, type NodeOptions } from '../../src/node/index.ts';
-import { createRuntime } from '../../src/runtime/node/index.ts';
+import { createRuntime } from '../../src/base/runtime/node/index.ts';
 
 export interface ClusterNodes extends AsyncDisposable {
   readonly leader: TestLeader;

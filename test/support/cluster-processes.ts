@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
-import { formatAddress, nodeIdOfName } from '../../src/cluster/index.ts';
+import { formatAddress, nodeIdOfName } from '../../src/model/index.ts';
 import type {
   OperationInput,
   OperationName,

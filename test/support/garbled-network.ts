@@ -10,8 +10,8 @@ import type {
   Network,
   Security,
   SystemError,
-} from '../../src/runtime/index.ts';
-import { network } from '../../src/runtime/node/network.ts';
+} from '../../src/base/runtime/index.ts';
+import { network } from '../../src/base/runtime/node/network.ts';
 
 interface Garbled {
   /** Of the request. */

@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { testFiles } from '../../src/runtime/node/tls/test-support.ts';
+import { testFiles } from '../../src/base/runtime/node/tls/test-support.ts';
 import { until } from '../conformance/until.ts';
 import { freePort } from './redis-server.ts';
 

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, Redis } from 'ioredis';
 import { z } from 'zod';
-import { testFiles } from '../../src/runtime/node/tls/test-support.ts';
+import { testFiles } from '../../src/base/runtime/node/tls/test-support.ts';
 import { connect } from '../../src/sdk/connect.ts';
 import { ClientLoad, type LoadClient } from './client-load.ts';
 import { ClusterProcesses } from './cluster-processes.ts';

@@ -1,10 +1,10 @@
 /** A proxy before cache nodes, all in the test's own process, on the real network and clock. */
-import { asEpoch, asShardId, shardSlots, type ShardMap } from '../../src/cluster/index.ts';
+import { asEpoch, asShardId, shardSlots, type ShardMap } from '../../src/model/index.ts';
 import { CacheNode, type NodeOptions } from '../../src/node/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../../src/node/cluster/test-support.ts';
 import { makeProxy } from '../../src/proxy/index.ts';
-import type { Network } from '../../src/runtime/index.ts';
-import { createRuntime } from '../../src/runtime/node/index.ts';
+import type { Network } from '../../src/base/runtime/index.ts';
+import { createRuntime } from '../../src/base/runtime/node/index.ts';
 import type { RunningNode } from './cache-node.ts';
 import { startClusterNodes, until, type ClusterNodes } from './cluster-nodes.ts';
 

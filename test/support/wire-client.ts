@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { encodeRequest } from '../../src/resp/index.ts';
-import { OutputBuffer } from '../../src/runtime/index.ts';
+import { encodeRequest } from '../../src/base/resp/index.ts';
+import { OutputBuffer } from '../../src/base/runtime/index.ts';
 
 export type Argument = string | Uint8Array;
 export type Request = readonly Argument[];

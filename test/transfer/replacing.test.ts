@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { stagingKeyOf } from '../../src/transfer/sinks/staging-key.ts';
+import { stagingKeyOf } from '../../src/tools/transfer/sinks/staging-key.ts';
 import { startCacheNode } from '../support/cache-node.ts';
 import { redisServerIsMissing, startRedisServer } from '../support/redis-server.ts';
 import { clientOf, collectionOf, COLLECTIONS, contentsOf, itemsOf, send } from './data.ts';

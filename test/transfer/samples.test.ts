@@ -6,9 +6,9 @@ import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { openInput } from '../../src/commands/frame/transfer/files.ts';
-import { createRuntime } from '../../src/runtime/node/index.ts';
-import { idleTimers } from '../../src/runtime/node/idle-timers.ts';
+import { openInput } from '../../src/cli/transfer/files.ts';
+import { createRuntime } from '../../src/base/runtime/node/index.ts';
+import { idleTimers } from '../../src/base/runtime/node/idle-timers.ts';
 import {
   copyToServer,
   openFiles,
@@ -16,7 +16,7 @@ import {
   Tally,
   Target,
   verify,
-} from '../../src/transfer/index.ts';
+} from '../../src/tools/transfer/index.ts';
 import { startCacheNode } from '../support/cache-node.ts';
 import { redisServerIsMissing, startRedisServer } from '../support/redis-server.ts';
 import { contentsOf } from './data.ts';

@@ -1,7 +1,7 @@
 /** `import` from running servers and `export` to them. */
 import { describe, expect, test } from 'vitest';
 import { RedisCluster } from '../../bench/support/redis-cluster.ts';
-import { testFiles } from '../../src/runtime/node/tls/test-support.ts';
+import { testFiles } from '../../src/base/runtime/node/tls/test-support.ts';
 import { until } from '../conformance/until.ts';
 import { startCacheNode } from '../support/cache-node.ts';
 import { ClusterProcesses } from '../support/cluster-processes.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
-import { testFiles } from '../../src/runtime/node/tls/test-support.ts';
+import { testFiles } from '../../src/base/runtime/node/tls/test-support.ts';
 import { until } from '../conformance/until.ts';
 import { startCacheNode } from '../support/cache-node.ts';
 import { EFFORT, IS_CAMPAIGN } from '../support/effort.ts';

@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { certificateFlags, writtenReport } from '../frame/tls/certificate-flags.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { certificateFlags, writtenReport } from '../../cli/tls/certificate-flags.ts';
 
 export default class CertCreate extends BaseCommand {
   static override summary = 'Create a TLS certificate, and a CA if there is none.';
@@ -22,7 +22,7 @@ export default class CertCreate extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(CertCreate);
-    const { createCertificate } = await import('../frame/tls/certificate-directory.ts');
+    const { createCertificate } = await import('../../cli/tls/certificate-directory.ts');
     const { dir: directory, name, host: hosts = [], days, client: isOfClient } = flags;
     const written = await createCertificate({ directory, name, hosts, days, isOfClient });
     await this.print(writtenReport('CertificateCreated', written));

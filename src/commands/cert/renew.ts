@@ -1,5 +1,5 @@
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { certificateFlags, writtenReport } from '../frame/tls/certificate-flags.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { certificateFlags, writtenReport } from '../../cli/tls/certificate-flags.ts';
 
 export default class CertRenew extends BaseCommand {
   static override summary = 'Renew a certificate with a new key, signed by the same CA.';
@@ -10,7 +10,7 @@ export default class CertRenew extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(CertRenew);
-    const { renewCertificate } = await import('../frame/tls/certificate-directory.ts');
+    const { renewCertificate } = await import('../../cli/tls/certificate-directory.ts');
     const { dir: directory, name, host: hosts = [], days } = flags;
     const written = await renewCertificate({ directory, name, hosts, days });
     await this.print(writtenReport('CertificateRenewed', written));

@@ -1,6 +1,6 @@
 import { Args, Flags } from '@oclif/core';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { writtenReport } from '../frame/tls/certificate-flags.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { writtenReport } from '../../cli/tls/certificate-flags.ts';
 
 export default class CertRevoke extends BaseCommand {
   static override summary = "Revoke a certificate by adding it to the CA's revocation list (CRL).";
@@ -17,7 +17,7 @@ export default class CertRevoke extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(CertRevoke);
-    const { revokeCertificate } = await import('../frame/tls/certificate-directory.ts');
+    const { revokeCertificate } = await import('../../cli/tls/certificate-directory.ts');
     const written = await revokeCertificate(flags.dir, args.file);
     await this.print(writtenReport('CertificateRevoked', [written]));
   }

@@ -1,6 +1,6 @@
 import { Args } from '@oclif/core';
-import { EXIT } from '../../cluster/errors.ts';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
+import { EXIT } from '../../model/errors.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
 
 export default class CertShow extends BaseCommand {
   static override summary = 'Inspect certificates and keys, and report mismatches.';
@@ -18,7 +18,7 @@ export default class CertShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv } = await this.parse(CertShow);
-    const { describeFiles } = await import('../frame/tls/certificate-report.ts');
+    const { describeFiles } = await import('../../cli/tls/certificate-report.ts');
     const described = describeFiles(argv.map(String));
     await this.print({
       kind: 'CertificateList',

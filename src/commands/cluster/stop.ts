@@ -1,13 +1,13 @@
 import { Flags } from '@oclif/core';
-import { CachectlError } from '../../cluster/errors.ts';
-import { few, plural } from '../../cluster/few.ts';
-import { formatDuration } from '../../cluster/quantities.ts';
-import { clock } from '../../runtime/node/clock.ts';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { confirmOrRefuse, yesFlag } from '../frame/input/confirm.ts';
-import { durationFlag } from '../frame/input/flags.ts';
-import { pause } from '../frame/output/pause.ts';
-import { withProgress } from '../frame/output/progress.ts';
+import { CachectlError } from '../../model/errors.ts';
+import { few, plural } from '../../model/few.ts';
+import { formatDuration } from '../../model/quantities.ts';
+import { clock } from '../../base/runtime/node/clock.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
+import { durationFlag } from '../../cli/input/flags.ts';
+import { pause } from '../../cli/output/pause.ts';
+import { withProgress } from '../../cli/output/progress.ts';
 
 const POLL_MS = 100;
 const EVENTS_MAX = 10_000;

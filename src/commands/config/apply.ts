@@ -1,12 +1,12 @@
 import { Args, Flags } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { guardOf, revisionFlag } from '../frame/admin/guard.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 import {
   configWrittenReport,
   readSettingsFile,
   rolloutFlags,
   rolloutTermsOf,
-} from '../frame/admin/config-input.ts';
+} from '../../cli/admin/config-input.ts';
 
 export default class ConfigApply extends AdminCommand {
   static override summary = 'Replace the settings of a config document with a YAML file.';

@@ -1,7 +1,7 @@
 import { Args } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { changesInWords } from '../frame/admin/admin-views.ts';
-import { countFlag } from '../frame/input/flags.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { changesInWords } from '../../cli/admin/admin-views.ts';
+import { countFlag } from '../../cli/input/flags.ts';
 
 export default class ConfigDiff extends AdminCommand {
   static override summary = 'Show what changed between two versions of a config document.';

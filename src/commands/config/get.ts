@@ -1,6 +1,6 @@
 import { Args } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { versionFlag } from '../frame/input/flags.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { versionFlag } from '../../cli/input/flags.ts';
 
 export default class ConfigGet extends AdminCommand {
   static override summary = 'Show the settings of a config document, as YAML for config apply.';

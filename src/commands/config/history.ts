@@ -1,7 +1,7 @@
 import { Args } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { configReport } from '../frame/admin/admin-views.ts';
-import { limitOfList } from '../frame/input/flags.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { configReport } from '../../cli/admin/admin-views.ts';
+import { limitOfList } from '../../cli/input/flags.ts';
 
 export default class ConfigHistory extends AdminCommand {
   static override summary = 'Show the versions of a config document.';

@@ -1,5 +1,5 @@
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { configReport } from '../frame/admin/admin-views.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { configReport } from '../../cli/admin/admin-views.ts';
 
 export default class ConfigList extends AdminCommand {
   static override summary = 'List the config documents.';

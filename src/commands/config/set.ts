@@ -1,14 +1,14 @@
 import { Args, Flags } from '@oclif/core';
-import { LIVE_SETTINGS } from '../../cluster/live-settings.ts';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { guardOf, revisionFlag } from '../frame/admin/guard.ts';
+import { LIVE_SETTINGS } from '../../model/live-settings.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 import {
   configWrittenReport,
   nothingToSet,
   parseSettings,
   rolloutFlags,
   rolloutTermsOf,
-} from '../frame/admin/config-input.ts';
+} from '../../cli/admin/config-input.ts';
 
 export default class ConfigSet extends AdminCommand {
   static override summary = 'Change settings of running nodes, in waves.';

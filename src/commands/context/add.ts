@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import { Args, Flags } from '@oclif/core';
-import { CachectlError } from '../../cluster/errors.ts';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { contextName } from '../frame/admin/cluster-target.ts';
-import { contextReport } from '../frame/admin/context-report.ts';
-import { readContexts, writeContexts } from '../frame/admin/contexts.ts';
-import { addresses, badValue, filePath } from '../frame/input/kinds.ts';
+import { CachectlError } from '../../model/errors.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { contextName } from '../../cli/admin/cluster-target.ts';
+import { contextReport } from '../../cli/admin/context-report.ts';
+import { readContexts, writeContexts } from '../../cli/admin/contexts.ts';
+import { addresses, badValue, filePath } from '../../cli/input/kinds.ts';
 
 export default class ContextAdd extends BaseCommand {
   static override summary =

@@ -1,6 +1,6 @@
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { contextReport } from '../frame/admin/context-report.ts';
-import { readContexts } from '../frame/admin/contexts.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { contextReport } from '../../cli/admin/context-report.ts';
+import { readContexts } from '../../cli/admin/contexts.ts';
 
 export default class ContextList extends BaseCommand {
   static override summary = 'List the contexts.';

@@ -1,7 +1,7 @@
 import { Args } from '@oclif/core';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { contextReport } from '../frame/admin/context-report.ts';
-import { noContext, readContexts, writeContexts } from '../frame/admin/contexts.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { contextReport } from '../../cli/admin/context-report.ts';
+import { noContext, readContexts, writeContexts } from '../../cli/admin/contexts.ts';
 
 export default class ContextUse extends BaseCommand {
   static override summary = 'Set the current context.';

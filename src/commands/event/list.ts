@@ -1,8 +1,8 @@
 import { Flags } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { eventReport } from '../frame/admin/admin-views.ts';
-import { countFlag, durationFlag, limitOfList, timeBefore } from '../frame/input/flags.ts';
-import { repeatedly } from '../frame/output/repeatedly.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { eventReport } from '../../cli/admin/admin-views.ts';
+import { countFlag, durationFlag, limitOfList, timeBefore } from '../../cli/input/flags.ts';
+import { repeatedly } from '../../cli/output/repeatedly.ts';
 
 const LOOK_MS = 500;
 const EVENTS_MAX = 10_000;

@@ -1,7 +1,7 @@
 import { Args } from '@oclif/core';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { callFlags, noKey, readCallSettings, withCache } from '../frame/data/data-client.ts';
-import { flagsOf } from '../frame/input/settings.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { callFlags, noKey, readCallSettings, withCache } from '../../cli/data/data-client.ts';
+import { flagsOf } from '../../cli/input/settings.ts';
 
 export default class KvDel extends BaseCommand {
   static override summary = 'Delete a key.';

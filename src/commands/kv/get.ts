@@ -1,8 +1,8 @@
 import { Args } from '@oclif/core';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { callFlags, noKey, readCallSettings, withCache } from '../frame/data/data-client.ts';
-import { flagsOf } from '../frame/input/settings.ts';
-import { writeOutput } from '../frame/output/standard-output.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { callFlags, noKey, readCallSettings, withCache } from '../../cli/data/data-client.ts';
+import { flagsOf } from '../../cli/input/settings.ts';
+import { writeOutput } from '../../cli/output/standard-output.ts';
 
 export default class KvGet extends BaseCommand {
   static override summary = 'Print the value of a key.';

@@ -1,8 +1,8 @@
 import { Args } from '@oclif/core';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { callFlags, readCallSettings, withCache } from '../frame/data/data-client.ts';
-import { countFlag } from '../frame/input/flags.ts';
-import { flagsOf } from '../frame/input/settings.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { callFlags, readCallSettings, withCache } from '../../cli/data/data-client.ts';
+import { countFlag } from '../../cli/input/flags.ts';
+import { flagsOf } from '../../cli/input/settings.ts';
 
 export default class KvIncr extends BaseCommand {
   static override summary = 'Increment the integer in a key, and print the result.';

@@ -1,11 +1,11 @@
 import { buffer } from 'node:stream/consumers';
 import { Args, Flags } from '@oclif/core';
-import { CachectlError } from '../../cluster/errors.ts';
+import { CachectlError } from '../../model/errors.ts';
 import type { SetOptions } from '../../sdk/index.ts';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { callFlags, noKey, readCallSettings, withCache } from '../frame/data/data-client.ts';
-import { durationFlag } from '../frame/input/flags.ts';
-import { flagsOf } from '../frame/input/settings.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { callFlags, noKey, readCallSettings, withCache } from '../../cli/data/data-client.ts';
+import { durationFlag } from '../../cli/input/flags.ts';
+import { flagsOf } from '../../cli/input/settings.ts';
 
 export default class KvSet extends BaseCommand {
   static override summary = 'Set a key to a value.';

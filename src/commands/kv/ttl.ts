@@ -1,8 +1,8 @@
 import { Args } from '@oclif/core';
-import { formatDuration } from '../../cluster/quantities.ts';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { callFlags, noKey, readCallSettings, withCache } from '../frame/data/data-client.ts';
-import { flagsOf } from '../frame/input/settings.ts';
+import { formatDuration } from '../../model/quantities.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { callFlags, noKey, readCallSettings, withCache } from '../../cli/data/data-client.ts';
+import { flagsOf } from '../../cli/input/settings.ts';
 
 export default class KvTtl extends BaseCommand {
   static override summary = 'Print the time until a key expires.';

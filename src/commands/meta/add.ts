@@ -1,6 +1,6 @@
 import { Args } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { peerReport } from '../frame/admin/admin-views.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { peerReport } from '../../cli/admin/admin-views.ts';
 
 export default class MetaAdd extends AdminCommand {
   static override summary = 'Add a meta peer that was started without --peers.';

@@ -1,9 +1,9 @@
 import { Flags } from '@oclif/core';
 import { formatStoreAddress, parseStoreAddress } from '../../meta/external/index.ts';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { peerReport } from '../frame/admin/admin-views.ts';
-import { confirmOrRefuse, yesFlag } from '../frame/input/confirm.ts';
-import { pause } from '../frame/output/pause.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { peerReport } from '../../cli/admin/admin-views.ts';
+import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
+import { pause } from '../../cli/output/pause.ts';
 
 const LOOK_MS = 100;
 /** The peers go over one by one, and each begins anew. */

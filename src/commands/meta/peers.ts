@@ -1,5 +1,5 @@
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { peerReport } from '../frame/admin/admin-views.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { peerReport } from '../../cli/admin/admin-views.ts';
 
 export default class MetaPeers extends AdminCommand {
   static override summary = 'List the meta peers.';

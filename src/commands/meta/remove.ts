@@ -1,8 +1,8 @@
 import { Args } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { peerReport } from '../frame/admin/admin-views.ts';
-import { settledPeers } from '../frame/admin/settled-peers.ts';
-import { confirmOrRefuse, yesFlag } from '../frame/input/confirm.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { peerReport } from '../../cli/admin/admin-views.ts';
+import { settledPeers } from '../../cli/admin/settled-peers.ts';
+import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
 
 export default class MetaRemove extends AdminCommand {
   static override summary = 'Remove a meta peer from the group.';

@@ -1,9 +1,9 @@
 import { Flags } from '@oclif/core';
-import { duration } from '../../cluster/setting-kinds.ts';
-import { FAILOVER_WAIT_RANGE_MS } from '../../cluster/timing.ts';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { failoverText } from '../frame/admin/failover-text.ts';
-import { badValue } from '../frame/input/kinds.ts';
+import { duration } from '../../model/setting-kinds.ts';
+import { FAILOVER_WAIT_RANGE_MS } from '../../model/timing.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { failoverText } from '../../cli/admin/failover-text.ts';
+import { badValue } from '../../cli/input/kinds.ts';
 
 const waitFlag = Flags.custom<number | 'forever'>({
   helpValue: '<duration>|forever',

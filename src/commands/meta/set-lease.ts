@@ -1,7 +1,7 @@
-import { formatDuration } from '../../cluster/quantities.ts';
-import { LEASE_RANGE_MS } from '../../cluster/timing.ts';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { durationArgument } from '../frame/input/arguments.ts';
+import { formatDuration } from '../../model/quantities.ts';
+import { LEASE_RANGE_MS } from '../../model/timing.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { durationArgument } from '../../cli/input/arguments.ts';
 
 export default class MetaSetLease extends AdminCommand {
   static override summary = "Set the length of the nodes' leases.";

@@ -1,15 +1,15 @@
 import { Flags } from '@oclif/core';
-import { CachectlError } from '../../cluster/index.ts';
-import { keepCompiledCode } from '../../runtime/node/compiled-code.ts';
-import { BaseCommand } from '../frame/base-command.ts';
-import { address } from '../frame/input/kinds.ts';
-import { outliveStreamErrors } from '../frame/serve/last-resort.ts';
-import { metaSettings } from '../frame/serve/meta-settings.ts';
-import type { MetaPlace, RunningMeta } from '../frame/serve/running-meta.ts';
-import { fileOf, flagsOf, readSettings } from '../frame/input/settings.ts';
-import { storeNetworkOf } from '../frame/serve/store-network.ts';
-import { tlsOf } from '../frame/tls/tls-settings.ts';
-import { untilServerStopped } from '../frame/serve/until-stopped.ts';
+import { CachectlError } from '../../model/index.ts';
+import { keepCompiledCode } from '../../base/runtime/node/compiled-code.ts';
+import { BaseCommand } from '../../cli/base-command.ts';
+import { address } from '../../cli/input/kinds.ts';
+import { outliveStreamErrors } from '../../cli/serve/last-resort.ts';
+import { metaSettings } from '../../cli/serve/meta-settings.ts';
+import type { MetaPlace, RunningMeta } from '../../cli/serve/running-meta.ts';
+import { fileOf, flagsOf, readSettings } from '../../cli/input/settings.ts';
+import { storeNetworkOf } from '../../cli/serve/store-network.ts';
+import { tlsOf } from '../../cli/tls/tls-settings.ts';
+import { untilServerStopped } from '../../cli/serve/until-stopped.ts';
 
 export default class MetaStart extends BaseCommand {
   static override summary = 'Start a meta peer.';
@@ -42,7 +42,7 @@ export default class MetaStart extends BaseCommand {
         '--store cannot be used with --peers: peers discover each other through the store';
       throw new CachectlError('ERR_CACHECTL_USAGE', words);
     }
-    const { metaOptionsOf, runHttp, runMeta } = await import('../frame/serve/running-meta.ts');
+    const { metaOptionsOf, runHttp, runMeta } = await import('../../cli/serve/running-meta.ts');
     const { version } = this.config;
     const storeNetwork = await storeNetworkOf(values);
     const options = { ...metaOptionsOf(values, version), storeNetwork };

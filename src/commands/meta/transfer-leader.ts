@@ -1,7 +1,7 @@
 import { Args } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { peerReport } from '../frame/admin/admin-views.ts';
-import { leaderOf, settledPeers } from '../frame/admin/settled-peers.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { peerReport } from '../../cli/admin/admin-views.ts';
+import { leaderOf, settledPeers } from '../../cli/admin/settled-peers.ts';
 
 export default class MetaTransferLeader extends AdminCommand {
   static override summary = 'Transfer leadership to another meta peer.';

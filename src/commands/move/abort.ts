@@ -1,6 +1,6 @@
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { moveReport } from '../frame/admin/admin-views.ts';
-import { moveArgument } from '../frame/input/arguments.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { moveReport } from '../../cli/admin/admin-views.ts';
+import { moveArgument } from '../../cli/input/arguments.ts';
 
 export default class MoveAbort extends AdminCommand {
   static override summary = 'Abort a move. The shard keeps its previous placement.';

@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { moveReport } from '../frame/admin/admin-views.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { moveReport } from '../../cli/admin/admin-views.ts';
 
 export default class MoveList extends AdminCommand {
   static override summary = 'List the moves in progress.';

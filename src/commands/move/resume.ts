@@ -1,6 +1,6 @@
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { moveReport } from '../frame/admin/admin-views.ts';
-import { moveArgument } from '../frame/input/arguments.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { moveReport } from '../../cli/admin/admin-views.ts';
+import { moveArgument } from '../../cli/input/arguments.ts';
 
 export default class MoveResume extends AdminCommand {
   static override summary = 'Resume a paused move.';

@@ -1,7 +1,7 @@
 import { Args, Flags } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { namespaceReport } from '../frame/admin/admin-views.ts';
-import { sizeFlag } from '../frame/input/flags.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { namespaceReport } from '../../cli/admin/admin-views.ts';
+import { sizeFlag } from '../../cli/input/flags.ts';
 
 export default class NamespaceCreate extends AdminCommand {
   static override summary = 'Create a namespace: a key space of a tenant.';

@@ -1,7 +1,7 @@
 import { Args } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { guardOf, revisionFlag } from '../frame/admin/guard.ts';
-import { confirmOrRefuse, yesFlag } from '../frame/input/confirm.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
+import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
 
 export default class NamespaceDelete extends AdminCommand {
   static override summary = 'Delete a namespace and all its keys.';

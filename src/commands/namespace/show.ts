@@ -1,6 +1,6 @@
 import { Args } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { namespaceReport } from '../frame/admin/admin-views.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { namespaceReport } from '../../cli/admin/admin-views.ts';
 
 export default class NamespaceShow extends AdminCommand {
   static override summary = 'Show a namespace.';

@@ -1,10 +1,10 @@
 import { Args, Flags } from '@oclif/core';
 import type { NodeView } from '../../meta/admin/index.ts';
-import { adminFlags } from '../frame/admin/admin-command.ts';
-import { nodeReport, planReport } from '../frame/admin/admin-views.ts';
-import { DrainCommand } from '../frame/admin/drain-command.ts';
-import { guardOf, revisionFlag } from '../frame/admin/guard.ts';
-import { waitFlag } from '../frame/admin/wait-for-moves.ts';
+import { adminFlags } from '../../cli/admin/admin-command.ts';
+import { nodeReport, planReport } from '../../cli/admin/admin-views.ts';
+import { DrainCommand } from '../../cli/admin/drain-command.ts';
+import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
+import { waitFlag } from '../../cli/admin/wait-for-moves.ts';
 
 export default class NodeDrain extends DrainCommand {
   static override summary = 'Move the shards of a node to other nodes without losing data.';

@@ -1,10 +1,10 @@
 import { Args, Flags } from '@oclif/core';
-import { CachectlError } from '../../cluster/errors.ts';
-import { adminFlags } from '../frame/admin/admin-command.ts';
-import { DrainCommand } from '../frame/admin/drain-command.ts';
-import { durationFlag } from '../frame/input/flags.ts';
-import { firstToGo, podOf } from '../frame/admin/stateful-set.ts';
-import { meantBy, wholeName } from '../frame/processes/whole-name.ts';
+import { CachectlError } from '../../model/errors.ts';
+import { adminFlags } from '../../cli/admin/admin-command.ts';
+import { DrainCommand } from '../../cli/admin/drain-command.ts';
+import { durationFlag } from '../../cli/input/flags.ts';
+import { firstToGo, podOf } from '../../cli/admin/stateful-set.ts';
+import { meantBy, wholeName } from '../../cli/processes/whole-name.ts';
 
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 /** Within the hour that deploy/kubernetes gives a pod to end. */

@@ -1,6 +1,6 @@
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { nodeReport } from '../frame/admin/admin-views.ts';
-import { versionsInWords, versionsOf } from '../frame/admin/versions.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { nodeReport } from '../../cli/admin/admin-views.ts';
+import { versionsInWords, versionsOf } from '../../cli/admin/versions.ts';
 
 export default class NodeList extends AdminCommand {
   static override summary = 'List the nodes.';

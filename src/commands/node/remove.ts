@@ -1,9 +1,9 @@
 import { Args, Flags } from '@oclif/core';
 import type { OperationOutput } from '../../meta/admin/index.ts';
-import { adminFlags } from '../frame/admin/admin-command.ts';
-import { guardOf, revisionFlag } from '../frame/admin/guard.ts';
-import { confirmOrRefuse, yesFlag } from '../frame/input/confirm.ts';
-import { DrainCommand } from '../frame/admin/drain-command.ts';
+import { adminFlags } from '../../cli/admin/admin-command.ts';
+import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
+import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
+import { DrainCommand } from '../../cli/admin/drain-command.ts';
 
 export default class NodeRemove extends DrainCommand {
   static override summary = 'Remove a node that is stopped and holds no shards.';

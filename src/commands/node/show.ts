@@ -1,9 +1,9 @@
 import { Args } from '@oclif/core';
-import { plural } from '../../cluster/few.ts';
-import { formatAddress } from '../../cluster/quantities.ts';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
+import { plural } from '../../model/few.ts';
+import { formatAddress } from '../../model/quantities.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import type { NodeView } from '../../meta/admin/index.ts';
-import { roughSize, shardReport, stateOf } from '../frame/admin/admin-views.ts';
+import { roughSize, shardReport, stateOf } from '../../cli/admin/admin-views.ts';
 
 export default class NodeShow extends AdminCommand {
   static override summary = 'Show a node with its clients, errors and shards.';

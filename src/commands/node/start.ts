@@ -1,11 +1,11 @@
 import { Flags } from '@oclif/core';
-import { BaseCommand } from '../frame/base-command.ts';
-import { refuseStranded } from '../frame/serve/announced-host.ts';
-import { joinedByEnvironment, sayingWhy } from '../frame/serve/joining.ts';
-import { nodeOptionsOf, nodeSettings } from '../frame/serve/node-settings.ts';
-import { serveClients } from '../frame/serve/serve-clients.ts';
-import { fileOf, flagsOf, readSettings } from '../frame/input/settings.ts';
-import type { Log } from '../../runtime/index.ts';
+import { BaseCommand } from '../../cli/base-command.ts';
+import { refuseStranded } from '../../cli/serve/announced-host.ts';
+import { joinedByEnvironment, sayingWhy } from '../../cli/serve/joining.ts';
+import { nodeOptionsOf, nodeSettings } from '../../cli/serve/node-settings.ts';
+import { serveClients } from '../../cli/serve/serve-clients.ts';
+import { fileOf, flagsOf, readSettings } from '../../cli/input/settings.ts';
+import type { Log } from '../../base/runtime/index.ts';
 
 export default class NodeStart extends BaseCommand {
   static override summary = 'Start a cache node, standalone or in a cluster.';
@@ -30,12 +30,12 @@ export default class NodeStart extends BaseCommand {
     const { flags } = await this.parse(NodeStart);
     const file = await fileOf(flags.config, nodeSettings);
     const given = readSettings(nodeSettings, { flags, environment: process.env, file });
-    const { fitToMachine, memoryFault } = await import('../frame/serve/machine-fit.ts');
-    const { memoryAllowed } = await import('../../runtime/node/machine.ts');
+    const { fitToMachine, memoryFault } = await import('../../cli/serve/machine-fit.ts');
+    const { memoryAllowed } = await import('../../base/runtime/node/machine.ts');
     const allowedBytes = memoryAllowed();
     const { processes = 1 } = given;
     if (processes > 1) {
-      const { serveTogether } = await import('../frame/processes/serve-together.ts');
+      const { serveTogether } = await import('../../cli/processes/serve-together.ts');
       await serveTogether(fitToMachine(given, allowedBytes, processes), processes);
       this.exit(0);
     }
@@ -45,7 +45,7 @@ export default class NodeStart extends BaseCommand {
     const { cluster } = options;
     if (cluster !== undefined) await refuseStranded(cluster.announceHost, cluster.meta);
     const { 'data-dir': directory } = values;
-    const { openDataDirectory } = await import('../frame/serve/data-directory.ts');
+    const { openDataDirectory } = await import('../../cli/serve/data-directory.ts');
     const discarded = directory && (await openDataDirectory(directory, 1, options.warmRestart));
     const remark = (log: Log): void => {
       if (discarded) log.write('warn', discarded);

@@ -1,9 +1,9 @@
 import { Args } from '@oclif/core';
 import type { NodeView } from '../../meta/admin/index.ts';
-import { adminFlags } from '../frame/admin/admin-command.ts';
-import { DrainCommand } from '../frame/admin/drain-command.ts';
-import { guardOf, revisionFlag } from '../frame/admin/guard.ts';
-import { nodeReport } from '../frame/admin/admin-views.ts';
+import { adminFlags } from '../../cli/admin/admin-command.ts';
+import { DrainCommand } from '../../cli/admin/drain-command.ts';
+import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
+import { nodeReport } from '../../cli/admin/admin-views.ts';
 
 export default class NodeUndrain extends DrainCommand {
   static override summary = 'Allow a drained node to hold shards again.';

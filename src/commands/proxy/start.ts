@@ -1,9 +1,9 @@
 import { Flags } from '@oclif/core';
-import { refuseStranded } from '../frame/serve/announced-host.ts';
-import { BaseCommand } from '../frame/base-command.ts';
-import { proxyOptionsOf, proxySettings } from '../frame/serve/proxy-settings.ts';
-import { serveClients } from '../frame/serve/serve-clients.ts';
-import { fileOf, flagsOf, readSettings } from '../frame/input/settings.ts';
+import { refuseStranded } from '../../cli/serve/announced-host.ts';
+import { BaseCommand } from '../../cli/base-command.ts';
+import { proxyOptionsOf, proxySettings } from '../../cli/serve/proxy-settings.ts';
+import { serveClients } from '../../cli/serve/serve-clients.ts';
+import { fileOf, flagsOf, readSettings } from '../../cli/input/settings.ts';
 
 export default class ProxyStart extends BaseCommand {
   static override summary = 'Start a proxy: a single address for non-cluster clients.';

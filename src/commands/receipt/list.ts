@@ -1,6 +1,6 @@
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { receiptReport } from '../frame/admin/admin-views.ts';
-import { durationFlag, limitOfList, shardFlag, timeBefore } from '../frame/input/flags.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { receiptReport } from '../../cli/admin/admin-views.ts';
+import { durationFlag, limitOfList, shardFlag, timeBefore } from '../../cli/input/flags.ts';
 
 export default class ReceiptList extends AdminCommand {
   static override summary = 'List the writes that failovers may have lost, newest first.';

@@ -1,4 +1,4 @@
-import { RolloutCommand } from '../frame/admin/rollout-command.ts';
+import { RolloutCommand } from '../../cli/admin/rollout-command.ts';
 
 export default class RolloutPause extends RolloutCommand {
   static override summary = 'Pause a rollout after the current wave.';

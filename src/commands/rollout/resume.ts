@@ -1,4 +1,4 @@
-import { RolloutCommand } from '../frame/admin/rollout-command.ts';
+import { RolloutCommand } from '../../cli/admin/rollout-command.ts';
 
 export default class RolloutResume extends RolloutCommand {
   static override summary = 'Resume a paused rollout.';

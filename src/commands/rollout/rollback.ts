@@ -1,4 +1,4 @@
-import { RolloutCommand } from '../frame/admin/rollout-command.ts';
+import { RolloutCommand } from '../../cli/admin/rollout-command.ts';
 
 export default class RolloutRollback extends RolloutCommand {
   static override summary = 'Roll back to the previous version on all nodes at once.';

@@ -1,11 +1,11 @@
 import { Args, Flags } from '@oclif/core';
-import { plural } from '../../cluster/few.ts';
-import { CachectlError } from '../../cluster/errors.ts';
+import { plural } from '../../model/few.ts';
+import { CachectlError } from '../../model/errors.ts';
 import type { RolloutView } from '../../meta/admin/index.ts';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { rolloutReport } from '../frame/admin/admin-views.ts';
-import { pause } from '../frame/output/pause.ts';
-import { withProgress } from '../frame/output/progress.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { rolloutReport } from '../../cli/admin/admin-views.ts';
+import { pause } from '../../cli/output/pause.ts';
+import { withProgress } from '../../cli/output/progress.ts';
 
 const LOOK_MS = 500;
 

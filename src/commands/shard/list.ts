@@ -1,5 +1,5 @@
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { shardReport } from '../frame/admin/admin-views.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { shardReport } from '../../cli/admin/admin-views.ts';
 
 export default class ShardList extends AdminCommand {
   static override summary = 'List the shards: slots, primaries and replicas.';

@@ -1,6 +1,6 @@
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { copiesReport } from '../frame/admin/admin-views.ts';
-import { shardArgument } from '../frame/input/arguments.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { copiesReport } from '../../cli/admin/admin-views.ts';
+import { shardArgument } from '../../cli/input/arguments.ts';
 
 export default class ShardShow extends AdminCommand {
   static override summary = 'Show a shard with its primary and replicas.';

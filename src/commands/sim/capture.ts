@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { durationFlag } from '../frame/input/flags.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { durationFlag } from '../../cli/input/flags.ts';
 
 export default class SimCapture extends AdminCommand {
   static override summary = 'Print a scenario of a live cluster, for sim drill and sim run.';
@@ -28,7 +28,7 @@ export default class SimCapture extends AdminCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(SimCapture);
-    const { capture } = await import('../frame/sim/capture.ts');
+    const { capture } = await import('../../cli/sim/capture.ts');
     const { raw, text, warnings } = await capture(
       async (name, input) => this.ask(flags, name, input),
       flags.for,

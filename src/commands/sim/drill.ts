@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { Args, Flags } from '@oclif/core';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { countFlag } from '../frame/input/flags.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { countFlag } from '../../cli/input/flags.ts';
 
 export default class SimDrill extends BaseCommand {
   static override summary = 'Simulate the standard failures on a scenario, and show their impact.';
@@ -44,7 +44,7 @@ export default class SimDrill extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SimDrill);
-    const { drill } = await import('../frame/sim/drill.ts');
+    const { drill } = await import('../../cli/sim/drill.ts');
     const { report, hasFailed, writeFiles } = await drill(
       args.file,
       { ...flags, jobs: flags.jobs ?? availableParallelism() },

@@ -1,6 +1,6 @@
 import { Args } from '@oclif/core';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { countFlag } from '../frame/input/flags.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { countFlag } from '../../cli/input/flags.ts';
 
 export default class SimExplain extends BaseCommand {
   static override summary = 'Explain why a run failed.';
@@ -20,7 +20,7 @@ export default class SimExplain extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SimExplain);
-    const { explainFile } = await import('../frame/sim/exploration.ts');
+    const { explainFile } = await import('../../cli/sim/exploration.ts');
     await this.print(await explainFile(args.file, flags.seed));
   }
 }

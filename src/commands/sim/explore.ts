@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Flags } from '@oclif/core';
-import { plural } from '../../cluster/few.ts';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { countFlag, durationFlag } from '../frame/input/flags.ts';
+import { plural } from '../../model/few.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { countFlag, durationFlag } from '../../cli/input/flags.ts';
 
 export default class SimExplore extends BaseCommand {
   static override summary = 'Search for scenarios in which the cluster fails.';
@@ -26,8 +26,8 @@ export default class SimExplore extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(SimExplore);
-    const { exploreOptions } = await import('../frame/sim/exploration.ts');
-    const { explore } = await import('../../sim/service/index.ts');
+    const { exploreOptions } = await import('../../cli/sim/exploration.ts');
+    const { explore } = await import('../../sim/scenarios/service/index.ts');
     const rows: Array<{
       mistake: string;
       runs: number;

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { Args, Flags } from '@oclif/core';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { countFlag } from '../frame/input/flags.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { countFlag } from '../../cli/input/flags.ts';
 
 export default class SimReplay extends BaseCommand {
   static override summary = 'Replay a failure.';
@@ -30,7 +30,7 @@ export default class SimReplay extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SimReplay);
-    const { orUsageError } = await import('../frame/sim/usage-error.ts');
+    const { orUsageError } = await import('../../cli/sim/usage-error.ts');
     const { reportFailure, runScenarioAsync } = await import('../../sim/index.ts');
     const { readFailure } = await import('../../sim/host/index.ts');
     const { failure, world } = orUsageError(() => readFailure(args.file));

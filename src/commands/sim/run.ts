@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { Args, Flags } from '@oclif/core';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { countFlag, durationFlag } from '../frame/input/flags.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { countFlag, durationFlag } from '../../cli/input/flags.ts';
 
 /** A campaign that is bounded by time has so many seeds at most. */
 const SEEDS_UNBOUNDED = Number.MAX_SAFE_INTEGER / 2;
@@ -49,7 +49,7 @@ export default class SimRun extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(SimRun);
-    const { simulateTargets } = await import('../frame/sim/simulation.ts');
+    const { simulateTargets } = await import('../../cli/sim/simulation.ts');
     const controller = new AbortController();
     const interrupt = (): void => controller.abort();
     process.once('SIGINT', interrupt);

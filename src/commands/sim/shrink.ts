@@ -1,7 +1,7 @@
 import { Args, Flags } from '@oclif/core';
-import { plural } from '../../cluster/few.ts';
-import { BaseCommand, outputFlags } from '../frame/base-command.ts';
-import { countFlag } from '../frame/input/flags.ts';
+import { plural } from '../../model/few.ts';
+import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
+import { countFlag } from '../../cli/input/flags.ts';
 
 export default class SimShrink extends BaseCommand {
   static override summary = 'Shrink a failing scenario.';
@@ -21,7 +21,7 @@ export default class SimShrink extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SimShrink);
-    const { orUsageError } = await import('../frame/sim/usage-error.ts');
+    const { orUsageError } = await import('../../cli/sim/usage-error.ts');
     const { reportFailure, shrinkScenarioAsync } = await import('../../sim/index.ts');
     const { readFailure, writeFailure } = await import('../../sim/host/index.ts');
     const { failure, world } = orUsageError(() => readFailure(args.file));

@@ -1,9 +1,9 @@
 import { Args } from '@oclif/core';
-import { asRevision } from '../../cluster/ids.ts';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { guardOf, revisionFlag } from '../frame/admin/guard.ts';
-import { objectiveFlags, objectivesAfter } from '../frame/tenants/objective-flags.ts';
-import { objectiveReport } from '../frame/tenants/objective-report.ts';
+import { asRevision } from '../../model/ids.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
+import { objectiveFlags, objectivesAfter } from '../../cli/tenants/objective-flags.ts';
+import { objectiveReport } from '../../cli/tenants/objective-report.ts';
 
 export default class SloSet extends AdminCommand {
   static override summary = 'Set objectives of a tenant. The value none removes one.';

@@ -1,5 +1,5 @@
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { adviceReport } from '../frame/tenants/curve-report.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { adviceReport } from '../../cli/tenants/curve-report.ts';
 
 export default class TenantAdvice extends AdminCommand {
   static override summary = 'Show which tenants could release memory, and which need more.';

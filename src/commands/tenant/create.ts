@@ -1,8 +1,8 @@
 import { Args } from '@oclif/core';
-import { CachectlError } from '../../cluster/errors.ts';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { canPrompt, promptContext } from '../frame/input/confirm.ts';
-import { askForSettings, settingsOf, tenantFlags } from '../frame/tenants/tenant-flags.ts';
+import { CachectlError } from '../../model/errors.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { canPrompt, promptContext } from '../../cli/input/confirm.ts';
+import { askForSettings, settingsOf, tenantFlags } from '../../cli/tenants/tenant-flags.ts';
 
 export default class TenantCreate extends AdminCommand {
   static override summary = 'Create a tenant, with its default namespace and a secret.';

@@ -1,5 +1,5 @@
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { tenantReport } from '../frame/admin/admin-views.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { tenantReport } from '../../cli/admin/admin-views.ts';
 import type { TenantView } from '../../meta/admin/index.ts';
 
 export default class TenantList extends AdminCommand {

@@ -1,8 +1,8 @@
 import { Args } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { overlapFlag } from '../frame/input/flags.ts';
-import { guardOf, revisionFlag } from '../frame/admin/guard.ts';
-import { confirmOrRefuse, yesFlag } from '../frame/input/confirm.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { overlapFlag } from '../../cli/input/flags.ts';
+import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
+import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
 
 export default class TenantRotateSecret extends AdminCommand {
   static override summary = 'Rotate the secret of a tenant. The old secret stops working.';

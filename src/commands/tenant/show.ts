@@ -1,7 +1,7 @@
 import { Args, Flags } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { curveInWords } from '../frame/tenants/curve-report.ts';
-import { tenantInWords } from '../frame/tenants/tenant-report.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { curveInWords } from '../../cli/tenants/curve-report.ts';
+import { tenantInWords } from '../../cli/tenants/tenant-report.ts';
 
 export default class TenantShow extends AdminCommand {
   static override summary = 'Show a tenant: quotas, usage and namespaces.';

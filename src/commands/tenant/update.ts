@@ -1,10 +1,10 @@
 import { Args, Flags } from '@oclif/core';
-import { CachectlError } from '../../cluster/errors.ts';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { tenantReport } from '../frame/admin/admin-views.ts';
-import { rolloutFlags, rolloutTermsOf } from '../frame/admin/config-input.ts';
-import { guardOf, revisionFlag } from '../frame/admin/guard.ts';
-import { changesOf, tenantFlags } from '../frame/tenants/tenant-flags.ts';
+import { CachectlError } from '../../model/errors.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { tenantReport } from '../../cli/admin/admin-views.ts';
+import { rolloutFlags, rolloutTermsOf } from '../../cli/admin/config-input.ts';
+import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
+import { changesOf, tenantFlags } from '../../cli/tenants/tenant-flags.ts';
 
 export default class TenantUpdate extends AdminCommand {
   static override summary = 'Change settings of a tenant. The value none removes a limit.';

@@ -1,7 +1,7 @@
 import { Args, Flags } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { durationFlag, timeBefore } from '../frame/input/flags.ts';
-import { billReport } from '../frame/tenants/bill-report.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { durationFlag, timeBefore } from '../../cli/input/flags.ts';
+import { billReport } from '../../cli/tenants/bill-report.ts';
 
 const DAY_MS = 86_400_000;
 

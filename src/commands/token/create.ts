@@ -1,7 +1,7 @@
 import { Args, Flags } from '@oclif/core';
-import { ROLES } from '../../cluster/admin-token.ts';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { durationFlag } from '../frame/input/flags.ts';
+import { ROLES } from '../../model/admin-token.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { durationFlag } from '../../cli/input/flags.ts';
 
 export default class TokenCreate extends AdminCommand {
   static override summary = 'Create a token for a person, a program, a node or a proxy.';

@@ -1,6 +1,6 @@
 import { Args } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { confirmOrRefuse, yesFlag } from '../frame/input/confirm.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
 
 export default class TokenDelete extends AdminCommand {
   static override summary = 'Delete a token, revoking its access.';

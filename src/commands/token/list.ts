@@ -1,5 +1,5 @@
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { tokenReport } from '../frame/admin/token-report.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { tokenReport } from '../../cli/admin/token-report.ts';
 
 export default class TokenList extends AdminCommand {
   static override summary = 'List the admin tokens.';

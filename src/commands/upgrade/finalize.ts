@@ -1,5 +1,5 @@
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { confirmOrRefuse, yesFlag } from '../frame/input/confirm.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
 
 export default class UpgradeFinalize extends AdminCommand {
   static override summary = "Raise the cluster's feature version after an upgrade.";

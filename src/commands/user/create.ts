@@ -1,6 +1,6 @@
 import { Args, Flags } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { unknownNames } from '../frame/tenants/user-report.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { unknownNames } from '../../cli/tenants/user-report.ts';
 
 export default class UserCreate extends AdminCommand {
   static override summary = 'Create an ACL user of a tenant, with a secret.';

@@ -1,7 +1,7 @@
 import { Args } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { confirmOrRefuse, yesFlag } from '../frame/input/confirm.ts';
-import { guardOf, revisionFlag } from '../frame/admin/guard.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
+import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 
 export default class UserDelete extends AdminCommand {
   static override summary = 'Delete a user and close its connections.';

@@ -1,10 +1,10 @@
 import { Args, Flags } from '@oclif/core';
-import { plural } from '../../cluster/few.ts';
-import { CachectlError } from '../../cluster/errors.ts';
-import { readAclFile, type ListedUser } from '../frame/tenants/acl-file.ts';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { readInput } from '../frame/input/input.ts';
-import { unknownNames, userReport } from '../frame/tenants/user-report.ts';
+import { plural } from '../../model/few.ts';
+import { CachectlError } from '../../model/errors.ts';
+import { readAclFile, type ListedUser } from '../../cli/tenants/acl-file.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { readInput } from '../../cli/input/input.ts';
+import { unknownNames, userReport } from '../../cli/tenants/user-report.ts';
 
 /** In Redis, whoever gives no name. Here that is the tenant. */
 const NAMELESS = 'default';

@@ -1,6 +1,6 @@
 import { Args } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { userReport } from '../frame/tenants/user-report.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { userReport } from '../../cli/tenants/user-report.ts';
 
 export default class UserList extends AdminCommand {
   static override summary = 'List the users of one tenant or of all tenants.';

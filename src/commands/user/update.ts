@@ -1,7 +1,7 @@
 import { Args, Flags } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../frame/admin/admin-command.ts';
-import { guardOf, revisionFlag } from '../frame/admin/guard.ts';
-import { unknownNames, userReport } from '../frame/tenants/user-report.ts';
+import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
+import { unknownNames, userReport } from '../../cli/tenants/user-report.ts';
 
 export default class UserUpdate extends AdminCommand {
   static override summary = 'Replace the ACL rules of a user.';

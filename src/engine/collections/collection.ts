@@ -5,7 +5,7 @@
  * A cursor is reused for many collections: `open` to read one, `edit` and `close` to change it.
  * Only one collection is edited at a time, and its record may move during the edit.
  */
-import { invariant } from '../../runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import type { Domain } from '../domain.ts';
 import { ROOT_BYTES } from '../record-sizes.ts';
 import type { Journal } from './journal.ts';

@@ -2,7 +2,7 @@
  * The engine's entry point for collections: one reusable cursor per type, creation, renaming,
  * copying and release, and the application of a primary's journal on a replica.
  */
-import { invariant, viewOf } from '../../runtime/index.ts';
+import { invariant, viewOf } from '../../base/runtime/index.ts';
 import type { Domain } from '../domain.ts';
 import { FLAGS_AT, PART_UNITS_AT } from '../record-sizes.ts';
 import { nextFieldMs } from '../timed-root.ts';

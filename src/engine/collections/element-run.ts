@@ -1,5 +1,5 @@
 /** A batch of elements for bulk loading, such as a journal's `PUT`s. See `loaders.ts`. */
-import { haveSameBytes } from '../../runtime/index.ts';
+import { haveSameBytes } from '../../base/runtime/index.ts';
 import type { KeyHash } from '../hash.ts';
 import type { JournalReader } from './journal.ts';
 import { tagOf } from './packed-fields.ts';

@@ -6,7 +6,7 @@
  * See `packed-fields.ts` for the element format, and `expiring-fields.ts` for TTLs. The cursor's
  * position is valid until the next change.
  */
-import { copyBytes, haveSameBytes, moveBytes, viewOf } from '../../runtime/index.ts';
+import { copyBytes, haveSameBytes, moveBytes, viewOf } from '../../base/runtime/index.ts';
 import { Collection, IS_LARGE, IS_OF_INTEGERS, TYPE } from './collection.ts';
 import { isInteger64 } from './integer.ts';
 import type { Journal } from './journal.ts';

@@ -4,7 +4,7 @@
  * An entry is an 8-byte expiry time and the 4-byte hash of the field's name. Fields store their
  * expiry time too, so an entry and its field can each be found from the other.
  */
-import { InvariantError, viewOf } from '../../runtime/index.ts';
+import { InvariantError, viewOf } from '../../base/runtime/index.ts';
 import { PartTree } from './part-tree.ts';
 import type { Parts } from './parts.ts';
 

@@ -19,7 +19,7 @@
  * A replica that is still receiving a list has a prefix of it. It ignores changes beyond that
  * prefix, because later pieces include them. The sender tracks the prefix with `frontierAfter`.
  */
-import { OutputBuffer, viewOf, withView } from '../../runtime/index.ts';
+import { OutputBuffer, viewOf, withView } from '../../base/runtime/index.ts';
 import { IS_TIMED } from '../timed-root.ts';
 import { longLength, putLength, SHORT_MAX } from './lengths.ts';
 

@@ -4,7 +4,7 @@
  *
  * The cursor's position is valid until the next change.
  */
-import { copyBytes, OutputBuffer } from '../../runtime/index.ts';
+import { copyBytes, OutputBuffer } from '../../base/runtime/index.ts';
 import { HEADER_BYTES } from '../key-search.ts';
 import { IS_LARGE, TYPE } from './collection.ts';
 import type { Journal } from './journal.ts';

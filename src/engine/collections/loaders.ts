@@ -6,7 +6,7 @@
  * A loader returns false without any change if the run does not qualify. Otherwise the collection
  * has the elements and flags that `put` would have produced. Nothing is journaled.
  */
-import { compareBytes, copyBytes, viewOf } from '../../runtime/index.ts';
+import { compareBytes, copyBytes, viewOf } from '../../base/runtime/index.ts';
 import { IS_LARGE, TYPE, type Collection } from './collection.ts';
 import type { ElementRun } from './element-run.ts';
 import { FIELD_PART_BYTES_MAX, FIELD_PART_ELEMENTS_MAX, type FieldTable } from './field-table.ts';

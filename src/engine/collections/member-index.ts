@@ -5,7 +5,7 @@
  * An entry is a 4-byte hash and a 4-byte part number. Entries are sorted by unsigned hash, and
  * equal hashes are always in one leaf.
  */
-import { InvariantError } from '../../runtime/index.ts';
+import { InvariantError } from '../../base/runtime/index.ts';
 import { BY_HASH, PartTree, POSITIONS } from './part-tree.ts';
 import type { Parts } from './parts.ts';
 

@@ -4,7 +4,7 @@
  * All sets of an engine use the same hash function, so a leaf's members can only be in the few
  * leaves of the other set that cover the same hash range. The window indexes those by tag.
  */
-import { haveSameBytes } from '../../runtime/index.ts';
+import { haveSameBytes } from '../../base/runtime/index.ts';
 import type { FieldTable } from './field-table.ts';
 
 const TAGS = 256;

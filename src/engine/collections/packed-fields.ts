@@ -8,7 +8,7 @@
  * only once. Set members have no value or value length. With a deadline, the value length uses the
  * long form and has `HAS_DEADLINE` set.
  */
-import { viewOf } from '../../runtime/index.ts';
+import { viewOf } from '../../base/runtime/index.ts';
 import { lengthBytes, putLength, SHORT_MAX } from './lengths.ts';
 
 /** Size of a long length. */

@@ -3,7 +3,7 @@
  * followed by an int16, an int32 or a double. Caches hold many small sets, and 8 bytes per score
  * made them larger than in Redis.
  */
-import { viewOf } from '../../runtime/index.ts';
+import { viewOf } from '../../base/runtime/index.ts';
 
 /** Size of a score in a large set and in a journal. */
 export const SCORE_BYTES = 8;

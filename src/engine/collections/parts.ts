@@ -9,7 +9,7 @@
  * change at either end without moving its contents. Sizes are rounded to a few classes, so the hole
  * left by a growing part is soon reused.
  */
-import { copyBytes, invariant, moveBytes, viewOf, withView } from '../../runtime/index.ts';
+import { copyBytes, invariant, moveBytes, viewOf, withView } from '../../base/runtime/index.ts';
 import { Arena, STREAM_WRITES } from '../arena.ts';
 import { HEADER_BYTES } from '../key-search.ts';
 import { CHUNK_BYTES, CHUNK_WORDS } from '../policy/index.ts';

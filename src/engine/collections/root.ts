@@ -7,7 +7,7 @@
  * Every command reads it, so all types share this one class to keep the code monomorphic. V8 took
  * 0.2 µs longer to open a hash when the code had also seen sets, sorted sets and lists.
  */
-import { viewOf } from '../../runtime/index.ts';
+import { viewOf } from '../../base/runtime/index.ts';
 import type { Domain } from '../domain.ts';
 import { FLAGS_AT, PART_UNITS_AT } from '../record-sizes.ts';
 import type { PartTree } from './part-tree.ts';

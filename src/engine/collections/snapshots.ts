@@ -5,7 +5,7 @@
  * Taking a snapshot copies nothing. A part is copied before it is changed or freed, and a deleted
  * collection's trees are kept until the last snapshot of them ends.
  */
-import { invariant } from '../../runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import type { Leftovers } from './leftovers.ts';
 import type { Parts, PartWatcher } from './parts.ts';
 

@@ -15,7 +15,7 @@ import {
   OutputBuffer,
   viewOf,
   withView,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 import { Collection, IS_LARGE, TYPE } from './collection.ts';
 import type { Journal } from './journal.ts';
 import { lengthAt, lengthBytes, putLength, SHORT_MAX } from './lengths.ts';

@@ -1,5 +1,5 @@
 /** State that all collection cursors share: parts, snapshots, the journal and accounting. */
-import { viewOf } from '../../runtime/index.ts';
+import { viewOf } from '../../base/runtime/index.ts';
 import type { Arena } from '../arena.ts';
 import type { Domain } from '../domain.ts';
 import type { RecordObserver } from '../engine-options.ts';

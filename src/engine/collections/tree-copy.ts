@@ -2,7 +2,7 @@
  * Copies a tree part by part. This is many times faster than reinserting the elements, and valid
  * because all collections of an engine use the same hash function.
  */
-import { copyBytes, viewOf } from '../../runtime/index.ts';
+import { copyBytes, viewOf } from '../../base/runtime/index.ts';
 import { MEMBER_ENTRY_BYTES, MEMBER_PART_AT } from './member-index.ts';
 import { ENTRY_BYTES } from './part-tree.ts';
 import type { Parts } from './parts.ts';

@@ -2,7 +2,7 @@
  * Records without keys or values, in typed arrays: only a weight, a hash, an expiry time and a few
  * state bits. Used to simulate a policy's decisions.
  */
-import { invariant } from '../../runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import type { PolicyLinks } from './policy.ts';
 
 /** A record's fields in one word: 21 access bits, 2 of the queue, and whether a fill is due. */

@@ -1,7 +1,7 @@
 /** What the tests of the policies share: an owner of records that runs any sequence of events. */
 import fc from 'fast-check';
 import { expect } from 'vitest';
-import { invariant } from '../../runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import { ArrayLinks } from './array-links.ts';
 import type { EvictionPolicy } from './policy.ts';
 

@@ -21,7 +21,7 @@
  * Invariants: every resident record is in the queue that its bits name; `#bytes` holds the total
  * weight of each queue.
  */
-import { invariant } from '../../runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import { AgingClock } from './aging-clock.ts';
 import { FREQUENCY_MAX, FrequencySketch } from './frequency-sketch.ts';
 import type { EvictionPolicy, PolicyLinks, TableGrowth } from './policy.ts';

@@ -1,5 +1,5 @@
 /** Tenant usage by day, and the days for which it may be incomplete. */
-import { addUsage, dayOf, few, METADATA_KEYS, usagePartSchema } from '../../cluster/index.ts';
+import { addUsage, dayOf, few, METADATA_KEYS, usagePartSchema } from '../../model/index.ts';
 import type { ReadHandlers } from './handlers.ts';
 import { readTenant } from './tenants.ts';
 import type { TenantDayView } from './views.ts';

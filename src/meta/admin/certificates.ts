@@ -1,5 +1,5 @@
 /** Warnings about expiring certificates, for `status` and `doctor`. Imports no schemas. */
-import { few, plural } from '../../cluster/few.ts';
+import { few, plural } from '../../model/few.ts';
 import type { ServingProblem } from './serving.ts';
 import type { ClusterStatus } from './views.ts';
 

@@ -17,7 +17,7 @@ import {
   shardSchema,
   tenantSchema,
   type AuditEvent,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { certificateProblems } from './certificates.ts';
 import { dataPathStatus } from './data-path.ts';
 import { notFound, type Reading, type ReadHandlers } from './handlers.ts';

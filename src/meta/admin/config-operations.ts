@@ -1,6 +1,6 @@
 /** Rows of the table in `schemas.ts`: config documents, and their rollouts. */
 import { z } from 'zod';
-import { configValuesSchema, nameSchema, revisionSchema } from '../../cluster/index.ts';
+import { configValuesSchema, nameSchema, revisionSchema } from '../../model/index.ts';
 import { limit, message, rolloutFields, version } from './fields.ts';
 import { guardedFields, operation, writtenFields } from './operation.ts';
 import { configChangeSchema, configViewSchema, rolloutViewSchema } from './views.ts';

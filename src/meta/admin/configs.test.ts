@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { METADATA_KEYS } from '../../cluster/index.ts';
+import { METADATA_KEYS } from '../../model/index.ts';
 import { put } from '../store/test-support.ts';
 import { AdminWorld } from './test-support.ts';
 

@@ -11,7 +11,7 @@ import {
   type ConfigValues,
   type Rollout,
   type TenantRollout,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { type Draft, settled, type Stored } from '../change/index.ts';
 import {
   checkRevision,

@@ -1,6 +1,6 @@
 /** Rows of the table in `schemas.ts`: tenants' hit rates with other memory limits or policies. */
 import { z } from 'zod';
-import { evictionPolicySchema, nameSchema, revisionSchema } from '../../cluster/index.ts';
+import { evictionPolicySchema, nameSchema, revisionSchema } from '../../model/index.ts';
 import { operation } from './operation.ts';
 
 const GONE = ['ERR_CACHECTL_NOT_FOUND'] as const;

@@ -8,7 +8,7 @@ import {
   withinQuota,
   type HitCurve,
   type ToldCurve,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { AdviceView, CurveView } from './curve-operations.ts';
 import type { Reading, ReadHandlers } from './handlers.ts';
 import { readTenant } from './tenants.ts';

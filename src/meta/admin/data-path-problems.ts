@@ -1,5 +1,5 @@
 /** Describes broken links and refused requests, with their remedies: for `status` and `doctor`. */
-import { few, plural } from '../../cluster/few.ts';
+import { few, plural } from '../../model/few.ts';
 import type { ServingProblem } from './serving.ts';
 import type { ClusterStatus } from './views.ts';
 import { roughTime } from './words.ts';

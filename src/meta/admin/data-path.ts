@@ -1,5 +1,5 @@
 /** The part of `status` that comes from the data path. */
-import { few, STALE_AFTER_MS } from '../../cluster/index.ts';
+import { few, STALE_AFTER_MS } from '../../model/index.ts';
 import { brokenLinks, refusals, unwritableShards } from '../fleet/index.ts';
 import {
   linkProblems,

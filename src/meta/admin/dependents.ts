@@ -2,7 +2,7 @@
  * Records that are deleted with their tenant or namespace, in the same commit: the name may be
  * reused at once, by another owner. Only the audit log and the usage that is billed remain.
  */
-import { adminTokenSchema, METADATA_KEYS } from '../../cluster/index.ts';
+import { adminTokenSchema, METADATA_KEYS } from '../../model/index.ts';
 import type { Draft } from '../change/index.ts';
 
 export function deleteRecordsOfTenant(draft: Draft, tenant: string): void {

@@ -10,7 +10,7 @@ import {
   storedSettingsSchema,
   type ClusterSettings,
   type NodeId,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { Proofs } from '../controller/failover/index.ts';
 import type { Fleet } from '../fleet/index.ts';
 import { conflict, notFound, type WriteHandlers } from './handlers.ts';

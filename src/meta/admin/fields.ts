@@ -1,6 +1,6 @@
 /** Fields that several operations have. */
 import { z } from 'zod';
-import { BAKE_MS_MAX, ROLLOUT_GATES } from '../../cluster/index.ts';
+import { BAKE_MS_MAX, ROLLOUT_GATES } from '../../model/index.ts';
 
 export const nodeName = z.string().min(1).max(63).meta({ description: 'A name or an id.' });
 export const moveId = z.int().min(1);

@@ -5,7 +5,7 @@ import {
   guardrailExampleSchema,
   nameSchema,
   revisionSchema,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { guardedFields, operation, writtenFields } from './operation.ts';
 
 const GONE = ['ERR_CACHECTL_NOT_FOUND'] as const;

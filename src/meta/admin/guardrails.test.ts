@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { GuardrailsCall } from '../../cluster/index.ts';
+import type { GuardrailsCall } from '../../model/index.ts';
 import { idOf, StubNode } from '../test-support.ts';
 import type { OperationInput } from './schemas.ts';
 import { AdminWorld } from './test-support.ts';

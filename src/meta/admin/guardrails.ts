@@ -15,7 +15,7 @@ import {
   type GuardrailHits,
   type GuardrailSettings,
   type GuardrailsRecord,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { Draft, Stored } from '../change/index.ts';
 import type { GuardrailView } from './guardrail-operations.ts';
 import {

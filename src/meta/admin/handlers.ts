@@ -1,5 +1,5 @@
 /** The context of an operation's handler, which is a pure function of it. */
-import { CachectlError, type Revision } from '../../cluster/index.ts';
+import { CachectlError, type Revision } from '../../model/index.ts';
 import { Draft, THIS_COMMIT } from '../change/index.ts';
 import type { Fleet } from '../fleet/index.ts';
 import type { AdminHost } from './host.ts';

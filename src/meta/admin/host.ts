@@ -8,8 +8,8 @@ import type {
   NodeId,
   ObjectiveKind,
   PlannedMove,
-} from '../../cluster/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import type { ObjectiveStatus } from '../objectives/index.ts';
 import type { NodeAccount } from '../controller/index.ts';
 import type { Fleet } from '../fleet/index.ts';

@@ -1,5 +1,5 @@
 /** Hot keys, from the nodes' latest reports. */
-import { METADATA_KEYS, nodeRecordSchema } from '../../cluster/index.ts';
+import { METADATA_KEYS, nodeRecordSchema } from '../../model/index.ts';
 import type { ReadHandlers } from './handlers.ts';
 import { readTenant } from './tenants.ts';
 import { silentNodesOf } from './usage.ts';

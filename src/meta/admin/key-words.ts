@@ -2,7 +2,7 @@
  * Text that explains where a key belongs and why it may be missing, shared by the CLI and the
  * console. It imports only the slot function.
  */
-import { slotOfKey } from '../../cluster/slots.ts';
+import { slotOfKey } from '../../model/slots.ts';
 import { lossOfReceipts, mayHaveLost } from './receipt-words.ts';
 import type { ReceiptView, ShardView } from './views.ts';
 

@@ -6,7 +6,7 @@ import {
   METADATA_KEYS,
   storedSettings,
   storedSettingsSchema,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { conflict, notFound, type WriteHandlers } from './handlers.ts';
 
 export const leaseWrites = {

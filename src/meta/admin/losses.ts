@@ -1,5 +1,5 @@
 /** Reports of unexpected data loss: the tenant, the amount, the time and a remedy. */
-import { LOSS_OVER_MS, lossInWords, lossRecordSchema, METADATA_KEYS } from '../../cluster/index.ts';
+import { LOSS_OVER_MS, lossInWords, lossRecordSchema, METADATA_KEYS } from '../../model/index.ts';
 import type { Reading } from './handlers.ts';
 import type { LossView } from './views.ts';
 import { roughTime } from './words.ts';

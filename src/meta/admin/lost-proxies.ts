@@ -2,13 +2,7 @@
  * A proxy whose heartbeats stop is removed from the cluster, although it may be running, cut off,
  * and failing its clients. The audit log keeps it in `status` until load balancers have noticed.
  */
-import {
-  auditEventSchema,
-  few,
-  LOST_PROXY,
-  METADATA_KEYS,
-  readKnown,
-} from '../../cluster/index.ts';
+import { auditEventSchema, few, LOST_PROXY, METADATA_KEYS, readKnown } from '../../model/index.ts';
 import type { Reading } from './handlers.ts';
 import type { ServingProblem } from './serving.ts';
 

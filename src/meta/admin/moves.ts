@@ -10,7 +10,7 @@ import {
   type PlannedMove,
   type Shard,
   type ShardId,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { Draft, Stored } from '../change/index.ts';
 import {
   conflict,

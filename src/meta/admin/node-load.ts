@@ -1,5 +1,5 @@
 /** The operations per second of a node or proxy, by its last heartbeat. */
-import type { HeartbeatCall } from '../../cluster/index.ts';
+import type { HeartbeatCall } from '../../model/index.ts';
 
 const total = (all: ReadonlyArray<{ readonly opsPerSecond: number }> = []): number =>
   all.reduce((sum, { opsPerSecond }) => sum + opsPerSecond, 0);

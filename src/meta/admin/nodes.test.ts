@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { METADATA_KEYS, slotOfKey } from '../../cluster/index.ts';
-import type { NodeFacts, NodeId } from '../../cluster/index.ts';
+import { METADATA_KEYS, slotOfKey } from '../../model/index.ts';
+import type { NodeFacts, NodeId } from '../../model/index.ts';
 import { at, idOf, StubNode } from '../test-support.ts';
 import { AdminWorld } from './test-support.ts';
 

@@ -13,7 +13,7 @@ import {
   type NodeId,
   type NodeRecord,
   type Shard,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { type Draft, settled, type Stored } from '../change/index.ts';
 import {
   checkRevision,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { asRevision } from '../../cluster/index.ts';
+import { asRevision } from '../../model/index.ts';
 import { AdminWorld } from './test-support.ts';
 
 const AVAILABLE = { kind: 'availability', target: 0.999 } as const;

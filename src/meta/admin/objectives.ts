@@ -9,7 +9,7 @@ import {
   type Objective,
   type ObjectivesRecord,
   type Revision,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { WINDOWS_MS, type ObjectiveStatus } from '../objectives/index.ts';
 import { settled } from '../change/index.ts';
 import {

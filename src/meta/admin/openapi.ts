@@ -1,6 +1,6 @@
 /** The OpenAPI 3.1 document of the HTTP API, generated from the table of operations. */
 import { z } from 'zod';
-import { ERRORS, type ErrorCode } from '../../cluster/index.ts';
+import { ERRORS, type ErrorCode } from '../../model/index.ts';
 import { COMMON_ERRORS, type Operation } from './operation.ts';
 import { OPERATIONS } from './schemas.ts';
 import { watchEventSchema } from './views.ts';

@@ -1,6 +1,6 @@
 /** The definition of an admin operation. `schemas.ts` has the table of all of them. */
 import { z } from 'zod';
-import { revisionSchema, type ErrorCode } from '../../cluster/index.ts';
+import { revisionSchema, type ErrorCode } from '../../model/index.ts';
 
 export type HttpMethod = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 

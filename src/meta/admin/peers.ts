@@ -3,9 +3,9 @@
  * this peer can commit nothing. So their audit event is committed first, after all checks: without
  * it there is no change. If the change then fails, a second event says so.
  */
-import { ADDRESS_FORM, CachectlError, parseAddress } from '../../cluster/index.ts';
-import type { RpcOutcome } from '../../rpc/index.ts';
-import { invariant } from '../../runtime/index.ts';
+import { ADDRESS_FORM, CachectlError, parseAddress } from '../../model/index.ts';
+import type { RpcOutcome } from '../../base/rpc/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import type { NewEvent } from '../change/index.ts';
 import { conflict, exists, notFound } from './handlers.ts';
 import type { AdminHost, Settled } from './host.ts';

@@ -1,5 +1,5 @@
 /** A tenant's priority. It is stored with its guardrails, which older releases ignore too. */
-import { guardrailsSchema, METADATA_KEYS, type Priority } from '../../cluster/index.ts';
+import { guardrailsSchema, METADATA_KEYS, type Priority } from '../../model/index.ts';
 import type { Draft } from '../change/index.ts';
 
 export function priorityOf(draft: Draft, tenant: string): Priority {

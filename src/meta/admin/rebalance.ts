@@ -14,7 +14,7 @@ import {
   type ShardId,
   type ShardLoad,
   type ShardMap,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { conflict, type Reading, type ReadHandlers, type WriteHandlers } from './handlers.ts';
 import { beginMoves } from './moves.ts';
 import { oldPrimaryOf } from '../change/index.ts';

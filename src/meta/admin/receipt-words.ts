@@ -1,5 +1,5 @@
 /** Describes receipts, for `status`, `why`, `dev` and the console. */
-import { plural } from '../../cluster/few.ts';
+import { plural } from '../../model/few.ts';
 import type { ReceiptView } from './views.ts';
 import { roughTime } from './words.ts';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { METADATA_KEYS, receiptSchema, type Receipt } from '../../cluster/index.ts';
+import { METADATA_KEYS, receiptSchema, type Receipt } from '../../model/index.ts';
 import { put } from '../store/test-support.ts';
 import { idOf } from '../test-support.ts';
 import { AdminWorld } from './test-support.ts';

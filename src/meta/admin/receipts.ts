@@ -7,7 +7,7 @@ import {
   readKnown,
   receiptSchema,
   type Receipt,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { Reading, ReadHandlers } from './handlers.ts';
 import { readShard } from './moves.ts';
 import { lossOfReceipts, mayHaveLost } from './receipt-words.ts';

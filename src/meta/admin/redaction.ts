@@ -1,5 +1,5 @@
 /** Removes secrets from stored records before they leave a meta peer. */
-import { bootFingerprint, METADATA_KEYS } from '../../cluster/index.ts';
+import { bootFingerprint, METADATA_KEYS } from '../../model/index.ts';
 
 /** By key prefix: the field that holds hashes of secrets. */
 const HASH_FIELDS = [

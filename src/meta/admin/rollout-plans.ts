@@ -6,7 +6,7 @@ import {
   rolloutPlanSchema,
   type RolloutGate,
   type RolloutPlan,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { Draft } from '../change/index.ts';
 import { conflict, type Reading, type Writing } from './handlers.ts';
 

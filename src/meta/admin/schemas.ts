@@ -15,7 +15,7 @@ import {
   revisionSchema,
   shardIdSchema,
   tenantSettingsSchema,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import * as fields from './fields.ts';
 import { CONFIG_OPERATIONS } from './config-operations.ts';
 import { CURVE_OPERATIONS } from './curve-operations.ts';

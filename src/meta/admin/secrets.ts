@@ -2,8 +2,8 @@
  * Generates secrets, which are shown once and stored as a hash. Hashes are computed off the event
  * loop, a few at a time, so that heartbeats do not wait for them.
  */
-import { formatSecretHash, SECRET_HASH } from '../../cluster/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+import { formatSecretHash, SECRET_HASH } from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 
 const SECRET_BYTES = 24;
 /** Concurrent hashes, limited to leave threads of the pool for disk I/O. */

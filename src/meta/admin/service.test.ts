@@ -6,8 +6,8 @@ import {
   countersSchema,
   METADATA_KEYS,
   namespaceSchema,
-} from '../../cluster/index.ts';
-import type { RpcOutcome } from '../../rpc/index.ts';
+} from '../../model/index.ts';
+import type { RpcOutcome } from '../../base/rpc/index.ts';
 import { put } from '../store/test-support.ts';
 import { StubNode } from '../test-support.ts';
 import type { OperationOutput } from './schemas.ts';

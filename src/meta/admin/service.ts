@@ -10,9 +10,9 @@
  * - Every call is answered by its deadline. If a write's outcome is unknown, the error has
  *   `details.maybeApplied`.
  */
-import { CachectlError, type Revision } from '../../cluster/index.ts';
-import { invariant, InvariantError } from '../../runtime/index.ts';
-import type { RpcOutcome } from '../../rpc/index.ts';
+import { CachectlError, type Revision } from '../../model/index.ts';
+import { invariant, InvariantError } from '../../base/runtime/index.ts';
+import type { RpcOutcome } from '../../base/rpc/index.ts';
 import type { CommitOutcome, StoreRefusal } from '../store/index.ts';
 import { generatedEvent } from './audit.ts';
 import { billReads } from './bills.ts';

@@ -1,7 +1,7 @@
 /** Why requests are not served, or may not be, with the remedy: for `status` and `doctor`. */
-import { few } from '../../cluster/few.ts';
-import { grantedMs, LEASE_TIMES, STALE_AFTER_MS, TIMING, withLease } from '../../cluster/timing.ts';
-import type { Tenant } from '../../cluster/index.ts';
+import { few } from '../../model/few.ts';
+import { grantedMs, LEASE_TIMES, STALE_AFTER_MS, TIMING, withLease } from '../../model/timing.ts';
+import type { Tenant } from '../../model/index.ts';
 import type { ClusterStatus, NodeView } from './views.ts';
 
 export interface ServingProblem {

@@ -15,7 +15,7 @@ import {
   type NodeId,
   type NodeRecord,
   type Shard,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { Draft, Stored } from '../change/index.ts';
 import { isReporting, isStale } from '../fleet/index.ts';
 import type { Reading } from './handlers.ts';

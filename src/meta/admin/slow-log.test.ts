@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { WorkCall } from '../../cluster/index.ts';
+import type { WorkCall } from '../../model/index.ts';
 import { idOf, StubNode } from '../test-support.ts';
 import { AdminWorld } from './test-support.ts';
 

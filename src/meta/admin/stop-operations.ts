@@ -1,6 +1,6 @@
 /** A row of the table in `schemas.ts`: stopping all nodes for a warm restart. */
 import { z } from 'zod';
-import { NODE_WAIT_MS } from '../../cluster/warm-restart.ts';
+import { NODE_WAIT_MS } from '../../model/warm-restart.ts';
 import { operation, writeFields, writtenFields } from './operation.ts';
 
 export const STOP_OPERATIONS = [

@@ -15,7 +15,7 @@ import {
   TIMING,
   type NodeRecord,
   type StopOrder,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { conflict, type Reading, type WriteHandlers } from './handlers.ts';
 import { readMap } from './shard-views.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { PUSHES } from '../../cluster/index.ts';
+import { PUSHES } from '../../model/index.ts';
 import { StubNode } from '../test-support.ts';
 import { AdminWorld } from './test-support.ts';
 

@@ -8,7 +8,7 @@ import {
   type RolloutGate,
   type Tenant,
   type TenantRollout,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { Draft, Stored } from '../change/index.ts';
 import { conflict, notFound, type Writing } from './handlers.ts';
 import { refuseUnreported } from './rollout-plans.ts';

@@ -18,7 +18,7 @@ import {
   type Namespace,
   type Revision,
   type Tenant,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { type Draft, settled, type Stored } from '../change/index.ts';
 import { deleteRecordsOfNamespace, deleteRecordsOfTenant } from './dependents.ts';
 import {

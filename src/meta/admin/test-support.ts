@@ -1,5 +1,5 @@
 /** What the tests of this folder share: a group whose peers carry out the operations of the API. */
-import type { RpcOutcome } from '../../rpc/index.ts';
+import type { RpcOutcome } from '../../base/rpc/index.ts';
 import { MetaWorld } from '../test-support.ts';
 import {
   adminCalls,

@@ -1,6 +1,6 @@
 /** Rows of the table in `schemas.ts`: tokens of people and programs. */
 import { z } from 'zod';
-import { adminTokenSchema, nameSchema, revisionSchema, ROLES } from '../../cluster/index.ts';
+import { adminTokenSchema, nameSchema, revisionSchema, ROLES } from '../../model/index.ts';
 import { operation, writeFields, writtenFields } from './operation.ts';
 
 const DAY_MS = 86_400_000;

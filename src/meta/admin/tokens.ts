@@ -6,7 +6,7 @@ import {
   hasFeature,
   METADATA_KEYS,
   type AdminToken,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { conflict, exists, notFound, type ReadHandlers, type WriteHandlers } from './handlers.ts';
 import { readTenant } from './tenants.ts';
 import type { AdminTokenView } from './token-operations.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { FEATURE_VERSION, METADATA_KEYS } from '../../cluster/index.ts';
-import { RpcServer } from '../../rpc/index.ts';
+import { FEATURE_VERSION, METADATA_KEYS } from '../../model/index.ts';
+import { RpcServer } from '../../base/rpc/index.ts';
 import { KEEPERS, StubNode, type Keeper } from '../test-support.ts';
 import { AdminWorld } from './test-support.ts';
 

@@ -7,7 +7,7 @@ import {
   nodeRecordSchema,
   storedSettings,
   storedSettingsSchema,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { conflict, notFound, type Answer, type Reading, type Writing } from './handlers.ts';
 import type { FeatureVersions } from './host.ts';
 

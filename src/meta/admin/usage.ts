@@ -10,7 +10,7 @@ import {
   type QuotaRefusalCounts,
   type ShardReport,
   type TenantUsage,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { ReadHandlers, Reading } from './handlers.ts';
 import { latencyOf } from './nodes.ts';
 import { opsOf } from './node-load.ts';

@@ -6,7 +6,7 @@ import {
   secretHashSchema,
   userNameSchema,
   userSchema,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { guardedFields, operation, writeFields, writtenFields } from './operation.ts';
 
 const GONE = ['ERR_CACHECTL_NOT_FOUND'] as const;

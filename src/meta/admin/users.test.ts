@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CONNECT_RULES, digestOf, METADATA_KEYS, PUSHES, type User } from '../../cluster/index.ts';
+import { CONNECT_RULES, digestOf, METADATA_KEYS, PUSHES, type User } from '../../model/index.ts';
 import { put } from '../store/test-support.ts';
 import { StubNode } from '../test-support.ts';
 import { AdminWorld } from './test-support.ts';

@@ -19,7 +19,7 @@ import {
   type Revision,
   type SecretRecord,
   type User,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { Draft, Stored } from '../change/index.ts';
 import {
   checkRevision,

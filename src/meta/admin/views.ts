@@ -28,7 +28,7 @@ import {
   nodeIdSchema,
   lossRecordSchema,
   usagePartSchema,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { dataPathFields } from './data-path-views.ts';
 
 const count = z.int().min(0);

@@ -1,6 +1,6 @@
 /** Rows of the table in `schemas.ts`: the nodes' reports on their workload. */
 import { z } from 'zod';
-import { nameSchema, revisionSchema, workloadSchema } from '../../cluster/index.ts';
+import { nameSchema, revisionSchema, workloadSchema } from '../../model/index.ts';
 import { limit, nodeName, sinceMs } from './fields.ts';
 import { operation } from './operation.ts';
 import {

@@ -5,7 +5,7 @@ import {
   METADATA_KEYS,
   nodeRecordSchema,
   type Workload,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { ReadHandlers } from './handlers.ts';
 
 export const workloadReads = {

@@ -11,7 +11,7 @@ import {
   shardSlots,
   type Counters,
   type ShardMap,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { put } from '../store/test-support.ts';
 import { type Basis, Change } from './change.ts';
 

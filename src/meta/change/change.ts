@@ -23,8 +23,8 @@ import {
   type ShardChange,
   type ShardId,
   type ShardMap,
-} from '../../cluster/index.ts';
-import { invariant } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import type { Transaction } from '../store/index.ts';
 
 /** The state that a decision is based on: `ClusterState` for loops, the store for admin calls. */

@@ -6,8 +6,8 @@
  * may still commit later, but only while its conditions hold, and so before any change with the
  * same conditions.
  */
-import { METADATA_KEYS, type Revision } from '../../cluster/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+import { METADATA_KEYS, type Revision } from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import type { MetadataStore } from '../store/index.ts';
 import type { ClusterState } from '../fleet/index.ts';
 import type { Change } from './change.ts';

@@ -5,7 +5,7 @@
  * It depends on every key that it reads, so it commits only if those reads are still current.
  */
 import type { z } from 'zod';
-import { invariant } from '../../runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import {
   asRevision,
   countersSchema,
@@ -13,7 +13,7 @@ import {
   METADATA_KEYS,
   readKnown,
   type Revision,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { Change, THIS_COMMIT } from './change.ts';
 
 /** A record, with the revision of its last change. */

@@ -10,7 +10,7 @@
  * which nodes it has asked. So it can be stopped between any two steps, and a new leader continues
  * from the store, with its timers restarted.
  */
-import type { NodeId, Push, PushTopic } from '../../cluster/index.ts';
+import type { NodeId, Push, PushTopic } from '../../model/index.ts';
 import type { Fleet } from '../fleet/index.ts';
 import type { Change } from './change.ts';
 

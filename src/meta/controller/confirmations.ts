@@ -2,7 +2,7 @@
  * Batches leadership confirmations for heartbeats. Each round costs a round trip to every peer, and
  * a thousand nodes would otherwise need four thousand rounds per second.
  */
-import type { Clock, Timers } from '../../runtime/index.ts';
+import type { Clock, Timers } from '../../base/runtime/index.ts';
 
 /** Minimum interval between rounds, per node in the cluster. Far shorter than a lease. */
 const PER_NODE_US = 5;

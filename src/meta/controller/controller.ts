@@ -45,9 +45,9 @@ import {
   type RegisterAnswer,
   type RegisterCall,
   type WorkCall,
-} from '../../cluster/index.ts';
-import type { RpcSession } from '../../rpc/index.ts';
-import { invariant, localLagUs, type Runtime, type Timer } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import type { RpcSession } from '../../base/rpc/index.ts';
+import { invariant, localLagUs, type Runtime, type Timer } from '../../base/runtime/index.ts';
 import { HistoryLoop, UsageLoop } from '../history/index.ts';
 import { ObjectiveLoop, type AlertSink } from '../objectives/index.ts';
 import type { MetadataStore } from '../store/index.ts';

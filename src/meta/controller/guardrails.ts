@@ -9,7 +9,7 @@ import {
   type GuardrailsCall,
   type NodeId,
   type ToldGuardrailHits,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

@@ -7,7 +7,7 @@ import {
   nodeIdOfName,
   nodeRecordSchema,
   type ToldKey,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { KeyChange } from '../store/index.ts';
 import { ClusterState, HotKeyReports } from '../fleet/index.ts';
 import { watchOf } from '../fleet/test-support.ts';

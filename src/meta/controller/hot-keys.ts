@@ -5,7 +5,7 @@
  * Events are rate-limited: a key is recorded only if the budget allows both of its events. A key
  * that is not recorded is still treated as hot.
  */
-import { METADATA_KEYS, type ToldKey, type HotKeyRecord } from '../../cluster/index.ts';
+import { METADATA_KEYS, type ToldKey, type HotKeyRecord } from '../../model/index.ts';
 import type { HotKeyReports, Fleet } from '../fleet/index.ts';
 import {
   Change,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nodeIdOfName } from '../../cluster/index.ts';
+import { nodeIdOfName } from '../../model/index.ts';
 import { ClusterState } from '../fleet/index.ts';
 import { watchOf } from '../fleet/test-support.ts';
 import { InterruptionLoop } from './interruptions.ts';

@@ -4,7 +4,7 @@ import {
   type InterruptionCause,
   type InterruptionsCall,
   type NodeId,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

@@ -1,5 +1,5 @@
 /** The loops of a controller, in the order in which they are stepped. */
-import type { LeaseTimes, NodeDetailsCall, NodeId } from '../../cluster/index.ts';
+import type { LeaseTimes, NodeDetailsCall, NodeId } from '../../model/index.ts';
 import type { ControllerLoop } from '../change/index.ts';
 import type { ControllerRules } from '../rules.ts';
 import {

@@ -8,7 +8,7 @@ import {
   type HeartbeatCall,
   type NodeRecord,
   type TenantUsage,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { Keyspace } from '../store/keyspace.ts';
 import { ClusterState } from '../fleet/index.ts';
 import { watchOf } from '../fleet/test-support.ts';

@@ -10,7 +10,7 @@ import {
   type LossRecord,
   type NodeId,
   lossInWords,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { clientRuntime } from '../../runtime/node/client.ts';
+import { clientRuntime } from '../../base/runtime/node/client.ts';
 import { ConsulStore } from './consul.ts';
 
 /** A member that gives one response to every request. */

@@ -6,8 +6,13 @@
  * has, so each write deletes the key first, in the same transaction.
  */
 import { z } from 'zod';
-import { formatAddress } from '../../cluster/index.ts';
-import { SystemError, type Address, type ClientRuntime, type Done } from '../../runtime/index.ts';
+import { formatAddress } from '../../model/index.ts';
+import {
+  SystemError,
+  type Address,
+  type ClientRuntime,
+  type Done,
+} from '../../base/runtime/index.ts';
 import type { ExternalStore, ExternalWrite, StoredValue, WriteOutcome } from './external-store.ts';
 import type { HttpResponse } from './http-client.ts';
 import { HttpMembers, quoteResponse, TOO_MANY_REQUESTS } from './http-members.ts';

@@ -4,8 +4,13 @@
  * https://etcd.io/docs/v3.5/dev-guide/api_grpc_gateway/
  */
 import { z } from 'zod';
-import { formatAddress } from '../../cluster/index.ts';
-import { SystemError, type Address, type Done, type ClientRuntime } from '../../runtime/index.ts';
+import { formatAddress } from '../../model/index.ts';
+import {
+  SystemError,
+  type Address,
+  type Done,
+  type ClientRuntime,
+} from '../../base/runtime/index.ts';
 import type { ExternalStore, ExternalWrite, StoredValue, WriteOutcome } from './external-store.ts';
 import { faultOfVersion } from './versions.ts';
 import type { HttpResponse } from './http-client.ts';

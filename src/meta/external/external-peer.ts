@@ -45,7 +45,7 @@ import {
   localLagUs,
   SystemError,
   type Timer,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 import { nowUsOf, othersOf, type ExternalPeerOptions, type Host } from './host.ts';
 import { Lead } from './lead.ts';
 import { LogFollower } from './log-follower.ts';

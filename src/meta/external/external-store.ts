@@ -7,7 +7,7 @@
  * - The error's code is `EACCES` if the store rejects the credentials.
  * - There are no watches: peers notify each other when there is something to read.
  */
-import type { Done } from '../../runtime/index.ts';
+import type { Done } from '../../base/runtime/index.ts';
 
 /** Identifies one state of a key. Versions never repeat, unless the key is deleted. */
 export type Version = string;

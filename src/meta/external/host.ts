@@ -11,7 +11,7 @@ import type {
 import type { SessionStateMachine } from '../../raft/sessions.ts';
 import type { MessageBody } from '../../raft/state.ts';
 import type { Steps } from '../../raft/steps.ts';
-import type { Address, Runtime, SystemError } from '../../runtime/index.ts';
+import type { Address, Runtime, SystemError } from '../../base/runtime/index.ts';
 import type { ExternalStore } from './external-store.ts';
 import type { LogFollower } from './log-follower.ts';
 import type { ExternalRules } from './rules.ts';

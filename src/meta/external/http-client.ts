@@ -11,7 +11,7 @@ import {
   type Done,
   type ClientRuntime,
   type Timer,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 
 export interface HttpResponse {
   readonly status: number;

@@ -2,7 +2,7 @@
  * Selects among the members of an HTTP store. Calls go to the member that answered last. After a
  * timeout, which may mean a partition, or a rate limit, the next call goes to another member.
  */
-import type { Address, ClientRuntime, Done } from '../../runtime/index.ts';
+import type { Address, ClientRuntime, Done } from '../../base/runtime/index.ts';
 import { HttpClient, type HttpRequest, type HttpResponse } from './http-client.ts';
 
 /** While no member answers in time, timeouts double, up to this factor. */

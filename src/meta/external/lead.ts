@@ -10,7 +10,7 @@ import type { Index, PeerId, Term } from '../../raft/index.ts';
 import { keyOfCommand } from '../../raft/peer-requests.ts';
 import { decodeCommand } from '../../raft/sessions.ts';
 import { waitFor, type Steps } from '../../raft/steps.ts';
-import type { Address } from '../../runtime/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
 import { SIGN_MS } from './canvass.ts';
 import type { Version, WriteOutcome } from './external-store.ts';
 import { nowUsOf, othersOf, type Host } from './host.ts';

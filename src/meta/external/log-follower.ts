@@ -9,7 +9,7 @@ import { decodeConfiguration, EMPTY_CONFIGURATION } from '../../raft/configurati
 import { asIndex, asTerm, type Configuration, type Index, type Term } from '../../raft/index.ts';
 import type { SessionAnswer, SessionStateMachine } from '../../raft/sessions.ts';
 import { waitFor, type Steps } from '../../raft/steps.ts';
-import { invariant, SystemError, type Done } from '../../runtime/index.ts';
+import { invariant, SystemError, type Done } from '../../base/runtime/index.ts';
 import type { Demand, ExternalStore, StoredValue, Version } from './external-store.ts';
 import {
   decodeBase,

@@ -5,7 +5,7 @@
  * One record is in flight at a time. If the response is lost, the write is retried until its
  * outcome is known. The key is the same, so the record is stored only once.
  */
-import { invariant, SystemError, type Runtime } from '../../runtime/index.ts';
+import { invariant, SystemError, type Runtime } from '../../base/runtime/index.ts';
 import { runSteps, waitFor, type Steps } from '../../raft/steps.ts';
 import type { Term } from '../../raft/index.ts';
 import type {

@@ -3,7 +3,7 @@
  * unreachable.
  */
 import { runSteps, waitFor, type Steps } from '../../raft/steps.ts';
-import { SystemError } from '../../runtime/index.ts';
+import { SystemError } from '../../base/runtime/index.ts';
 import { ExternalPeer } from './external-peer.ts';
 import type { ExternalStore, ExternalWrite, WriteOutcome } from './external-store.ts';
 import type { ExternalPeerOptions } from './host.ts';

@@ -28,7 +28,7 @@ import {
   type PeerId,
   type Term,
 } from '../../raft/index.ts';
-import type { Address } from '../../runtime/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
 
 const FORMAT = 1;
 const NUMBER_DIGITS = 16;

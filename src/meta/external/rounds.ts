@@ -2,7 +2,7 @@
  * Coalesces concurrent requests into rounds. Each request is answered by a round that started after
  * it, never by one that was already in flight.
  */
-import type { Runtime } from '../../runtime/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 
 export class Rounds<T> {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;

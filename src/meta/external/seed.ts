@@ -10,7 +10,7 @@ import { EMPTY_CONFIGURATION } from '../../raft/configuration.ts';
 import { asIndex, asTerm, type StateMachine } from '../../raft/index.ts';
 import { SESSION_LIMITS, SESSION_RULES, SessionStateMachine } from '../../raft/sessions.ts';
 import { runSteps, waitFor, type Steps } from '../../raft/steps.ts';
-import { SystemError } from '../../runtime/index.ts';
+import { SystemError } from '../../base/runtime/index.ts';
 import type { ExternalStore, ExternalWrite, Version, WriteOutcome } from './external-store.ts';
 import { read, refuseUnfit } from './log-follower.ts';
 import { decodeIdentity, encodeBase, encodeIdentity, KEYS } from './records.ts';

@@ -9,7 +9,7 @@
 import { crc32 } from 'node:zlib';
 import { runSteps, type Steps } from '../../raft/steps.ts';
 import type { SessionStateMachine } from '../../raft/sessions.ts';
-import { SystemError } from '../../runtime/index.ts';
+import { SystemError } from '../../base/runtime/index.ts';
 import type { LogFollower } from './log-follower.ts';
 import type { LogWriter } from './log-writer.ts';
 import { encodeBase, KEYS, PIECE_BYTES, type Base } from './records.ts';

@@ -1,6 +1,6 @@
 /** The supported external stores. */
-import { formatAddress, parseAddress } from '../../cluster/index.ts';
-import type { Address, ClientRuntime } from '../../runtime/index.ts';
+import { formatAddress, parseAddress } from '../../model/index.ts';
+import type { Address, ClientRuntime } from '../../base/runtime/index.ts';
 import { ConsulStore } from './consul.ts';
 import { EtcdStore } from './etcd.ts';
 import type { ExternalStore } from './external-store.ts';

@@ -8,7 +8,7 @@
  * A full store rejects every takeover. If the leader record is still this process's own, no other
  * peer has led since it was written, so the process leads again under that record, without a write.
  */
-import { formatAddress } from '../../cluster/index.ts';
+import { formatAddress } from '../../model/index.ts';
 import { asTerm, isSilent, type PeerId, type Term } from '../../raft/index.ts';
 import { waitFor, type Steps } from '../../raft/steps.ts';
 import { Canvass, Signs } from './canvass.ts';

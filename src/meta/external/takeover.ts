@@ -7,7 +7,7 @@
  */
 import { asTerm, type PeerId, type Term } from '../../raft/index.ts';
 import { waitFor, type Steps } from '../../raft/steps.ts';
-import { SystemError, type Address } from '../../runtime/index.ts';
+import { SystemError, type Address } from '../../base/runtime/index.ts';
 import type { ExternalStore, StoredValue, WriteOutcome } from './external-store.ts';
 import { read } from './log-follower.ts';
 import type { Leadership } from './log-writer.ts';

@@ -1,5 +1,5 @@
 /** Operator-facing problems of an external store. Each is logged once, and again when resolved. */
-import type { Log } from '../../runtime/index.ts';
+import type { Log } from '../../base/runtime/index.ts';
 
 /** In order of importance. */
 const KINDS = ['history', 'membership', 'silence', 'refusal', 'slowness'] as const;

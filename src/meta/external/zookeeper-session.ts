@@ -12,7 +12,7 @@ import {
   type Done,
   type ClientRuntime,
   type Timer,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 import {
   decodeConnected,
   decodeReply,

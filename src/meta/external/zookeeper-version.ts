@@ -1,7 +1,7 @@
 /**
  * Gets a ZooKeeper server's version with `srvr`, the only four-letter command enabled by default.
  */
-import { OutputBuffer, type Address, type ClientRuntime } from '../../runtime/index.ts';
+import { OutputBuffer, type Address, type ClientRuntime } from '../../base/runtime/index.ts';
 
 const QUESTION = Buffer.from('srvr');
 const ANSWER_BYTES_MAX = 4096;

@@ -5,8 +5,13 @@
  * A server answers reads from its own state, which may be stale. But writes go through a quorum,
  * and a session sees its own writes. So each batch of reads is preceded by a no-op transaction.
  */
-import { formatAddress } from '../../cluster/index.ts';
-import { SystemError, type Address, type Done, type ClientRuntime } from '../../runtime/index.ts';
+import { formatAddress } from '../../model/index.ts';
+import {
+  SystemError,
+  type Address,
+  type Done,
+  type ClientRuntime,
+} from '../../base/runtime/index.ts';
 import type { ExternalStore, ExternalWrite, StoredValue, WriteOutcome } from './external-store.ts';
 import {
   decodeData,

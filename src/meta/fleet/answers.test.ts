@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { asEpoch, asShardId, nodeIdOfName, type ReportCall } from '../../cluster/index.ts';
+import { asEpoch, asShardId, nodeIdOfName, type ReportCall } from '../../model/index.ts';
 import { Answers } from './answers.ts';
 
 const node = nodeIdOfName('n1');

@@ -5,7 +5,7 @@
  * share an id but are answered separately, so a node's answers are merged, keeping the newest per
  * shard.
  */
-import type { NodeId, ReportCall } from '../../cluster/index.ts';
+import type { NodeId, ReportCall } from '../../model/index.ts';
 
 const IDS_MAX = 1024;
 const NONE: ReadonlyMap<NodeId, ReportCall> = new Map();

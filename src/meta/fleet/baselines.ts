@@ -5,7 +5,7 @@
  * ones prove nothing about it. A copy that has reached the baseline has all such writes. Baselines
  * are not stored: a leader has none until it gets a heartbeat from the primary.
  */
-import type { Epoch, NodeId, Shard, ShardId, ShardMap, ShardReport } from '../../cluster/index.ts';
+import type { Epoch, NodeId, Shard, ShardId, ShardMap, ShardReport } from '../../model/index.ts';
 import type { ClusterState } from './cluster-state.ts';
 
 interface Baseline {

@@ -6,7 +6,7 @@ import {
   namespaceSchema,
   tenantSchema,
   type Revision,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { Entry, StoreView, WatchEvent } from '../store/index.ts';
 import { ClusterState } from './cluster-state.ts';
 

@@ -77,9 +77,9 @@ import {
   type UsageSource,
   type User,
   type WitnessRecord,
-} from '../../cluster/index.ts';
-import { invariant } from '../../runtime/index.ts';
-import type { Log } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
+import type { Log } from '../../base/runtime/index.ts';
 import type { Compare, StoreView, WatchEvent } from '../store/index.ts';
 import { ReceiptIndex } from './receipt-index.ts';
 import { Table } from './table.ts';

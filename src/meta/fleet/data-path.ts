@@ -13,7 +13,7 @@ import {
   type NodeId,
   type Shard,
   type Tenant,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { Fleet } from './fleet.ts';
 
 export interface BrokenLink {

@@ -13,7 +13,7 @@ import {
   type NodeId,
   type NodeRecord,
   type WitnessSet,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { ControllerRules } from '../rules.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { Leases } from './leases.ts';

@@ -9,7 +9,7 @@ import {
   nodeIdOfName,
   nodeRecordSchema,
   type NodeId,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { ClusterState } from './cluster-state.ts';
 import { unheardFleet } from './fleet.ts';
 import { watchOf } from './test-support.ts';

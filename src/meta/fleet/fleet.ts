@@ -30,7 +30,7 @@ import {
   type Revision,
   type ShardId,
   type ShardReport,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { CONTROLLER_RULES, type ControllerRules } from '../rules.ts';
 import type { Answers } from './answers.ts';
 import { Baselines } from './baselines.ts';

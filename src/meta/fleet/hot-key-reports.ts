@@ -1,5 +1,5 @@
 /** The hot keys from each node's latest report. */
-import type { ToldKey, HotKeysCall, NodeId } from '../../cluster/index.ts';
+import type { ToldKey, HotKeysCall, NodeId } from '../../model/index.ts';
 import { LastTold } from './last-told.ts';
 
 /** Nodes report hot keys about once per second. */

@@ -1,5 +1,5 @@
 /** Each node's latest periodic report, until it expires. In memory, for one leadership term. */
-import type { NodeId } from '../../cluster/index.ts';
+import type { NodeId } from '../../model/index.ts';
 
 export class LastTold<Told> {
   readonly #keptUs: number;

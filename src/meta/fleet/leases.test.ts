@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { heartbeatCallSchema, LEASE_TIMES, nodeIdOfName } from '../../cluster/index.ts';
-import { LAG_WINDOW_MS } from '../../runtime/index.ts';
+import { heartbeatCallSchema, LEASE_TIMES, nodeIdOfName } from '../../model/index.ts';
+import { LAG_WINDOW_MS } from '../../base/runtime/index.ts';
 import { Leases } from './leases.ts';
 import { CONTROLLER_RULES } from '../rules.ts';
 

@@ -19,7 +19,7 @@ import {
   type HeartbeatCall,
   type LeaseTimes,
   type NodeId,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { ControllerRules } from '../rules.ts';
 import { MachineLags } from './machine-lags.ts';
 

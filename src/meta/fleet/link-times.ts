@@ -1,5 +1,5 @@
 /** Tracks when links were cut and when shards were switched, by this leader's clock. Pure. */
-import { STALE_AFTER_MS, type NodeId, type ShardId, type ShardMap } from '../../cluster/index.ts';
+import { STALE_AFTER_MS, type NodeId, type ShardId, type ShardMap } from '../../model/index.ts';
 import type { Leases } from './leases.ts';
 
 type Heard = Pick<Leases, 'isAlive' | 'heartbeatOf' | 'heardAgoMs'>;

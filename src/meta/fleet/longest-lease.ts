@@ -2,7 +2,7 @@
  * The durations of the longest lease that a node may hold. They are live getters: do not cache
  * them.
  */
-import { withLease, type LeaseTimes } from '../../cluster/index.ts';
+import { withLease, type LeaseTimes } from '../../model/index.ts';
 import type { ClusterState } from './cluster-state.ts';
 
 /** @param defaults used if the cluster's lease length was never set */

@@ -4,7 +4,7 @@
  * One late machine says nothing about the others. Lag that two machines show probably has a shared
  * cause, such as their host or the network, so it counts for all.
  */
-import { Lag } from '../../runtime/index.ts';
+import { Lag } from '../../base/runtime/index.ts';
 
 export class MachineLags {
   readonly #lags = new Map<string, Lag>();

@@ -1,6 +1,6 @@
 /** Computes a node's configuration, from the version of each document that its rollout assigns. */
 import { createHash } from 'node:crypto';
-import type { ConfigDocument, ConfigValues, NodeId } from '../../cluster/index.ts';
+import type { ConfigDocument, ConfigValues, NodeId } from '../../model/index.ts';
 import type { ClusterState } from './cluster-state.ts';
 
 export interface NodeConfig {

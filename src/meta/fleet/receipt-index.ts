@@ -7,7 +7,7 @@ import {
   type Epoch,
   type Receipt,
   type ShardId,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 
 export class ReceiptIndex {
   /** Totals over all receipts seen. A later bound adds its excess over the estimate. */

@@ -1,6 +1,6 @@
 /** Parsed records of one kind, for `ClusterState`. */
 import type { z } from 'zod';
-import { readKnown } from '../../cluster/index.ts';
+import { readKnown } from '../../model/index.ts';
 
 export class Table<Record, Key> {
   readonly byKey = new Map<Key, Record>();

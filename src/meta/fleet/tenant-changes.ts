@@ -4,7 +4,7 @@
  * The history is limited in size and starts when this process loaded the store. A node that is
  * further behind is sent everything.
  */
-import { asRevision, METADATA_KEYS, type Revision } from '../../cluster/index.ts';
+import { asRevision, METADATA_KEYS, type Revision } from '../../model/index.ts';
 
 const CHANGES_MAX = 10_000;
 

@@ -1,5 +1,5 @@
 /** A fleet of which a test says what is heard: nothing else than that all nodes live. */
-import type { NodeId, ReportCall } from '../../cluster/index.ts';
+import type { NodeId, ReportCall } from '../../model/index.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { FleetWatch, type Heard } from './fleet.ts';
 

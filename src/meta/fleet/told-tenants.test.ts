@@ -5,7 +5,7 @@ import {
   IDLE_TENANTS_TOLD,
   nodeIdOfName,
   type HeartbeatCall,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { ToldTenants } from './told-tenants.ts';
 
 const MANY = 4 * IDLE_TENANTS_TOLD;

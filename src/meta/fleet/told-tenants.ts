@@ -7,7 +7,7 @@ import {
   type HeartbeatCall,
   type NodeId,
   type TenantUsage,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 
 interface Told {
   readonly bootId: string;

@@ -1,6 +1,6 @@
 /** Which nodes count as reached, by what the others say of them. */
 import { expect, test } from 'vitest';
-import { heartbeatCallSchema, nodeIdOfName, type NodeId } from '../../cluster/index.ts';
+import { heartbeatCallSchema, nodeIdOfName, type NodeId } from '../../model/index.ts';
 import { unreachedNodes } from './unreached.ts';
 
 const [a, b, c] = ['a', 'b', 'c'].map(nodeIdOfName);

@@ -6,7 +6,7 @@
  * cannot be copied away. A failed connection may be either side's fault, so all other live nodes
  * must report it; a node without a report counts as reaching it.
  */
-import type { NodeId } from '../../cluster/index.ts';
+import type { NodeId } from '../../model/index.ts';
 import type { Leases } from './leases.ts';
 
 export function unreachedNodes(

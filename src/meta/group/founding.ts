@@ -6,9 +6,9 @@
  * writes the initial configuration, and the others wait for it. So only one group is created,
  * wherever a peer is interrupted.
  */
-import { formatAddress } from '../../cluster/index.ts';
+import { formatAddress } from '../../model/index.ts';
 import { asPeerId, type PeerId } from '../../raft/index.ts';
-import type { Address, Random } from '../../runtime/index.ts';
+import type { Address, Random } from '../../base/runtime/index.ts';
 import { nameOf, newPeerId, type Identity, type IdentityAnswer } from './identity.ts';
 
 /** Another peer from `--peers`. */

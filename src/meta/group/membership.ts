@@ -6,7 +6,7 @@
  * their disks were replaced or their addresses changed (`whereabouts.ts`). A leader does so when a
  * silent member may have moved.
  */
-import { formatAddress } from '../../cluster/index.ts';
+import { formatAddress } from '../../model/index.ts';
 import {
   HANDED_OVER_INDEX,
   SEED_INDEX,
@@ -15,7 +15,7 @@ import {
   type PeerTransport,
   type RaftPeer,
 } from '../../raft/index.ts';
-import type { Address, Runtime, Timer } from '../../runtime/index.ts';
+import type { Address, Runtime, Timer } from '../../base/runtime/index.ts';
 import {
   FOUNDING_RULES,
   judgeFounding,

@@ -1,7 +1,7 @@
 /** When the certificates of the meta peers expire. A leader with TLS asks the others regularly. */
-import type { CertificateDates } from '../../cluster/index.ts';
+import type { CertificateDates } from '../../model/index.ts';
 import type { PeerId, PeerStatus } from '../../raft/index.ts';
-import type { Address } from '../../runtime/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
 import { nameOf, type IdentityAnswer } from './identity.ts';
 
 /** Ticks between two requests to a peer that has answered. */

@@ -5,14 +5,14 @@ import {
   FIRST_FEATURE_VERSION,
   formatAddress,
   type CertificateDates,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import {
   asPeerId,
   type AdministrationOutcome,
   type Configuration,
   type PeerId,
 } from '../../raft/index.ts';
-import type { Address } from '../../runtime/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
 import type { GroupPeer } from './group-peer.ts';
 import { nameOf, type Identity, type IdentityAnswer } from './identity.ts';
 import { PeerCertificates } from './peer-certificates.ts';

@@ -4,9 +4,9 @@
  * An address never determines membership. A new address is accepted only if the peer there has the
  * member's disk, and no peer with that disk answers at the old address.
  */
-import { formatAddress } from '../../cluster/index.ts';
+import { formatAddress } from '../../model/index.ts';
 import type { PeerId } from '../../raft/index.ts';
-import type { Address } from '../../runtime/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
 import type { Identity, IdentityAnswer } from './identity.ts';
 
 export interface Moved {

@@ -2,7 +2,7 @@
  * Records the cluster's load: the last minutes in memory, and the last day in the store, with one
  * sample per ten minutes. A new leader continues the day, but starts the minutes empty.
  */
-import { METADATA_KEYS, type LoadSample } from '../../cluster/index.ts';
+import { METADATA_KEYS, type LoadSample } from '../../model/index.ts';
 import type { ClusterState, Fleet } from '../fleet/index.ts';
 import { Change, type ControllerLoop, type LoopStep, type LoopTime } from '../change/index.ts';
 import { LoadSampler, merged } from './load-sampler.ts';

@@ -4,7 +4,7 @@ import {
   type HeartbeatCall,
   type LoadSample,
   type NodeId,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { lagOf } from '../admin/words.ts';
 
 const COUNTED = ['hits', 'misses', 'evicted'] as const;

@@ -2,7 +2,7 @@
  * Usage before feature version 3: the growth of the counters in heartbeats. It misses what a tenant
  * does between two samples before it becomes idle, and around a change of leader.
  */
-import type { NodeId, TenantDay, TenantUsage } from '../../cluster/index.ts';
+import type { NodeId, TenantDay, TenantUsage } from '../../model/index.ts';
 import type { Fleet } from '../fleet/index.ts';
 
 const EVERY_US = 5_000_000;

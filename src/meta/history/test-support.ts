@@ -7,7 +7,7 @@ import {
   nodeRecordSchema,
   tenantSchema,
   type HeartbeatCall,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { ControllerLoop } from '../change/index.ts';
 import { ClusterState } from '../fleet/index.ts';
 import { watchOf } from '../fleet/test-support.ts';

@@ -1,6 +1,6 @@
 /** What each tenant has used, day by day: a bill has to be right whatever leaders and nodes do. */
 import { expect, test } from 'vitest';
-import { dayOf, METADATA_KEYS, USAGE_DAYS_KEPT, usagePartSchema } from '../../cluster/index.ts';
+import { dayOf, METADATA_KEYS, USAGE_DAYS_KEPT, usagePartSchema } from '../../model/index.ts';
 import { LeaderWorld } from './test-support.ts';
 import { UsageLoop } from './usage-loop.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Adds up the usage that nodes and proxies send, stores it every minute or few, and marks the days
- * on which some may be missing. `cluster/usage-record.ts` has the protocol.
+ * on which some may be missing. `model/usage-record.ts` has the protocol.
  */
 import { isDeepStrictEqual } from 'node:util';
 import {
@@ -13,7 +13,7 @@ import {
   type UsageAnswer,
   type UsageCall,
   type UsageSource,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { Change, type ControllerLoop, type LoopStep, type LoopTime } from '../change/index.ts';
 import type { ClusterState, Fleet } from '../fleet/index.ts';
 import { SampledUsage } from './sampled-usage.ts';

@@ -2,7 +2,7 @@
  * What one leader has added up, by day and tenant. It overwrites its own records, so a repeat is
  * harmless.
  */
-import { addUsage, METADATA_KEYS, type TenantDay, type UsagePart } from '../../cluster/index.ts';
+import { addUsage, METADATA_KEYS, type TenantDay, type UsagePart } from '../../model/index.ts';
 import type { Change } from '../change/index.ts';
 
 const TENANTS_A_PART = 200;

@@ -10,7 +10,7 @@
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
-import { CachectlError, isLoopback, LoginAttempts, type AdminToken } from '../../cluster/index.ts';
+import { CachectlError, isLoopback, LoginAttempts, type AdminToken } from '../../model/index.ts';
 import { OPERATIONS } from '../admin/index.ts';
 import type { MetaPeer } from '../peer.ts';
 import { isOfConsole } from './console.ts';

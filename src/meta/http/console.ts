@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import type { FastifyInstance } from 'fastify';
-import { CachectlError } from '../../cluster/index.ts';
+import { CachectlError } from '../../model/index.ts';
 
 const BUNDLE = join(import.meta.dirname, '../../console/bundle');
 

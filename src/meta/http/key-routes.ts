@@ -7,7 +7,7 @@
  */
 import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
-import { CachectlError } from '../../cluster/index.ts';
+import { CachectlError } from '../../model/index.ts';
 
 const login = { login: z.string().min(1).max(200), secret: z.string().min(1).max(512) };
 /** The page cursor; empty for the first page. */

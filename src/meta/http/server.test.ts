@@ -9,7 +9,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { buildConsole } from '../../../scripts/console.ts';
 import { MetricsPage } from '../../observe/http/metrics-page.ts';
-import { createRuntime } from '../../runtime/node/index.ts';
+import { createRuntime } from '../../base/runtime/node/index.ts';
 import { adminCalls, type OperationOutput } from '../admin/index.ts';
 import { isRead } from '../admin/reads.ts';
 import { openMetaPeer, readMetaMetrics, type MetaPeer, type MetaPeerOptions } from '../index.ts';

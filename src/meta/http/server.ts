@@ -4,10 +4,10 @@
  */
 import type { Server } from 'node:http';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
-import { CachectlError, ERRORS, formatAddress, isLoopback } from '../../cluster/index.ts';
-import type { RpcOutcome } from '../../rpc/index.ts';
-import type { Address } from '../../runtime/index.ts';
-import { bindHostOf } from '../../runtime/node/bind-host.ts';
+import { CachectlError, ERRORS, formatAddress, isLoopback } from '../../model/index.ts';
+import type { RpcOutcome } from '../../base/rpc/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
+import { bindHostOf } from '../../base/runtime/node/bind-host.ts';
 import { ADMIN_TIMEOUT_MS, OPERATIONS, type Operation } from '../admin/index.ts';
 import { httpShapeOf, openApiDocument, type HttpShape } from '../admin/openapi.ts';
 import type { MetadataStore } from '../store/index.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nodeIdOfName, roleOf, type NodeFacts } from '../../cluster/index.ts';
-import { RpcClient, type RpcOutcome } from '../../rpc/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+import { nodeIdOfName, roleOf, type NodeFacts } from '../../model/index.ts';
+import { RpcClient, type RpcOutcome } from '../../base/rpc/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import type { MetaPeer } from '../index.ts';
 
 export const BOOT_ID = '0123456789abcdef';

@@ -1,6 +1,6 @@
 /** Streams changes of records as server-sent events, from this peer's local state. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { asRevision, CachectlError, METADATA_KEYS, type Revision } from '../../cluster/index.ts';
+import { asRevision, CachectlError, METADATA_KEYS, type Revision } from '../../model/index.ts';
 import { withoutSecrets } from '../admin/redaction.ts';
 import type { MetadataStore, WatchEvent } from '../store/index.ts';
 

@@ -2,9 +2,9 @@
  * The record of a migration's destination: the last write to the store that the metadata leaves.
  */
 import { z } from 'zod';
-import { formatAddress, METADATA_KEYS, parseAddress } from '../../cluster/index.ts';
+import { formatAddress, METADATA_KEYS, parseAddress } from '../../model/index.ts';
 import { asPeerId, type PeerId } from '../../raft/index.ts';
-import { invariant, type Address } from '../../runtime/index.ts';
+import { invariant, type Address } from '../../base/runtime/index.ts';
 import { formatStoreAddress, parseStoreAddress, type StoreAddress } from '../external/index.ts';
 import type { StoreView } from '../store/index.ts';
 

@@ -3,7 +3,7 @@
  * external store forms a new group, so it gets a new subdirectory. The highest number is current:
  * it is prepared before the migration, and points to the external store until then.
  */
-import type { Disk, Done } from '../../runtime/index.ts';
+import type { Disk, Done } from '../../base/runtime/index.ts';
 
 const NUMBER = /^[1-9]\d*$/;
 

@@ -7,9 +7,9 @@
  * copies the state (which is the same on every peer) and continues at the destination. So a peer
  * that is interrupted, or restarted with its old settings, also ends up there.
  */
-import { CachectlError, formatAddress, METADATA_KEYS } from '../../cluster/index.ts';
+import { CachectlError, formatAddress, METADATA_KEYS } from '../../model/index.ts';
 import { asPeerId, type PeerId } from '../../raft/index.ts';
-import type { Address } from '../../runtime/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
 import {
   formatStoreAddress,
   parseStoreAddress,

@@ -2,7 +2,7 @@
  * Writes the metadata to a migration's destination. All peers write the same state, so a late
  * writer changes nothing.
  */
-import { CachectlError, METADATA_KEYS } from '../../cluster/index.ts';
+import { CachectlError, METADATA_KEYS } from '../../model/index.ts';
 import {
   asClusterId,
   handOverTo,
@@ -10,7 +10,7 @@ import {
   type PeerId,
   type StorageError,
 } from '../../raft/index.ts';
-import { SystemError, type ClientRuntime, type Runtime } from '../../runtime/index.ts';
+import { SystemError, type ClientRuntime, type Runtime } from '../../base/runtime/index.ts';
 import {
   connectStore,
   formatStoreAddress,

@@ -1,5 +1,5 @@
 /** The start or end of an alert, as sent to the sink and recorded in the audit log. */
-import { formatDuration, formatShare, type Objective } from '../../cluster/index.ts';
+import { formatDuration, formatShare, type Objective } from '../../model/index.ts';
 import type { NewEvent } from '../change/index.ts';
 import type { ObjectiveStatus } from './tenant-book.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nodeIdOfName } from '../../cluster/index.ts';
+import { nodeIdOfName } from '../../model/index.ts';
 import { Asking } from './asking.ts';
 
 const [NEW, OLD] = ['new', 'old'].map(nodeIdOfName);

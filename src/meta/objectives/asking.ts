@@ -4,7 +4,7 @@
  * A node whose report covers exactly those tenants has it. The others are sent it again with
  * exponential backoff: a node of an earlier release never reports, and logs a line for each push.
  */
-import type { NodeId } from '../../cluster/index.ts';
+import type { NodeId } from '../../model/index.ts';
 
 const AGAIN_US = 2_000_000;
 const AGAIN_US_MAX = 300_000_000;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseDurationMs } from '../../cluster/index.ts';
+import { parseDurationMs } from '../../model/index.ts';
 import { Budget, isBurning, WINDOWS_MS } from './budget.ts';
 
 const MINUTE_MS = 60_000;

@@ -8,8 +8,8 @@
  * reach its threshold. The long one shows that the burn is significant, the short one that it
  * continues.
  */
-import type { BudgetRecord, Objective, ServiceCounts } from '../../cluster/index.ts';
-import { LATENCY_BOUNDS_MS } from '../../cluster/index.ts';
+import type { BudgetRecord, Objective, ServiceCounts } from '../../model/index.ts';
+import { LATENCY_BOUNDS_MS } from '../../model/index.ts';
 import { Ring, type Sum } from './ring.ts';
 
 const MINUTE_MS = 60_000;

@@ -9,7 +9,7 @@ import {
   type NodeRecord,
   type Objective,
   type ServiceCounts,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { ClusterState } from '../fleet/index.ts';
 import { watchOf } from '../fleet/test-support.ts';
 import { put } from '../store/test-support.ts';

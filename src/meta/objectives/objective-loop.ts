@@ -10,7 +10,7 @@ import {
   type NodeId,
   type ObjectiveKind,
   type ServiceLevelsCall,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { ClusterState, Fleet } from '../fleet/index.ts';
 import {
   Change,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { nodeIdOfName, SLOT_COUNT } from '../../cluster/index.ts';
+import { nodeIdOfName, SLOT_COUNT } from '../../model/index.ts';
 import { CacheNode } from '../../node/index.ts';
-import { OutputBuffer, type Connection, type Runtime } from '../../runtime/index.ts';
+import { OutputBuffer, type Connection, type Runtime } from '../../base/runtime/index.ts';
 import type { SimProcess } from '../../sim/index.ts';
 import { AdminWorld } from '../admin/test-support.ts';
 

@@ -7,7 +7,7 @@ import {
   shardSlots,
   type NodeId,
   type ShardMap,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { Outages } from './outages.ts';
 
 const NODES = ['a', 'b', 'c'].map(nodeIdOfName);

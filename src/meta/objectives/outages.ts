@@ -4,7 +4,7 @@
  * A node is declared dead some time after it falls silent, so its shards count as unserved from its
  * last heartbeat. Time that the leader did not observe counts for a few seconds at most.
  */
-import { SLOT_COUNT, type NodeId, type Shard, type ShardMap } from '../../cluster/index.ts';
+import { SLOT_COUNT, type NodeId, type Shard, type ShardMap } from '../../model/index.ts';
 import type { Fleet } from '../fleet/index.ts';
 
 /** Longer than it normally takes to detect a dead node. */

@@ -2,7 +2,7 @@
  * A sliding window of bucketed sums: the current bucket plus a number of complete ones. So a sum
  * covers at least its span, and at most one bucket more.
  */
-import type { RingRecord } from '../../cluster/index.ts';
+import type { RingRecord } from '../../model/index.ts';
 
 export interface Sum {
   readonly all: number;

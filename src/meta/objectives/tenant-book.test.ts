@@ -4,7 +4,7 @@ import {
   nodeIdOfName,
   type Objective,
   type ServiceCounts,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { TenantBook } from './tenant-book.ts';
 
 const DAY_MS = 86_400_000;

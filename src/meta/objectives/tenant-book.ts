@@ -12,7 +12,7 @@ import type {
   ObjectiveKind,
   ObjectivesRecord,
   ServiceCounts,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { Budget, isBurning, sumFor, type BurnRate } from './budget.ts';
 import type { Sum } from './ring.ts';
 

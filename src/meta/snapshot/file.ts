@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
-import { revisionSchema } from '../../cluster/index.ts';
+import { revisionSchema } from '../../model/index.ts';
 import type { Entry } from '../store/index.ts';
 
 const FORMAT = 'cachectl metadata snapshot';

@@ -19,9 +19,9 @@ import {
   METADATA_KEYS,
   type RestoreRecord,
   type Revision,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { asClusterId, seedPeer, type StorageError } from '../../raft/index.ts';
-import type { Address, Runtime } from '../../runtime/index.ts';
+import type { Address, Runtime } from '../../base/runtime/index.ts';
 import { seedStore, type StoreSeed } from '../external/index.ts';
 import { StoreMachine, type Entry } from '../store/index.ts';
 import type { Snapshot } from './file.ts';

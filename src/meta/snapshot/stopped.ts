@@ -1,7 +1,7 @@
 /** The metadata in a stopped peer's data directory. */
-import { storedSettingsSchema, METADATA_KEYS, type Revision } from '../../cluster/index.ts';
+import { storedSettingsSchema, METADATA_KEYS, type Revision } from '../../model/index.ts';
 import { readStoppedPeer } from '../../raft/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import { currentDirectory } from '../migration/index.ts';
 import { StoreMachine, type Entry } from '../store/index.ts';
 

@@ -4,8 +4,8 @@
  * Numbers are big-endian; a string is its byte length followed by its UTF-8. Only this program
  * writes them, so malformed bytes are a broken invariant, not bad input.
  */
-import { asRevision, type Revision } from '../../cluster/index.ts';
-import { invariant } from '../../runtime/index.ts';
+import { asRevision, type Revision } from '../../model/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import type { Applied, HistoryBound } from './keyspace.ts';
 import type { KeyChange, Compare, Entry, Transaction } from './metadata-store.ts';
 

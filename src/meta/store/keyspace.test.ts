@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { asRevision } from '../../cluster/index.ts';
+import { asRevision } from '../../model/index.ts';
 import { Keyspace } from './keyspace.ts';
 import type { Entry } from './metadata-store.ts';
 import { KEYS, PlainStore, prefix, transactionPlan } from './test-support.ts';

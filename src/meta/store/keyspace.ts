@@ -8,8 +8,8 @@
  * Invariants: the history holds one commit for each revision after `compactRevision` through
  * `revision`; an entry's `createRevision` ≤ `modRevision` ≤ `revision`.
  */
-import { asRevision, type Revision } from '../../cluster/index.ts';
-import { invariant } from '../../runtime/index.ts';
+import { asRevision, type Revision } from '../../model/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import type {
   KeyChange,
   Compare,

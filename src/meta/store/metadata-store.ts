@@ -10,7 +10,7 @@
  *
  * The interface does not expose consensus, so etcd could implement it too.
  */
-import type { Revision } from '../../cluster/index.ts';
+import type { Revision } from '../../model/index.ts';
 
 export interface Entry {
   readonly key: string;

@@ -4,9 +4,9 @@
  * That peer may be a follower: it forwards commits, and gets a read index from the leader before it
  * answers a read. A commit is retried in a session until its outcome is known, and is applied once.
  */
-import { asRevision, METADATA_KEYS, type Revision } from '../../cluster/index.ts';
+import { asRevision, METADATA_KEYS, type Revision } from '../../model/index.ts';
 import type { RaftPeer, RefusalReason } from '../../raft/index.ts';
-import { invariant } from '../../runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import { decodeApplied, encodeStoreCommand } from './codec.ts';
 import type { Applied, HistoryBound } from './keyspace.ts';
 import type {

@@ -5,9 +5,9 @@
  *
  * A change in the history omits its value if that is still the key's current one.
  */
-import type { Revision } from '../../cluster/index.ts';
+import type { Revision } from '../../model/index.ts';
 import { PieceReader } from '../../raft/sessions.ts';
-import { invariant } from '../../runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import { RecordReader, RecordWriter } from './codec.ts';
 import { lengthOf, type Changed, type FrozenKeyspace, type HistoricCommit } from './keyspace.ts';
 import type { Entry } from './metadata-store.ts';

@@ -8,7 +8,7 @@
  *
  * Invariants: keys ascend strictly over all chunks; no chunk is empty.
  */
-import { invariant } from '../../runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 
 const CHUNK_ITEMS = 256;
 

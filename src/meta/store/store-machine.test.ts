@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { asRevision, type Revision } from '../../cluster/index.ts';
+import { asRevision, type Revision } from '../../model/index.ts';
 import { decodeApplied, decodeStoreCommand, encodeStoreCommand } from './codec.ts';
 import type { Transaction, WatchEvent } from './metadata-store.ts';
 import { StoreMachine } from './store-machine.ts';

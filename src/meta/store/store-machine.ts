@@ -1,6 +1,6 @@
 /** The Raft state machine of the metadata store. */
 import type { StateMachine } from '../../raft/index.ts';
-import type { Timers } from '../../runtime/index.ts';
+import type { Timers } from '../../base/runtime/index.ts';
 import { decodeStoreCommand, encodeApplied } from './codec.ts';
 import { Keyspace } from './keyspace.ts';
 import { decodeSnapshot, encodeSnapshot } from './snapshot-codec.ts';

@@ -1,6 +1,6 @@
 /** Transactions drawn at random over few keys, and the plainest store that could carry them out. */
 import fc from 'fast-check';
-import { asRevision } from '../../cluster/index.ts';
+import { asRevision } from '../../model/index.ts';
 import type { KeyChange, Compare, Entry, Transaction, WatchEvent } from './metadata-store.ts';
 
 /** Prefixes of one another, neighbours, and text beyond ASCII. */

@@ -5,8 +5,8 @@
  * between its position and the newest revision, a limited number per event loop turn. A watch whose
  * position has been compacted is notified and ends.
  */
-import type { Revision } from '../../cluster/index.ts';
-import type { Timers } from '../../runtime/index.ts';
+import type { Revision } from '../../model/index.ts';
+import type { Timers } from '../../base/runtime/index.ts';
 import type { Changed, Keyspace } from './keyspace.ts';
 import type { Watch, WatchEvent, WatchHandler } from './metadata-store.ts';
 

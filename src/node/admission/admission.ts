@@ -4,20 +4,20 @@
  *
  * Each check is one statement of `admit` or `complete`. To list those that no test covers:
  *
- *     npm run mutate -- FILE --removals --tests src/node/admission/,src/node/command/memory-check
+ *     npm run mutate -- FILE --removals --tests src/node/admission/,src/node/exec/memory-check
  *
  * A check returns false after it has answered, forwarded or blocked the request. Nothing is charged
  * for a request that is refused or redirected. For a client without restrictions the path allocates
  * nothing.
  */
 import type { Cluster } from '../cluster/cluster.ts';
-import type { Call } from '../command/call.ts';
-import type { Command } from '../command/command.ts';
-import { replyTooLong } from '../command/errors.ts';
-import type { AtomicExecution } from '../command/atomic-execution.ts';
+import type { Call } from '../exec/call.ts';
+import type { Command } from '../exec/command.ts';
+import { replyTooLong } from '../exec/errors.ts';
+import type { AtomicExecution } from '../exec/atomic-execution.ts';
 import type { Pause } from '../connection/pause.ts';
 import type { Front } from '../front.ts';
-import type { Tracking } from '../watching/tracking.ts';
+import type { Tracking } from '../notifications/tracking.ts';
 import { fitsSubscriber, isIdentified, isPermitted, mayAdminister } from './rights.ts';
 import type { Way } from './ways.ts';
 

@@ -1,5 +1,5 @@
-import type { Call } from '../command/call.ts';
-import type { Command } from '../command/command.ts';
+import type { Call } from '../exec/call.ts';
+import type { Command } from '../exec/command.ts';
 
 /** Answers a command that is not admitted. */
 export function refuse(call: Call, command: Command, text: string): false {

@@ -5,10 +5,10 @@
  *
  * As in Redis, a subscriber that has lost a channel is disconnected, and a blocked client gets `NOPERM`.
  */
-import { DEFAULT_TENANT } from '../../cluster/index.ts';
-import type { CommandTable } from '../command/command-table.ts';
-import { subcommandOf } from '../command/refusal.ts';
-import { Arguments, requestOf } from '../command/request.ts';
+import { DEFAULT_TENANT } from '../../model/index.ts';
+import type { CommandTable } from '../exec/command-table.ts';
+import { subcommandOf } from '../exec/refusal.ts';
+import { Arguments, requestOf } from '../exec/request.ts';
 import type { Session } from '../connection/session.ts';
 import { denialFor } from './rights.ts';
 

@@ -1,10 +1,10 @@
 /** The checks of who a client is. Each returns false after it has replied with an error. */
-import { DEFAULT_TENANT } from '../../cluster/index.ts';
-import type { Denial, KnownUser } from '../access/index.ts';
+import { DEFAULT_TENANT } from '../../model/index.ts';
+import type { Denial, KnownUser } from './access/index.ts';
 import { isProxysOwn } from '../cluster/proxied.ts';
-import type { Call } from '../command/call.ts';
-import type { Command } from '../command/command.ts';
-import type { Arguments } from '../command/request.ts';
+import type { Call } from '../exec/call.ts';
+import type { Command } from '../exec/command.ts';
+import type { Arguments } from '../exec/request.ts';
 import { reject } from './refuse.ts';
 import type { Way } from './ways.ts';
 

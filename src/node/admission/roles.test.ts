@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { AdminWorld } from '../../meta/admin/test-support.ts';
 import { PORT, startMember } from '../../proxy/test-support.ts';
-import type { Runtime } from '../../runtime/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import { Client } from './test-support.ts';
 
 const NODES = ['n1', 'n2', 'n3'];

@@ -1,7 +1,7 @@
 /** A simulated node with the tenants `default` and `shop`, and clients that reach it in each way. */
-import type { GuardrailMode, GuardrailName, QuotaShare, Tenant } from '../../cluster/index.ts';
-import { encodeRequest } from '../../resp/index.ts';
-import { OutputBuffer, type Connection } from '../../runtime/index.ts';
+import type { GuardrailMode, GuardrailName, QuotaShare, Tenant } from '../../model/index.ts';
+import { encodeRequest } from '../../base/resp/index.ts';
+import { OutputBuffer, type Connection } from '../../base/runtime/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
 import { NodeWorld, type WorldOptions } from '../test-support.ts';
 

@@ -5,7 +5,7 @@
  * A way never decides which rights apply. It says only what has already been done for the request,
  * so that nothing is counted twice, and whether the request can still block or be rerouted.
  */
-import type { QueuedRequest } from '../command/transaction.ts';
+import type { QueuedRequest } from '../exec/transaction.ts';
 import type { Session } from '../connection/session.ts';
 
 export interface Way {

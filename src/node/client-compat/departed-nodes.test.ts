@@ -7,7 +7,7 @@ import {
   type MapNode,
   type NodeId,
   type ShardMap,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { DepartedNodes } from './departed-nodes.ts';
 import { factsOf, idOf, mapOf } from '../cluster/test-support.ts';
 import { replicaEndpointOf, replicaIdOf } from '../cluster/replica-endpoint.ts';

@@ -11,7 +11,7 @@
  * Each answer picks another slot, so a client that refreshes its map is not redirected twice, and
  * no busy slot stays wrong.
  */
-import type { MapNode, NodeId, ShardMap } from '../../cluster/index.ts';
+import type { MapNode, NodeId, ShardMap } from '../../model/index.ts';
 
 /** How long a departed node is listed. Active clients are redirected sooner. */
 const NAMED_US = 30_000_000;

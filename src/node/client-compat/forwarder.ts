@@ -6,8 +6,8 @@
  * - A failure before a request was sent is distinguished from an unknown outcome.
  * - Callers limit the number of requests, and a silence timeout limits their time.
  */
-import { TIMING } from '../../cluster/index.ts';
-import { encodeRequest, ReplySkimmer, SKIMMED_ERROR } from '../../resp/index.ts';
+import { TIMING } from '../../model/index.ts';
+import { encodeRequest, ReplySkimmer, SKIMMED_ERROR } from '../../base/resp/index.ts';
 import {
   OutputBuffer,
   type Address,
@@ -16,7 +16,7 @@ import {
   type Runtime,
   type Security,
   type Timer,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 
 /** A reply, or why there is none: the request was never sent, or its outcome is unknown. */
 export type Forwarded = Uint8Array | 'unsent' | 'unknown';

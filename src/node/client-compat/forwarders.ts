@@ -4,7 +4,7 @@
  * All clients of a namespace share one connection to each node. So only stateless commands
  * (`isStateless`), and whole transactions of them, are forwarded.
  */
-import { asShardId, type MapNode, type ShardId, type ShardMap } from '../../cluster/index.ts';
+import { asShardId, type MapNode, type ShardId, type ShardMap } from '../../model/index.ts';
 import {
   encodeRequest,
   writeArrayHeader,
@@ -12,20 +12,20 @@ import {
   writeBulkText,
   writeError,
   writeNullArray,
-} from '../../resp/index.ts';
-import { OutputBuffer, type Runtime } from '../../runtime/index.ts';
+} from '../../base/resp/index.ts';
+import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { WAYS } from '../admission/ways.ts';
-import type { Call } from '../command/call.ts';
-import type { Command } from '../command/command.ts';
-import type { RequestArguments } from '../command/request.ts';
+import type { Call } from '../exec/call.ts';
+import type { Command } from '../exec/command.ts';
+import type { RequestArguments } from '../exec/request.ts';
 import type { Session } from '../connection/session.ts';
-import type { Transaction } from '../command/transaction.ts';
+import type { Transaction } from '../exec/transaction.ts';
 import { Forwarder, type Forwarded } from './forwarder.ts';
 import { Handovers } from './handovers.ts';
 import { isIoredis } from './ioredis.ts';
 import type { BusyNodes } from '../cluster/busy-nodes.ts';
 import { CLUSTER_ERRORS, type Routing } from '../cluster/routing.ts';
-import type { DataPath } from '../reports/data-path.ts';
+import type { DataPath } from '../observability/reports/data-path.ts';
 import type { TenantLimits } from '../tenants/tenant-limits.ts';
 import type { Tenants } from '../tenants/tenants.ts';
 

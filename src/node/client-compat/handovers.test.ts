@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
-import { asShardId } from '../../cluster/index.ts';
+import { asShardId } from '../../model/index.ts';
 import { Handovers } from './handovers.ts';
 import { idOf, mapOf } from '../cluster/test-support.ts';
 

@@ -14,7 +14,7 @@
  * The old primary may get the new map first. A client that it redirects would bounce between the
  * two until it gives up, so the new primary blocks it until its own map arrives.
  */
-import { TIMING, type NodeId, type ShardId, type ShardMap } from '../../cluster/index.ts';
+import { TIMING, type NodeId, type ShardId, type ShardMap } from '../../model/index.ts';
 
 /** After this long without a switchover, the series is assumed to be over. */
 const CALM_US = 5_000_000;

@@ -6,7 +6,7 @@
  * there. So a maximum matching gives as many primaries as possible a node that replicates some of
  * their shards. Reads that reach the wrong node are redirected.
  */
-import type { NodeId, Shard } from '../../cluster/index.ts';
+import type { NodeId, Shard } from '../../model/index.ts';
 
 /** @param shards each with a primary; only nodes for which `isReplica` holds get a master */
 export function mastersOf(

@@ -2,8 +2,8 @@
  * Tracks the nodes that are inside a long script or transaction, as reported in heartbeat replies.
  * Such a node answers no requests, so its silence must not count toward a timeout.
  */
-import type { HeartbeatAnswer, NodeId } from '../../cluster/index.ts';
-import type { Clock } from '../../runtime/index.ts';
+import type { HeartbeatAnswer, NodeId } from '../../model/index.ts';
+import type { Clock } from '../../base/runtime/index.ts';
 
 /** Longer than any timeout that depends on this history. */
 const KEPT_US = 60_000_000;

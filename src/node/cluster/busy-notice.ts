@@ -3,7 +3,7 @@
  * inside a script or transaction. The notice lasts until the next heartbeat, so one is enough.
  * Pure.
  */
-import { LEASE_TIMES } from '../../cluster/index.ts';
+import { LEASE_TIMES } from '../../model/index.ts';
 
 const OVERDUE_US = 1.2 * LEASE_TIMES.heartbeatMs * 1000;
 

@@ -1,21 +1,21 @@
 /** The interfaces that the cluster code needs from the rest of the node. */
-import type { SavedShards } from '../../cluster/index.ts';
+import type { SavedShards } from '../../model/index.ts';
 import type { Domain, Engine } from '../../engine/index.ts';
-import type { Address, Connection, Runtime } from '../../runtime/index.ts';
-import type { Command } from '../command/command.ts';
-import type { Interruptions } from '../command/interruptions.ts';
+import type { Address, Connection, Runtime } from '../../base/runtime/index.ts';
+import type { Command } from '../exec/command.ts';
+import type { Interruptions } from '../exec/interruptions.ts';
 import type { BlockedClients } from '../connection/blocked-clients.ts';
 import type { Session } from '../connection/session.ts';
 import type { Front } from '../front.ts';
-import type { ReportedHotKeys } from '../reports/hot-key-reports.ts';
-import type { WorkloadSample } from '../hot-keys/workload-sample.ts';
-import type { RequestTimes } from '../monitoring/request-times.ts';
+import type { ReportedHotKeys } from '../observability/reports/hot-key-reports.ts';
+import type { WorkloadSample } from '../observability/hot-keys/workload-sample.ts';
+import type { RequestTimes } from '../observability/request-times.ts';
 import type { ProcessFacts } from '../process-facts.ts';
 import type { FunctionLibraries } from '../scripts/function-libraries.ts';
 import type { NodeSettings } from '../settings.ts';
-import type { MeasuredNode } from '../reports/own-measures.ts';
+import type { MeasuredNode } from '../observability/reports/own-measures.ts';
 import type { WaitingTenant } from '../tenants/shedding.ts';
-import type { WorkingNode } from '../reports/work-reports.ts';
+import type { WorkingNode } from '../observability/reports/work-reports.ts';
 
 /** What authentication needs from the node. */
 export interface AuthNode {

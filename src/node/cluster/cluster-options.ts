@@ -7,8 +7,8 @@ import {
   type NodeFacts,
   type NodeId,
   type SecurePort,
-} from '../../cluster/index.ts';
-import type { Address, Runtime } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import type { Address, Runtime } from '../../base/runtime/index.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { ClientPorts } from '../connection/client-ports.ts';
 import type { ReplicationRules } from '../replication/index.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { asRevision, LEASE_TIMES } from '../../cluster/index.ts';
+import { asRevision, LEASE_TIMES } from '../../model/index.ts';
 import { NodeWorld, OTHER } from '../test-support.ts';
 import { LEASE_RULES, type LeaseRules } from './lease.ts';
 import { mapOf } from './test-support.ts';

@@ -14,24 +14,29 @@ import {
   type SavedShards,
   type SecurePort,
   type ShardId,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import {
   localLagUs,
   withContinuousClock,
   type ContinuousClock,
   type Runtime,
-} from '../../runtime/index.ts';
-import { Users } from '../access/index.ts';
+} from '../../base/runtime/index.ts';
+import { Users } from '../admission/access/index.ts';
 import type { Started } from '../config.ts';
 import type { ClientPorts } from '../connection/client-ports.ts';
 import { type Ranges, Replication } from '../replication/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { SessionOutput } from '../connection/session-output.ts';
-import { Guardrails } from '../guardrails/index.ts';
+import { Guardrails } from '../admission/guardrails/index.ts';
 import { Forwarders, DepartedNodes, LastClients } from '../client-compat/index.ts';
-import { DataPath, HeartbeatReport, HotKeyReports, RegularReports } from '../reports/index.ts';
-import type { NodeReport } from '../reports/index.ts';
+import {
+  DataPath,
+  HeartbeatReport,
+  HotKeyReports,
+  RegularReports,
+} from '../observability/reports/index.ts';
+import type { NodeReport } from '../observability/reports/index.ts';
 import { Auth, Secrets, Shedding, TenantLimits, Tenants } from '../tenants/index.ts';
 import { Outage } from '../outage/index.ts';
 import { BusyNodes } from './busy-nodes.ts';

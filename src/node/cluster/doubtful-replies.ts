@@ -3,7 +3,7 @@
  * other node has led their shards meanwhile. If another node has, the outcome of the writes is
  * unknown, and the client is disconnected without a reply.
  */
-import type { Runtime, Timer } from '../../runtime/index.ts';
+import type { Runtime, Timer } from '../../base/runtime/index.ts';
 import type { NotedWrites } from '../connection/noted-writes.ts';
 import type { SessionOutput } from '../connection/session-output.ts';
 

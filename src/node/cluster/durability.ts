@@ -13,8 +13,8 @@ import {
   type Ack,
   type ShardId,
   type Tenant,
-} from '../../cluster/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import type { HeldShard, Replication } from '../replication/index.ts';
 import type { Routing } from './routing.ts';
 

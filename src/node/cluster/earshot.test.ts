@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { asEpoch, type ShardId } from '../../cluster/index.ts';
+import { asEpoch, type ShardId } from '../../model/index.ts';
 import { Earshot } from './earshot.ts';
 import { idOf, mapOf } from './test-support.ts';
 

@@ -5,7 +5,7 @@
  * writes and for those that it replicates. When a shard moves away, the lease expires or a replica
  * falls behind, the node would miss changes, so its clients must flush their caches.
  */
-import { roleOf, type Epoch, type NodeId, type Shard, type ShardId } from '../../cluster/index.ts';
+import { roleOf, type Epoch, type NodeId, type Shard, type ShardId } from '../../model/index.ts';
 
 /** How completely a node sees the changes of a shard. */
 const EARSHOT = Object.freeze({

@@ -5,8 +5,8 @@
  * A node without such a port, as during a migration to TLS, is listed at the address of the
  * answering node, which forwards requests to it: see `client-compat/forwarders.ts`.
  */
-import type { MapNode, NodeId, SecurePort } from '../../cluster/index.ts';
-import type { Address, Security } from '../../runtime/index.ts';
+import type { MapNode, NodeId, SecurePort } from '../../model/index.ts';
+import type { Address, Security } from '../../base/runtime/index.ts';
 import { replicaEndpointOf } from './replica-endpoint.ts';
 import type { TopologyNode } from './topology.ts';
 

@@ -7,7 +7,7 @@ import {
   changeShards,
   shardSlots,
   type ShardMap,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { Freezes } from './freezes.ts';
 
 const [SELF, OTHER] = ['a', 'b'].map((digit) => asNodeId(digit.repeat(40)));

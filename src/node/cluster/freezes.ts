@@ -5,13 +5,7 @@
  * one arrives. A freeze ends with a newer thaw, or with a map in which the shard has another epoch.
  * It never times out, because only the leader knows whether the handover was committed.
  */
-import {
-  roleOf,
-  type NodeId,
-  type Push,
-  type ShardId,
-  type ShardMap,
-} from '../../cluster/index.ts';
+import { roleOf, type NodeId, type Push, type ShardId, type ShardMap } from '../../model/index.ts';
 
 interface ShardFreeze {
   lastFreezeId: number;

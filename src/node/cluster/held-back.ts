@@ -6,9 +6,9 @@
  * since the leader is then only slow. It waits for a lease as long as a renewal is expected. Then
  * it gets `CLUSTERDOWN`, but the shard stays frozen: only the leader knows the handover's outcome.
  */
-import { TIMING, type ShardId } from '../../cluster/index.ts';
-import type { Call } from '../command/call.ts';
-import type { Command } from '../command/command.ts';
+import { TIMING, type ShardId } from '../../model/index.ts';
+import type { Call } from '../exec/call.ts';
+import type { Command } from '../exec/command.ts';
 import type { BlockedClients } from '../connection/blocked-clients.ts';
 import type { Session } from '../connection/session.ts';
 

@@ -1,6 +1,6 @@
 /** Computes the slots of a command's keys, and checks that they share a slot or shard. */
-import type { Call } from '../command/call.ts';
-import type { Command } from '../command/command.ts';
+import type { Call } from '../exec/call.ts';
+import type { Command } from '../exec/command.ts';
 import { slotForClients, slotOfChannel } from '../slots.ts';
 import { refuse } from '../admission/refuse.ts';
 

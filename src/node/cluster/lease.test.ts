@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { asEpoch, LEASE_TIMES } from '../../cluster/index.ts';
+import { asEpoch, LEASE_TIMES } from '../../model/index.ts';
 import { Lease, LEASE_RULES, type LeaseRules } from './lease.ts';
 
 const { leaseMs, marginMs } = LEASE_TIMES;

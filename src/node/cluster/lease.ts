@@ -12,8 +12,8 @@
  *
  * While the leader does not answer, promises from witnesses renew the lease (`node/witness`).
  */
-import { busyMs, LEASE_TIMES, TIMING, type Epoch } from '../../cluster/index.ts';
-import { adaptiveTimeouts } from '../../runtime/index.ts';
+import { busyMs, LEASE_TIMES, TIMING, type Epoch } from '../../model/index.ts';
+import { adaptiveTimeouts } from '../../base/runtime/index.ts';
 
 export interface AnsweredHeartbeat {
   readonly sentAtUs: number;

@@ -1,6 +1,6 @@
 /** Opens a member's ports besides those for clients, and works out what it registers as. */
-import type { NodeFacts, SecurePort } from '../../cluster/index.ts';
-import type { Address, Runtime } from '../../runtime/index.ts';
+import type { NodeFacts, SecurePort } from '../../model/index.ts';
+import type { Address, Runtime } from '../../base/runtime/index.ts';
 import type { Started } from '../config.ts';
 import type { ClientPorts } from '../connection/client-ports.ts';
 import type { Replication } from '../replication/index.ts';

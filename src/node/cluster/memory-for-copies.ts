@@ -1,5 +1,5 @@
 /** Preallocates memory for incoming full syncs until the node has its first shard. */
-import { roleOf, type NodeId, type ShardMap } from '../../cluster/index.ts';
+import { roleOf, type NodeId, type ShardMap } from '../../model/index.ts';
 import type { Engine } from '../../engine/index.ts';
 
 /** The fraction of its memory that a node without shards preallocates. */

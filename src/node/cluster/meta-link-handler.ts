@@ -1,6 +1,6 @@
 /** The callbacks from `MetaLink` to its node. */
-import type { Epoch, HeartbeatAnswer, Push, SavedShards } from '../../cluster/index.ts';
-import type { NodeReport } from '../reports/node-report.ts';
+import type { Epoch, HeartbeatAnswer, Push, SavedShards } from '../../model/index.ts';
+import type { NodeReport } from '../observability/reports/node-report.ts';
 import type { ConfirmFences, ReportPositions } from './push-answers.ts';
 
 /** Outdated maps, tenants and configs are filtered out before they reach the handler. */

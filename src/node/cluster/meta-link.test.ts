@@ -7,8 +7,8 @@ import {
   LEASE_TIMES,
   type NodeId,
   type Push,
-} from '../../cluster/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import {
   CALM_NETWORK,
   Simulation,

@@ -39,16 +39,21 @@ import {
   type Revision,
   type SecurePort,
   type ShardId,
-} from '../../cluster/index.ts';
-import { RpcClient, TLS_REQUIRED, type RpcClientState, type RpcOutcome } from '../../rpc/index.ts';
-import { localLagUs, type Address, type Runtime, type Timer } from '../../runtime/index.ts';
-import { LeaderReports } from '../reports/leader-reports.ts';
+} from '../../model/index.ts';
+import {
+  RpcClient,
+  TLS_REQUIRED,
+  type RpcClientState,
+  type RpcOutcome,
+} from '../../base/rpc/index.ts';
+import { localLagUs, type Address, type Runtime, type Timer } from '../../base/runtime/index.ts';
+import { LeaderReports } from '../observability/reports/leader-reports.ts';
 import { Lease, type LeaseRules } from './lease.ts';
 import type { MetaLinkHandler } from './meta-link-handler.ts';
 import { PushAnswers, type ConfirmFences } from './push-answers.ts';
 import { Rejoin } from './rejoin.ts';
-import { forOlderLeader } from '../reports/node-report.ts';
-import { OwnDetails } from '../reports/own-details.ts';
+import { forOlderLeader } from '../observability/reports/node-report.ts';
+import { OwnDetails } from '../observability/reports/own-details.ts';
 
 export interface MetaLinkOptions {
   /** Addresses of the meta peers. */

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
-import type { NodeId, ShardId } from '../../cluster/index.ts';
-import { EventQueue } from '../../sim/event-queue.ts';
+import type { NodeId, ShardId } from '../../model/index.ts';
+import { EventQueue } from '../../sim/kernel/event-queue.ts';
 import { Parting } from './parting.ts';
 import { idOf, mapOf } from './test-support.ts';
 

@@ -7,8 +7,8 @@
  * If all nodes stop together, soon none can take a shard over. So it waits only briefly after each
  * handover, and only for the shards that it had at the start.
  */
-import type { ShardId } from '../../cluster/index.ts';
-import type { Timer, Timers } from '../../runtime/index.ts';
+import type { ShardId } from '../../model/index.ts';
+import type { Timer, Timers } from '../../base/runtime/index.ts';
 import type { LastClients } from '../client-compat/last-clients.ts';
 import type { MetaLink } from './meta-link.ts';
 import type { Routing } from './routing.ts';

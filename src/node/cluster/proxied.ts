@@ -5,7 +5,7 @@
  * Later requests for the same shard are returned too, until the proxy restarts with `CARRY.AGAIN`.
  * So no request overtakes an earlier one.
  */
-import type { Command } from '../command/command.ts';
+import type { Command } from '../exec/command.ts';
 import type { Session } from '../connection/session.ts';
 import { CLUSTER_ERRORS, type Routing } from './routing.ts';
 

@@ -6,14 +6,14 @@
  * most once, as Pub/Sub allows. They are dropped for a node that is unreachable or too slow. A node
  * of an earlier release refuses the connection or the command, and has no subscribers.
  */
-import { isProxy, type MapNode, type NodeId } from '../../cluster/index.ts';
-import { encodeRequest } from '../../resp/index.ts';
-import { OutputBuffer, type Runtime } from '../../runtime/index.ts';
+import { isProxy, type MapNode, type NodeId } from '../../model/index.ts';
+import { encodeRequest } from '../../base/resp/index.ts';
+import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { slotOfChannel } from '../slots.ts';
-import type { ChannelKind } from '../watching/subscriptions.ts';
+import type { ChannelKind } from '../notifications/subscriptions.ts';
 import { Forwarder } from '../client-compat/forwarder.ts';
 import { CARRY } from '../client-compat/forwarders.ts';
-import type { DataPath } from '../reports/data-path.ts';
+import type { DataPath } from '../observability/reports/data-path.ts';
 import type { Tenants } from '../tenants/index.ts';
 import type { BusyNodes } from './busy-nodes.ts';
 import type { Routing } from './routing.ts';

@@ -1,7 +1,7 @@
 /** Answers the leader's pushes that ask for something: seals, freezes and fences. */
-import type { FencedCall, NodeFacts, ReachedPosition, ReportCall } from '../../cluster/index.ts';
-import type { RpcClient } from '../../rpc/index.ts';
-import type { Timers } from '../../runtime/index.ts';
+import type { FencedCall, NodeFacts, ReachedPosition, ReportCall } from '../../model/index.ts';
+import type { RpcClient } from '../../base/rpc/index.ts';
+import type { Timers } from '../../base/runtime/index.ts';
 
 /** Answers a `seal` or a `freeze`. */
 export type ReportPositions = (positions: readonly ReachedPosition[], error?: string) => void;

@@ -13,9 +13,9 @@ import {
   type NodeFacts,
   type Push,
   type RejoinCall,
-} from '../../cluster/index.ts';
-import { RpcClient, type RpcOutcome } from '../../rpc/index.ts';
-import type { Address, Runtime, Timer } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import { RpcClient, type RpcOutcome } from '../../base/rpc/index.ts';
+import type { Address, Runtime, Timer } from '../../base/runtime/index.ts';
 
 export interface RejoinOptions {
   readonly addresses: readonly Address[];

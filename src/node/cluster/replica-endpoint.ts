@@ -3,7 +3,7 @@
  * them as a separate node, with its own id, that is only a replica.
  */
 import { createHash } from 'node:crypto';
-import { asNodeId, type MapNode, type NodeId } from '../../cluster/index.ts';
+import { asNodeId, type MapNode, type NodeId } from '../../model/index.ts';
 import type {
   Address,
   Connection,
@@ -12,7 +12,7 @@ import type {
   Runtime,
   Security,
   SystemError,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 import type { Started } from '../config.ts';
 import type { ClusterOptions } from './cluster-options.ts';
 import type { TopologyNode } from './topology.ts';

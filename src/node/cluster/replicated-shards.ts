@@ -7,8 +7,8 @@ import type {
   ShardMap,
   ReachedPosition,
   ShardReport,
-} from '../../cluster/index.ts';
-import { asEpoch, isProxy, LAG_UNKNOWN_MS, replicaSet, roleOf } from '../../cluster/index.ts';
+} from '../../model/index.ts';
+import { asEpoch, isProxy, LAG_UNKNOWN_MS, replicaSet, roleOf } from '../../model/index.ts';
 import type { Replication, StreamPosition } from '../replication/index.ts';
 import type { ReportPositions } from './push-answers.ts';
 

@@ -1,6 +1,6 @@
 /** Connects replication to the node and its cluster state. */
-import { hasFeature, isOwnBootId, type MapNode, type NodeId } from '../../cluster/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+import { hasFeature, isOwnBootId, type MapNode, type NodeId } from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import type { ReplicationOptions } from '../replication/index.ts';
 import type { BusyNodes } from './busy-nodes.ts';
 import type { ReplicatingNode } from './cluster-host.ts';

@@ -5,12 +5,12 @@
  * For a key that this node serves it costs the key's CRC16, two lookups in typed arrays and two
  * counters.
  */
-import type { ShardId } from '../../cluster/index.ts';
+import type { ShardId } from '../../model/index.ts';
 import { refuse } from '../admission/refuse.ts';
 import type { Forwarders } from '../client-compat/index.ts';
-import type { Call } from '../command/call.ts';
-import type { Command } from '../command/command.ts';
-import type { DataPath } from '../reports/data-path.ts';
+import type { Call } from '../exec/call.ts';
+import type { Command } from '../exec/command.ts';
+import type { DataPath } from '../observability/reports/data-path.ts';
 import type { HeldBack } from './held-back.ts';
 import { redirect, redirectionFor, sharesShard, sharesSlot, slotAt } from './key-slots.ts';
 import { sendBack } from './proxied.ts';

@@ -11,7 +11,7 @@ import {
   type NodeId,
   type Shard,
   type ShardMap,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { DUTY, Routing } from './routing.ts';
 
 const IDS = ['a', 'b', 'c', 'd'].map((digit) => asNodeId(digit.repeat(40)));

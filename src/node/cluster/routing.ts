@@ -13,8 +13,8 @@ import {
   type Shard,
   type ShardId,
   type ShardMap,
-} from '../../cluster/index.ts';
-import { invariant } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import { EndpointBook } from './endpoints.ts';
 
 /** A node's role for a shard. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { changeShards, shardBySlot, slotOfKey } from '../../cluster/index.ts';
+import { changeShards, shardBySlot, slotOfKey } from '../../model/index.ts';
 import { Engine, type Domain } from '../../engine/index.ts';
 import { idOf, mapOf } from './test-support.ts';
 import { ShardSizes } from './shard-sizes.ts';

@@ -5,7 +5,7 @@
  * It also tells each tenant's account which bytes are replica data. So a tenant's usage on a node
  * covers exactly the shards that the node leads, as soon as the map changes and without a scan.
  */
-import type { Epoch, NodeId, ShardMap } from '../../cluster/index.ts';
+import type { Epoch, NodeId, ShardMap } from '../../model/index.ts';
 import type { Domain, Engine, RecordObserver } from '../../engine/index.ts';
 import { slotIn } from '../slots.ts';
 

@@ -2,7 +2,7 @@
  * Chooses what precedes the end of a process. A proxy drains, and a node hands its shards over
  * (`parting.ts`), unless the whole cluster stops.
  */
-import type { Push } from '../../cluster/index.ts';
+import type { Push } from '../../model/index.ts';
 import type { Parting } from './parting.ts';
 import type { Routing } from './routing.ts';
 

@@ -26,9 +26,9 @@ import {
   type Shard,
   type ShardMap,
   type Tenant,
-} from '../../cluster/index.ts';
-import type { RpcOutcome, RpcSession } from '../../rpc/index.ts';
-import type { Address, Runtime } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import type { RpcOutcome, RpcSession } from '../../base/rpc/index.ts';
+import type { Address, Runtime } from '../../base/runtime/index.ts';
 import { TableLeader } from '../warm-up/table-leader.ts';
 
 /** A meta leader that does as a test tells it. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { asEpoch } from '../../cluster/index.ts';
-import { OutputBuffer } from '../../runtime/index.ts';
+import { asEpoch } from '../../model/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
 import { idOf } from './test-support.ts';
 import { writeOnce } from './told-slots.ts';
 import { loneTopology, type Topology } from './topology.ts';

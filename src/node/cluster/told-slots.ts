@@ -2,7 +2,7 @@
  * Caches the encoded `CLUSTER SLOTS` reply. Every client asks on connecting and after each map
  * change. With 10,000 shards, encoding takes 20 ms, and a node may have thousands of clients.
  */
-import { OutputBuffer } from '../../runtime/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Topology } from './topology.ts';
 
 interface Told {

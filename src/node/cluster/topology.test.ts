@@ -6,7 +6,7 @@ import {
   type MapNode,
   type NodeId,
   type ShardMap,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { factsOf, idOf, mapOf } from './test-support.ts';
 import { replicaEndpointOf, replicaIdOf } from './replica-endpoint.ts';
 import {

@@ -13,8 +13,8 @@ import {
   type NodeId,
   type Shard,
   type ShardMap,
-} from '../../cluster/index.ts';
-import type { Address } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
 import type { DepartedNode } from '../client-compat/departed-nodes.ts';
 import { mastersOf } from '../client-compat/masters.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { EMPTY_SHARD_MAP, type MapNode, type NodeId } from '../../cluster/index.ts';
+import { EMPTY_SHARD_MAP, type MapNode, type NodeId } from '../../model/index.ts';
 import { factsOf, idOf, mapOf } from './test-support.ts';
 import { WholeCopies } from './whole-copies.ts';
 

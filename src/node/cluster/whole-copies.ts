@@ -2,7 +2,7 @@
  * Tracks whether all shards have been fully replicated since this node started. Until then,
  * stopping the next node could destroy the last copy of a shard.
  */
-import { isProxy, type NodeId } from '../../cluster/index.ts';
+import { isProxy, type NodeId } from '../../model/index.ts';
 import type { Routing } from './routing.ts';
 
 export class WholeCopies {

@@ -2,10 +2,10 @@
  * Commands for Redis features that a node lacks: save files, modules and manual replication.
  * Consoles and admin tools send these first, and keep working if they get an accurate reply.
  */
-import { writeArrayHeader, writeInteger, writeVerbatim } from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
-import { parseInteger } from '../command/numbers.ts';
+import { writeArrayHeader, writeInteger, writeVerbatim } from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
+import { parseInteger } from '../exec/numbers.ts';
 import { REDIS_VERSION } from '../version.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';

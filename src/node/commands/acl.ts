@@ -13,7 +13,7 @@ import {
   type AccessRules,
   type RuleSet,
   type User,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import {
   writeArrayHeader,
   writeBulkText,
@@ -21,13 +21,13 @@ import {
   writeMapHeader,
   writeSetHeader,
   writeSimpleString,
-} from '../../resp/index.ts';
-import type { Denial } from '../access/index.ts';
+} from '../../base/resp/index.ts';
+import type { Denial } from '../admission/access/index.ts';
 import { denialFor } from '../admission/rights.ts';
-import type { Call } from '../command/call.ts';
-import { subcommandOf } from '../command/refusal.ts';
-import { userOf } from '../monitoring/client-list.ts';
-import { CATEGORIES, categoriesOf } from '../command/command-description.ts';
+import type { Call } from '../exec/call.ts';
+import { subcommandOf } from '../exec/refusal.ts';
+import { userOf } from '../observability/client-list.ts';
+import { CATEGORIES, categoriesOf } from '../exec/command-description.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';
 

@@ -1,8 +1,8 @@
 /** `BITFIELD`: integers of any width at any bit offset, most significant bit first. */
-import { writeArrayHeader, writeBigInteger, writeNull } from '../../resp/index.ts';
-import { untilNul, type Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
-import { parseInt64 } from '../command/numbers.ts';
+import { writeArrayHeader, writeBigInteger, writeNull } from '../../base/resp/index.ts';
+import { untilNul, type Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
+import { parseInt64 } from '../exec/numbers.ts';
 import { accessOfBitfield } from './options/key-options.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { bitOffset } from './bits.ts';

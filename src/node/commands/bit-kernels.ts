@@ -1,5 +1,5 @@
 /** Counts and combines blocks of bits. */
-import { wasm } from '../../lua/index.ts';
+import { wasm } from '../../base/lua/index.ts';
 import {
   AT,
   forEach,

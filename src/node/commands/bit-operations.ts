@@ -1,10 +1,10 @@
 /** `BITOP`: bitwise operations on strings. */
-import { writeInteger } from '../../resp/index.ts';
-import { copyBytes, giveBytes, POOLED_BYTES_MIN, takeAtLeast } from '../../runtime/index.ts';
-import type { Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
+import { writeInteger } from '../../base/resp/index.ts';
+import { copyBytes, giveBytes, POOLED_BYTES_MIN, takeAtLeast } from '../../base/runtime/index.ts';
+import type { Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
-import { WorkInSteps } from '../command/work-in-steps.ts';
+import { WorkInSteps } from '../exec/work-in-steps.ts';
 import { bitKernels, BLOCK_BYTES } from './bit-kernels.ts';
 
 const OPERATIONS: ReadonlySet<string> = new Set(['and', 'or', 'xor', 'not', 'one']);

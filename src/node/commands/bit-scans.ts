@@ -1,5 +1,5 @@
 /** Counting and finding bits in long ranges of bytes. */
-import { copyBytes, viewOf } from '../../runtime/index.ts';
+import { copyBytes, viewOf } from '../../base/runtime/index.ts';
 import { bitKernels, BLOCK_BYTES } from './bit-kernels.ts';
 
 /** Shorter ranges are not worth copying into the kernel's memory. */

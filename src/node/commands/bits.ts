@@ -1,8 +1,8 @@
 /** Bitmap commands. Bit 0 is the most significant bit of the first byte. */
-import { REPLIES, writeEncoded, writeInteger } from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
-import { parseInteger } from '../command/numbers.ts';
+import { REPLIES, writeEncoded, writeInteger } from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
+import { parseInteger } from '../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { countOnes, onesIn, skipBytes } from './bit-scans.ts';
 

@@ -1,4 +1,4 @@
-/** The subcommands of `CLIENT` about invalidation messages; see `watching/tracking.ts`. */
+/** The subcommands of `CLIENT` about invalidation messages; see `notifications/tracking.ts`. */
 import {
   writeArrayHeader,
   writeBulk,
@@ -6,10 +6,10 @@ import {
   writeInteger,
   writeMapHeader,
   writeSetHeader,
-} from '../../resp/index.ts';
-import { untilNul, type Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
-import type { TrackingMode } from '../watching/tracking-mode.ts';
+} from '../../base/resp/index.ts';
+import { untilNul, type Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
+import type { TrackingMode } from '../notifications/tracking-mode.ts';
 import type { NodeParts } from '../node-parts.ts';
 
 /** Each write is compared with all prefixes, and each new prefix with all others. */

@@ -1,6 +1,6 @@
 /** `CLIENT`: connection names, lists, kills, reply modes, tracking and pauses. */
-import { writeBulkText, writeInteger, writeVerbatim } from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
+import { writeBulkText, writeInteger, writeVerbatim } from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
 import { countLabels } from '../connection/client-labels.ts';
 import {
   clientsOf,
@@ -8,8 +8,8 @@ import {
   isMeant,
   listedClients,
   parseClientFilter,
-} from '../monitoring/client-list.ts';
-import { ERRORS } from '../command/errors.ts';
+} from '../observability/client-list.ts';
+import { ERRORS } from '../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { caching, getRedirect, tracking, trackingInfo } from './client-tracking.ts';
 import { container, subcommandsWith } from './container.ts';

@@ -8,8 +8,8 @@
  * With `EPOCH`, a proxy scans all of this node's primary shards at once, provided that both have
  * the same shard map.
  */
-import { SLOT_COUNT } from '../../cluster/index.ts';
-import type { Call } from '../command/call.ts';
+import { SLOT_COUNT } from '../../model/index.ts';
+import type { Call } from '../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { slotForClients } from '../slots.ts';
 import { parseScanOptions, replyKeys, replyScan, seenBy, shownOnly } from './keyspace.ts';

@@ -1,20 +1,20 @@
 /** `CLUSTER`: topology commands. A standalone node replies as a one-node cluster. */
-import { SLOT_COUNT } from '../../cluster/index.ts';
+import { SLOT_COUNT } from '../../model/index.ts';
 import {
   writeArrayHeader,
   writeBulkText,
   writeInteger,
   writeMapHeader,
   writeVerbatim,
-} from '../../resp/index.ts';
-import type { OutputBuffer } from '../../runtime/index.ts';
-import type { Call } from '../command/call.ts';
+} from '../../base/resp/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
+import type { Call } from '../exec/call.ts';
 import { CARRY } from '../client-compat/forwarders.ts';
 import { CARRY_AGAIN } from '../cluster/proxied.ts';
 import { isGlide } from '../client-compat/glide.ts';
 import { isIoredis } from '../client-compat/ioredis.ts';
 import { CLUSTER_ERRORS } from '../cluster/routing.ts';
-import { ERRORS } from '../command/errors.ts';
+import { ERRORS } from '../exec/errors.ts';
 import {
   apart,
   infoFields,

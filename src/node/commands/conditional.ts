@@ -1,6 +1,6 @@
 /** Commands that compare a key's value, for example to release a lock safely. */
-import { REPLIES, writeBulkText, writeEncoded } from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
+import { REPLIES, writeBulkText, writeEncoded } from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
 import type { NodeCommand } from '../node-parts.ts';
 import { holds, isConditionWord, type ValueCondition } from './options/value-conditions.ts';
 import { xxh3 } from './algorithms/xxh3.ts';

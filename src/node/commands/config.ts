@@ -1,8 +1,8 @@
 /** `CONFIG`: reads and changes parameters at run time. */
-import { writeBulkText, writeMapHeader } from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
-import { globMatcher } from '../command/glob.ts';
+import { writeBulkText, writeMapHeader } from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
+import { globMatcher } from '../exec/glob.ts';
 import type { NodeSettings } from '../settings.ts';
 import { PARAMETERS, type Parameter } from '../parameters.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';

@@ -1,13 +1,13 @@
 /** Commands about the connection itself. */
-import { formatHealth, HEALTH_COMMAND } from '../../cluster/index.ts';
+import { formatHealth, HEALTH_COMMAND } from '../../model/index.ts';
 import {
   REPLIES,
   writeArrayHeader,
   writeBulk,
   writeBulkText,
   writeEncoded,
-} from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
+} from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
 import { healthOf } from '../health.ts';
 import type { NodeCommand } from '../node-parts.ts';
 

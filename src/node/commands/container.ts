@@ -1,5 +1,5 @@
 /** Commands that are a family of subcommands, such as `CLIENT`. */
-import { writeArrayHeader, writeSimpleString } from '../../resp/index.ts';
+import { writeArrayHeader, writeSimpleString } from '../../base/resp/index.ts';
 import type { NodeCommand } from '../node-parts.ts';
 
 /** Generates a container's `HELP` from its subcommands. */

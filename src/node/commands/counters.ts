@@ -1,8 +1,13 @@
 /** `INCR`, `DECR` and their variants. */
-import { putIntegerAtEnd, writeBigInteger, writeBulk, writeInteger } from '../../resp/index.ts';
-import { withView } from '../../runtime/index.ts';
-import { latin1, type Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
+import {
+  putIntegerAtEnd,
+  writeBigInteger,
+  writeBulk,
+  writeInteger,
+} from '../../base/resp/index.ts';
+import { withView } from '../../base/runtime/index.ts';
+import { latin1, type Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
 import {
   addExtended,
   EXTENDED_ZERO,
@@ -16,7 +21,7 @@ import {
   INT64_MIN,
   parseInt64,
   parseSmallInteger,
-} from '../command/numbers.ts';
+} from '../exec/numbers.ts';
 import type { NodeCommand } from '../node-parts.ts';
 
 const group = 'string';

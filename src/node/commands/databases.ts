@@ -1,8 +1,8 @@
-/** Numbered databases; see `command/numbered-databases.ts`. */
-import { formatSize } from '../../cluster/index.ts';
-import type { Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
-import { INT32_MAX, INT32_MIN, parseInteger } from '../command/numbers.ts';
+/** Numbered databases; see `exec/numbered-databases.ts`. */
+import { formatSize } from '../../model/index.ts';
+import type { Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
+import { INT32_MAX, INT32_MIN, parseInteger } from '../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { together } from './collections/access.ts';
 import { duplicate } from './keys.ts';

@@ -1,13 +1,13 @@
 /** `DUMP` and `RESTORE`: values in Redis's serialization format. */
-import { collectionIn, dumpString, readDump } from '../../rdb/index.ts';
-import { writeBulk } from '../../resp/index.ts';
-import { OutputBuffer } from '../../runtime/index.ts';
-import type { Call } from '../command/call.ts';
+import { collectionIn, dumpString, readDump } from '../../base/rdb/index.ts';
+import { writeBulk } from '../../base/resp/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
+import type { Call } from '../exec/call.ts';
 import { restoreCollection, whyNotRestored } from './collections/restoring.ts';
 import { replyDump } from './collections/whole.ts';
 import { restoreStream } from './streams/dumps.ts';
-import { ERRORS } from '../command/errors.ts';
-import { INT64_MAX, parseInt64, parseInteger } from '../command/numbers.ts';
+import { ERRORS } from '../exec/errors.ts';
+import { INT64_MAX, parseInt64, parseInteger } from '../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 const FREQUENCY_MAX = 255;

@@ -1,6 +1,6 @@
 /** Commands that set, read and remove TTLs. */
-import { REPLIES, writeEncoded, writeInteger } from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
+import { REPLIES, writeEncoded, writeInteger } from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
 import type { NodeCommand } from '../node-parts.ts';
 import { anyDeadlineFrom, replyTime, type DeadlineUnit } from './options/deadline.ts';
 

@@ -1,7 +1,7 @@
 /** Commands that only proxies send: to a node, or to each other. */
-import { writeInteger } from '../../resp/index.ts';
+import { writeInteger } from '../../base/resp/index.ts';
 import { CARRY_DETACH, CARRY_INVALIDATE, CARRY_LISTENERS } from '../cluster/proxied.ts';
-import type { Call } from '../command/call.ts';
+import type { Call } from '../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 function detach(call: Call, node: NodeParts): void {

@@ -3,8 +3,8 @@ import {
   DEFAULT_TENANT,
   TENANT_LIBRARY_BYTES_MAX,
   type FunctionLibrary,
-} from '../../cluster/index.ts';
-import { dumpLibraries, readLibraries } from '../../rdb/index.ts';
+} from '../../model/index.ts';
+import { dumpLibraries, readLibraries } from '../../base/rdb/index.ts';
 import {
   REPLIES,
   writeArrayHeader,
@@ -15,10 +15,10 @@ import {
   writeMapHeader,
   writeSetHeader,
   writeSimpleString,
-} from '../../resp/index.ts';
-import type { OutputBuffer } from '../../runtime/index.ts';
-import { latin1, type Call } from '../command/call.ts';
-import { globMatcher } from '../command/glob.ts';
+} from '../../base/resp/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
+import { latin1, type Call } from '../exec/call.ts';
+import { globMatcher } from '../exec/glob.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import {
   adding,

@@ -1,5 +1,5 @@
 /** Connection setup: `HELLO`, `AUTH` and `RESET`. */
-import { DEFAULT_TENANT } from '../../cluster/index.ts';
+import { DEFAULT_TENANT } from '../../model/index.ts';
 import {
   REPLIES,
   writeArrayHeader,
@@ -10,15 +10,15 @@ import {
   writeMapHeader,
   writeSimpleString,
   type RespVersion,
-} from '../../resp/index.ts';
-import type { OutputBuffer } from '../../runtime/index.ts';
-import type { Call } from '../command/call.ts';
+} from '../../base/resp/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
+import type { Call } from '../exec/call.ts';
 import { countLabels } from '../connection/client-labels.ts';
-import { ERRORS } from '../command/errors.ts';
-import { parseInteger } from '../command/numbers.ts';
+import { ERRORS } from '../exec/errors.ts';
+import { parseInteger } from '../exec/numbers.ts';
 import type { Session } from '../connection/session.ts';
 import { REDIS_VERSION } from '../version.ts';
-import { modeOf } from '../monitoring/info.ts';
+import { modeOf } from '../observability/info.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 const group = 'connection';

@@ -1,16 +1,16 @@
 /** `HOTKEYS`: measures, on demand, which keys use the most CPU time or network traffic. */
-import { SLOT_COUNT } from '../../cluster/index.ts';
+import { SLOT_COUNT } from '../../model/index.ts';
 import {
   writeArrayHeader,
   writeBulk,
   writeBulkText,
   writeInteger,
   writeMapHeader,
-} from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
-import type { HotKeySession, SessionOptions } from '../hot-keys/index.ts';
-import { INT32_MAX } from '../command/numbers.ts';
+} from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
+import type { HotKeySession, SessionOptions } from '../observability/hot-keys/index.ts';
+import { INT32_MAX } from '../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';
 

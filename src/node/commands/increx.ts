@@ -9,9 +9,9 @@ import {
   writeBigInteger,
   writeBulkText,
   writeEncoded,
-} from '../../resp/index.ts';
-import { latin1, type Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
+} from '../../base/resp/index.ts';
+import { latin1, type Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
 import { deadlineFrom, type DeadlineUnit } from './options/deadline.ts';
 import {
   addExtended,
@@ -22,7 +22,7 @@ import {
   parseExtended,
   type Extended,
 } from './algorithms/extended-precision.ts';
-import { INT64_MAX, INT64_MIN, parseInt64 } from '../command/numbers.ts';
+import { INT64_MAX, INT64_MIN, parseInt64 } from '../exec/numbers.ts';
 import type { NodeCommand } from '../node-parts.ts';
 import { isUnit } from './options/value-options.ts';
 

@@ -9,12 +9,12 @@ import {
   writeSetHeader,
   writeSimpleString,
   type RespVersion,
-} from '../../resp/index.ts';
-import type { OutputBuffer } from '../../runtime/index.ts';
-import type { Call } from '../command/call.ts';
-import type { Command, KeyPositions } from '../command/command.ts';
-import { categoriesOf, flagsOf, shownKeyRange } from '../command/command-description.ts';
-import { globMatcher } from '../command/glob.ts';
+} from '../../base/resp/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
+import type { Call } from '../exec/call.ts';
+import type { Command, KeyPositions } from '../exec/command.ts';
+import { categoriesOf, flagsOf, shownKeyRange } from '../exec/command-description.ts';
+import { globMatcher } from '../exec/glob.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { parseSyntax, type SyntaxArgument } from './algorithms/syntax.ts';
 import { container, subcommandsWith } from './container.ts';

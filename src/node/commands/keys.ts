@@ -1,5 +1,5 @@
 /** Commands that work on keys of any type. */
-import type { Shard } from '../../cluster/index.ts';
+import type { Shard } from '../../model/index.ts';
 import {
   REPLIES,
   writeBulk,
@@ -8,15 +8,15 @@ import {
   writeInteger,
   writeNull,
   writeSimpleString,
-} from '../../resp/index.ts';
+} from '../../base/resp/index.ts';
 import type { Domain } from '../../engine/index.ts';
-import { copyBytes, giveBytes, type OutputBuffer, takeAtLeast } from '../../runtime/index.ts';
-import type { Call } from '../command/call.ts';
+import { copyBytes, giveBytes, type OutputBuffer, takeAtLeast } from '../../base/runtime/index.ts';
+import type { Call } from '../exec/call.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { DUTY } from '../cluster/routing.ts';
-import { ERRORS } from '../command/errors.ts';
-import type { LongCommand } from '../command/long-commands.ts';
-import { INT32_MAX, INT32_MIN } from '../command/numbers.ts';
+import { ERRORS } from '../exec/errors.ts';
+import type { LongCommand } from '../exec/long-commands.ts';
+import { INT32_MAX, INT32_MIN } from '../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import type { Session } from '../connection/session.ts';
 import { slotIn } from '../slots.ts';

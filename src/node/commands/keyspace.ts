@@ -1,13 +1,13 @@
 /** `KEYS` and `SCAN`. */
-import { SLOT_COUNT } from '../../cluster/index.ts';
+import { SLOT_COUNT } from '../../model/index.ts';
 import type { Domain, Engine } from '../../engine/index.ts';
-import { writeArrayHeader, writeBulk, writeBulkText } from '../../resp/index.ts';
-import type { OutputBuffer } from '../../runtime/index.ts';
-import type { Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
-import { globMatcher, type GlobMatcher } from '../command/glob.ts';
-import type { LongCommand } from '../command/long-commands.ts';
-import { LongReply } from '../command/long-reply.ts';
+import { writeArrayHeader, writeBulk, writeBulkText } from '../../base/resp/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
+import type { Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
+import { globMatcher, type GlobMatcher } from '../exec/glob.ts';
+import type { LongCommand } from '../exec/long-commands.ts';
+import { LongReply } from '../exec/long-reply.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { slotIn } from '../slots.ts';
 import { typeNameOf } from './collections/types.ts';

@@ -5,10 +5,10 @@ import {
   writeInteger,
   writeMapHeader,
   writeVerbatim,
-} from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
-import type { Command } from '../command/command.ts';
-import type { LatencySample, LatencySeries } from '../monitoring/latency-monitor.ts';
+} from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
+import type { Command } from '../exec/command.ts';
+import type { LatencySample, LatencySeries } from '../observability/latency-monitor.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { sparkline } from './algorithms/sparkline.ts';
 import { container, subcommandsWith } from './container.ts';

@@ -6,11 +6,11 @@ import {
   writeInteger,
   writeMapHeader,
   type RespVersion,
-} from '../../resp/index.ts';
-import type { OutputBuffer } from '../../runtime/index.ts';
-import type { Call } from '../command/call.ts';
+} from '../../base/resp/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
+import type { Call } from '../exec/call.ts';
 import { CommonSubsequence, type CommonRange } from './algorithms/common-subsequence.ts';
-import { ERRORS } from '../command/errors.ts';
+import { ERRORS } from '../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 interface LcsOptions {

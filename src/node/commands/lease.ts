@@ -5,10 +5,10 @@ import {
   writeBulk,
   writeBulkText,
   writeEncoded,
-} from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
-import type { FillState } from '../watching/fill-leases.ts';
+} from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
+import type { FillState } from '../notifications/fill-leases.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { deadlineFrom, replyTime, type DeadlineUnit } from './options/deadline.ts';
 import { isUnit } from './options/value-options.ts';

@@ -3,8 +3,8 @@
  * table gets the same requests, and work is counted in accesses to memory, not in time.
  */
 import { expect, test } from 'vitest';
-import { encodeRequest } from '../../resp/index.ts';
-import { OutputBuffer } from '../../runtime/index.ts';
+import { encodeRequest } from '../../base/resp/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
 import { NodeWorld } from '../test-support.ts';
 import { COMMANDS } from './index.ts';
 

@@ -6,10 +6,10 @@ import {
   writeMapHeader,
   writeSimpleString,
   writeVerbatim,
-} from '../../resp/index.ts';
+} from '../../base/resp/index.ts';
 import { TURN_BYTES, type MemoryReport } from '../../engine/index.ts';
-import type { Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
+import type { Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container } from './container.ts';
 

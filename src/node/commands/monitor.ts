@@ -1,5 +1,5 @@
 /** `MONITOR`: see `Monitors`. */
-import type { Call } from '../command/call.ts';
+import type { Call } from '../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 function monitor(call: Call, node: NodeParts): void {

@@ -1,10 +1,10 @@
-/** Pub/Sub commands; see `watching/pub-sub.ts`. */
-import { writeArrayHeader, writeBulk, writeInteger } from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
-import { globMatcher } from '../command/glob.ts';
-import { writeChange } from '../watching/pub-sub.ts';
+/** Pub/Sub commands; see `notifications/pub-sub.ts`. */
+import { writeArrayHeader, writeBulk, writeInteger } from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
+import { globMatcher } from '../exec/glob.ts';
+import { writeChange } from '../notifications/pub-sub.ts';
 import type { Session } from '../connection/session.ts';
-import type { ChannelKind } from '../watching/subscriptions.ts';
+import type { ChannelKind } from '../notifications/subscriptions.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';
 

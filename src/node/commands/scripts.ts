@@ -1,8 +1,8 @@
 /** `EVAL`, `EVALSHA` and `SCRIPT`. */
-import { writeArrayHeader, writeBulkText, writeInteger } from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
-import { parseInteger } from '../command/numbers.ts';
+import { writeArrayHeader, writeBulkText, writeInteger } from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
+import { parseInteger } from '../exec/numbers.ts';
 import { SHA_LENGTH, type FoundFunction, type Script } from '../scripts/index.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';

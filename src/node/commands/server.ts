@@ -6,12 +6,12 @@ import {
   writeError,
   writeInteger,
   writeVerbatim,
-} from '../../resp/index.ts';
-import type { OutputBuffer } from '../../runtime/index.ts';
-import type { Call } from '../command/call.ts';
+} from '../../base/resp/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
+import type { Call } from '../exec/call.ts';
 import { followersOf, masterOf } from '../cluster/topology.ts';
-import { describeNode } from '../monitoring/info.ts';
-import { parseInteger } from '../command/numbers.ts';
+import { describeNode } from '../observability/info.ts';
+import { parseInteger } from '../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';
 

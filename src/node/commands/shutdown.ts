@@ -1,8 +1,8 @@
 /** `SHUTDOWN` and `DEBUG SLEEP`. */
-import { REPLIES, writeEncoded } from '../../resp/index.ts';
-import { isLoopback } from '../../cluster/index.ts';
-import type { Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
+import { REPLIES, writeEncoded } from '../../base/resp/index.ts';
+import { isLoopback } from '../../model/index.ts';
+import type { Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 const group = 'server';

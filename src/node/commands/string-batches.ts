@@ -1,9 +1,9 @@
 /** `MGET`, `MSET` and their variants. */
 import { Arena, PREFETCHED_MAX } from '../../engine/index.ts';
-import { REPLIES, writeArrayHeader, writeEncoded } from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
+import { REPLIES, writeArrayHeader, writeEncoded } from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
 import { deadlineFrom } from './options/deadline.ts';
-import { INT32_MAX } from '../command/numbers.ts';
+import { INT32_MAX } from '../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { isUnit, parseValueOptions } from './options/value-options.ts';
 import { replyValue } from './strings.ts';

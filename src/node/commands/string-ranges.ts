@@ -1,8 +1,8 @@
 /** `APPEND`, `GETRANGE` and `SETRANGE`. */
-import { REPLIES, writeBulk, writeEncoded, writeInteger } from '../../resp/index.ts';
-import { copyBytes } from '../../runtime/index.ts';
-import type { Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
+import { REPLIES, writeBulk, writeEncoded, writeInteger } from '../../base/resp/index.ts';
+import { copyBytes } from '../../base/runtime/index.ts';
+import type { Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
 import type { NodeCommand } from '../node-parts.ts';
 
 const group = 'string';

@@ -1,6 +1,6 @@
 /** Reading and writing whole values. */
-import { REPLIES, writeBulk, writeEncoded, writeInteger } from '../../resp/index.ts';
-import type { Call } from '../command/call.ts';
+import { REPLIES, writeBulk, writeEncoded, writeInteger } from '../../base/resp/index.ts';
+import type { Call } from '../exec/call.ts';
 import { accessOfSet } from './options/key-options.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { deadlineFrom, type DeadlineUnit } from './options/deadline.ts';

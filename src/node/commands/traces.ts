@@ -1,6 +1,6 @@
 /** `TRACE.PARENT`: attaches a client's next command to a trace. */
-import { parseTraceParent } from '../../cluster/index.ts';
-import type { Call } from '../command/call.ts';
+import { parseTraceParent } from '../../model/index.ts';
+import type { Call } from '../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 function parent(call: Call, node: NodeParts): void {

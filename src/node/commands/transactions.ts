@@ -1,8 +1,8 @@
 /** `MULTI`, `EXEC`, `DISCARD` and `WATCH`. */
-import { writeNullArray } from '../../resp/index.ts';
+import { writeNullArray } from '../../base/resp/index.ts';
 import { CLUSTER_ERRORS } from '../cluster/routing.ts';
-import type { Call } from '../command/call.ts';
-import { NO_SLOT, type Transaction } from '../command/transaction.ts';
+import type { Call } from '../exec/call.ts';
+import { NO_SLOT, type Transaction } from '../exec/transaction.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 const group = 'transactions';

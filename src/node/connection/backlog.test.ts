@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/support/effort.ts';
-import { encodeRequest } from '../../resp/index.ts';
-import { OutputBuffer, type Connection } from '../../runtime/index.ts';
+import { encodeRequest } from '../../base/resp/index.ts';
+import { OutputBuffer, type Connection } from '../../base/runtime/index.ts';
 import { NodeWorld } from '../test-support.ts';
 
 const KEYS = 30_000;

@@ -5,8 +5,8 @@
  * the client is resumed, it is answered, another block replaces it, or the connection closes.
  * `onEnd` is called in all four, so no other component has to detect disconnects.
  */
-import type { Runtime, Timer } from '../../runtime/index.ts';
-import type { RequestArguments } from '../command/request.ts';
+import type { Runtime, Timer } from '../../base/runtime/index.ts';
+import type { RequestArguments } from '../exec/request.ts';
 
 /** Why a request cannot be admitted yet. It has not been charged to its tenant. */
 const ADMISSION_REASONS = [

@@ -1,6 +1,6 @@
 /** Accounts for the memory of a client's name, library name and tracking prefixes. */
 import type { Session } from './session.ts';
-import type { TrackingMode } from '../watching/tracking-mode.ts';
+import type { TrackingMode } from '../notifications/tracking-mode.ts';
 
 /** The memory overhead of a prefix. */
 const PREFIX_BYTES = 50;

@@ -1,6 +1,12 @@
 /** The listeners for clients: a plaintext port, a TLS port, or both. */
-import { isLoopback } from '../../cluster/index.ts';
-import type { Address, Connection, Listener, Runtime, SystemError } from '../../runtime/index.ts';
+import { isLoopback } from '../../model/index.ts';
+import type {
+  Address,
+  Connection,
+  Listener,
+  Runtime,
+  SystemError,
+} from '../../base/runtime/index.ts';
 import type { NodeOptions, Started } from '../config.ts';
 
 export type ClientPortOptions = Pick<

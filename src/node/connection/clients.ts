@@ -1,14 +1,14 @@
 /** The lifecycle of client connections: accepting, rejecting, disconnecting and cleaning up. */
-import { writeError } from '../../resp/index.ts';
+import { writeError } from '../../base/resp/index.ts';
 import {
   isRecoverable,
   OutputBuffer,
   type Connection,
   type Runtime,
   type SystemError,
-} from '../../runtime/index.ts';
-import type { NodeStats } from '../monitoring/stats.ts';
-import type { DataPath } from '../reports/data-path.ts';
+} from '../../base/runtime/index.ts';
+import type { NodeStats } from '../observability/stats.ts';
+import type { DataPath } from '../observability/reports/data-path.ts';
 import type { NodeSettings } from '../settings.ts';
 import { Session, type SessionHost } from './session.ts';
 import { INPUT_FULL_REPLY, MAX_CLIENTS_REPLY, TurnedAway } from './turned-away.ts';

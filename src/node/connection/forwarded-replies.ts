@@ -4,7 +4,7 @@
  * They may arrive in any order, and a long one in parts. Replies that are in order go to `ready` at
  * once and can be sent; early ones are buffered.
  */
-import { invariant, OutputBuffer } from '../../runtime/index.ts';
+import { invariant, OutputBuffer } from '../../base/runtime/index.ts';
 
 /** A reply, or its beginning, that waits for an earlier one. */
 interface EarlyReply {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { OutputBuffer } from '../../runtime/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
 import { FIRST_EPOCH, NodeWorld } from '../test-support.ts';
 
 test('a client is not idle for as long as the wall clock was set forward', () => {

@@ -4,9 +4,9 @@
  * A stalled node has not read what they sent meanwhile. So an idle or incomplete client is only
  * disconnected if it is still late at the next tick, after the node has read again.
  */
-import { writeError } from '../../resp/index.ts';
-import { OutputBuffer, type Runtime } from '../../runtime/index.ts';
-import type { NodeStats } from '../monitoring/stats.ts';
+import { writeError } from '../../base/resp/index.ts';
+import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
+import type { NodeStats } from '../observability/stats.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { Session } from './session.ts';
 

@@ -1,7 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { OutputBuffer } from '../../runtime/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
 import { Outputs } from './outputs.ts';
 import { ParkedOutput } from './parked-output.ts';
 

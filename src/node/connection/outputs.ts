@@ -7,7 +7,13 @@
  * written, and a slow client pins only about its output's length. A message for many clients is one
  * array for all of them.
  */
-import { copyBytes, invariant, OutputBuffer, SharedOutput, withView } from '../../runtime/index.ts';
+import {
+  copyBytes,
+  invariant,
+  OutputBuffer,
+  SharedOutput,
+  withView,
+} from '../../base/runtime/index.ts';
 import { FORWARDED_BYTES_KEPT, ForwardedReplies } from './forwarded-replies.ts';
 
 const PARKED_BYTES = 256 * 1024;

@@ -1,5 +1,5 @@
 /** One client's replies and messages, in order, that are sent at the end of the turn. */
-import type { OutputBuffer } from '../../runtime/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Outputs, Pieces } from './outputs.ts';
 
 /** Messages are sent early once this much has accumulated. */

@@ -3,9 +3,9 @@
  * nothing expires or is evicted. It also blocks writes to locked keys: see `KeyHolds`.
  */
 import type { Engine } from '../../engine/index.ts';
-import type { Call } from '../command/call.ts';
-import type { Command } from '../command/command.ts';
-import type { KeyHolds } from '../command/key-holds.ts';
+import type { Call } from '../exec/call.ts';
+import type { Command } from '../exec/command.ts';
+import type { KeyHolds } from '../exec/key-holds.ts';
 
 export interface PauseHost {
   readonly nowMs: number;

@@ -12,18 +12,18 @@
  * - A batch leaves `node.out` empty: its output is parked, kept or sent before the next begins.
  * - While replies are kept, none of the client's requests run, and pushes are appended to them.
  */
-import { invariant, OutputBuffer, type Connection } from '../../runtime/index.ts';
+import { invariant, OutputBuffer, type Connection } from '../../base/runtime/index.ts';
 import type { ForwardedReplies } from './forwarded-replies.ts';
 import type { Durability } from '../cluster/durability.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
-import type { NodeStats } from '../monitoring/stats.ts';
+import type { NodeStats } from '../observability/stats.ts';
 import type { NodeSettings } from '../settings.ts';
 import { NotedWrites } from './noted-writes.ts';
 import { ORIGINS, type Origin } from './origin.ts';
 import type { Outputs } from './outputs.ts';
 import { ParkedOutput } from './parked-output.ts';
 import type { HeldShard } from '../replication/index.ts';
-import type { TimedRead } from '../monitoring/request-times.ts';
+import type { TimedRead } from '../observability/request-times.ts';
 
 /** The initial size of a buffer for messages that wait for a reply. */
 const PUSHES_BYTES = 256;

@@ -15,27 +15,27 @@ import {
   writeError,
   type RequestLimits,
   type RespVersion,
-} from '../../resp/index.ts';
+} from '../../base/resp/index.ts';
 import {
   invariant,
   type Connection,
   type ConnectionHandler,
   type OutputBuffer,
   type SystemError,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 import type { Domain } from '../../engine/index.ts';
-import type { KnownUser } from '../access/users.ts';
-import type { RequestArguments } from '../command/request.ts';
-import type { RequestTimes } from '../monitoring/request-times.ts';
-import type { NodeStats } from '../monitoring/stats.ts';
+import type { KnownUser } from '../admission/access/users.ts';
+import type { RequestArguments } from '../exec/request.ts';
+import type { RequestTimes } from '../observability/request-times.ts';
+import type { NodeStats } from '../observability/stats.ts';
 import { tooSmallSettingOf } from '../settings.ts';
-import type { Subscriptions } from '../watching/subscriptions.ts';
+import type { Subscriptions } from '../notifications/subscriptions.ts';
 import type { Block, Blocked, BlockedClients, BlockReason, Retry } from './blocked-clients.ts';
 import { SessionOutput, type OutputHost } from './session-output.ts';
 import { StuckOutput } from './stuck-output.ts';
-import type { Transaction } from '../command/transaction.ts';
+import type { Transaction } from '../exec/transaction.ts';
 import type { Turn } from './turn.ts';
-import type { Watched } from '../watching/watched.ts';
+import type { Watched } from '../notifications/watched.ts';
 
 /** Replies are sent once this much has accumulated, and at the end of the turn. */
 const SEND_BYTES = 256 * 1024;

@@ -5,8 +5,8 @@
  * Time is counted as in start-time fair queueing (Goyal, Vin and Cheng, SIGCOMM 1996): a tenant
  * that was idle restarts at the current virtual time, and so accumulates no credit.
  */
-import type { Priority } from '../../cluster/index.ts';
-import { Queue } from '../../runtime/index.ts';
+import type { Priority } from '../../model/index.ts';
+import { Queue } from '../../base/runtime/index.ts';
 
 /** A tenant may run this far ahead of the virtual time without queueing. */
 const AHEAD_US = 250;

@@ -12,8 +12,8 @@
  * While several tenants are active, turns are short and scheduled fairly: see `tenant-turns.ts`.
  */
 import { PREFETCHED_MAX, type Domain, type Engine } from '../../engine/index.ts';
-import { RequestSkimmer, type RequestScout } from '../../resp/index.ts';
-import { copyBytes, Queue, withView, type Runtime } from '../../runtime/index.ts';
+import { RequestSkimmer, type RequestScout } from '../../base/resp/index.ts';
+import { copyBytes, Queue, withView, type Runtime } from '../../base/runtime/index.ts';
 import type { Session } from './session.ts';
 import type { SessionOutput } from './session-output.ts';
 import { TenantTurns, type Owner } from './tenant-turns.ts';

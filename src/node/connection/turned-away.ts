@@ -2,7 +2,7 @@
  * Rejected connections, each of which is sent an error and closed. A few may linger to read it;
  * beyond that the oldest is destroyed, so that a flood cannot exhaust file descriptors.
  */
-import type { Connection, OutputBuffer } from '../../runtime/index.ts';
+import type { Connection, OutputBuffer } from '../../base/runtime/index.ts';
 
 export const MAX_CLIENTS_REPLY = Buffer.from('-ERR max number of clients reached\r\n');
 export const INPUT_FULL_REPLY = Buffer.from(

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nodeIdOfName } from '../../cluster/index.ts';
+import { nodeIdOfName } from '../../model/index.ts';
 import { ConnectionShares } from './connection-shares.ts';
 import type { StandInCall } from './protocol.ts';
 

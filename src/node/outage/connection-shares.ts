@@ -1,5 +1,5 @@
 /** Divides connection quotas among the members that call a stand-in, by the leader's method. Pure. */
-import { QuotaDivision, type NodeId } from '../../cluster/index.ts';
+import { QuotaDivision, type NodeId } from '../../model/index.ts';
 import type { StandInAnswer, StandInCall } from './protocol.ts';
 
 const DIVIDE_MS = 200;

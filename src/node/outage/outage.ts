@@ -10,8 +10,8 @@
  * from a stand-in that has the leader, so that it too stops accepting revoked secrets.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { CachectlError, hasFeature, type NodeId } from '../../cluster/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+import { CachectlError, hasFeature, type NodeId } from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import {
   candidatesAmong,
   standInsAmong,

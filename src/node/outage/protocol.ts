@@ -9,7 +9,7 @@ import {
   readKnown,
   type MapNode,
   type NodeId,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 
 /** Each member asks all of them, and follows the first that answers. */
 const STAND_INS = 3;

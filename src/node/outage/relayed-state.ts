@@ -1,5 +1,5 @@
 /** What the leader has pushed to this node, in a form that can be passed on. */
-import { asRevision, type FunctionsRecord, type Push } from '../../cluster/index.ts';
+import { asRevision, type FunctionsRecord, type Push } from '../../model/index.ts';
 import type { Tenants } from '../tenants/tenants.ts';
 import type { RelayedPushes } from './protocol.ts';
 

@@ -2,7 +2,7 @@
  * Answers `STANDIN` frames. Only a node that holds a lease answers, so what it relays is what the cluster
  * enforces at that moment: a node that a leader has replaced, or whose token was revoked, has none.
  */
-import { bootFingerprint, hasFeature, isOwnBootId, type NodeId } from '../../cluster/index.ts';
+import { bootFingerprint, hasFeature, isOwnBootId, type NodeId } from '../../model/index.ts';
 import type { Tenants } from '../tenants/tenants.ts';
 import { ConnectionShares } from './connection-shares.ts';
 import {

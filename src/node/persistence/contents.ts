@@ -1,5 +1,5 @@
 /** Selects the data that a stopped node saves. */
-import { hasFeature } from '../../cluster/index.ts';
+import { hasFeature } from '../../model/index.ts';
 import type { Domain, Engine } from '../../engine/index.ts';
 import type { Cluster } from '../cluster/index.ts';
 import type { HeldShard } from '../replication/index.ts';

@@ -4,7 +4,7 @@
  * It is written under a temporary name, and renamed after it is synced. So a file with the final
  * name is complete, unless the disk has corrupted it.
  */
-import { SystemError, type AppendFile, type Disk, type Done } from '../../runtime/index.ts';
+import { SystemError, type AppendFile, type Disk, type Done } from '../../base/runtime/index.ts';
 import {
   faultOfPreamble,
   FRAME_HEADER_BYTES,

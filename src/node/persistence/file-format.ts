@@ -14,8 +14,8 @@
  */
 import { crc32 } from 'node:zlib';
 import { z } from 'zod';
-import { functionLibrariesSchema, savedShardsSchema } from '../../cluster/index.ts';
-import { viewOf } from '../../runtime/index.ts';
+import { functionLibrariesSchema, savedShardsSchema } from '../../model/index.ts';
+import { viewOf } from '../../base/runtime/index.ts';
 
 const MAGIC = Buffer.from('CCTLWARM');
 const VERSION = 1;

@@ -1,7 +1,7 @@
 /** Reports the outcome of a save or load to the meta leader, which records an event. */
-import { hasFeature, type WarmRestartCall } from '../../cluster/index.ts';
-import { RpcClient } from '../../rpc/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+import { hasFeature, type WarmRestartCall } from '../../model/index.ts';
+import { RpcClient } from '../../base/rpc/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import type { Cluster } from '../cluster/index.ts';
 
 /** Long enough for an election. */

@@ -10,7 +10,7 @@ import {
   type Domain,
   type Engine,
 } from '../../engine/index.ts';
-import { withView, type SystemError } from '../../runtime/index.ts';
+import { withView, type SystemError } from '../../base/runtime/index.ts';
 import { EffectReader } from '../replication/effects.ts';
 import { damaged } from './data-file.ts';
 import type { Head } from './file-format.ts';

@@ -6,7 +6,7 @@ import {
   type Domain,
   type Engine,
 } from '../../engine/index.ts';
-import { OutputBuffer } from '../../runtime/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
 import { appendEdit, appendRecord } from '../replication/effects.ts';
 
 /** Small enough for a node in a cluster to load one between two heartbeats. */

@@ -1,5 +1,5 @@
 /** The node's rules that keep a deleted or overwritten value from coming back. Pure. */
-import { formatDuration, type Epoch, type NodeId, type Shard } from '../../cluster/index.ts';
+import { formatDuration, type Epoch, type NodeId, type Shard } from '../../model/index.ts';
 
 /** Tests replace these to inject bugs. */
 export interface WarmRestartRules {

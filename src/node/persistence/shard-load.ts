@@ -3,8 +3,8 @@
  * first shard map says which of them continue. It sends heartbeats during the load, but serves no
  * client, and no replica can follow those shards.
  */
-import type { SavedShards } from '../../cluster/index.ts';
-import type { SystemError } from '../../runtime/index.ts';
+import type { SavedShards } from '../../model/index.ts';
+import type { SystemError } from '../../base/runtime/index.ts';
 import type { Cluster } from '../cluster/index.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { HeldShard } from '../replication/index.ts';

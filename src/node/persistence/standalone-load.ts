@@ -1,7 +1,7 @@
 /** Loads the saved data of a standalone node, before it serves. */
-import { formatSize } from '../../cluster/index.ts';
+import { formatSize } from '../../model/index.ts';
 import { MEMORY_BYTES_MAX } from '../../engine/index.ts';
-import { SystemError } from '../../runtime/index.ts';
+import { SystemError } from '../../base/runtime/index.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { DataFileReader } from './data-file.ts';
 import type { Head } from './file-format.ts';

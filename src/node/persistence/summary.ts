@@ -1,5 +1,5 @@
 /** What a data file holds, for deciding whether it may be removed without a load. */
-import type { Disk, Done } from '../../runtime/index.ts';
+import type { Disk, Done } from '../../base/runtime/index.ts';
 import { DAMAGED, DataFileReader } from './data-file.ts';
 import { decodeHead, keysOf } from './file-format.ts';
 

@@ -12,8 +12,8 @@ import {
   plural,
   type SavedShards,
   type WarmRestartCall,
-} from '../../cluster/index.ts';
-import type { SystemError } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import type { SystemError } from '../../base/runtime/index.ts';
 import type { Cluster } from '../cluster/index.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { ofDatabases, ofShards } from './contents.ts';

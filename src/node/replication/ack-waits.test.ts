@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { asEpoch, asNodeId, asShardId } from '../../cluster/index.ts';
+import { asEpoch, asNodeId, asShardId } from '../../model/index.ts';
 import { AckWaits } from './ack-waits.ts';
 import { BacklogPool } from './backlog.ts';
 import { HeldShard } from './held-shard.ts';

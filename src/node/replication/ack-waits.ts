@@ -1,5 +1,5 @@
 /** Callbacks that wait for replicas to acknowledge a write, by shard. */
-import type { NodeId } from '../../cluster/index.ts';
+import type { NodeId } from '../../model/index.ts';
 import type { HeldShard } from './held-shard.ts';
 
 interface Wait {

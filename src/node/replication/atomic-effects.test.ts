@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/support/effort.ts';
-import { asShardId } from '../../cluster/index.ts';
-import { withView } from '../../runtime/index.ts';
+import { asShardId } from '../../model/index.ts';
+import { withView } from '../../base/runtime/index.ts';
 import { FIRST_EPOCH, NodeWorld } from '../test-support.ts';
 import { EffectApplier } from './effect-applier.ts';
 

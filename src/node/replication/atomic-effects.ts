@@ -8,9 +8,9 @@
  *
  * One instance is reused with its buffers: allocating them would take longer than a short script.
  */
-import { REPLICATED_VALUE_BYTES_MAX } from '../../cluster/index.ts';
+import { REPLICATED_VALUE_BYTES_MAX } from '../../model/index.ts';
 import { replacesWhole, isOfOther, JournalReader, type Domain } from '../../engine/index.ts';
-import { haveSameBytes, OutputBuffer } from '../../runtime/index.ts';
+import { haveSameBytes, OutputBuffer } from '../../base/runtime/index.ts';
 import { appendEdit, appendRecord, appendRemoval } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { KeySpaces } from './shard-records.ts';

@@ -6,7 +6,7 @@
  * replica that still needed it gets a full sync, so a slow one costs no extra memory. Replicas that
  * keep up are sent the chunk first, or a burst of writes would resync all of them at once.
  */
-import { copyBytes, giveBytes, invariant, takeBytes } from '../../runtime/index.ts';
+import { copyBytes, giveBytes, invariant, takeBytes } from '../../base/runtime/index.ts';
 
 const CHUNK_BYTES_MIN = 4 * 1024;
 const CHUNK_BYTES_MAX = 64 * 1024;

@@ -5,7 +5,7 @@
  * KB, and more for short frames, since it avoids a native call. Each step is invertible, so a
  * single altered word is always detected; other errors are missed about once in 2^32.
  */
-import { viewOf } from '../../runtime/index.ts';
+import { viewOf } from '../../base/runtime/index.ts';
 
 /** 2^32 divided by the golden ratio: odd, with well-spread bits. */
 const FACTOR = 0x9e37_79b1;

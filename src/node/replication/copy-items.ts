@@ -5,7 +5,7 @@
  * current state, and an end marker. Concurrent changes are in the stream, which is always sent
  * before the next piece, so an element is never followed by an older state of itself.
  */
-import type { ShardId } from '../../cluster/index.ts';
+import type { ShardId } from '../../model/index.ts';
 import {
   replacesWhole,
   frontierAfter,
@@ -16,7 +16,7 @@ import {
   type CollectionType,
   type Domain,
 } from '../../engine/index.ts';
-import { OutputBuffer } from '../../runtime/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
 import { appendEdit, appendRecord } from './effects.ts';
 import type { KeySpaces } from './shard-records.ts';
 

@@ -2,7 +2,7 @@
  * Schedules another full sync for a replica that ran out of memory: soon if memory was freed, and
  * otherwise with exponential backoff, since a value may never fit.
  */
-import type { ShardId } from '../../cluster/index.ts';
+import type { ShardId } from '../../model/index.ts';
 import type { HeldShard } from './held-shard.ts';
 
 /** The share of memory that must be freed after a failure for an early retry. */

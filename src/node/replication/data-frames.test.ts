@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { asShardId } from '../../cluster/index.ts';
-import { OutputBuffer } from '../../runtime/index.ts';
+import { asShardId } from '../../model/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
 import { Backlog, BacklogPool } from './backlog.ts';
 import { DataFrames } from './data-frames.ts';
 import { FRAME_BYTES_MAX, FrameReader } from './frames.ts';

@@ -1,6 +1,6 @@
 /** Batches new effects of several streams into as few `DATA` frames as possible. */
-import type { ShardId } from '../../cluster/index.ts';
-import { OutputBuffer } from '../../runtime/index.ts';
+import type { ShardId } from '../../model/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Backlog } from './backlog.ts';
 import { writeFrame } from './frames.ts';
 import { ROW_BYTES, writeRow } from './rows.ts';

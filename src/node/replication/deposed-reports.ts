@@ -2,7 +2,7 @@
  * What a primary had written when it learned of its failover. Only it knows how many writes its replicas
  * lacked, so its heartbeats report them for a while, and the leader completes the receipt.
  */
-import type { DeposedReport } from '../../cluster/index.ts';
+import type { DeposedReport } from '../../model/index.ts';
 import type { HeldShard } from './held-shard.ts';
 
 /** Long enough to reach another meta leader, if the first one fails. */

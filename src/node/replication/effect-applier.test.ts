@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/support/effort.ts';
-import { asEpoch, asShardId, SLOT_COUNT } from '../../cluster/index.ts';
+import { asEpoch, asShardId, SLOT_COUNT } from '../../model/index.ts';
 import { Engine } from '../../engine/index.ts';
-import { giveBytes, POOLED_BYTES_MIN, takeAtLeast, withView } from '../../runtime/index.ts';
+import { giveBytes, POOLED_BYTES_MIN, takeAtLeast, withView } from '../../base/runtime/index.ts';
 import { BacklogPool } from './backlog.ts';
 import { EffectApplier } from './effect-applier.ts';
 import { bytesOfDel, bytesOfSet, writeDel, writeSet } from './effects.ts';

@@ -2,7 +2,7 @@
  * Applies a primary's effects on a follower. It reads a few dozen effects ahead, even past the
  * range being applied, so that the engine can prefetch their records, as `Turn` does for requests.
  */
-import { REPLICATED_VALUE_BYTES_MAX } from '../../cluster/index.ts';
+import { REPLICATED_VALUE_BYTES_MAX } from '../../model/index.ts';
 import {
   type Domain,
   EDIT,
@@ -16,7 +16,7 @@ import {
   overwriteCopy,
   PATCHED_BYTES_MIN,
 } from '../../engine/index.ts';
-import { invariant } from '../../runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import { slotIn } from '../slots.ts';
 import { EffectReader } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';

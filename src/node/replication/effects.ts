@@ -13,7 +13,7 @@
  * Their deadline may be 0, for none.
  */
 import type { Engine } from '../../engine/index.ts';
-import { copyBytes, type OutputBuffer, viewOf } from '../../runtime/index.ts';
+import { copyBytes, type OutputBuffer, viewOf } from '../../base/runtime/index.ts';
 import { putUint64, uint64 } from './integers.ts';
 import { bytesOfPatch, type Ranges, writePatch } from './string-patches.ts';
 

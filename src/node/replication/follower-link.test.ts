@@ -1,13 +1,13 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { asEpoch, asShardId, nodeIdOfName } from '../../cluster/index.ts';
+import { asEpoch, asShardId, nodeIdOfName } from '../../model/index.ts';
 import {
   OutputBuffer,
   type Connection,
   type Listener,
   type Network,
   type Runtime,
-} from '../../runtime/index.ts';
-import { createRuntime, CuttableNetwork } from '../../runtime/node/index.ts';
+} from '../../base/runtime/index.ts';
+import { createRuntime, CuttableNetwork } from '../../base/runtime/node/index.ts';
 import { BacklogPool } from './backlog.ts';
 import { FOLLOWER_RULES, FollowerLink } from './follower-link.ts';
 import { REPLICATION_VERSION, writeFrame } from './frames.ts';

@@ -5,7 +5,7 @@
  * applied if they continue at exactly this node's offset. Anything else means that bytes were lost,
  * and closes the connection: the next one presents this node's position again.
  */
-import { asEpoch, type NodeId, type ShardId } from '../../cluster/index.ts';
+import { asEpoch, type NodeId, type ShardId } from '../../model/index.ts';
 import {
   OutputBuffer,
   type Address,
@@ -15,7 +15,7 @@ import {
   type Runtime,
   type SystemError,
   type Timer,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 import {
   KNOWS_COLLECTIONS,
   KNOWS_ONE_SHARD,

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { OutputBuffer } from '../../runtime/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
 import { FRAME_BYTES_MAX, FrameReader, writeFrame, type FrameArgument } from './frames.ts';
 
 type Saying = readonly [string, ...FrameArgument[]];

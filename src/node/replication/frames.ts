@@ -51,10 +51,10 @@ import {
   writeBulkInteger,
   writeBulkPieces,
   writeBulkText,
-} from '../../resp/index.ts';
-import { asShardId, SLOT_COUNT, type ShardId } from '../../cluster/index.ts';
-import type { OutputBuffer } from '../../runtime/index.ts';
-import { parseSmallInteger } from '../command/numbers.ts';
+} from '../../base/resp/index.ts';
+import { asShardId, SLOT_COUNT, type ShardId } from '../../model/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
+import { parseSmallInteger } from '../exec/numbers.ts';
 import { checksumOf } from './checksum.ts';
 
 export const REPLICATION_VERSION = 8;

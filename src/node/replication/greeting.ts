@@ -1,5 +1,5 @@
 /** The first frame of a connection to the replication port: `HELLO`, `PROMISE` or `STANDIN`. See `frames.ts`. */
-import type { OutputBuffer } from '../../runtime/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
 import { REPLICATION_VERSION, writeFrame, type Frame } from './frames.ts';
 
 export interface GreetingHost {

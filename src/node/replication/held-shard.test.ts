@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { asEpoch, asShardId } from '../../cluster/index.ts';
+import { asEpoch, asShardId } from '../../model/index.ts';
 import { BacklogPool } from './backlog.ts';
 import { HeldShard } from './held-shard.ts';
 

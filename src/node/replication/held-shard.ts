@@ -11,8 +11,8 @@ import {
   type Shard,
   type ShardId,
   type ShardRole,
-} from '../../cluster/index.ts';
-import { invariant } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import { Backlog, type BacklogPool } from './backlog.ts';
 import {
   clearing,

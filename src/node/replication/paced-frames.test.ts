@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { OutputBuffer, type Connection, type Listener } from '../../runtime/index.ts';
-import { createRuntime } from '../../runtime/node/index.ts';
+import { OutputBuffer, type Connection, type Listener } from '../../base/runtime/index.ts';
+import { createRuntime } from '../../base/runtime/node/index.ts';
 import { writeFrame } from './frames.ts';
 import { PacedFrames } from './paced-frames.ts';
 

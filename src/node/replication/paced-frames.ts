@@ -3,7 +3,7 @@
  * full sync records, so that clients are served in between. The connection is paused meanwhile.
  * Stream frames are not paced: a replica on a busy machine would never catch up.
  */
-import { isRecoverable, type Connection, type Runtime } from '../../runtime/index.ts';
+import { isRecoverable, type Connection, type Runtime } from '../../base/runtime/index.ts';
 import { FRAME_BYTES_MAX, FrameReader, type Frame } from './frames.ts';
 
 /** No further frame is started once full sync frames have taken this long. */

@@ -6,8 +6,8 @@
  * works again, even if no shard needs it any more: otherwise the leader would place replicas across
  * it again.
  */
-import { formatAddress, type NodeId } from '../../cluster/index.ts';
-import type { Address } from '../../runtime/index.ts';
+import { formatAddress, type NodeId } from '../../model/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
 import type { FollowerLink } from './follower-link.ts';
 import type { NodeAddresses } from './replication.ts';
 

@@ -17,7 +17,7 @@ import {
   type Shard,
   type ShardId,
   type ShardMap,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import type {
   Address,
@@ -25,7 +25,7 @@ import type {
   ListenHandler,
   Runtime,
   SystemError,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 import { slotIn } from '../slots.ts';
 import { AckWaits } from './ack-waits.ts';
 import { BacklogPool } from './backlog.ts';

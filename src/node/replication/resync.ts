@@ -13,7 +13,7 @@
  *
  * The buffer counts against the engine's memory limit.
  */
-import { invariant, isRecoverable, type Runtime } from '../../runtime/index.ts';
+import { invariant, isRecoverable, type Runtime } from '../../base/runtime/index.ts';
 import { Backlog, BacklogPool } from './backlog.ts';
 import { EffectReader } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';

@@ -8,8 +8,8 @@
  * applied up to `offset`, and `number` identifies the full sync that it started from. Without
  * pipelining there is a row for nearly every effect.
  */
-import { asShardId, SLOT_COUNT, type ShardId } from '../../cluster/index.ts';
-import { viewOf, type OutputBuffer } from '../../runtime/index.ts';
+import { asShardId, SLOT_COUNT, type ShardId } from '../../model/index.ts';
+import { viewOf, type OutputBuffer } from '../../base/runtime/index.ts';
 import { putUint64, uint64 } from './integers.ts';
 
 export const ROW_BYTES = 24;

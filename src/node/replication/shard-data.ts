@@ -4,7 +4,7 @@
  *
  * A shard's resync ends before any other task on its records begins.
  */
-import { shardBySlot, type ShardId, type ShardMap } from '../../cluster/index.ts';
+import { shardBySlot, type ShardId, type ShardMap } from '../../model/index.ts';
 import { EffectApplier } from './effect-applier.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { ReplicationOptions } from './replication.ts';

@@ -4,7 +4,7 @@
  * The engine indexes records by key and not by slot, so each walk scans all of a node's records.
  * Walking several shards together is therefore cheaper than one after another.
  */
-import { SLOT_COUNT, type Shard, type ShardId } from '../../cluster/index.ts';
+import { SLOT_COUNT, type Shard, type ShardId } from '../../model/index.ts';
 import {
   elementsIn,
   GatheredRecords,

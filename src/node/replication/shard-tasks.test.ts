@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { asShardId, SLOT_COUNT } from '../../cluster/index.ts';
+import { asShardId, SLOT_COUNT } from '../../model/index.ts';
 import { Engine } from '../../engine/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import { CALM_NETWORK, Simulation } from '../../sim/index.ts';
 import { ShardTasks } from './shard-tasks.ts';
 

@@ -2,7 +2,7 @@
  * Background tasks on all records of a shard. One incremental walk over the engine serves all tasks
  * that were pending when it began.
  */
-import { asShardId, SLOT_COUNT, type ShardId } from '../../cluster/index.ts';
+import { asShardId, SLOT_COUNT, type ShardId } from '../../model/index.ts';
 import {
   isOutdated,
   markOutdated,
@@ -10,7 +10,7 @@ import {
   type Domain,
   type Engine,
 } from '../../engine/index.ts';
-import type { Runtime, Timer } from '../../runtime/index.ts';
+import type { Runtime, Timer } from '../../base/runtime/index.ts';
 import { Pacer, REST_US_PRESSED } from './pacing.ts';
 import { RESTS_A_STEP, ShardWalk, type KeySpaces } from './shard-records.ts';
 

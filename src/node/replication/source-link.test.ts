@@ -1,11 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import {
-  asShardId,
-  SLOT_COUNT,
-  slotOfKey,
-  type Namespace,
-  type Push,
-} from '../../cluster/index.ts';
+import { asShardId, SLOT_COUNT, slotOfKey, type Namespace, type Push } from '../../model/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
 import { FIRST_EPOCH, NodeWorld } from '../test-support.ts';
 import { KNOWS_COLLECTIONS } from './frames.ts';

@@ -9,7 +9,7 @@
  * sent in its current state, after all earlier effects. The sync is complete when the follower has
  * applied the stream up to its offset at the end of the walk.
  */
-import { asNodeId, type NodeId, type ShardId } from '../../cluster/index.ts';
+import { asNodeId, type NodeId, type ShardId } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import {
   invariant,
@@ -17,7 +17,7 @@ import {
   type Connection,
   type SystemError,
   type Timer,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 import type { Backlog } from './backlog.ts';
 import { CopyItems } from './copy-items.ts';
 import {

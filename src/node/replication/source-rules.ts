@@ -1,6 +1,6 @@
 /** The dependencies of a `SourceLink`, and its rule for resuming a stream. */
-import { asEpoch, type NodeId, type ShardId } from '../../cluster/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+import { asEpoch, type NodeId, type ShardId } from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import type { GreetingHost } from './greeting.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { KeySpaces } from './shard-records.ts';

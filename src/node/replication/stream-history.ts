@@ -5,8 +5,8 @@
  * An epoch has one primary, which writes one stream. So the position (e, o) is a prefix of this
  * stream if the stream has a part of epoch e that contains offset o.
  */
-import { asEpoch, type Epoch } from '../../cluster/index.ts';
-import { invariant } from '../../runtime/index.ts';
+import { asEpoch, type Epoch } from '../../model/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 
 /** A position in a stream: the epoch of the last effect, and the offset after it. */
 export interface StreamPosition {

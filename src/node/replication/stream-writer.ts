@@ -1,7 +1,7 @@
 /** Appends a primary's changes to the streams of its shards, and schedules their sending. */
-import { FIRST_FEATURE_VERSION, hasFeature } from '../../cluster/index.ts';
+import { FIRST_FEATURE_VERSION, hasFeature } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
-import { invariant, type OutputBuffer, type Timer } from '../../runtime/index.ts';
+import { invariant, type OutputBuffer, type Timer } from '../../base/runtime/index.ts';
 import {
   bytesOfDel,
   bytesOfEdit,

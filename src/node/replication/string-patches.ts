@@ -7,7 +7,7 @@
  * changes only the expiry time. Patches are idempotent.
  */
 import { type Domain, type Engine, fitsInPlace } from '../../engine/index.ts';
-import { copyBytes, viewOf } from '../../runtime/index.ts';
+import { copyBytes, viewOf } from '../../base/runtime/index.ts';
 
 /** The start and the end of each written range of a string, in turn. */
 export type Ranges = readonly number[];

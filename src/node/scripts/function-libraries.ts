@@ -17,9 +17,9 @@ import {
   type FunctionLibrary,
   type LibraryFunction,
   type Push,
-} from '../../cluster/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
-import type { LeaderReports } from '../reports/leader-reports.ts';
+} from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
+import type { LeaderReports } from '../observability/reports/leader-reports.ts';
 import type { LibraryEdit } from './library-edits.ts';
 import { headingOfFlags, type Heading } from './shebang.ts';
 

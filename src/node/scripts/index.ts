@@ -1,5 +1,5 @@
 /**
- * Lua scripts and functions. `src/lua` interprets them; this folder connects it to the node.
+ * Lua scripts and functions. `src/base/lua` interprets them; this folder connects it to the node.
  *
  * Each tenant has its own script cache and Lua machines, so tenants cannot observe each other. A
  * script runs atomically, within time and memory limits. Each `redis.call` passes the same

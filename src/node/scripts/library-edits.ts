@@ -1,5 +1,5 @@
 /** How `FUNCTION LOAD`, `RESTORE` and `DELETE` transform a tenant's libraries. Pure. */
-import type { FunctionLibrary } from '../../cluster/index.ts';
+import type { FunctionLibrary } from '../../model/index.ts';
 
 type Libraries = readonly FunctionLibrary[];
 

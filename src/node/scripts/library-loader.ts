@@ -2,9 +2,9 @@
  * Runs a function library's code, which registers its functions. As in Redis, its only global while
  * loading is a small `redis` table, so it registers the same functions on every node.
  */
-import type { FunctionLibrary, LibraryFunction } from '../../cluster/index.ts';
-import { LUA_TYPE, type LuaLibrary, type LuaMachine, type Sandbox } from '../../lua/index.ts';
-import { untilNul } from '../command/request.ts';
+import type { FunctionLibrary, LibraryFunction } from '../../model/index.ts';
+import { LUA_TYPE, type LuaLibrary, type LuaMachine, type Sandbox } from '../../base/lua/index.ts';
+import { untilNul } from '../exec/request.ts';
 import { FLAGS } from './shebang.ts';
 
 export interface LoadedLibrary {

@@ -2,7 +2,7 @@
  * Converts a script's return value to a RESP reply. Tables are read in place, which is safe because
  * nothing is allocated in the machine meanwhile.
  */
-import { LUA_TYPE, STACK_SLOTS_MAX, type LuaHeap, type LuaMachine } from '../../lua/index.ts';
+import { LUA_TYPE, STACK_SLOTS_MAX, type LuaHeap, type LuaMachine } from '../../base/lua/index.ts';
 import {
   writeArrayHeader,
   writeBigInteger,
@@ -14,9 +14,9 @@ import {
   writeMapHeader,
   writeNull,
   writeSetHeader,
-} from '../../resp/index.ts';
-import type { OutputBuffer } from '../../runtime/index.ts';
-import type { Call } from '../command/call.ts';
+} from '../../base/resp/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
+import type { Call } from '../exec/call.ts';
 
 /** Free Lua stack slots that Redis needs for each level of nesting. */
 const SLOTS_A_LEVEL = 6;

@@ -1,14 +1,14 @@
 /** Gives a running script or function access to the node's commands, and enforces its limits. */
-import type { LuaMachine } from '../../lua/index.ts';
-import { OutputBuffer, type Runtime } from '../../runtime/index.ts';
+import type { LuaMachine } from '../../base/lua/index.ts';
+import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { DUTY, type Routing } from '../cluster/routing.ts';
-import type { Call } from '../command/call.ts';
-import type { CommandTable } from '../command/command-table.ts';
-import type { Command } from '../command/command.ts';
-import { ERRORS } from '../command/errors.ts';
-import type { Databases } from '../command/numbered-databases.ts';
-import { shownText, subcommandOf } from '../command/refusal.ts';
-import type { AtomicExecution } from '../command/atomic-execution.ts';
+import type { Call } from '../exec/call.ts';
+import type { CommandTable } from '../exec/command-table.ts';
+import type { Command } from '../exec/command.ts';
+import { ERRORS } from '../exec/errors.ts';
+import type { Databases } from '../exec/numbered-databases.ts';
+import { shownText, subcommandOf } from '../exec/refusal.ts';
+import type { AtomicExecution } from '../exec/atomic-execution.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { FoundFunction } from './function-libraries.ts';
 import type { ScriptHost } from './redis-library.ts';

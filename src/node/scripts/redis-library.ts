@@ -1,6 +1,6 @@
 /** The `redis` and `os` libraries of scripts. */
 import { createHash } from 'node:crypto';
-import { LUA_TYPE, type LuaLibrary, type LuaMachine } from '../../lua/index.ts';
+import { LUA_TYPE, type LuaLibrary, type LuaMachine } from '../../base/lua/index.ts';
 import { REDIS_VERSION } from '../version.ts';
 import { ReplyToLua } from './reply-to-lua.ts';
 import type { ScriptRequest } from './script-request.ts';

@@ -1,6 +1,6 @@
 /** Converts a command's RESP reply to a Lua value. */
-import type { LuaMachine } from '../../lua/index.ts';
-import { latin1 } from '../command/call.ts';
+import type { LuaMachine } from '../../base/lua/index.ts';
+import { latin1 } from '../exec/call.ts';
 
 const [CR, MINUS, ZERO] = [0x0d, 0x2d, 0x30];
 

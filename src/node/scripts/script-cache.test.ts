@@ -1,8 +1,8 @@
 /** Nothing that one tenant does with scripts is seen by another. */
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { encodeRequest } from '../../resp/index.ts';
-import { OutputBuffer, type Connection } from '../../runtime/index.ts';
+import { encodeRequest } from '../../base/resp/index.ts';
+import { OutputBuffer, type Connection } from '../../base/runtime/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
 import { NodeWorld } from '../test-support.ts';
 

@@ -1,7 +1,7 @@
 /** One tenant's scripts, by SHA1. No other tenant can see, flush or evict them. */
 import { hash } from 'node:crypto';
-import { haveSameBytes, viewOf, withView } from '../../runtime/index.ts';
-import { latin1 } from '../command/call.ts';
+import { haveSameBytes, viewOf, withView } from '../../base/runtime/index.ts';
+import { latin1 } from '../exec/call.ts';
 import { readHeading, type Heading } from './shebang.ts';
 
 export interface Script {

@@ -1,9 +1,9 @@
 /** A command built by a script. One instance is reused for all calls. */
-import { LUA_TYPE, NUMBER_BYTES_MAX, putInteger, type LuaMachine } from '../../lua/index.ts';
-import { doubleText } from '../../resp/index.ts';
-import { invariant, OutputBuffer } from '../../runtime/index.ts';
-import type { Command } from '../command/command.ts';
-import type { QueuedRequest } from '../command/transaction.ts';
+import { LUA_TYPE, NUMBER_BYTES_MAX, putInteger, type LuaMachine } from '../../base/lua/index.ts';
+import { doubleText } from '../../base/resp/index.ts';
+import { invariant, OutputBuffer } from '../../base/runtime/index.ts';
+import type { Command } from '../exec/command.ts';
+import type { QueuedRequest } from '../exec/transaction.ts';
 
 const ARGUMENTS_INITIAL = 16;
 

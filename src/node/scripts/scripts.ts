@@ -5,10 +5,10 @@
  * functions use a second machine, which loads a library on its first call. A machine is discarded
  * if it runs out of memory or its script is aborted; the scripts stay cached and are recompiled.
  */
-import type { FunctionLibrary } from '../../cluster/index.ts';
-import { Sandbox, type LuaLibrary, type LuaMachine } from '../../lua/index.ts';
-import type { Call } from '../command/call.ts';
-import { ERRORS } from '../command/errors.ts';
+import type { FunctionLibrary } from '../../model/index.ts';
+import { Sandbox, type LuaLibrary, type LuaMachine } from '../../base/lua/index.ts';
+import type { Call } from '../exec/call.ts';
+import { ERRORS } from '../exec/errors.ts';
 import type { Session } from '../connection/session.ts';
 import type { FoundFunction } from './function-libraries.ts';
 import { LibraryLoader, type LoadedLibrary } from './library-loader.ts';

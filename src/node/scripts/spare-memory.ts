@@ -5,8 +5,8 @@
  *
  * The memory can pass between tenants, so a machine clears it before use.
  */
-import type { LuaMemory } from '../../lua/index.ts';
-import type { Timer, Timers } from '../../runtime/index.ts';
+import type { LuaMemory } from '../../base/lua/index.ts';
+import type { Timer, Timers } from '../../base/runtime/index.ts';
 
 const KEPT_MS = 1000;
 /** Limits how long clearing it stalls clients. */

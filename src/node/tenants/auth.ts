@@ -1,11 +1,11 @@
 /** Authenticates connections, and assigns each to a tenant, namespace and user. */
-import { DEFAULT_NAMESPACE, DEFAULT_TENANT, isLoopback, isOwnBootId } from '../../cluster/index.ts';
-import { invariant, type Runtime } from '../../runtime/index.ts';
-import type { KnownUser, Users } from '../access/index.ts';
+import { DEFAULT_NAMESPACE, DEFAULT_TENANT, isLoopback, isOwnBootId } from '../../model/index.ts';
+import { invariant, type Runtime } from '../../base/runtime/index.ts';
+import type { KnownUser, Users } from '../admission/access/index.ts';
 import { refuse } from '../admission/refuse.ts';
-import type { Call } from '../command/call.ts';
-import type { Command } from '../command/command.ts';
-import { ERRORS } from '../command/errors.ts';
+import type { Call } from '../exec/call.ts';
+import type { Command } from '../exec/command.ts';
+import { ERRORS } from '../exec/errors.ts';
 import { ORIGINS, type Origin } from '../connection/origin.ts';
 import type { Session } from '../connection/session.ts';
 import type { AuthNode } from '../cluster/cluster-host.ts';

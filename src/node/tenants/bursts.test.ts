@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { QuotaDivision } from '../../cluster/index.ts';
+import { QuotaDivision } from '../../model/index.ts';
 import { TenantState } from './tenant-state.ts';
 import { tenantOf } from '../cluster/test-support.ts';
 

@@ -3,7 +3,7 @@
  * unused shares, so they wait while the leader redivides the quota. If that does not help, the
  * tenant is at its quota, and further logins are refused immediately.
  */
-import type { Runtime } from '../../runtime/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import type { TenantState } from './tenant-state.ts';
 
 const POLL_MS = 50;

@@ -2,7 +2,7 @@
  * Delays logins that arrive before the node has received the tenants, as right after its start.
  * Most clients would treat a refusal as a wrong secret.
  */
-import type { Runtime, Timer } from '../../runtime/index.ts';
+import type { Runtime, Timer } from '../../base/runtime/index.ts';
 
 const WAIT_MS = 2000;
 /** Further logins are refused immediately. */

@@ -1,5 +1,5 @@
 /** Counts a tenant's refusals by quota over the last minute, in steps of ten seconds. Pure. */
-import type { QuotaRefusalCounts } from '../../cluster/index.ts';
+import type { QuotaRefusalCounts } from '../../model/index.ts';
 
 const STEP_US = 10_000_000;
 const STEPS = 6;

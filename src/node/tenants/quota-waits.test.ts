@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Tenant } from '../../cluster/index.ts';
+import type { Tenant } from '../../model/index.ts';
 import { NodeWorld } from '../test-support.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
 

@@ -9,7 +9,7 @@
  * Otherwise one larger than a burst would never complete, and the failed ones would use up the
  * quota.
  */
-import type { Call } from '../command/call.ts';
+import type { Call } from '../exec/call.ts';
 import type { Session } from '../connection/session.ts';
 import type { TenantState } from './tenant-state.ts';
 

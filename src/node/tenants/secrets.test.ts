@@ -1,8 +1,8 @@
 import { scryptSync } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Crypto } from '../../runtime/index.ts';
-import { createRuntime } from '../../runtime/node/index.ts';
+import type { Crypto } from '../../base/runtime/index.ts';
+import { createRuntime } from '../../base/runtime/node/index.ts';
 import { Secrets, type SecretVerdict } from './secrets.ts';
 
 const N = 16;

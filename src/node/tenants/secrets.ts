@@ -5,8 +5,8 @@
  * has matched, its HMAC is cached, and later attempts are accepted or refused in microseconds.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { digestOf } from '../../cluster/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+import { digestOf } from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 
 /** The prefix of a Redis-style password hash. */
 const SHA256 = 'sha256$';

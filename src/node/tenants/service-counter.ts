@@ -5,7 +5,7 @@
  * replicas for the tenant's writes, or no memory although the tenant has no memory limit. Client
  * errors and quota refusals do not count as failures.
  */
-import { LATENCY_BOUNDS_MS, type ServiceCounts } from '../../cluster/index.ts';
+import { LATENCY_BOUNDS_MS, type ServiceCounts } from '../../model/index.ts';
 import type { TenantState } from './tenant-state.ts';
 
 type Followed = 'operations' | 'hits' | 'misses';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { asEpoch, asShardId, LATENCY_BOUNDS_MS, TIMING } from '../../cluster/index.ts';
+import { asEpoch, asShardId, LATENCY_BOUNDS_MS, TIMING } from '../../model/index.ts';
 import { Engine } from '../../engine/index.ts';
-import { encodeRequest } from '../../resp/index.ts';
-import { OutputBuffer } from '../../runtime/index.ts';
+import { encodeRequest } from '../../base/resp/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
 import { FIRST_EPOCH, NodeWorld } from '../test-support.ts';
 import { ServiceLevels } from './service-levels.ts';
 import { Tenants } from './tenants.ts';

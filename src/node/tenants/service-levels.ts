@@ -3,7 +3,7 @@
  *
  * The leader names those tenants. If there are none, nothing is counted or sent.
  */
-import type { Push, ServiceLevelsCall } from '../../cluster/index.ts';
+import type { Push, ServiceLevelsCall } from '../../model/index.ts';
 import { ServiceCounter } from './service-counter.ts';
 import type { Tenants } from './tenants.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Priority } from '../../cluster/index.ts';
+import type { Priority } from '../../model/index.ts';
 import { Shedding } from './shedding.ts';
 import { TenantState } from './tenant-state.ts';
 import { tenantOf } from '../cluster/test-support.ts';

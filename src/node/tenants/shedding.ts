@@ -3,7 +3,7 @@
  * Only tenants that are waiting too, and so exceed their share, are shed. Light users are always
  * served. Operators' commands are not tenant operations, and are never refused.
  */
-import { isBelow, type Priority } from '../../cluster/index.ts';
+import { isBelow, type Priority } from '../../model/index.ts';
 
 /** How long a tenant's clients must have been waiting continuously. */
 const WAITED_US = 100_000;

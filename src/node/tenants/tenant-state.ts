@@ -6,11 +6,11 @@ import {
   type QuotaShare,
   type Tenant,
   type TenantUsage,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { DomainAccount, type Domain } from '../../engine/index.ts';
-import { AccessLog } from '../access/access-log.ts';
-import { COMMAND_GROUPS } from '../command/groups.ts';
-import { RecentRate } from '../reports/recent-rate.ts';
+import { AccessLog } from '../admission/access/access-log.ts';
+import { COMMAND_GROUPS } from '../exec/groups.ts';
+import { RecentRate } from '../observability/reports/recent-rate.ts';
 import { NO_KEY_COUNTS, sumKeyCounts, type KeyCounts } from './key-counts.ts';
 import { QuotaRefusals } from './quota-refusals.ts';
 import type { ServiceCounter } from './service-counter.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { EFFORT } from '../../../test/support/effort.ts';
-import { asRevision, type Namespace, type Push, type Tenant } from '../../cluster/index.ts';
+import { asRevision, type Namespace, type Push, type Tenant } from '../../model/index.ts';
 import { Engine, type Domain } from '../../engine/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
 import { Tenants } from './tenants.ts';

@@ -11,10 +11,10 @@ import {
   type Namespace,
   type Push,
   type Tenant,
-} from '../../cluster/index.ts';
+} from '../../model/index.ts';
 import { DOMAIN_MAX, DomainAccount, type Domain, type Engine } from '../../engine/index.ts';
-import { invariant } from '../../runtime/index.ts';
-import type { NamespaceRules } from '../guardrails/namespace-rules.ts';
+import { invariant } from '../../base/runtime/index.ts';
+import type { NamespaceRules } from '../admission/guardrails/namespace-rules.ts';
 import { placeOfSpace, spaceNumberOf } from './database-numbers.ts';
 import { TenantState } from './tenant-state.ts';
 
@@ -170,7 +170,7 @@ export class Tenants {
   }
 
   /**
-   * Applies a full or incremental push; see `cluster/wire.ts`.
+   * Applies a full or incremental push; see `model/wire.ts`.
    *
    * @returns the deleted namespaces, whose connections the caller must close
    */

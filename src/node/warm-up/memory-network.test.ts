@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
-import { OutputBuffer, type Connection, type Listener } from '../../runtime/index.ts';
+import { OutputBuffer, type Connection, type Listener } from '../../base/runtime/index.ts';
 import { MemoryNetwork } from './memory-network.ts';
 
 const SERVER = { host: 'server', port: 7 };

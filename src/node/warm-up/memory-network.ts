@@ -14,7 +14,7 @@ import {
   type Network,
   type OutputBuffer,
   type Timers,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 
 /** The first port assigned when 0 is requested. */
 const PORT_FIRST = 1000;

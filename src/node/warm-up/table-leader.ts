@@ -17,9 +17,9 @@ import {
   type PushTopic,
   type ReportCall,
   type ShardMap,
-} from '../../cluster/index.ts';
-import { RpcServer, type RpcOutcome, type RpcSession } from '../../rpc/index.ts';
-import type { Address, Listener, Runtime, SystemError } from '../../runtime/index.ts';
+} from '../../model/index.ts';
+import { RpcServer, type RpcOutcome, type RpcSession } from '../../base/rpc/index.ts';
+import type { Address, Listener, Runtime, SystemError } from '../../base/runtime/index.ts';
 
 const { heartbeatMs, leaseMs, marginMs } = LEASE_TIMES;
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Runtime } from '../../runtime/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import { CALM_NETWORK, Simulation } from '../../sim/index.ts';
 import { CacheNode } from '../node.ts';
 import { WarmUp, type MakeNode } from './warm-up.ts';

@@ -18,15 +18,15 @@ import {
   type NodeId,
   type Shard,
   type ShardId,
-} from '../../cluster/index.ts';
-import { writeArrayHeader, writeBulk, writeBulkText } from '../../resp/index.ts';
+} from '../../model/index.ts';
+import { writeArrayHeader, writeBulk, writeBulkText } from '../../base/resp/index.ts';
 import {
   OutputBuffer,
   type Address,
   type Connection,
   type Runtime,
   type Timer,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 import type { NodeOptions, Started } from '../config.ts';
 import type { ProcessFacts } from '../process-facts.ts';
 import { MemoryNetwork } from './memory-network.ts';

@@ -3,7 +3,7 @@
  *
  * A node whose heartbeat is unanswered asks the witnesses for promises, and a quorum of them renews
  * its lease. Before a failover, the leader fences the node at enough witnesses to overlap every
- * such quorum (`cluster/witnesses.ts`). A fenced witness gives the node no more promises, and
+ * such quorum (`model/witnesses.ts`). A fenced witness gives the node no more promises, and
  * confirms the fence only after its last one has expired. So the old primary stops first.
  *
  * Start with `witness.ts` (giving promises) and `promises.ts` (collecting them).

@@ -2,8 +2,8 @@
  * Collects promises from the witnesses while the meta leader does not answer. Like the leader's
  * lease, a promise counts from when it was requested. While the leader answers, nothing is sent.
  */
-import { NO_WITNESSES, type MapNode, type Push, type WitnessSet } from '../../cluster/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+import { NO_WITNESSES, type MapNode, type Push, type WitnessSet } from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import type { WitnessRules } from './rules.ts';
 import { WitnessLink } from './witness-link.ts';
 

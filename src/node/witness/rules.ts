@@ -2,7 +2,7 @@
  * The rules that make promises safe. The simulator replaces them with wrong ones to test its
  * checkers.
  */
-import { promisesNeeded, type MapNode } from '../../cluster/index.ts';
+import { promisesNeeded, type MapNode } from '../../model/index.ts';
 
 export interface WitnessRules {
   promisesNeeded(witnesses: number): number;

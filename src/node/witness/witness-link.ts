@@ -5,7 +5,7 @@ import {
   type ConnectAttempt,
   type Connection,
   type Runtime,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 import { FrameReader, writeFrame, type Frame } from '../replication/index.ts';
 
 export interface PromiseRequest {

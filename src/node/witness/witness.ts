@@ -5,8 +5,8 @@
  *
  * It uses the plain monotonic clock. A clock that can jump forward would end promises early.
  */
-import type { Fence, FencedCall } from '../../cluster/index.ts';
-import type { Runtime } from '../../runtime/index.ts';
+import type { Fence, FencedCall } from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import type { WitnessRules } from './rules.ts';
 
 /** Processes that are remembered. The oldest ones were replaced long ago. */

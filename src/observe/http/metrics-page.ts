@@ -7,7 +7,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { setImmediate as otherWork } from 'node:timers/promises';
 import { collectDefaultMetrics, Registry } from '@prometheus-io/client';
-import type { Metric, MetricSteps } from '../../cluster/index.ts';
+import type { Metric, MetricSteps } from '../../model/index.ts';
 import { measureLoopLag } from './loop-lag.ts';
 import { MetricsText, type TextMetric, type TextSample } from './metrics-text.ts';
 

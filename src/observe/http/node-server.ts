@@ -1,13 +1,8 @@
 /** A node's read-only HTTP endpoints: metrics, liveness and readiness. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import {
-  CachectlError,
-  formatAddress,
-  isLoopback,
-  type ServingHealth,
-} from '../../cluster/index.ts';
-import type { Address } from '../../runtime/index.ts';
-import { bindHostOf } from '../../runtime/node/bind-host.ts';
+import { CachectlError, formatAddress, isLoopback, type ServingHealth } from '../../model/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
+import { bindHostOf } from '../../base/runtime/node/bind-host.ts';
 import type { MetricsPage } from './metrics-page.ts';
 
 const CONNECTIONS_MAX = 100;

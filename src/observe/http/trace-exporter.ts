@@ -14,8 +14,8 @@ import {
   type SpanExporter,
   TracerProvider,
 } from '@opentelemetry/sdk-trace';
-import type { TracedCommand, TraceSink } from '../../cluster/index.ts';
-import type { Address } from '../../runtime/index.ts';
+import type { TracedCommand, TraceSink } from '../../model/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
 
 const TRACES_PATH = '/v1/traces';
 const GATHERED_MS = 1000;

@@ -10,7 +10,7 @@
  * changes, and `states.ts` state machines. A new property needs a row in `promises.ts` and a check.
  */
 import { crc32 } from 'node:zlib';
-import { invariant } from '../../runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import type { RaftCore } from '../core.ts';
 import type { Effects, Input, Persist } from '../effects.ts';
 import type { RaftLog } from '../log.ts';

@@ -7,7 +7,7 @@
  * follow each other, each with all that is committed, and with any of what is not. Whatever comes,
  * the follower must vouch for, and commit, only what agrees with the leader of the term.
  */
-import { InvariantError } from '../../runtime/invariant.ts';
+import { InvariantError } from '../../base/runtime/invariant.ts';
 import type { RaftLog } from '../log.ts';
 import type { Rules } from '../rules.ts';
 import { asIndex, asTerm } from '../types.ts';

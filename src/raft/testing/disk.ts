@@ -2,7 +2,7 @@
  * A peer's disk in memory, for tests: carries out `Persist`s one by one, and forgets at a crash
  * whatever it has not carried out.
  */
-import { invariant } from '../../runtime/invariant.ts';
+import { invariant } from '../../base/runtime/invariant.ts';
 import type { Persist } from '../effects.ts';
 import { isAtOrAfter } from '../rules.ts';
 import type { LogContents } from '../stores.ts';

@@ -5,7 +5,7 @@
  * It is no substitute for the simulator, which runs the shell, the log files and the wire as well.
  * It is quick, it needs nothing but the core, and it is what the core's own properties run on.
  */
-import { InvariantError } from '../../runtime/invariant.ts';
+import { InvariantError } from '../../base/runtime/invariant.ts';
 import { encodeCommand, SESSION_RULES } from '../sessions.ts';
 import type { SessionRules } from '../sessions.ts';
 import type { Effects, Input } from '../effects.ts';

@@ -7,9 +7,9 @@
  * - Both add load, so both have a budget. Waiting for a failover is exempt.
  * - A hot key may be served from a recent reply or by a replica: see `hot-reads.ts`.
  */
-import type { CachectlError } from '../../cluster/errors.ts';
-import type { Reply } from '../../resp/index.ts';
-import { boottimeUs, type ClientRuntime, type Timer } from '../../runtime/index.ts';
+import type { CachectlError } from '../../model/errors.ts';
+import type { Reply } from '../../base/resp/index.ts';
+import { boottimeUs, type ClientRuntime, type Timer } from '../../base/runtime/index.ts';
 import { Budget } from './budget.ts';
 import type { Argument } from './call.ts';
 import { Latencies } from './latencies.ts';

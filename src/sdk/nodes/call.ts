@@ -1,6 +1,6 @@
 /** One request to a node, which is settled exactly once. */
-import type { CachectlError } from '../../cluster/errors.ts';
-import type { Reply } from '../../resp/index.ts';
+import type { CachectlError } from '../../model/errors.ts';
+import type { Reply } from '../../base/resp/index.ts';
 
 export type Argument = string | Uint8Array;
 

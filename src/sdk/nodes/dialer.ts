@@ -2,7 +2,7 @@
  * Connects to a node, performs the handshake, and hands over the ready connection. Attempts use
  * exponential backoff with jitter, so that clients do not all reconnect at once.
  */
-import { CachectlError } from '../../cluster/errors.ts';
+import { CachectlError } from '../../model/errors.ts';
 import {
   INCOMPLETE,
   REPLY,
@@ -10,7 +10,7 @@ import {
   ReplyParser,
   encodeRequest,
   type Reply,
-} from '../../resp/index.ts';
+} from '../../base/resp/index.ts';
 import {
   type Address,
   type ConnectAttempt,
@@ -18,7 +18,7 @@ import {
   OutputBuffer,
   type ClientRuntime,
   type Timer,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 
 export interface Purpose {
   /** `bounded`: a replica that serves hot keys, once it has accepted a lag limit. */

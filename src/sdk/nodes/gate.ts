@@ -4,8 +4,8 @@
  *
  * A call that was queued for too long is rejected: its node cannot keep up.
  */
-import { CachectlError } from '../../cluster/errors.ts';
-import type { Clock } from '../../runtime/index.ts';
+import { CachectlError } from '../../model/errors.ts';
+import type { Clock } from '../../base/runtime/index.ts';
 import { Fifo } from './fifo.ts';
 
 export class Gates {

@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { startCacheNode } from '../../../test/support/cache-node.ts';
 import { redisServerIsMissing, startRedisServer } from '../../../test/support/redis-server.ts';
-import { replyText } from '../../resp/index.ts';
+import { replyText } from '../../base/resp/index.ts';
 import { connect } from '../connect.ts';
 import { HotReads } from './hot-reads.ts';
 import { Caller, createWorld, scripted, withCopies } from '../test-support.ts';

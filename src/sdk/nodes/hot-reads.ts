@@ -10,8 +10,8 @@
  *
  * Memory is bounded by the number of hot keys that a node reports, and by a value size limit.
  */
-import { type Reply, replyText } from '../../resp/index.ts';
-import { boottimeUs, type ClientRuntime } from '../../runtime/index.ts';
+import { type Reply, replyText } from '../../base/resp/index.ts';
+import { boottimeUs, type ClientRuntime } from '../../base/runtime/index.ts';
 import type { Argument } from './call.ts';
 import { freshMsIn } from '../reads/lease-protocol.ts';
 import { isArray } from './topology.ts';

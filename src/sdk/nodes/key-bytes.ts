@@ -2,7 +2,7 @@
  * Encodes a key into a scratch array shared by the process, valid until the next `read`. Most keys
  * are short ASCII, for which a loop takes a third of the time of `encodeInto`.
  */
-import { withView } from '../../runtime/index.ts';
+import { withView } from '../../base/runtime/index.ts';
 import type { Argument } from './call.ts';
 
 const BYTES_KEPT = 1024;

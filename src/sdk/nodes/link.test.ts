@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { EFFORT } from '../../../test/support/effort.ts';
-import { replyText } from '../../resp/index.ts';
-import type { Network, Runtime } from '../../runtime/index.ts';
+import { replyText } from '../../base/resp/index.ts';
+import type { Network, Runtime } from '../../base/runtime/index.ts';
 import {
   type Outcome,
   Caller,

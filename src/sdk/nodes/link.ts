@@ -12,7 +12,7 @@
  * - A connection that is dropped with a write in flight is reset. Otherwise the write might be
  *   executed after later ones on the next connection.
  */
-import { CachectlError } from '../../cluster/errors.ts';
+import { CachectlError } from '../../model/errors.ts';
 import {
   INCOMPLETE,
   PROTOCOL_ERROR,
@@ -20,7 +20,7 @@ import {
   type Reply,
   ReplyParser,
   encodeRequest,
-} from '../../resp/index.ts';
+} from '../../base/resp/index.ts';
 import {
   type Address,
   type Connection,
@@ -29,7 +29,7 @@ import {
   type ClientRuntime,
   type SystemError,
   type Timer,
-} from '../../runtime/index.ts';
+} from '../../base/runtime/index.ts';
 import { Breaker } from './breaker.ts';
 import { type Argument, Call, changesValue } from './call.ts';
 import { type Credentials, Dialer, type Purpose } from './dialer.ts';

@@ -7,10 +7,10 @@
  *   partitioned node has only the old map.
  * - At most one refresh is in flight. It asks another node whenever the previous ones are slow.
  */
-import { CachectlError } from '../../cluster/errors.ts';
-import { TIMING } from '../../cluster/timing.ts';
-import { type Reply, ReplyError } from '../../resp/index.ts';
-import type { Address, ClientRuntime, Timer } from '../../runtime/index.ts';
+import { CachectlError } from '../../model/errors.ts';
+import { TIMING } from '../../model/timing.ts';
+import { type Reply, ReplyError } from '../../base/resp/index.ts';
+import type { Address, ClientRuntime, Timer } from '../../base/runtime/index.ts';
 import type { RouterSettings } from '../options.ts';
 import { errorOf, nameOf } from './node-errors.ts';
 import type { Topology } from './topology.ts';

@@ -1,7 +1,7 @@
 /** Converts a node's error reply into an error that includes its address. */
-import { CachectlError } from '../../cluster/errors.ts';
-import type { ReplyError } from '../../resp/index.ts';
-import type { Address } from '../../runtime/index.ts';
+import { CachectlError } from '../../model/errors.ts';
+import type { ReplyError } from '../../base/resp/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
 
 const AUTH_CODES = new Set(['NOAUTH', 'WRONGPASS', 'NOPERM', 'DENIED']);
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Reply } from '../../resp/index.ts';
+import type { Reply } from '../../base/resp/index.ts';
 import { Attempts } from './attempts.ts';
 import { Breaker } from './breaker.ts';
 import { Budget } from './budget.ts';

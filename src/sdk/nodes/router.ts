@@ -2,10 +2,10 @@
  * Routes each call to the node that serves its key's slot. It keeps a link to every node in use,
  * and follows redirects. `map-refresh.ts` keeps the slot map current.
  */
-import { CachectlError } from '../../cluster/errors.ts';
-import { slotOfKey } from '../../cluster/slots.ts';
-import { type Reply, ReplyError } from '../../resp/index.ts';
-import type { Address, ClientRuntime } from '../../runtime/index.ts';
+import { CachectlError } from '../../model/errors.ts';
+import { slotOfKey } from '../../model/slots.ts';
+import { type Reply, ReplyError } from '../../base/resp/index.ts';
+import type { Address, ClientRuntime } from '../../base/runtime/index.ts';
 import type { RouterSettings } from '../options.ts';
 import { type Argument, Call } from './call.ts';
 import type { Purpose } from './dialer.ts';

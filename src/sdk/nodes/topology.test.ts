@@ -1,8 +1,8 @@
 import { strictEqual } from 'node:assert/strict';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { SLOT_COUNT } from '../../cluster/index.ts';
-import { type Reply, ReplyError, ReplyMap } from '../../resp/index.ts';
+import { SLOT_COUNT } from '../../model/index.ts';
+import { type Reply, ReplyError, ReplyMap } from '../../base/resp/index.ts';
 import { Topology, readMoved } from './topology.ts';
 
 const ASKED = { host: '10.0.0.1', port: 7400 };

@@ -1,7 +1,7 @@
 /** Which node serves which slot, as far as this client knows. Pure. */
-import { SLOT_COUNT } from '../../cluster/slots.ts';
-import { type Reply, ReplyError, ReplyMap, replyText } from '../../resp/index.ts';
-import type { Address } from '../../runtime/index.ts';
+import { SLOT_COUNT } from '../../model/slots.ts';
+import { type Reply, ReplyError, ReplyMap, replyText } from '../../base/resp/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
 
 const NOBODY = -1;
 const PORT_MAX = 65_535;

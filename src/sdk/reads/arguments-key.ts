@@ -7,7 +7,7 @@
  * is an object that names its kind, and so is a JSON value that looks like another type.
  */
 import { types } from 'node:util';
-import { CachectlError } from '../../cluster/errors.ts';
+import { CachectlError } from '../../model/errors.ts';
 
 const KIND = '\0kind';
 const ISO_DATE = /^(?:\d{4}|[+-]\d{6})-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;

@@ -1,5 +1,5 @@
 /** Stores a source's values in the cache, with their tags and TTLs, for both reads and writes. */
-import type { ClientRuntime } from '../../runtime/index.ts';
+import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { CHANNELS } from '../channels.ts';
 import { type Codec, lossOf } from '../codecs.ts';
 import type { Ask } from '../nodes/call.ts';

@@ -1,6 +1,6 @@
 /** One read-through of a key, shared by concurrent callers. It executes the effects of `Fill`. */
-import type { CachectlError } from '../../cluster/errors.ts';
-import type { ClientRuntime, Timer } from '../../runtime/index.ts';
+import type { CachectlError } from '../../model/errors.ts';
+import type { ClientRuntime, Timer } from '../../base/runtime/index.ts';
 import { CHANNELS, type ReadOutcome } from '../channels.ts';
 import { codecs, type Codec, encodeWith } from '../codecs.ts';
 import { withResolvers } from '../promises.ts';

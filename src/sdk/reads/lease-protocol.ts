@@ -5,9 +5,9 @@
  * A server without fill leases, such as Redis, is read with `GET` and `PTTL`. Each process then
  * loads for itself, with an empty token.
  */
-import { CachectlError } from '../../cluster/errors.ts';
-import { type Reply, replyText } from '../../resp/index.ts';
-import type { Clock } from '../../runtime/index.ts';
+import { CachectlError } from '../../model/errors.ts';
+import { type Reply, replyText } from '../../base/resp/index.ts';
+import type { Clock } from '../../base/runtime/index.ts';
 import type { Argument, Ask } from '../nodes/call.ts';
 import { isArray } from '../nodes/topology.ts';
 import { DURATION_MS_MAX } from '../values.ts';

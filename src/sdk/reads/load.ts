@@ -1,6 +1,6 @@
 /** One call of a loader, with its timeout and its overrides of the cache settings. */
-import { CachectlError } from '../../cluster/errors.ts';
-import type { ClientRuntime } from '../../runtime/index.ts';
+import { CachectlError } from '../../model/errors.ts';
+import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { withResolvers } from '../promises.ts';
 import { type Duration, readDuration } from '../values.ts';
 import type { FillOptions, FillSettings, LoadContext, PlatformSignal } from './read-options.ts';

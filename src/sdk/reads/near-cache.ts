@@ -11,8 +11,8 @@
  * - Memory is limited in bytes, and the nodes' engine evicts (tinylfu).
  */
 import { type Domain, Engine } from '../../engine/index.ts';
-import { type Reply, replyText } from '../../resp/index.ts';
-import { boottimeUs, type ClientRuntime, copyBytes, type Timer } from '../../runtime/index.ts';
+import { type Reply, replyText } from '../../base/resp/index.ts';
+import { boottimeUs, type ClientRuntime, copyBytes, type Timer } from '../../base/runtime/index.ts';
 import { keyBytes } from '../nodes/key-bytes.ts';
 import type { Argument } from '../nodes/call.ts';
 import { isArray } from '../nodes/topology.ts';

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startCachectl, type Started } from '../../../test/support/cachectl.ts';
 import { redisServerIsMissing, startRedisServer } from '../../../test/support/redis-server.ts';
-import { clientRuntime } from '../../runtime/node/client.ts';
+import { clientRuntime } from '../../base/runtime/node/client.ts';
 import { connect } from '../connect.ts';
 import { CacheClient } from '../index.ts';
 import { NearCache } from './near-cache.ts';

@@ -2,7 +2,7 @@
  * Delays the release of a token after a failed reload, so that callers get the stale value instead
  * of each hitting a failing source.
  */
-import type { ClientRuntime, Timer } from '../../runtime/index.ts';
+import type { ClientRuntime, Timer } from '../../base/runtime/index.ts';
 
 const PAUSE_MS = 1_000;
 

@@ -1,6 +1,6 @@
 /** Reads through to a source by clients and a node of a simulated world, where things go wrong in time. */
 import { expect, test } from 'vitest';
-import type { ClientRuntime, Connection } from '../../runtime/index.ts';
+import type { ClientRuntime, Connection } from '../../base/runtime/index.ts';
 import { CacheClient } from '../client.ts';
 import type { Duration } from '../values.ts';
 import type { CacheStore } from '../writes/index.ts';

@@ -4,9 +4,9 @@
  *
  * Each caller gets its own value, decoded from the same bytes, so mutations are not shared.
  */
-import { CachectlError } from '../../cluster/errors.ts';
-import { type Reply, replyText } from '../../resp/index.ts';
-import type { ClientRuntime } from '../../runtime/index.ts';
+import { CachectlError } from '../../model/errors.ts';
+import { type Reply, replyText } from '../../base/resp/index.ts';
+import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { codecs } from '../codecs.ts';
 import type { Argument } from '../nodes/call.ts';
 import { isArray } from '../nodes/topology.ts';

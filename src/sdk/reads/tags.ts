@@ -5,9 +5,9 @@
  *
  * Versions expire after their values. Storing a value extends their TTLs if necessary.
  */
-import { CachectlError } from '../../cluster/errors.ts';
-import { type Reply, replyText } from '../../resp/index.ts';
-import { boottimeUs, type ClientRuntime } from '../../runtime/index.ts';
+import { CachectlError } from '../../model/errors.ts';
+import { type Reply, replyText } from '../../base/resp/index.ts';
+import { boottimeUs, type ClientRuntime } from '../../base/runtime/index.ts';
 import type { Ask } from '../nodes/call.ts';
 import type { TagVersions } from './packing.ts';
 import { inPortions, PORTION_MAX } from '../portions.ts';

@@ -1,8 +1,8 @@
 /**
  * Updates the cache for writes to a source. Later reads never join a load from before the write.
  */
-import { CachectlError } from '../../cluster/errors.ts';
-import type { ClientRuntime, Timer } from '../../runtime/index.ts';
+import { CachectlError } from '../../model/errors.ts';
+import type { ClientRuntime, Timer } from '../../base/runtime/index.ts';
 import { type Codec, encodeWith } from '../codecs.ts';
 import type { CachedValues } from '../reads/cached-values.ts';
 import type { TagVersions } from '../reads/packing.ts';

@@ -3,8 +3,8 @@
  * cached value of the key is deleted. If another process has written the key since, the source gets
  * that newer write, however late this process saves.
  */
-import { CachectlError } from '../../cluster/errors.ts';
-import type { ClientRuntime } from '../../runtime/index.ts';
+import { CachectlError } from '../../model/errors.ts';
+import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { type Codec, decodeCopy } from '../codecs.ts';
 import { inPortions, PORTION_MAX } from '../portions.ts';
 import { withResolvers } from '../promises.ts';

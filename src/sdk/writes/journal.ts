@@ -6,7 +6,7 @@
  * any position yields the last unsettled write of each key. A long-pending write is appended again,
  * so that the log before it can be compacted.
  */
-import { CachectlError } from '../../cluster/errors.ts';
+import { CachectlError } from '../../model/errors.ts';
 import { ByteReader, ByteWriter } from '../../raft/bytes.ts';
 import { asClusterId, asIndex, asPeerId, asTerm } from '../../raft/types.ts';
 import type { LogRuntime, WriteAheadLog } from '../../raft/wal.ts';

@@ -1,6 +1,6 @@
 /** Notes of several processes on a node of a simulated world. */
 import { expect, test } from 'vitest';
-import type { Reply } from '../../resp/index.ts';
+import type { Reply } from '../../base/resp/index.ts';
 import type { Ask } from '../nodes/call.ts';
 import { LeaseProtocol } from '../reads/lease-protocol.ts';
 import { Caller, createWorld, pass, settled, type SimWorld } from '../test-support.ts';

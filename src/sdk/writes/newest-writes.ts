@@ -13,8 +13,8 @@
  *
  * A server without fill leases, such as Redis, accepts every note, and the last to arrive wins.
  */
-import { CachectlError } from '../../cluster/errors.ts';
-import type { ClientRuntime } from '../../runtime/index.ts';
+import { CachectlError } from '../../model/errors.ts';
+import type { ClientRuntime } from '../../base/runtime/index.ts';
 import type { LeaseProtocol } from '../reads/lease-protocol.ts';
 
 /** The encoded value; undefined for a deletion. */

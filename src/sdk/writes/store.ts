@@ -9,8 +9,8 @@
  * If the cache cannot be updated, a write rejects with `details.isSaved`: it is or will be saved,
  * and the cache may serve a stale value until the client reaches it.
  */
-import { CachectlError } from '../../cluster/errors.ts';
-import type { ClientRuntime } from '../../runtime/index.ts';
+import { CachectlError } from '../../model/errors.ts';
+import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { CHANNELS } from '../channels.ts';
 import { type Codec, codecs } from '../codecs.ts';
 import { tellListener } from '../events.ts';

@@ -1,7 +1,7 @@
 /**
  * Retries a failed cache or disk operation per key, with exponential backoff, until it succeeds.
  */
-import type { ClientRuntime, Timer } from '../../runtime/index.ts';
+import type { ClientRuntime, Timer } from '../../base/runtime/index.ts';
 import { PORTION_MAX } from '../portions.ts';
 
 /** Beyond this, the oldest key is dropped, and its stale value may remain until it expires. */

@@ -1,6 +1,6 @@
 /** What the cache has of keys whose writes reach the source later, in a simulated world. */
 import { describe, expect, test } from 'vitest';
-import type { ClientRuntime } from '../../runtime/index.ts';
+import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { CacheClient } from '../client.ts';
 import type { CacheStore, StoreOptions } from './store.ts';
 import type { Write } from './write-queue.ts';

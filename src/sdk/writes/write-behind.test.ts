@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { makeMachine } from '../../raft/test-support.ts';
-import type { ClientRuntime } from '../../runtime/index.ts';
+import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { type Codec, codecs } from '../codecs.ts';
 import { Journal } from './journal.ts';
 import { WriteBehind } from './write-behind.ts';

@@ -2,8 +2,8 @@
  * Drives the write-behind queue. With a journal, a write is accepted once it is on disk, and writes
  * left by a process, however it ended, are saved by the next one to open the journal.
  */
-import { CachectlError } from '../../cluster/errors.ts';
-import type { ClientRuntime, Timer } from '../../runtime/index.ts';
+import { CachectlError } from '../../model/errors.ts';
+import type { ClientRuntime, Timer } from '../../base/runtime/index.ts';
 import { CHANNELS } from '../channels.ts';
 import { Journal } from './journal.ts';
 import { inPieces } from '../portions.ts';

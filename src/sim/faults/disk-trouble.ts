@@ -1,5 +1,5 @@
 /** What faults do to the disk of a process beyond what disks do by themselves. */
-import type { DiskCallKind } from '../disk.ts';
+import type { DiskCallKind } from '../kernel/disk.ts';
 
 export class DiskTrouble {
   /** The next so many calls of a kind fail. */

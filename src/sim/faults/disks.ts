@@ -1,7 +1,7 @@
 /** Faults of disks. What a disk has lost is seen when it is read: at the next start. */
 import { z } from 'zod';
-import type { SectorAddress } from '../disk.ts';
-import type { SimProcess } from '../process.ts';
+import type { SectorAddress } from '../kernel/disk.ts';
+import type { SimProcess } from '../kernel/process.ts';
 import { count, millionths, milliseconds, selector } from './fields.ts';
 import { faultKind, type Drawing } from './kind.ts';
 import { crash, drawDeath } from './processes.ts';

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { scenarioArbitrary } from '../arbitrary.ts';
-import { drawFaults } from '../draw.ts';
-import { Injector } from '../injector.ts';
-import { NEVER } from '../keyed-random.ts';
-import { CALM_NETWORK } from '../network.ts';
-import { Simulation } from '../simulation.ts';
+import { scenarioArbitrary } from '../runner/arbitrary.ts';
+import { drawFaults } from '../runner/draw.ts';
+import { Injector } from '../runner/injector.ts';
+import { NEVER } from '../kernel/keyed-random.ts';
+import { CALM_NETWORK } from '../kernel/network.ts';
+import { Simulation } from '../kernel/simulation.ts';
 import { copyWorld } from '../test-support.ts';
 import { fault, FAULTS, type FaultKind } from './index.ts';
 

@@ -9,7 +9,7 @@
  * Beside them: `fields.ts` and `disk-trouble.ts`.
  */
 import { z } from 'zod';
-import { invariant } from '../../runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import { bitRot, diskError, diskFull, diskStall, misdirectedWrite, phantomWrite } from './disks.ts';
 import type { AnyRow } from './kind.ts';
 import { cut, halfOpen, isolate, reset, slowLinks } from './links.ts';

@@ -3,9 +3,9 @@
  * The files beside this one have the rows, by what they hit; `index.ts` is the table of them all.
  */
 import { z } from 'zod';
-import type { Draws } from '../keyed-random.ts';
-import type { Link, SimNetwork } from '../network.ts';
-import type { SimProcess } from '../process.ts';
+import type { Draws } from '../kernel/keyed-random.ts';
+import type { Link, SimNetwork } from '../kernel/network.ts';
+import type { SimProcess } from '../kernel/process.ts';
 import type { DiskTrouble } from './disk-trouble.ts';
 import { when } from './fields.ts';
 

@@ -1,6 +1,6 @@
 /** Faults of processes and of the machines that they run on. */
 import { z } from 'zod';
-import type { Draws } from '../keyed-random.ts';
+import type { Draws } from '../kernel/keyed-random.ts';
 import { count, driftPpm, milliseconds, selector } from './fields.ts';
 import { faultKind } from './kind.ts';
 

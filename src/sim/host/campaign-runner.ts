@@ -6,10 +6,10 @@
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { Campaign, seedResult, type SeedResult } from '../campaign.ts';
-import type { RunResult } from '../run.ts';
-import { openTarget, type Runnable, type Target } from '../target.ts';
-import { WORLDS } from '../worlds.ts';
+import { Campaign, seedResult, type SeedResult } from '../runner/campaign.ts';
+import type { RunResult } from '../runner/run.ts';
+import { openTarget, type Runnable, type Target } from '../scenarios/target.ts';
+import { WORLDS } from '../worlds/index.ts';
 
 export interface CampaignOptions {
   readonly target: Target;

@@ -1,7 +1,7 @@
 /** Threads for the trials of a drill. The main thread stays free for signals and progress. */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import type { Impacts, Trial } from '../drill/index.ts';
+import type { Impacts, Trial } from '../scenarios/drill/index.ts';
 
 export class DrillPool implements AsyncDisposable {
   /** Trials that have ended. */

@@ -1,6 +1,6 @@
 /** A worker thread that runs the trials of a drill, one after another. */
 import { parentPort } from 'node:worker_threads';
-import { simulateImpact, type Trial } from '../drill/index.ts';
+import { simulateImpact, type Trial } from '../scenarios/drill/index.ts';
 
 async function run(trial: Trial): Promise<void> {
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread has none

@@ -3,14 +3,14 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { findPackageJSON } from 'node:module';
 import { dirname, join, normalize, sep } from 'node:path';
-import { decodeText } from '../../cluster/text.ts';
-import type { RunResult } from '../run.ts';
-import type { Scenario } from '../scenario.ts';
-import { failureFile, parseFailureFile } from '../scenario-file.ts';
-import { ScenarioFileError } from '../scenario-source.ts';
-import type { FailureFile } from '../scenario-file.ts';
-import type { World } from '../world.ts';
-import { WORLDS } from '../worlds.ts';
+import { decodeText } from '../../model/text.ts';
+import type { RunResult } from '../runner/run.ts';
+import type { Scenario } from '../runner/scenario.ts';
+import { failureFile, parseFailureFile } from '../scenarios/scenario-file.ts';
+import { ScenarioFileError } from '../scenarios/scenario-source.ts';
+import type { FailureFile } from '../scenarios/scenario-file.ts';
+import type { World } from '../runner/world.ts';
+import { WORLDS } from '../worlds/index.ts';
 import { failureText } from './failure-text.ts';
 
 /** @returns the path, `failure-<oracle>-<hash8>.json` in `directory` */

@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { parseFailureFile } from '../scenario-file.ts';
-import { WORLDS } from '../worlds.ts';
+import { parseFailureFile } from '../scenarios/scenario-file.ts';
+import { WORLDS } from '../worlds/index.ts';
 import { failureText } from './failure-text.ts';
 
 const folder = join(import.meta.dirname, '../../../scenarios/regressions');

@@ -1,8 +1,8 @@
 /** A worker thread that runs the seeds it is told to, one after another. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { seedResult } from '../campaign.ts';
-import { openTarget, type Target } from '../target.ts';
-import { WORLDS } from '../worlds.ts';
+import { seedResult } from '../runner/campaign.ts';
+import { openTarget, type Target } from '../scenarios/target.ts';
+import { WORLDS } from '../worlds/index.ts';
 
 // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- set by `campaign-runner.ts`
 const { runAsync } = openTarget(workerData as Target, WORLDS);

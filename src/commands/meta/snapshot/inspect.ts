@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { Args } from '@oclif/core';
-import { BaseCommand, outputFlags } from '../../frame/base-command.ts';
+import { BaseCommand, outputFlags } from '../../../cli/base-command.ts';
 
 export default class MetaSnapshotInspect extends BaseCommand {
   static override summary = 'Verify a snapshot file and show its contents.';
@@ -12,7 +12,7 @@ export default class MetaSnapshotInspect extends BaseCommand {
 
   async run(): Promise<void> {
     const { args } = await this.parse(MetaSnapshotInspect);
-    const { readSnapshot, snapshotReport } = await import('../../frame/admin/snapshot-files.ts');
+    const { readSnapshot, snapshotReport } = await import('../../../cli/admin/snapshot-files.ts');
     const snapshot = readSnapshot(args.file);
     await this.print(snapshotReport(args.file, readFileSync(args.file, 'utf8'), snapshot));
   }

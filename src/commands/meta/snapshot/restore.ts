@@ -1,11 +1,11 @@
 import { Args, Flags } from '@oclif/core';
-import { CachectlError } from '../../../cluster/errors.ts';
+import { CachectlError } from '../../../model/errors.ts';
 import type { MetaPeerOptions } from '../../../meta/index.ts';
 import type { StoreAddress } from '../../../meta/external/index.ts';
-import { BaseCommand, outputFlags } from '../../frame/base-command.ts';
-import { metaSettings } from '../../frame/serve/meta-settings.ts';
-import { fileOf, flagsOf, readSettings } from '../../frame/input/settings.ts';
-import { storeNetworkOf } from '../../frame/serve/store-network.ts';
+import { BaseCommand, outputFlags } from '../../../cli/base-command.ts';
+import { metaSettings } from '../../../cli/serve/meta-settings.ts';
+import { fileOf, flagsOf, readSettings } from '../../../cli/input/settings.ts';
+import { storeNetworkOf } from '../../../cli/serve/store-network.ts';
 
 const { name, peers, cluster, 'data-dir': dataDir, store } = metaSettings;
 const { 'store-ca': ca, 'store-cert': cert, 'store-key': key } = metaSettings;
@@ -62,8 +62,8 @@ export default class MetaSnapshotRestore extends BaseCommand {
       const message = `--name is '${own}', but --peers lists ${[...all.keys()].join(', ')}`;
       throw new CachectlError('ERR_CACHECTL_USAGE', message);
     }
-    const { readSnapshot } = await import('../../frame/admin/snapshot-files.ts');
-    const { restoreInto } = await import('../../frame/serve/running-meta.ts');
+    const { readSnapshot } = await import('../../../cli/admin/snapshot-files.ts');
+    const { restoreInto } = await import('../../../cli/serve/running-meta.ts');
     const snapshot = readSnapshot(args.file);
     await restoreInto(
       directory,
@@ -83,8 +83,8 @@ export default class MetaSnapshotRestore extends BaseCommand {
   }
 
   async #restoreToStore(file: string, address: StoreAddress, group: Group): Promise<void> {
-    const { readSnapshot } = await import('../../frame/admin/snapshot-files.ts');
-    const { restoreToStoreAt } = await import('../../frame/serve/running-meta.ts');
+    const { readSnapshot } = await import('../../../cli/admin/snapshot-files.ts');
+    const { restoreToStoreAt } = await import('../../../cli/serve/running-meta.ts');
     const snapshot = readSnapshot(file);
     await restoreToStoreAt(address, group, snapshot);
     const { entryCount, revision } = snapshot.head;

@@ -1,7 +1,7 @@
 import { Args, Flags } from '@oclif/core';
 import type { StoppedState } from '../../../meta/snapshot/index.ts';
-import { clock } from '../../../runtime/node/clock.ts';
-import { AdminCommand, adminFlags } from '../../frame/admin/admin-command.ts';
+import { clock } from '../../../base/runtime/node/clock.ts';
+import { AdminCommand, adminFlags } from '../../../cli/admin/admin-command.ts';
 
 export default class MetaSnapshotSave extends AdminCommand {
   static override summary = 'Back up all metadata to a file.';
@@ -28,7 +28,7 @@ export default class MetaSnapshotSave extends AdminCommand {
     const { args, flags } = await this.parse(MetaSnapshotSave);
     const { encodeSnapshotFile } = await import('../../../meta/snapshot/index.ts');
     const { readSnapshot, snapshotReport, writeSnapshot } =
-      await import('../../frame/admin/snapshot-files.ts');
+      await import('../../../cli/admin/snapshot-files.ts');
     const directory = flags['data-dir'];
     const { entries, ...source } =
       directory === undefined
@@ -40,7 +40,7 @@ export default class MetaSnapshotSave extends AdminCommand {
   }
 
   async #read(directory: string): Promise<StoppedState> {
-    const { readStopped } = await import('../../frame/serve/running-meta.ts');
+    const { readStopped } = await import('../../../cli/serve/running-meta.ts');
     const state = await readStopped(directory);
     this.warn(
       `this is the state of one peer, up to revision ${state.revision}: other peers may have ` +

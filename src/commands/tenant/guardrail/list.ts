@@ -1,6 +1,6 @@
 import { Args } from '@oclif/core';
-import { AdminCommand, adminFlags } from '../../frame/admin/admin-command.ts';
-import { guardrailReport } from '../../frame/tenants/guardrail-report.ts';
+import { AdminCommand, adminFlags } from '../../../cli/admin/admin-command.ts';
+import { guardrailReport } from '../../../cli/tenants/guardrail-report.ts';
 
 export default class TenantGuardrailList extends AdminCommand {
   static override summary = 'List guardrails and their violations.';

@@ -1,10 +1,10 @@
 import { Args, Flags } from '@oclif/core';
-import { CachectlError } from '../../../cluster/errors.ts';
-import { GUARDRAIL_MODES, GUARDRAIL_NAMES } from '../../../cluster/guardrail.ts';
-import { AdminCommand, adminFlags } from '../../frame/admin/admin-command.ts';
-import { guardOf, revisionFlag } from '../../frame/admin/guard.ts';
-import { guardrailReport } from '../../frame/tenants/guardrail-report.ts';
-import { unknownNames } from '../../frame/tenants/user-report.ts';
+import { CachectlError } from '../../../model/errors.ts';
+import { GUARDRAIL_MODES, GUARDRAIL_NAMES } from '../../../model/guardrail.ts';
+import { AdminCommand, adminFlags } from '../../../cli/admin/admin-command.ts';
+import { guardOf, revisionFlag } from '../../../cli/admin/guard.ts';
+import { guardrailReport } from '../../../cli/tenants/guardrail-report.ts';
+import { unknownNames } from '../../../cli/tenants/user-report.ts';
 
 export default class TenantGuardrailSet extends AdminCommand {
   static override summary = 'Set guardrails for the requests and keys of a tenant.';

@@ -13,7 +13,12 @@
  *
  * `fields` is a total length, followed by the length and name of each field.
  */
-import { copyBytes, haveSameBytes, type OutputBuffer, viewOf } from '../../../runtime/index.ts';
+import {
+  copyBytes,
+  haveSameBytes,
+  type OutputBuffer,
+  viewOf,
+} from '../../../base/runtime/index.ts';
 import { TYPE } from '../collection.ts';
 import { compareIds, distance, halfAt, ID_BYTES, newId, NUMBER_AT, putSum } from './entry-ids.ts';
 import { lengthAt, lengthBytes, putLength } from '../lengths.ts';

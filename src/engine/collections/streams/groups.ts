@@ -1,5 +1,5 @@
 /** Reads and writes consumer group state, converting the rows of `sorted-rows.ts` to objects. */
-import { copyBytes, viewOf } from '../../../runtime/index.ts';
+import { copyBytes, viewOf } from '../../../base/runtime/index.ts';
 import { copyId, ID_BYTES, idAt, increment } from './entry-ids.ts';
 import type { RowDraft } from './row-draft.ts';
 import {

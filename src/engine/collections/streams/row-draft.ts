@@ -1,5 +1,5 @@
 /** Builds a row of `sorted-rows.ts`, or a row's name, in a reusable buffer. */
-import { OutputBuffer, viewOf } from '../../../runtime/index.ts';
+import { OutputBuffer, viewOf } from '../../../base/runtime/index.ts';
 import { copyId, ID_BYTES } from './entry-ids.ts';
 
 export class RowDraft {

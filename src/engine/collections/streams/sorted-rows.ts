@@ -10,7 +10,7 @@
  * before the value, so rows of one kind and group are contiguous. `owned` rows index the pending
  * entries by consumer.
  */
-import { haveSameBytes, invariant, viewOf } from '../../../runtime/index.ts';
+import { haveSameBytes, invariant, viewOf } from '../../../base/runtime/index.ts';
 import { lengthAt, lengthBefore, lengthBytes } from '../lengths.ts';
 import { List, packedBytes } from '../list.ts';
 import type { CollectionStore } from '../store.ts';

@@ -3,7 +3,7 @@
  *
  * The rows take the first ranks and the entries follow, so both replicate as one `Sequence`.
  */
-import { copyBytes, OutputBuffer, viewOf, withView } from '../../../runtime/index.ts';
+import { copyBytes, OutputBuffer, viewOf, withView } from '../../../base/runtime/index.ts';
 import { ROOT_BYTES } from '../../record-sizes.ts';
 import { emptyRoot, TYPE } from '../collection.ts';
 import { EntryBlocks } from './entry-blocks.ts';

@@ -6,7 +6,7 @@
  * learner was about to join. Any other learner may hold a complete but stale copy, and an empty
  * shard is better than one in which deleted values reappear.
  */
-import { TIMING, type Epoch, type NodeId, type Shard } from '../../../cluster/index.ts';
+import { TIMING, type Epoch, type NodeId, type Shard } from '../../../model/index.ts';
 import type { ClusterState, Fleet } from '../../fleet/index.ts';
 import type { ControllerRules } from '../../rules.ts';
 

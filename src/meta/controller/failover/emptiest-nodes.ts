@@ -2,7 +2,7 @@
  * Picks primaries for shards that restart empty. Prefers reachable nodes, then nodes with no copy
  * of the shard, then those with the fewest primary shards.
  */
-import type { NodeId, Shard } from '../../../cluster/index.ts';
+import type { NodeId, Shard } from '../../../model/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
 
 /** Grace period for the other nodes to connect to one that has just started. */

@@ -17,7 +17,7 @@ import {
   type HeartbeatCall,
   type NodeId,
   type ReportCall,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import type { KeyChange } from '../../store/index.ts';
 import { RAFT_LIMITS } from '../../../raft/options.ts';
 import { ClusterState } from '../../fleet/index.ts';

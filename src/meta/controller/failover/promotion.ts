@@ -30,8 +30,8 @@ import {
   type ReportCall,
   type Shard,
   type ShardId,
-} from '../../../cluster/index.ts';
-import { invariant } from '../../../runtime/index.ts';
+} from '../../../model/index.ts';
+import { invariant } from '../../../base/runtime/index.ts';
 import { type Fleet, keepTime } from '../../fleet/index.ts';
 import { emptyStart, receiptOf, RECEIPTS_PER_COMMIT, type Promotion } from './receipt.ts';
 import {

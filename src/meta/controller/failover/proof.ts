@@ -14,7 +14,7 @@ import {
   type Shard,
   type ShardPosition,
   type Tenant,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import type { ClusterState, Fleet } from '../../fleet/index.ts';
 import { CONTROLLER_RULES, type ControllerRules } from '../../rules.ts';
 import { candidatesFor, leavingFrom } from './candidates.ts';

@@ -1,5 +1,5 @@
 /** Completes failover receipts with the counts that old primaries report when they return. */
-import { METADATA_KEYS } from '../../../cluster/index.ts';
+import { METADATA_KEYS } from '../../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

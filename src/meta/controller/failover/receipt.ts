@@ -18,7 +18,7 @@ import {
   type Receipt,
   type Shard,
   type ShardReport,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
 import type { ControllerRules } from '../../rules.ts';
 

@@ -2,7 +2,7 @@
  * Removes dead nodes from replica sets after a delay, so that a node that returns sooner can resume
  * without a full sync. Skips shards without a live primary: a returning copy may be the last one.
  */
-import { GONE_AFTER_MS, type NodeId, type ShardChange } from '../../../cluster/index.ts';
+import { GONE_AFTER_MS, type NodeId, type ShardChange } from '../../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

@@ -15,7 +15,7 @@ import {
   type NodeRecord,
   type PlannedMove,
   type Shard,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

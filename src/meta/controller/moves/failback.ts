@@ -18,7 +18,7 @@ import {
   type NodeRecord,
   type PlannedMove,
   type ShardMap,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

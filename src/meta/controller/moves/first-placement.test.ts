@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { METADATA_KEYS, replicaSet, type NodeRecord } from '../../../cluster/index.ts';
+import { METADATA_KEYS, replicaSet, type NodeRecord } from '../../../model/index.ts';
 import { put } from '../../store/test-support.ts';
 import { idOf, MetaWorld, StubNode } from '../../test-support.ts';
 

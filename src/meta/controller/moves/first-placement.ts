@@ -1,5 +1,5 @@
 /** Creates the first shard map once the initial nodes have registered. */
-import { asEpoch, METADATA_KEYS, placeShards } from '../../../cluster/index.ts';
+import { asEpoch, METADATA_KEYS, placeShards } from '../../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

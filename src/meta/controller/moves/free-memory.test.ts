@@ -11,7 +11,7 @@ import {
   moveSchema,
   type HeartbeatCall,
   type NodeId,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import { ClusterState, type FleetWatch } from '../../fleet/index.ts';
 import { watchOf } from '../../fleet/test-support.ts';
 import type { LoopStep } from '../../change/index.ts';

@@ -8,7 +8,7 @@ import {
   type NodeRecord,
   type PlannedMove,
   type ShardId,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
 import { NO_ROOM } from './move-decision.ts';
 import type { Shortage } from './shortages.ts';

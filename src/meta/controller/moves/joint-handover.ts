@@ -2,7 +2,7 @@
  * Batches the handovers of shards that move to the same node or leave the same node. Each handover
  * blocks clients and makes them reload the map, whichever shards they use.
  */
-import { TOGETHER_WITHIN_MS, type Move } from '../../../cluster/index.ts';
+import { TOGETHER_WITHIN_MS, type Move } from '../../../model/index.ts';
 
 export class JointHandover {
   readonly #copiesMax: number;

@@ -7,7 +7,7 @@ import {
   shardReportSchema,
   type Move,
   type NodeId,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import { decideMove, NO_ROOM, type MoveView } from './move-decision.ts';
 import { CONTROLLER_RULES } from '../../rules.ts';
 

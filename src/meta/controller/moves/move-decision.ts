@@ -30,7 +30,7 @@ import {
   type ShardChange,
   type ShardPosition,
   type ShardReport,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import type { NodePush } from '../../change/index.ts';
 import type { ControllerRules } from '../../rules.ts';
 

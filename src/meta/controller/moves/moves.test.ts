@@ -8,7 +8,7 @@ import {
   replicaSet,
   type NodeId,
   type Shard,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import { CONTROLLER_RULES, type ControllerRules } from '../../rules.ts';
 import { MoveModel } from './test-support.ts';
 

@@ -19,7 +19,7 @@ import {
   type Shard,
   type ShardChange,
   type ShardId,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
 import { areTogether, JointHandover } from './joint-handover.ts';
 import {

@@ -16,7 +16,7 @@ import {
   type PlannedMove,
   type ShardId,
   type ShardMap,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import type { ClusterState, Fleet } from '../../fleet/index.ts';
 import {
   Change,

@@ -1,5 +1,5 @@
 /** Tracks replicas that have been out of memory for a while, by this leader's clock. */
-import { ROOM_AFTER_MS, type NodeId, type ShardId } from '../../../cluster/index.ts';
+import { ROOM_AFTER_MS, type NodeId, type ShardId } from '../../../model/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
 
 /** A brief shortage needs no move: the replica resyncs by itself when memory is free again. */

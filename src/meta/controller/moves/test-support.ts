@@ -27,8 +27,8 @@ import {
   type Shard,
   type ShardMap,
   type ShardReport,
-} from '../../../cluster/index.ts';
-import { invariant } from '../../../runtime/index.ts';
+} from '../../../model/index.ts';
+import { invariant } from '../../../base/runtime/index.ts';
 import type { Transaction } from '../../store/index.ts';
 import { Keyspace } from '../../store/keyspace.ts';
 import { ClusterState, type FleetWatch } from '../../fleet/index.ts';

@@ -26,7 +26,7 @@ import {
   type SavedShards,
   type Shard,
   type ShardChange,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import type { ClusterState, Fleet } from '../../fleet/index.ts';
 import {
   candidatesFor,

@@ -2,7 +2,7 @@
  * Stores a node's memory limit when it changes at runtime. How much a node may use for its primary
  * shards depends on how much memory other nodes have for the replicas.
  */
-import { METADATA_KEYS, type NodeRecord } from '../../../cluster/index.ts';
+import { METADATA_KEYS, type NodeRecord } from '../../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

@@ -6,7 +6,7 @@ import {
   roleOf,
   type NodeId,
   type NodeRecord,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

@@ -20,9 +20,9 @@ import {
   type FunctionsAnswer,
   type FunctionsCall,
   type FunctionsRecord,
-} from '../../../cluster/index.ts';
-import type { RpcOutcome } from '../../../rpc/index.ts';
-import type { Runtime } from '../../../runtime/index.ts';
+} from '../../../model/index.ts';
+import type { RpcOutcome } from '../../../base/rpc/index.ts';
+import type { Runtime } from '../../../base/runtime/index.ts';
 import { Change, type Commits } from '../../change/index.ts';
 import type { ClusterState } from '../../fleet/index.ts';
 import type { Answer } from './node-calls.ts';

@@ -1,6 +1,6 @@
 /** Tracks the function libraries sent to one node. Sends nothing if no tenant has any. */
-import { digestOfFunctionRecords, type FunctionsRecord } from '../../../cluster/index.ts';
-import type { RpcSession } from '../../../rpc/index.ts';
+import { digestOfFunctionRecords, type FunctionsRecord } from '../../../model/index.ts';
+import type { RpcSession } from '../../../base/rpc/index.ts';
 import type { ClusterState } from '../../fleet/index.ts';
 
 export class FunctionFeed {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { heartbeatCallSchema, LEASE_TIMES, nodeIdOfName } from '../../../cluster/index.ts';
-import type { Runtime } from '../../../runtime/index.ts';
+import { heartbeatCallSchema, LEASE_TIMES, nodeIdOfName } from '../../../model/index.ts';
+import type { Runtime } from '../../../base/runtime/index.ts';
 import { CALM_NETWORK, Simulation } from '../../../sim/index.ts';
 import { Leases, LOOK_MS } from '../../fleet/index.ts';
 import { CONTROLLER_RULES } from '../../rules.ts';

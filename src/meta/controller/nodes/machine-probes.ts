@@ -5,8 +5,8 @@
  * A firewall or the leader's own network can silence a probe too. So each round also probes a node
  * that is on time, and counts only if at least one machine answers.
  */
-import type { NodeId, NodeRecord } from '../../../cluster/index.ts';
-import { probeMachine, type Runtime } from '../../../runtime/index.ts';
+import type { NodeId, NodeRecord } from '../../../model/index.ts';
+import { probeMachine, type Runtime } from '../../../base/runtime/index.ts';
 import type { Leases } from '../../fleet/index.ts';
 
 /** The probe timeout, and the interval between rounds. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { asEpoch, asNodeId, asShardId, changeShards, shardSlots } from '../../../cluster/index.ts';
+import { asEpoch, asNodeId, asShardId, changeShards, shardSlots } from '../../../model/index.ts';
 import { firstToHear } from './node-feed.ts';
 
 test('who leads by the newest map hears of it first, then who led before, and nobody else', () => {

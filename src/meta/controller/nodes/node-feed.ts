@@ -23,8 +23,8 @@ import {
   type Revision,
   type Shard,
   type ShardMap,
-} from '../../../cluster/index.ts';
-import { encodePush, type RpcSession } from '../../../rpc/index.ts';
+} from '../../../model/index.ts';
+import { encodePush, type RpcSession } from '../../../base/rpc/index.ts';
 import { type ClusterState, configOf } from '../../fleet/index.ts';
 import { FunctionFeed } from './function-feed.ts';
 import { WholeMaps } from './whole-maps.ts';

@@ -3,8 +3,8 @@
  * is decided independently, so two that depend on each other never share a commit, and one that
  * changes the map is committed alone.
  */
-import { CachectlError, type RegisterCall } from '../../../cluster/index.ts';
-import type { Runtime } from '../../../runtime/index.ts';
+import { CachectlError, type RegisterCall } from '../../../model/index.ts';
+import type { Runtime } from '../../../base/runtime/index.ts';
 import { Change, type Commits, type Committed } from '../../change/index.ts';
 import { type AdmissionView, admit } from './admission.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { heartbeatCallSchema, LEASE_TIMES, nodeIdOfName } from '../../../cluster/index.ts';
+import { heartbeatCallSchema, LEASE_TIMES, nodeIdOfName } from '../../../model/index.ts';
 import { Leases } from '../../fleet/index.ts';
 import { CONTROLLER_RULES } from '../../rules.ts';
 import { SecurePorts } from './secure-ports.ts';

@@ -2,7 +2,7 @@
  * Distributes the nodes' TLS ports: each node reports its own and is sent all of them. They are not
  * part of the map, because releases without TLS do not know them.
  */
-import type { NodeDetailsCall, NodeId, SecurePort } from '../../../cluster/index.ts';
+import type { NodeDetailsCall, NodeId, SecurePort } from '../../../model/index.ts';
 import type { Leases } from '../../fleet/index.ts';
 import type { NodeFeed } from './node-feed.ts';
 

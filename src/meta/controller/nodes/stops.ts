@@ -17,8 +17,8 @@ import {
   type NodeDetailsCall,
   type NodeId,
   type StopOrder,
-} from '../../../cluster/index.ts';
-import type { Runtime } from '../../../runtime/index.ts';
+} from '../../../model/index.ts';
+import type { Runtime } from '../../../base/runtime/index.ts';
 import {
   Change,
   type Commits,

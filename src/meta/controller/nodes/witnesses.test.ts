@@ -7,7 +7,7 @@ import {
   promisesNeeded,
   WITNESSES_MAX,
   type NodeRecord,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import { chooseWitnesses } from './witnesses.ts';
 
 test('the two quorums overlap, and half of the witnesses are enough to fence', () => {

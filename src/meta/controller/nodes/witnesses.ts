@@ -16,7 +16,7 @@ import {
   type NodeRecord,
   type WitnessRecord,
   type WitnessSet,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

@@ -12,7 +12,7 @@ import {
   type RejoinCall,
   type ShardMap,
   type WitnessSet,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import type { Change } from '../../change/index.ts';
 import type { ClusterState, Fleet } from '../../fleet/index.ts';
 

@@ -17,7 +17,7 @@ import {
   type RejoinAnswer,
   type RejoinCall,
   type RestoreRecord,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

@@ -9,7 +9,7 @@ import {
   type ClusterSettings,
   type Namespace,
   type Tenant,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

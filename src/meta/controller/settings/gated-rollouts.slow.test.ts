@@ -9,7 +9,7 @@ import {
   type NodeId,
   type NodeRecord,
   type Rollout,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import { Xorshift } from '../../../engine/index.ts';
 import { ClusterState, configOf } from '../../fleet/index.ts';
 import { watchOf } from '../../fleet/test-support.ts';

@@ -1,5 +1,5 @@
 /** Compares the primary shards that the newest map gives a node with its reported usage. Pure. */
-import type { Epoch, HeartbeatCall, NodeId, Shard, ShardMap } from '../../../cluster/index.ts';
+import type { Epoch, HeartbeatCall, NodeId, Shard, ShardMap } from '../../../model/index.ts';
 
 export interface NodeHoldings {
   /** Number of primary shards. */

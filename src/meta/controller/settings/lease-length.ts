@@ -6,7 +6,7 @@
  * So the wait starts only when every node has the witnesses with the new length, or has been
  * fenced.
  */
-import { METADATA_KEYS, storedSettings, type LeaseTimes } from '../../../cluster/index.ts';
+import { METADATA_KEYS, storedSettings, type LeaseTimes } from '../../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

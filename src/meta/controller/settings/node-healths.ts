@@ -1,5 +1,5 @@
 /** Samples each node's health from its heartbeats once per second. Keeps a minute, in memory. */
-import type { Health, NodeId } from '../../../cluster/index.ts';
+import type { Health, NodeId } from '../../../model/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
 
 const EVERY_US = 1_000_000;

@@ -7,7 +7,7 @@ import {
   type QuotaShare,
   type Tenant,
   type TenantUsage,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import type { ControllerRules } from '../../rules.ts';
 
 /** Usage at this fraction of the share indicates demand for more. */

@@ -14,7 +14,7 @@ import {
   type QuotaShare,
   type Rollout,
   type TenantUsage,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import { Keyspace } from '../../store/keyspace.ts';
 import { ClusterState, configOf } from '../../fleet/index.ts';
 import { watchOf } from '../../fleet/test-support.ts';

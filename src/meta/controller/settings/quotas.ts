@@ -19,7 +19,7 @@ import {
   type NodeId,
   type QuotaShare,
   type TenantUsage,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import { holdingsOf, ledBy, type NodeHoldings } from './holdings.ts';
 import {
   demandsOf,

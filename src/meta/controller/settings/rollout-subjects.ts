@@ -9,7 +9,7 @@ import {
   type Rollout,
   type RolloutPlan,
   type TenantRollout,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import type { Change } from '../../change/index.ts';
 import { configOf, type ClusterState } from '../../fleet/index.ts';
 

@@ -18,7 +18,7 @@ import {
   type Rollout,
   type RolloutNode,
   type RolloutPlan,
-} from '../../../cluster/index.ts';
+} from '../../../model/index.ts';
 import {
   Change,
   type ControllerLoop,

@@ -4,7 +4,7 @@
  *
  * Reference: WebAssembly Core Specification 2.0, "Binary Format".
  */
-import { Instance, Module, wasm } from '../../../lua/index.ts';
+import { Instance, Module, wasm } from '../../../base/lua/index.ts';
 
 type Code = wasm.Code;
 const { add, doWhile, END, I32, int, isBelow, list, local, section, setLocal, sized, unsigned } =

@@ -10,7 +10,7 @@
  *
  * `COMMAND DOCS` is generated from the tree, and tests draw random arguments from it.
  */
-import { invariant } from '../../../runtime/index.ts';
+import { invariant } from '../../../base/runtime/index.ts';
 
 export type ArgumentType =
   | 'key'

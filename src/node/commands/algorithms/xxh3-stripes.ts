@@ -1,6 +1,6 @@
 /** The loop of XXH3 for long inputs, which adds stripes of 64 bytes to eight sums. */
-import { wasm } from '../../../lua/index.ts';
-import { copyBytes, viewOf } from '../../../runtime/index.ts';
+import { wasm } from '../../../base/lua/index.ts';
+import { copyBytes, viewOf } from '../../../base/runtime/index.ts';
 import {
   AT,
   FIRST_VECTOR,

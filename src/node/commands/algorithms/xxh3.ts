@@ -6,7 +6,7 @@
  *
  * Reference: "xxHash fast digest algorithm", section XXH3.
  */
-import { viewOf } from '../../../runtime/index.ts';
+import { viewOf } from '../../../base/runtime/index.ts';
 import { sumsOfStripes } from './xxh3-stripes.ts';
 
 const SECRET = Buffer.from(

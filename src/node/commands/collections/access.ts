@@ -1,8 +1,8 @@
 /** Opens, creates and closes the collections that commands read or edit. */
 import type { Collection } from '../../../engine/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
-import { WrongTypeError } from '../../command/wrong-type.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import { WrongTypeError } from '../../exec/wrong-type.ts';
 import type { NodeParts } from '../../node-parts.ts';
 
 /** Memory that an edit may need besides its elements, for split parts and their parent nodes. */

@@ -2,9 +2,9 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../../test/support/effort.ts';
-import type { Connection } from '../../../runtime/index.ts';
-import { OutputBuffer } from '../../../runtime/index.ts';
-import { encodeRequest } from '../../../resp/index.ts';
+import type { Connection } from '../../../base/runtime/index.ts';
+import { OutputBuffer } from '../../../base/runtime/index.ts';
+import { encodeRequest } from '../../../base/resp/index.ts';
 import { FIRST_EPOCH, NodeWorld } from '../../test-support.ts';
 
 const TICK_MS = 100;

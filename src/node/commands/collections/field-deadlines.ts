@@ -1,6 +1,6 @@
 /** Hash field expiry: `HEXPIRE`, `HTTL`, `HPERSIST` and their variants. */
-import { writeArrayHeader, writeInteger } from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
+import { writeArrayHeader, writeInteger } from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
 import type { NodeCommand } from '../../node-parts.ts';
 import type { DeadlineUnit } from '../options/deadline.ts';
 import { editExisting, finish, reserveElements, leave, open, openToWrite } from './access.ts';

@@ -1,6 +1,6 @@
 /** Argument parsing for the hash field expiry commands, with Redis's error texts. */
-import type { Call } from '../../command/call.ts';
-import { parseInteger } from '../../command/numbers.ts';
+import type { Call } from '../../exec/call.ts';
+import { parseInteger } from '../../exec/numbers.ts';
 import type { DeadlineUnit } from '../options/deadline.ts';
 
 /** The latest expiry time that a field may have. */

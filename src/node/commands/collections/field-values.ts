@@ -1,9 +1,9 @@
 /**
  * `HGETEX`, `HSETEX` and `HGETDEL`: get or set fields while changing their TTLs or deleting them.
  */
-import { REPLIES, writeArrayHeader, writeEncoded } from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
-import { INT32_MAX, parseInteger } from '../../command/numbers.ts';
+import { REPLIES, writeArrayHeader, writeEncoded } from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { INT32_MAX, parseInteger } from '../../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { isUnit } from '../options/value-options.ts';
 import {

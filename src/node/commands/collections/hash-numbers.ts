@@ -1,14 +1,19 @@
 /** `HINCRBY` and `HINCRBYFLOAT`. */
-import { putIntegerAtEnd, writeBigInteger, writeBulk, writeInteger } from '../../../resp/index.ts';
-import { latin1, type Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
+import {
+  putIntegerAtEnd,
+  writeBigInteger,
+  writeBulk,
+  writeInteger,
+} from '../../../base/resp/index.ts';
+import { latin1, type Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
 import {
   INT64_DIGITS_MAX,
   INT64_MAX,
   INT64_MIN,
   parseInt64,
   parseSmallInteger,
-} from '../../command/numbers.ts';
+} from '../../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import {
   addExtended,

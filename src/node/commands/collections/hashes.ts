@@ -5,9 +5,9 @@ import {
   writeEncoded,
   writeInteger,
   writeMapHeader,
-} from '../../../resp/index.ts';
+} from '../../../base/resp/index.ts';
 import type { FieldTable } from '../../../engine/index.ts';
-import type { Call } from '../../command/call.ts';
+import type { Call } from '../../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { bytesFrom, edit, editExisting, finish, leave, lengthsFrom, open } from './access.ts';
 import { writeName, writeValue } from './replies.ts';

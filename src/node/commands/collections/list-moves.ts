@@ -1,10 +1,10 @@
 /** `LMOVE`, `RPOPLPUSH` and `LMPOP`. */
-import { writeArrayHeader, writeBulk, writeNullArray } from '../../../resp/index.ts';
+import { writeArrayHeader, writeBulk, writeNullArray } from '../../../base/resp/index.ts';
 import type { List } from '../../../engine/index.ts';
-import { OutputBuffer } from '../../../runtime/index.ts';
-import type { Call } from '../../command/call.ts';
-import type { KeyPositions } from '../../command/command.ts';
-import { ERRORS } from '../../command/errors.ts';
+import { OutputBuffer } from '../../../base/runtime/index.ts';
+import type { Call } from '../../exec/call.ts';
+import type { KeyPositions } from '../../exec/command.ts';
+import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import {
   create,

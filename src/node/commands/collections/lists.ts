@@ -1,10 +1,10 @@
 /** List commands. */
-import { writeArrayHeader, writeInteger, writeNullArray } from '../../../resp/index.ts';
-import { haveSameBytes } from '../../../runtime/index.ts';
+import { writeArrayHeader, writeInteger, writeNullArray } from '../../../base/resp/index.ts';
+import { haveSameBytes } from '../../../base/runtime/index.ts';
 import { TYPE, type List } from '../../../engine/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
-import { openToMeasure } from '../../command/scan-size.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import { openToMeasure } from '../../exec/scan-size.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import {
   bytesFrom,

@@ -1,7 +1,7 @@
 /** Collections that take several turns of the event loop to read, while others change them. */
 import { expect, test } from 'vitest';
-import { encodeRequest } from '../../../resp/index.ts';
-import { OutputBuffer, type Connection } from '../../../runtime/index.ts';
+import { encodeRequest } from '../../../base/resp/index.ts';
+import { OutputBuffer, type Connection } from '../../../base/runtime/index.ts';
 import type { WorldOptions } from '../../test-support.ts';
 import { LargeCollection } from './test-support.ts';
 

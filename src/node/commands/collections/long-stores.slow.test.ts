@@ -1,8 +1,8 @@
 /** Collections that take several turns of the event loop to store, while others read and change what they are of. */
 import { expect, test } from 'vitest';
-import { asRevision } from '../../../cluster/index.ts';
-import { encodeRequest } from '../../../resp/index.ts';
-import { OutputBuffer } from '../../../runtime/index.ts';
+import { asRevision } from '../../../model/index.ts';
+import { encodeRequest } from '../../../base/resp/index.ts';
+import { OutputBuffer } from '../../../base/runtime/index.ts';
 import { mapOf, namespaceOf, tenantOf, tenantsPush } from '../../cluster/test-support.ts';
 import { CLOSED, FIRST_EPOCH, type NodeWorld, type WorldOptions } from '../../test-support.ts';
 import { LargeCollection } from './test-support.ts';

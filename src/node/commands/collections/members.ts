@@ -1,8 +1,8 @@
 /** Members of sets as replies. */
 import { IS_LARGE, IS_OF_INTEGERS, type FieldTable } from '../../../engine/index.ts';
-import { writeBulk, writeBulkInteger, writeSetHeader } from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
-import { parseSmallInteger } from '../../command/numbers.ts';
+import { writeBulk, writeBulkInteger, writeSetHeader } from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { parseSmallInteger } from '../../exec/numbers.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { writeName } from './replies.ts';
 import { replyAll, type ReplyForm } from './walks.ts';

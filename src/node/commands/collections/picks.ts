@@ -1,12 +1,12 @@
 /** Random elements: `HRANDFIELD`, `SRANDMEMBER`, `ZRANDMEMBER` and `SPOP`. */
 import { TYPE, type Collection, type FieldTable } from '../../../engine/index.ts';
-import { writeArrayHeader, writeDouble, writeSetHeader } from '../../../resp/index.ts';
-import { OutputBuffer, type Random } from '../../../runtime/index.ts';
-import type { Call } from '../../command/call.ts';
-import { INT64_MAX, parseInt64 } from '../../command/numbers.ts';
-import type { LongCommand } from '../../command/long-commands.ts';
-import { ERRORS } from '../../command/errors.ts';
-import { openToMeasure } from '../../command/scan-size.ts';
+import { writeArrayHeader, writeDouble, writeSetHeader } from '../../../base/resp/index.ts';
+import { OutputBuffer, type Random } from '../../../base/runtime/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { INT64_MAX, parseInt64 } from '../../exec/numbers.ts';
+import type { LongCommand } from '../../exec/long-commands.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import { openToMeasure } from '../../exec/scan-size.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { editExisting, finish, open, removeWhole } from './access.ts';
 import { ofHash } from './hashes.ts';
@@ -16,7 +16,7 @@ import { ofSortedSet } from './sorted-sets.ts';
 import { eachOf } from './walks.ts';
 import { canRebuild, storeWhole } from './whole.ts';
 import { fitsReply, mayPop } from './reply-sizes.ts';
-import { WorkInSteps } from '../../command/work-in-steps.ts';
+import { WorkInSteps } from '../../exec/work-in-steps.ts';
 
 /** To pick one element in three or more, a full walk is faster than seeking each. */
 const WALK_SHARE = 3;

@@ -1,6 +1,6 @@
 /** Converts index, score and lexicographic ranges to half-open rank ranges, `[first, end)`. */
 import type { SortedSet } from '../../../engine/index.ts';
-import { compareBytes } from '../../../runtime/index.ts';
+import { compareBytes } from '../../../base/runtime/index.ts';
 import type { MemberBound, MemberRange, ScoreRange } from './scores.ts';
 
 export interface Ranks {

@@ -1,7 +1,7 @@
 /** Writes a collection's elements to a reply. */
 import type { Collection, FieldTable } from '../../../engine/index.ts';
-import { writeBulk } from '../../../resp/index.ts';
-import type { OutputBuffer } from '../../../runtime/index.ts';
+import { writeBulk } from '../../../base/resp/index.ts';
+import type { OutputBuffer } from '../../../base/runtime/index.ts';
 
 /** Writes the name of the current element. */
 export function writeName(out: OutputBuffer, { octets, nameStart, nameLength }: Collection): void {

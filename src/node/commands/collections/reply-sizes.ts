@@ -3,8 +3,8 @@
  * one element many times, and where a command removes what it returns.
  */
 import type { Collection, FieldTable } from '../../../engine/index.ts';
-import type { Call } from '../../command/call.ts';
-import { replyTooLong } from '../../command/errors.ts';
+import type { Call } from '../../exec/call.ts';
+import { replyTooLong } from '../../exec/errors.ts';
 import type { NodeParts } from '../../node-parts.ts';
 
 /** The most RESP overhead per element, including a score. */

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../../test/support/effort.ts';
 import { Engine, Journal } from '../../../engine/index.ts';
-import { DumpWriter } from '../../../rdb/index.ts';
-import { encodeRequest } from '../../../resp/index.ts';
-import { OutputBuffer, withView } from '../../../runtime/index.ts';
+import { DumpWriter } from '../../../base/rdb/index.ts';
+import { encodeRequest } from '../../../base/resp/index.ts';
+import { OutputBuffer, withView } from '../../../base/runtime/index.ts';
 import { EffectReader } from '../../replication/effects.ts';
 import { FIRST_EPOCH, NodeWorld } from '../../test-support.ts';
 

@@ -6,14 +6,14 @@ import {
   readDump,
   type CollectionName,
   type Restored,
-} from '../../../rdb/index.ts';
-import { writeSimpleString } from '../../../resp/index.ts';
-import { OutputBuffer } from '../../../runtime/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
-import type { Maker } from '../../command/maker.ts';
-import { parseInteger } from '../../command/numbers.ts';
-import type { Work } from '../../command/work-in-steps.ts';
+} from '../../../base/rdb/index.ts';
+import { writeSimpleString } from '../../../base/resp/index.ts';
+import { OutputBuffer } from '../../../base/runtime/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import type { Maker } from '../../exec/maker.ts';
+import { parseInteger } from '../../exec/numbers.ts';
+import type { Work } from '../../exec/work-in-steps.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { create, reserveElements } from './access.ts';
 import { putScored } from './scored-members.ts';

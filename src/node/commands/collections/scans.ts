@@ -6,11 +6,11 @@
  * then be returned twice, but none is skipped.
  */
 import type { Collection } from '../../../engine/index.ts';
-import { writeArrayHeader, writeBulkText, writeDouble } from '../../../resp/index.ts';
-import { OutputBuffer } from '../../../runtime/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
-import { globMatcher, type GlobMatcher } from '../../command/glob.ts';
+import { writeArrayHeader, writeBulkText, writeDouble } from '../../../base/resp/index.ts';
+import { OutputBuffer } from '../../../base/runtime/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import { globMatcher, type GlobMatcher } from '../../exec/glob.ts';
 import type { NodeCommand } from '../../node-parts.ts';
 import { parseCursor } from '../keyspace.ts';
 import { open } from './access.ts';

@@ -1,10 +1,10 @@
 /** A command's temporary list of members and scores, held outside the engine. */
 import type { Collection } from '../../../engine/index.ts';
-import { writeBulk } from '../../../resp/index.ts';
-import { compareBytes, OutputBuffer, viewOf, withView } from '../../../runtime/index.ts';
-import { placesInOrder } from '../../command/sort-in-steps.ts';
-import type { Maker } from '../../command/maker.ts';
-import type { Work } from '../../command/work-in-steps.ts';
+import { writeBulk } from '../../../base/resp/index.ts';
+import { compareBytes, OutputBuffer, viewOf, withView } from '../../../base/runtime/index.ts';
+import { placesInOrder } from '../../exec/sort-in-steps.ts';
+import type { Maker } from '../../exec/maker.ts';
+import type { Work } from '../../exec/work-in-steps.ts';
 
 /** Members stored between two yields. */
 const TOGETHER = 256;

@@ -1,6 +1,6 @@
 /** Set commands. */
-import { REPLIES, writeArrayHeader, writeEncoded, writeInteger } from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
+import { REPLIES, writeArrayHeader, writeEncoded, writeInteger } from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import {
   bytesFrom,

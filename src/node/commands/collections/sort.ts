@@ -6,15 +6,15 @@ import {
   writeInteger,
   writeNull,
   type RespVersion,
-} from '../../../resp/index.ts';
-import { compareBytes, copyBytes } from '../../../runtime/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
-import type { LongReply } from '../../command/long-reply.ts';
-import type { Maker } from '../../command/maker.ts';
-import { placesInOrder } from '../../command/sort-in-steps.ts';
-import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
-import { WrongTypeError } from '../../command/wrong-type.ts';
+} from '../../../base/resp/index.ts';
+import { compareBytes, copyBytes } from '../../../base/runtime/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import type { LongReply } from '../../exec/long-reply.ts';
+import type { Maker } from '../../exec/maker.ts';
+import { placesInOrder } from '../../exec/sort-in-steps.ts';
+import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
+import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { destinationOfSort } from '../options/key-options.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { doubleOf, parseDouble } from './scores.ts';

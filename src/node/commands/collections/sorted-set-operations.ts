@@ -5,13 +5,13 @@ import {
   writeDouble,
   writeInteger,
   type RespVersion,
-} from '../../../resp/index.ts';
-import { latin1, type Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
-import type { LongReply } from '../../command/long-reply.ts';
-import type { Maker } from '../../command/maker.ts';
-import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
-import { WrongTypeError } from '../../command/wrong-type.ts';
+} from '../../../base/resp/index.ts';
+import { latin1, type Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import type { LongReply } from '../../exec/long-reply.ts';
+import type { Maker } from '../../exec/maker.ts';
+import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
+import { WrongTypeError } from '../../exec/wrong-type.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { countedKeys } from './counted-keys.ts';
 import { ScoredMembers } from './scored-members.ts';

@@ -1,9 +1,14 @@
 /** `ZPOPMIN`, `ZPOPMAX` and `ZMPOP`. */
 import { TYPE, type SortedSet } from '../../../engine/index.ts';
-import { writeArrayHeader, writeBulk, writeDouble, writeNullArray } from '../../../resp/index.ts';
-import type { OutputBuffer } from '../../../runtime/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
+import {
+  writeArrayHeader,
+  writeBulk,
+  writeDouble,
+  writeNullArray,
+} from '../../../base/resp/index.ts';
+import type { OutputBuffer } from '../../../base/runtime/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { editExisting, finish } from './access.ts';
 import { countedKeys } from './counted-keys.ts';

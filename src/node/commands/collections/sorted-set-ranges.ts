@@ -5,13 +5,13 @@ import {
   writeDouble,
   writeInteger,
   type RespVersion,
-} from '../../../resp/index.ts';
-import type { OutputBuffer } from '../../../runtime/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
-import { openToMeasure } from '../../command/scan-size.ts';
-import type { Maker } from '../../command/maker.ts';
-import type { Work } from '../../command/work-in-steps.ts';
+} from '../../../base/resp/index.ts';
+import type { OutputBuffer } from '../../../base/runtime/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import { openToMeasure } from '../../exec/scan-size.ts';
+import type { Maker } from '../../exec/maker.ts';
+import type { Work } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { editExisting, finish, leave, open, removeWhole } from './access.ts';
 import { NO_RANKS, ranksBetween, ranksOfMembers, ranksOfScores, type Ranks } from './ranks.ts';

@@ -4,9 +4,9 @@ import {
   writeDouble,
   writeInteger,
   writeNullArray,
-} from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
+} from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { bytesFrom, edit, editExisting, finish, leave, open, openToWrite } from './access.ts';
 import { parseScore, scoreIn } from './scores.ts';

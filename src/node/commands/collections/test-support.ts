@@ -1,6 +1,6 @@
 /** A node with a collection that takes several turns of the event loop, and two clients that ask at the same time. */
-import { encodeRequest } from '../../../resp/index.ts';
-import { OutputBuffer, type Connection } from '../../../runtime/index.ts';
+import { encodeRequest } from '../../../base/resp/index.ts';
+import { OutputBuffer, type Connection } from '../../../base/runtime/index.ts';
 import { NodeWorld, type WorldOptions } from '../../test-support.ts';
 
 const TOGETHER = 1000;

@@ -1,9 +1,9 @@
 /** Iterates over large collections, yielding so that other clients can be served. */
 import type { Collection } from '../../../engine/index.ts';
-import type { OutputBuffer } from '../../../runtime/index.ts';
-import type { RespVersion } from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
-import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
+import type { OutputBuffer } from '../../../base/runtime/index.ts';
+import type { RespVersion } from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { NodeParts } from '../../node-parts.ts';
 
 /** The work between two yields, in bytes. Each element also counts a fixed overhead. */

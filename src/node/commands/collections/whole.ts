@@ -9,15 +9,15 @@ import {
   ExpiringFields,
   type Stream,
 } from '../../../engine/index.ts';
-import { writeBulkHeader, writeInteger } from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
-import type { LongReply } from '../../command/long-reply.ts';
-import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
-import type { Maker } from '../../command/maker.ts';
-import { removeOld, type Plan } from '../../command/store-in-steps.ts';
+import { writeBulkHeader, writeInteger } from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import type { LongReply } from '../../exec/long-reply.ts';
+import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
+import type { Maker } from '../../exec/maker.ts';
+import { removeOld, type Plan } from '../../exec/store-in-steps.ts';
 import type { NodeParts } from '../../node-parts.ts';
-import { DumpWriter, type CollectionName } from '../../../rdb/index.ts';
+import { DumpWriter, type CollectionName } from '../../../base/rdb/index.ts';
 import { writeStreamDump } from '../streams/dump-writing.ts';
 import { create, reserveElements, mayCreate } from './access.ts';
 import { putScored } from './scored-members.ts';

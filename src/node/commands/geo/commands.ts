@@ -1,8 +1,8 @@
 /** Geospatial indexes: sorted sets whose scores are positions. */
-import { writeArrayHeader, writeBulkText, writeNullArray } from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
-import type { Arguments } from '../../command/request.ts';
+import { writeArrayHeader, writeBulkText, writeNullArray } from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import type { Arguments } from '../../exec/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { bytesFrom, edit, finish, leave, open, openToWrite } from '../collections/access.ts';
 import { geohashOf, metersBetween, positionOf, scoreOf, type Position } from './geohash.ts';

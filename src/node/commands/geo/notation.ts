@@ -1,7 +1,7 @@
 /** Positions, distances and units in requests and replies. Parsers return undefined on error. */
-import { writeArrayHeader, writeBulkText, type RespVersion } from '../../../resp/index.ts';
-import type { OutputBuffer } from '../../../runtime/index.ts';
-import type { Call } from '../../command/call.ts';
+import { writeArrayHeader, writeBulkText, type RespVersion } from '../../../base/resp/index.ts';
+import type { OutputBuffer } from '../../../base/runtime/index.ts';
+import type { Call } from '../../exec/call.ts';
 import { parseScore, scoreIn } from '../collections/scores.ts';
 import type { Shape } from './areas.ts';
 import { LATITUDE_MAX, LONGITUDE_MAX, type Position } from './geohash.ts';

@@ -1,8 +1,8 @@
 /** Parses `GEOSEARCH`, `GEORADIUS` and their variants, reporting errors in Redis's order. */
 import type { SortedSet } from '../../../engine/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
-import type { Arguments } from '../../command/request.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import type { Arguments } from '../../exec/request.ts';
 import { positionOf, type Position } from './geohash.ts';
 import { positionIn, shapeIn, type MeasuredShape } from './notation.ts';
 

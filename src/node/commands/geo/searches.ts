@@ -1,11 +1,11 @@
 /** Searches for the members in an area. A large search runs in steps. */
 import { TYPE, type SortedSet } from '../../../engine/index.ts';
-import { writeArrayHeader, writeInteger, type RespVersion } from '../../../resp/index.ts';
-import type { OutputBuffer } from '../../../runtime/index.ts';
-import type { Call } from '../../command/call.ts';
-import { openToMeasure } from '../../command/scan-size.ts';
-import { placesInOrder } from '../../command/sort-in-steps.ts';
-import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
+import { writeArrayHeader, writeInteger, type RespVersion } from '../../../base/resp/index.ts';
+import type { OutputBuffer } from '../../../base/runtime/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { openToMeasure } from '../../exec/scan-size.ts';
+import { placesInOrder } from '../../exec/sort-in-steps.ts';
+import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { open } from '../collections/access.ts';
 import type { Ranks } from '../collections/ranks.ts';

@@ -1,9 +1,9 @@
 /** HyperLogLogs: strings that estimate cardinality, with a standard error of 0.81%. */
-import { copyBytes } from '../../../runtime/index.ts';
+import { copyBytes } from '../../../base/runtime/index.ts';
 import { DUTY } from '../../cluster/routing.ts';
-import type { Call } from '../../command/call.ts';
-import type { LongReply } from '../../command/long-reply.ts';
-import { WorkInSteps, type Work } from '../../command/work-in-steps.ts';
+import type { Call } from '../../exec/call.ts';
+import type { LongReply } from '../../exec/long-reply.ts';
+import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { Draft } from './draft.ts';
 import {

@@ -4,7 +4,7 @@
  * The same registers have many sparse encodings. Runs are split and joined by the rules of Redis,
  * so the same commands give the same bytes.
  */
-import { copyBytes, viewOf } from '../../../runtime/index.ts';
+import { copyBytes, viewOf } from '../../../base/runtime/index.ts';
 import {
   DENSE,
   DENSE_BYTES,

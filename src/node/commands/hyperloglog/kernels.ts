@@ -1,8 +1,8 @@
 /**
  * SIMD loops over all registers. `registers` has one per byte; the packed form has six bits each.
  */
-import { wasm } from '../../../lua/index.ts';
-import { copyBytes } from '../../../runtime/index.ts';
+import { wasm } from '../../../base/lua/index.ts';
+import { copyBytes } from '../../../base/runtime/index.ts';
 import {
   AT,
   FIRST_VECTOR,

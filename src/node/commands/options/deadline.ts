@@ -1,8 +1,8 @@
 /** Parses expiry times and writes them to replies. */
-import { writeBigInteger, writeInteger } from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
-import { INT64_MAX, INT64_MIN, parseInt64, parseSmallInteger } from '../../command/numbers.ts';
+import { writeBigInteger, writeInteger } from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import { INT64_MAX, INT64_MIN, parseInt64, parseSmallInteger } from '../../exec/numbers.ts';
 
 /** Seconds or milliseconds, relative to now or as Unix time. */
 export type DeadlineUnit = 'ex' | 'px' | 'exat' | 'pxat';

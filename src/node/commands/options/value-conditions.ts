@@ -1,6 +1,6 @@
 /** Conditions on a key's current value or digest: `IFEQ`, `IFNE`, `IFDEQ` and `IFDNE`. */
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
 import { xxh3 } from '../algorithms/xxh3.ts';
 
 export interface ValueCondition {

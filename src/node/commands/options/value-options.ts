@@ -1,6 +1,6 @@
 /** The options of `SET` and `GETEX`, in any order and case. */
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
 import type { DeadlineUnit } from './deadline.ts';
 import { isConditionWord, type ValueCondition } from './value-conditions.ts';
 

@@ -1,6 +1,6 @@
 /** Edit helpers for streams. Unlike other collections, an empty stream is not deleted. */
 import type { Stream } from '../../../engine/index.ts';
-import type { Call } from '../../command/call.ts';
+import type { Call } from '../../exec/call.ts';
 
 /** Memory that a block of entries may need when it is copied to grow. */
 export const BLOCK_BYTES = 8192;

@@ -9,9 +9,9 @@ import {
   type GroupEdit,
   type Pending,
 } from '../../../engine/index.ts';
-import { writeArrayHeader } from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
+import { writeArrayHeader } from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { ofStream } from './entries.ts';
 import {

@@ -1,4 +1,4 @@
-/** Writes a stream for `DUMP`, in steps and without copying it. See `rdb/stream-format.ts`. */
+/** Writes a stream for `DUMP`, in steps and without copying it. See `base/rdb/stream-format.ts`. */
 import {
   consumersOf,
   distance,
@@ -10,14 +10,14 @@ import {
   type Group,
   type Stream,
 } from '../../../engine/index.ts';
-import { haveSameBytes, OutputBuffer, viewOf } from '../../../runtime/index.ts';
-import type { Work } from '../../command/work-in-steps.ts';
+import { haveSameBytes, OutputBuffer, viewOf } from '../../../base/runtime/index.ts';
+import type { Work } from '../../exec/work-in-steps.ts';
 import {
   HAS_FIRST_FIELDS,
   ListpackWriter,
   NUMBER_AT,
   type DumpWriter,
-} from '../../../rdb/index.ts';
+} from '../../../base/rdb/index.ts';
 import { firstIdOf } from './read-counters.ts';
 
 /** Entries in one listpack. */

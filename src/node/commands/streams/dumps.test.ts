@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { encodeRequest } from '../../../resp/index.ts';
-import { OutputBuffer } from '../../../runtime/index.ts';
+import { encodeRequest } from '../../../base/resp/index.ts';
+import { OutputBuffer } from '../../../base/runtime/index.ts';
 import { NodeWorld } from '../../test-support.ts';
 
 /** Dumped by Redis 8.8: four entries, one added with `IDMP`; two are pending, one of them after `XNACK`. */

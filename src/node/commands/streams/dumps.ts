@@ -1,9 +1,9 @@
 /** `RESTORE` for streams. */
 import { findGroup, GroupEdit, type Stream } from '../../../engine/index.ts';
-import type { Call } from '../../command/call.ts';
+import type { Call } from '../../exec/call.ts';
 import type { NodeParts } from '../../node-parts.ts';
-import type { DumpedGroup, DumpedStream } from '../../../rdb/index.ts';
-import { OutputBuffer } from '../../../runtime/index.ts';
+import type { DumpedGroup, DumpedStream } from '../../../base/rdb/index.ts';
+import { OutputBuffer } from '../../../base/runtime/index.ts';
 import { create, reserveElements } from '../collections/access.ts';
 import { BLOCK_BYTES } from './access.ts';
 import { entriesUpTo, firstIdOf } from './read-counters.ts';

@@ -10,9 +10,9 @@ import {
   putHalf,
   type Stream,
 } from '../../../engine/index.ts';
-import { writeInteger } from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
+import { writeInteger } from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { bytesFrom, edit, editExisting, open, openToWrite } from '../collections/access.ts';
 import { BLOCK_BYTES, finish, removeEntries } from './access.ts';

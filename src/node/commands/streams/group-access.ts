@@ -1,7 +1,7 @@
 /** Opens and edits the consumer groups of streams. */
 import { findGroup, GroupEdit, type Consumer, type Group } from '../../../engine/index.ts';
-import { copyBytes } from '../../../runtime/index.ts';
-import type { Call } from '../../command/call.ts';
+import { copyBytes } from '../../../base/runtime/index.ts';
+import type { Call } from '../../exec/call.ts';
 import { editExisting, reserveElements, open } from '../collections/access.ts';
 import type { NodeParts } from '../../node-parts.ts';
 

@@ -9,8 +9,8 @@ import {
   type GroupEdit,
   type Pending,
 } from '../../../engine/index.ts';
-import { writeArrayHeader, writeNullArray } from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
+import { writeArrayHeader, writeNullArray } from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import {
   consumerOf,

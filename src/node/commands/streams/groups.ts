@@ -1,7 +1,7 @@
 /** `XGROUP`: manages consumer groups and their consumers. */
 import { findGroup, GroupEdit, newId, UNKNOWN, type Stream } from '../../../engine/index.ts';
-import { writeInteger } from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
+import { writeInteger } from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { create, editExisting, reserveElements, openToWrite } from '../collections/access.ts';
 import { container, subcommandsWith } from '../container.ts';

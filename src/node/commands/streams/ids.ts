@@ -8,10 +8,10 @@ import {
   newId,
   putHalf,
 } from '../../../engine/index.ts';
-import { writeBulk, writeBulkText } from '../../../resp/index.ts';
-import { viewOf, withView, OutputBuffer } from '../../../runtime/index.ts';
-import { latin1, type Call } from '../../command/call.ts';
-import type { Arguments } from '../../command/request.ts';
+import { writeBulk, writeBulkText } from '../../../base/resp/index.ts';
+import { viewOf, withView, OutputBuffer } from '../../../base/runtime/index.ts';
+import { latin1, type Call } from '../../exec/call.ts';
+import type { Arguments } from '../../exec/request.ts';
 
 const INVALID_ID = 'ERR Invalid stream ID specified as stream command argument';
 

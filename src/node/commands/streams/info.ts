@@ -20,11 +20,11 @@ import {
   writeMapHeader,
   writeNull,
   type RespVersion,
-} from '../../../resp/index.ts';
-import type { OutputBuffer } from '../../../runtime/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
-import { atOnce, WorkInSteps, type Work } from '../../command/work-in-steps.ts';
+} from '../../../base/resp/index.ts';
+import type { OutputBuffer } from '../../../base/runtime/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import { atOnce, WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { open } from '../collections/access.ts';
 import { eachFrom } from '../collections/walks.ts';

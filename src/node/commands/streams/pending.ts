@@ -17,16 +17,16 @@ import {
   writeInteger,
   writeNull,
   writeNullArray,
-} from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
+} from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
 import { ofStream } from './entries.ts';
 import { failNoGroup, finishGroup, hasFewIds, nameIn, openGroup } from './group-access.ts';
 import { boundIn, idsIn, writeId } from './ids.ts';
-import { atOnce, WorkInSteps } from '../../command/work-in-steps.ts';
-import { haveSameBytes, OutputBuffer } from '../../../runtime/index.ts';
+import { atOnce, WorkInSteps } from '../../exec/work-in-steps.ts';
+import { haveSameBytes, OutputBuffer } from '../../../base/runtime/index.ts';
 
 /** Acknowledging this many entries takes about as long as a node in a cluster may be busy. */
 const ACKNOWLEDGED_MAX = 50_000;

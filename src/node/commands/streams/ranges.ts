@@ -1,9 +1,9 @@
 /** `XRANGE` and `XREVRANGE`: entries of a stream from one id to another. */
 import { compareIds, newId, type Stream } from '../../../engine/index.ts';
-import { writeArrayHeader, writeNullArray } from '../../../resp/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
-import { openToMeasure } from '../../command/scan-size.ts';
+import { writeArrayHeader, writeNullArray } from '../../../base/resp/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import { openToMeasure } from '../../exec/scan-size.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { open } from '../collections/access.ts';
 import type { Ranks } from '../collections/ranks.ts';

@@ -1,6 +1,6 @@
 /** The options of `XREAD` and `XREADGROUP`. */
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
 import type { NodeParts } from '../../node-parts.ts';
 
 export interface ReadOptions {

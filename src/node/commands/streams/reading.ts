@@ -6,11 +6,11 @@ import {
   writeMapHeader,
   writeNullArray,
   type RespVersion,
-} from '../../../resp/index.ts';
-import type { OutputBuffer } from '../../../runtime/index.ts';
-import type { Call } from '../../command/call.ts';
-import type { RequestArguments } from '../../command/request.ts';
-import { WorkInSteps } from '../../command/work-in-steps.ts';
+} from '../../../base/resp/index.ts';
+import type { OutputBuffer } from '../../../base/runtime/index.ts';
+import type { Call } from '../../exec/call.ts';
+import type { RequestArguments } from '../../exec/request.ts';
+import { WorkInSteps } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { open } from '../collections/access.ts';
 import { eachFrom } from '../collections/walks.ts';

@@ -1,7 +1,7 @@
 /** Writes stream entries to replies: an id, and an array of fields and values. */
 import { newId, type Stream } from '../../../engine/index.ts';
-import { writeArrayHeader, writeBulk } from '../../../resp/index.ts';
-import type { OutputBuffer } from '../../../runtime/index.ts';
+import { writeArrayHeader, writeBulk } from '../../../base/resp/index.ts';
+import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import { writeId } from './ids.ts';
 
 /** Scratch buffer for the id of the entry being written. */

@@ -1,7 +1,7 @@
 /** The trimming options of `XADD` and `XTRIM`: `MAXLEN ~ 1000`, `MINID = 5-0 LIMIT 100`. */
 import type { Stream } from '../../../engine/index.ts';
-import type { Call } from '../../command/call.ts';
-import { ERRORS } from '../../command/errors.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
 import { idIn, wantedIdIn, type WantedId } from './ids.ts';
 
 const LIMIT_MAX = 1_000_000;

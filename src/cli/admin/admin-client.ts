@@ -1,0 +1,131 @@
+/** Has operations of the admin API carried out by the meta peer that leads. */
+import { userInfo } from 'node:os';
+import { CachectlError, type ErrorCode } from '../../model/errors.ts';
+import type { OperationInput, OperationName, OperationOutput } from '../../meta/admin/index.ts';
+import { isRead } from '../../meta/admin/reads.ts';
+import { RpcClient, TLS_REQUIRED, type RpcOutcome } from '../../base/rpc/index.ts';
+import { clock, timers } from '../../base/runtime/node/clock.ts';
+import { random } from '../../base/runtime/node/random.ts';
+import type { ClusterTarget } from './cluster-target.ts';
+import { rememberPeers } from './contexts.ts';
+import { addresses } from '../input/kinds.ts';
+import { withProgress } from '../output/progress.ts';
+import { networkTo } from './target-network.ts';
+
+const CONNECT_MS_MAX = 2000;
+
+export class AdminClient {
+  readonly #target: ClusterTarget;
+  readonly #timeoutMs: number;
+  #client: Promise<RpcClient> | undefined;
+
+  /** @param timeoutMs for each call, connecting included */
+  constructor(target: ClusterTarget, timeoutMs: number) {
+    this.#target = target;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  async #connect(): Promise<RpcClient> {
+    const { addresses: asked, reached, token, tlsCa } = this.#target;
+    const network = await networkTo(tlsCa);
+    const connectTimeoutMs = Math.min(CONNECT_MS_MAX, this.#timeoutMs);
+    const options = { addresses: asked, reached, token, connectTimeoutMs };
+    return new RpcClient({ clock, timers, network, random }, options);
+  }
+
+  /** @throws {CachectlError} */
+  async ask<Name extends OperationName>(
+    name: Name,
+    input: OperationInput<Name>,
+  ): Promise<OperationOutput<Name>> {
+    const isIdempotent = isRead(name);
+    const body = isIdempotent ? input : { actor: userName(), ...input };
+    const client = await (this.#client ??= this.#connect());
+    const outcome = await withProgress(
+      `waiting for the meta peers (${placeOf(this.#target)})`,
+      () =>
+        new Promise<RpcOutcome>((resolve) => {
+          client.call(name, body, this.#timeoutMs, resolve, { isIdempotent });
+        }),
+    );
+    if (!outcome.ok) throw olderPeers(outcome.error) ?? withPlace(outcome.error, this.#target);
+    const { context } = this.#target;
+    if (context !== undefined && client.learned.length > 0) {
+      rememberPeers(context, addresses.format(client.learned));
+    }
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- both ends are of one table
+    return outcome.body as OperationOutput<Name>;
+  }
+
+  close(): void {
+    void this.#client?.then(
+      (client) => client.close(),
+      () => undefined,
+    );
+  }
+}
+
+/** In a container, the user id often has no name. */
+function userName(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    return `uid ${process.getuid?.()}`;
+  }
+}
+
+/** What earlier releases say of what they do not know. */
+const OLDER: Partial<Record<ErrorCode, RegExp>> = {
+  ERR_CACHECTL_NOT_FOUND: /^there is no operation ('.*')$/,
+  ERR_CACHECTL_VALUE: /\bUnrecognized keys?: (.*)$/,
+};
+
+/**
+ * A command calls only operations that its own release has, with what they take: whoever does not know
+ * them is of an earlier one.
+ */
+function olderPeers({ code, message }: CachectlError): CachectlError | undefined {
+  const unknown = OLDER[code]?.exec(message)?.[1];
+  if (unknown === undefined) return undefined;
+  const words = `the meta peers are older than this CLI and do not support ${unknown}`;
+  return new CachectlError('ERR_CACHECTL_OLDER', words);
+}
+
+function placeOf({ addresses: asked, context }: ClusterTarget): string {
+  const place = addresses.format(asked);
+  return context === undefined ? place : `context '${context}': ${place}`;
+}
+
+/** Says who was asked, where that may be the mistake. */
+function withPlace(error: CachectlError, target: ClusterTarget): CachectlError {
+  const hint = hintFor(error, target);
+  if (hint === undefined) return error;
+  const { code, details, cause } = error;
+  return new CachectlError(code, error.message, {
+    hint,
+    ...(cause === undefined ? {} : { cause }),
+    ...(details === undefined ? {} : { details }),
+  });
+}
+
+function hintFor(
+  { code, hint, message }: CachectlError,
+  target: ClusterTarget,
+): string | undefined {
+  const { context } = target;
+  if (message.endsWith(TLS_REQUIRED)) {
+    return "Pass the cluster's CA certificate with --tls-ca or CACHECTL_TLS_CA, or save it with: cachectl context add --tls-ca";
+  }
+  if (code === 'ERR_CACHECTL_AUTH') {
+    const whose = context === undefined ? 'the meta peers' : `the context '${context}'`;
+    return `Set CACHECTL_ADMIN_TOKEN to the token of ${whose}.`;
+  }
+  if (hint !== undefined) return hint;
+  if (code !== 'ERR_CACHECTL_CONNECT' && code !== 'ERR_CACHECTL_TIMEOUT') return undefined;
+  if (context !== undefined) {
+    return `Tried: ${placeOf(target)}. For another cluster, pass --context or --meta.`;
+  }
+  // The message names the last one that was asked.
+  const asked = target.addresses.length > 1 ? `Tried: ${placeOf(target)}. ` : '';
+  return `${asked}Specify the meta peers with --meta, CACHECTL_META or a context. To start a local cluster: cachectl dev`;
+}

@@ -1,0 +1,84 @@
+/**
+ * What the commands share that administer a cluster: their flags, how they ask, and how its warnings
+ * are shown.
+ *
+ * Light on purpose: `status` is to be there in the blink of an eye, so nothing is imported here
+ * that takes long, and the operations' schemas are types alone.
+ */
+import { CachectlError } from '../../model/errors.ts';
+import type {
+  OperationInput,
+  OperationName,
+  OperationOutput,
+  PeerView,
+} from '../../meta/admin/index.ts';
+import { AdminClient } from './admin-client.ts';
+import { BaseCommand, outputFlags } from '../base-command.ts';
+import { targetOf, targetSettings } from './cluster-target.ts';
+import { duration } from '../input/kinds.ts';
+import { flagsOf, readSettings, setting } from '../input/settings.ts';
+import { withVersions, type VersionedPeer } from './versions.ts';
+
+const callSettings = {
+  timeout: {
+    ...setting(duration({ min: 1 }), 5000, 'Timeout for each request, including the connection.'),
+    group: 'GLOBAL',
+  },
+};
+
+export const adminFlags = {
+  ...flagsOf({ ...targetSettings, ...callSettings }),
+  ...outputFlags,
+};
+
+type Flags = Readonly<Record<string, unknown>>;
+
+export abstract class AdminCommand extends BaseCommand {
+  #client: AdminClient | undefined;
+
+  /**
+   * Has an operation carried out by the peer that leads.
+   *
+   * @throws {CachectlError}
+   */
+  protected async ask<Name extends OperationName>(
+    flags: Flags,
+    name: Name,
+    input: OperationInput<Name>,
+  ): Promise<OperationOutput<Name>> {
+    this.#client ??= new AdminClient(targetOf(flags), timeoutOf(flags));
+    const answer = await this.#client.ask(name, input).catch((error: unknown) => {
+      throw this.#withHelp(error);
+    });
+    if (typeof answer === 'object' && 'warnings' in answer) {
+      for (const words of answer.warnings) this.warn(words);
+    }
+    return answer;
+  }
+
+  /** The peers, each with what it runs. */
+  protected async withVersions(
+    flags: Flags,
+    peers: readonly PeerView[],
+  ): Promise<readonly VersionedPeer[]> {
+    return withVersions(peers, targetOf(flags));
+  }
+
+  /** The API's hint for a value may be for those who write its requests. */
+  #withHelp(error: unknown): unknown {
+    const isOfApi = error instanceof CachectlError && error.hint?.includes('/openapi.json');
+    if (!isOfApi) return error;
+    const hint = `See: ${this.config.bin} ${(this.id ?? '').replaceAll(':', ' ')} --help`;
+    return new CachectlError(error.code, error.message, { hint });
+  }
+
+  protected override async finally(failure: Error | undefined): Promise<void> {
+    this.#client?.close();
+    await super.finally(failure);
+  }
+}
+
+export function timeoutOf(flags: Flags): number {
+  const { timeout } = readSettings(callSettings, { flags, environment: process.env });
+  return timeout ?? callSettings.timeout.default;
+}

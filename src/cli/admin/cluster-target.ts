@@ -1,0 +1,115 @@
+/**
+ * Which cluster a command asks: what its flags name wins over the environment, and that over the
+ * context in use.
+ */
+import { CachectlError } from '../../model/errors.ts';
+import type { Address } from '../../base/runtime/index.ts';
+import { noContext, readContexts } from './contexts.ts';
+import { address, addresses, filePath, word } from '../input/kinds.ts';
+import { readSettings, setting, type Values } from '../input/settings.ts';
+
+const DEFAULT_META = '127.0.0.1:7500';
+
+export const contextName = word(
+  'a name of up to 63 characters from a-z, 0-9, - and _',
+  /^[a-z0-9][a-z0-9_-]{0,62}$/,
+);
+
+export const targetSettings = {
+  meta: {
+    ...setting(
+      addresses,
+      undefined,
+      `Meta peers of the cluster. Default: those of the current context, or ${DEFAULT_META}.`,
+    ),
+    group: 'GLOBAL',
+  },
+  context: {
+    ...setting(contextName, undefined, 'Context for this command; see `context list`.'),
+    group: 'GLOBAL',
+  },
+  'tls-ca': {
+    ...setting(
+      filePath,
+      undefined,
+      'CA certificates of the cluster, for TLS connections. Default: no TLS.',
+    ),
+    group: 'GLOBAL',
+  },
+};
+
+const tokenSettings = {
+  'admin-token': {
+    ...setting(
+      word('1 to 512 printable characters', /^[!-~]{1,512}$/),
+      undefined,
+      'Token for the meta peers.',
+    ),
+    secret: true,
+  },
+};
+
+type Flags = Readonly<Record<string, unknown>>;
+
+export interface ClusterTarget {
+  /** Where the meta peers are. */
+  readonly addresses: readonly Address[];
+  /** Where a peer was reached last. */
+  readonly reached?: Address | undefined;
+  /** The context that names them. */
+  readonly context?: string | undefined;
+  readonly token: string | undefined;
+  /** The file of the cluster's authorities; undefined: it is asked in plain text. */
+  readonly tlsCa?: string | undefined;
+}
+
+/**
+ * The cluster that is named anywhere; undefined: none is.
+ *
+ * @throws {CachectlError} for what is not allowed, and for a context that there is not
+ */
+export function namedTarget(flags: Flags): ClusterTarget | undefined {
+  const sources = { flags, environment: process.env };
+  const values: Values<typeof targetSettings> = readSettings(targetSettings, sources);
+  const { 'admin-token': token } = readSettings(tokenSettings, sources);
+  const isMetaFlag = typeof flags['meta'] === 'string';
+  const isContextFlag = typeof flags['context'] === 'string';
+  if (isMetaFlag && isContextFlag) {
+    const message = '--meta and --context cannot be used together';
+    throw new CachectlError('ERR_CACHECTL_USAGE', message);
+  }
+  const { 'tls-ca': tlsCa } = values;
+  if (values.meta !== undefined && !isContextFlag) return { addresses: values.meta, token, tlsCa };
+  const { current, contexts } = readContexts();
+  const name = values.context ?? current;
+  if (name === undefined) return undefined;
+  if (!Object.hasOwn(contexts, name)) throw noContext(name, contexts);
+  const context = contexts[name];
+  const meta = addresses.parse(context.meta);
+  if (meta === undefined) {
+    const message = `context '${name}' has the meta peers '${context.meta}', which is not ${addresses.form}`;
+    throw new CachectlError('ERR_CACHECTL_CONFIG_FILE', message);
+  }
+  const known = addresses.parse(context.peers ?? '') ?? [];
+  const names = new Set(known.map((one) => address.format(one)));
+  return {
+    addresses: [...known, ...meta.filter((one) => !names.has(address.format(one)))],
+    reached: known[0],
+    context: name,
+    token: token ?? context.token,
+    tlsCa: tlsCa ?? context.tlsCa,
+  };
+}
+
+/** The cluster that is named, else one on this machine. */
+export function targetOf(flags: Flags): ClusterTarget {
+  return namedTarget(flags) ?? localTarget(flags);
+}
+
+/** That of `cachectl dev`, and of whoever starts peers without saying where. */
+export function localTarget(flags: Flags = {}): ClusterTarget {
+  const sources = { flags, environment: process.env };
+  const { 'admin-token': token } = readSettings(tokenSettings, sources);
+  const { 'tls-ca': tlsCa } = readSettings({ 'tls-ca': targetSettings['tls-ca'] }, sources);
+  return { addresses: addresses.parse(DEFAULT_META) ?? [], token, tlsCa };
+}

@@ -1,0 +1,87 @@
+/** What commands share that wait until a node holds no shard. */
+import { plural } from '../../model/few.ts';
+import { CachectlError } from '../../model/errors.ts';
+import { isMoveOver } from '../../model/move-phase.ts';
+import { formatDuration } from '../../model/quantities.ts';
+import type { MoveView, NodeView } from '../../meta/admin/index.ts';
+import { clock } from '../../base/runtime/node/clock.ts';
+import { AdminCommand } from './admin-command.ts';
+import { MoveProgress } from './move-progress.ts';
+import { pause } from '../output/pause.ts';
+import { withProgress } from '../output/progress.ts';
+import { meantBy } from '../processes/whole-name.ts';
+
+/** Moves that failed are begun anew sooner. */
+const IN_VAIN_MS_MAX = 5000;
+/** What a dead node had is made anew elsewhere ten seconds after its death: it may come back. */
+const DEAD_MS_MAX = 15_000;
+
+export abstract class DrainCommand extends AdminCommand {
+  /** The node of that name, or all processes of one; the text itself where there is none. */
+  protected async meantBy(
+    flags: Readonly<Record<string, unknown>>,
+    text: string,
+  ): Promise<readonly string[]> {
+    const { nodes } = await this.ask(flags, 'node.list', {});
+    const meant = meantBy(text, nodes).map(({ id }) => id);
+    return meant.length === 0 ? [text] : meant;
+  }
+
+  /**
+   * @throws {CachectlError} `ERR_CACHECTL_FAILED` where nothing moves any more, with shards left, and
+   *   `ERR_CACHECTL_TIMEOUT` where it takes longer than `limitMs`
+   */
+  protected async untilEmpty(
+    flags: Readonly<Record<string, unknown>>,
+    begun: NodeView,
+    limitMs = Infinity,
+  ): Promise<NodeView> {
+    const nowMs = (): number => clock.monotonicUs() / 1000;
+    const look = async (): Promise<readonly MoveView[]> => {
+      const { moves } = await this.ask(flags, 'move.list', { all: true });
+      return moves.filter(({ from }) => from === begun.id);
+    };
+    const isEarlier = new Set((await look()).filter(isMoveOver).map(({ id }) => id));
+    const progress = new MoveProgress(nowMs());
+    let node = begun;
+    let movedAtMs = nowMs();
+    const endMs = movedAtMs + limitMs;
+    const words = () =>
+      `${progress.words}, ${plural(shardsOn(node), 'shard')} left on ${node.name}`;
+    return withProgress(words, async () => {
+      while (shardsOn(node) > 0) {
+        await pause(progress.lookAgainMs);
+        const before = shardsOn(node);
+        ({ node } = await this.ask(flags, 'node.show', { node: begun.id }));
+        const moves = (await look()).filter(({ id }) => !isEarlier.has(id));
+        progress.saw(moves, nowMs());
+        if (shardsOn(node) !== before || !moves.every(isMoveOver)) movedAtMs = nowMs();
+        const patienceMs = node.state === 'down' ? DEAD_MS_MAX : IN_VAIN_MS_MAX;
+        if (nowMs() - movedAtMs > patienceMs) {
+          const { problems } = await this.ask(flags, 'cluster.status', {});
+          throw stuck(node, problems);
+        }
+        if (nowMs() > endMs) {
+          const left = `${plural(shardsOn(node), 'shard')} left on ${node.name}`;
+          throw new CachectlError(
+            'ERR_CACHECTL_TIMEOUT',
+            `${left} after ${formatDuration(limitMs)}`,
+          );
+        }
+      }
+      return node;
+    });
+  }
+}
+
+function shardsOn({ primaries, replicas, learners }: NodeView): number {
+  return primaries + replicas + learners;
+}
+
+/** @param problems of the cluster: one of them may be why */
+function stuck(node: NodeView, problems: readonly string[]): CachectlError {
+  const why = problems.length === 0 ? '' : ` (${problems.join('; ')})`;
+  const words = `no other node can take the ${plural(shardsOn(node), 'shard')} of ${node.name}${why}`;
+  const hint = `Start another node in a separate zone, or keep this one: cachectl node undrain ${node.name}`;
+  return new CachectlError('ERR_CACHECTL_FAILED', words, { hint });
+}

@@ -1,0 +1,93 @@
+/** Which builds of cachectl a cluster runs: how far an upgrade is. */
+import { few } from '../../model/few.ts';
+import { parseAddress } from '../../model/quantities.ts';
+import type { PeerView } from '../../meta/admin/index.ts';
+import { RpcClient } from '../../base/rpc/index.ts';
+import type { Network } from '../../base/runtime/index.ts';
+import { clock, timers } from '../../base/runtime/node/clock.ts';
+import { random } from '../../base/runtime/node/random.ts';
+import type { ClusterTarget } from './cluster-target.ts';
+import { networkTo } from './target-network.ts';
+
+export interface VersionedPeer extends PeerView {
+  /** Absent: it does not answer. */
+  readonly version?: string;
+}
+
+/** A peer that the leader reaches answers at once. */
+const ANSWER_MS_MAX = 1000;
+/** What releases call themselves whose peers do not tell it. */
+const UNTOLD = '0.1.0';
+
+/** Asks each peer that is up: the leader does not know what the others run. */
+export async function withVersions(
+  peers: readonly PeerView[],
+  { token, tlsCa }: Pick<ClusterTarget, 'token' | 'tlsCa'>,
+): Promise<VersionedPeer[]> {
+  const network = await networkTo(tlsCa);
+  return Promise.all(
+    peers.map(async (peer) => {
+      const version = peer.isReachable ? await askVersion(peer, token, network) : undefined;
+      return { ...peer, ...(version === undefined ? {} : { version }) };
+    }),
+  );
+}
+
+function askVersion(
+  { name, address }: PeerView,
+  token: string | undefined,
+  network: Network,
+): Promise<string | undefined> {
+  const place = parseAddress(address);
+  if (place === undefined) return Promise.resolve(undefined);
+  const { promise, resolve } = Promise.withResolvers<string | undefined>();
+  const client = new RpcClient(
+    { clock, timers, network, random },
+    { addresses: [place], token, connectTimeoutMs: ANSWER_MS_MAX },
+  );
+  client.call('meta.identity', {}, ANSWER_MS_MAX, (outcome) => {
+    client.close();
+    if (outcome.ok) resolve(versionIn(outcome.body, name));
+    else resolve(outcome.error.code === 'ERR_CACHECTL_NOT_FOUND' ? UNTOLD : undefined);
+  });
+  return promise;
+}
+
+/** Undefined where another peer has answered in its place. */
+function versionIn(body: unknown, name: string): string | undefined {
+  const isAnswer = typeof body === 'object' && body !== null && 'peer' in body;
+  if (!isAnswer || String(body.peer).split(':', 1)[0] !== name) return undefined;
+  return 'version' in body && typeof body.version === 'string' ? body.version : UNTOLD;
+}
+
+/** Names of processes by what they run. */
+export type VersionsFound = ReadonlyMap<string, readonly string[]>;
+
+/** Those that most run first; the command's own before all others, since it is where people upgrade to. */
+export function versionsOf(
+  running: ReadonlyArray<{ readonly name: string; readonly version?: string }>,
+  own: string,
+): VersionsFound {
+  const known = running.flatMap(({ name, version }) =>
+    version === undefined ? [] : [{ name, version }],
+  );
+  const found = Map.groupBy(known, ({ version }) => version);
+  const rank = (version: string) =>
+    version === own ? Infinity : (found.get(version)?.length ?? 0);
+  return new Map(
+    [...found]
+      .toSorted(([one], [other]) => rank(other) - rank(one))
+      .map(([version, processes]) => [version, processes.map(({ name }) => name)]),
+  );
+}
+
+/** `0.1.0+a0fac94`, or `4 of 6 run 0.1.0+a0fac94; 0.1.0 at n2, n3`. */
+export function versionsInWords(found: VersionsFound): string {
+  const [first, ...others] = found;
+  if (first === undefined) return 'no running processes';
+  const [version, names] = first;
+  if (others.length === 0) return version;
+  const total = [...found.values()].reduce((sum, { length }) => sum + length, 0);
+  const rest = others.map(([other, where]) => `${other} on ${few(where)}`);
+  return [`${names.length} of ${total} run ${version}`, ...rest].join('; ');
+}

@@ -1,0 +1,186 @@
+/** How commands that read and write data reach a cache: the settings, and a client of the SDK. */
+import { CachectlError } from '../../model/errors.ts';
+import type { Address } from '../../base/runtime/index.ts';
+import type { CacheClient } from '../../sdk/index.ts';
+import {
+  type ClusterTarget,
+  localTarget,
+  namedTarget,
+  targetSettings,
+} from '../admin/cluster-target.ts';
+import { address, duration, word } from '../input/kinds.ts';
+import { type Values, readSettings, setting } from '../input/settings.ts';
+import { clientAddressOf, clientRuntimeFor } from './node-access.ts';
+
+const visible = word('1 to 512 printable characters', /^[!-~]{1,512}$/);
+
+const DEFAULT_NODE: Address = { host: '127.0.0.1', port: 7400 };
+
+export const clientSettings = {
+  address: setting(
+    address,
+    undefined,
+    `Address of a cache node. Default: a node of the selected cluster, or ${address.format(DEFAULT_NODE)}.`,
+  ),
+  tenant: setting(
+    visible,
+    undefined,
+    'Tenant that owns the keys. Its secret is read from CACHECTL_SECRET.',
+  ),
+  secret: { ...setting(visible, undefined, 'Secret of the tenant.'), secret: true },
+};
+
+const callSettings = {
+  ...clientSettings,
+  timeout: setting(duration({ min: 1 }), 2_000, 'Timeout for the connection and for the request.'),
+};
+
+export const callFlags = { ...callSettings, ...targetSettings };
+
+type Flags = Readonly<Record<string, unknown>>;
+
+/** Where a cache is, and who asks it. */
+export interface CacheTarget extends Values<typeof callSettings> {
+  /** Authorities of the cache, where it is asked by TLS. */
+  readonly 'tls-ca'?: string;
+  /** The cluster whose meta peers know the nodes, where no node is named. */
+  readonly cluster: ClusterTarget | undefined;
+}
+
+/** @throws {CachectlError} `ERR_CACHECTL_VALUE` for a flag or variable that is not allowed. */
+export function readClientSettings(flags: Flags): Values<typeof callSettings> {
+  const values = readSettings(callSettings, { flags, environment: process.env });
+  if (values.tenant !== undefined && values.secret === undefined) {
+    const message = `--tenant is '${values.tenant}', but no secret is set`;
+    const hint =
+      'Set CACHECTL_SECRET. Secrets are not accepted as flags, which other users can see.';
+    throw new CachectlError('ERR_CACHECTL_VALUE', message, { hint });
+  }
+  return values;
+}
+
+/** @throws {CachectlError} the same, and for a context that there is not */
+export function readCallSettings(flags: Flags): CacheTarget {
+  const values = readClientSettings(flags);
+  const cluster = values.address === undefined ? namedTarget(flags) : undefined;
+  const ca = tlsCaOf(flags, cluster);
+  return { ...values, cluster, ...(ca === undefined ? {} : { 'tls-ca': ca }) };
+}
+
+/** The CA file for connections to nodes; undefined: they use plaintext. */
+export function tlsCaOf(flags: Flags, cluster: ClusterTarget | undefined): string | undefined {
+  const settings = { 'tls-ca': targetSettings['tls-ca'] };
+  return readSettings(settings, { flags, environment: process.env })['tls-ca'] ?? cluster?.tlsCa;
+}
+
+/** Does `use` with a client that fails rather than misses, and closes it. */
+export async function withCache<T>(
+  target: CacheTarget,
+  use: (cache: CacheClient) => Promise<T>,
+): Promise<T> {
+  const { tenant, secret } = target;
+  const timeout = target.timeout ?? callSettings.timeout.default;
+  const nodes = await nodesOf(target, timeout);
+  const { CacheClient } = await import('../../sdk/index.ts');
+  const runtime = await clientRuntimeFor(target['tls-ca']);
+  try {
+    // Who types a command hears at once that there is no node.
+    await using cache = await CacheClient.connect(runtime, {
+      seeds: nodes.map((node) => address.format(node)),
+      timeout,
+      connectTimeout: timeout,
+      onReadError: 'throw',
+      ...(tenant === undefined ? {} : { tenant }),
+      ...(secret === undefined ? {} : { secret }),
+    });
+    return await use(cache);
+  } catch (error) {
+    throw withHint(error, target);
+  }
+}
+
+/**
+ * The node that is named; else some of the cluster that is named, those that serve first; else what
+ * runs on this machine.
+ *
+ * @throws {CachectlError} `ERR_CACHECTL_CONNECT` where the cluster has none
+ */
+export async function nodesOf(
+  {
+    address: node,
+    cluster,
+  }: { readonly address?: Address | undefined; readonly cluster: ClusterTarget | undefined },
+  timeoutMs: number,
+  local = LOCAL,
+): Promise<Nodes> {
+  if (node !== undefined) return [node];
+  if (cluster !== undefined) return nodesOfCluster(cluster, timeoutMs);
+  if (await answers(local.node)) return [local.node];
+  // It may be one of a cluster on this machine, whose other nodes serve in its place.
+  const others = local.cluster();
+  const isThere = await Promise.all(others.addresses.map(answers));
+  if (!isThere.includes(true)) return [local.node];
+  return nodesOfCluster(others, timeoutMs).catch(() => [local.node]);
+}
+
+/** Whether a node or a meta peer is there, whatever it asks of its callers. */
+async function answers(place: Address): Promise<boolean> {
+  const { exchange } = await import('../../tools/load/exchange.ts');
+  const { timers } = await import('../../base/runtime/node/clock.ts');
+  const { network } = await import('../../base/runtime/node/network.ts');
+  const answer = exchange({ network, timers }, { address: place }, [['PING']], LOCAL_MS);
+  return answer.then(
+    () => true,
+    () => false,
+  );
+}
+
+async function nodesOfCluster(cluster: ClusterTarget, timeoutMs: number): Promise<Nodes> {
+  const { AdminClient } = await import('../admin/admin-client.ts');
+  const client = new AdminClient(cluster, timeoutMs);
+  try {
+    const { nodes } = await client.ask('node.list', {});
+    const [first, ...others] = nodes
+      .filter(({ isAlive }) => isAlive)
+      .toSorted((one, other) => other.primaries - one.primaries)
+      .map((node) => clientAddressOf(node, cluster.tlsCa));
+    if (first !== undefined) return [first, ...others.slice(0, SEEDS_MAX - 1)];
+  } finally {
+    client.close();
+  }
+  const hint = 'See: cachectl status';
+  throw new CachectlError('ERR_CACHECTL_CONNECT', 'no node of the cluster is up', { hint });
+}
+
+/** What is asked where nothing is named. */
+const LOCAL = { node: DEFAULT_NODE, cluster: localTarget };
+
+type Nodes = readonly [Address, ...Address[]];
+
+const SEEDS_MAX = 3;
+/** In which whoever runs on this machine answers. */
+const LOCAL_MS = 500;
+
+function withHint(error: unknown, { cluster }: CacheTarget): unknown {
+  if (!(error instanceof CachectlError)) return error;
+  const hint = hintFor(error, cluster);
+  return hint === undefined
+    ? error
+    : new CachectlError(error.code, error.message, { cause: error.cause, hint });
+}
+
+function hintFor({ code }: CachectlError, cluster: ClusterTarget | undefined): string | undefined {
+  if (code === 'ERR_CACHECTL_AUTH') {
+    return 'Pass the tenant with --tenant, and its secret in CACHECTL_SECRET.';
+  }
+  if (code !== 'ERR_CACHECTL_CONNECT') return undefined;
+  return cluster === undefined
+    ? 'Start a node there with `cachectl node start`, or specify another with --address or CACHECTL_ADDRESS.'
+    : 'This is the address that the meta peers report. Specify a reachable node with --address.';
+}
+
+export function noKey(key: string): CachectlError {
+  return new CachectlError('ERR_CACHECTL_NOT_FOUND', `key '${key}' not found`, {
+    hint: 'It was never set, or it was deleted, evicted or has expired.',
+  });
+}

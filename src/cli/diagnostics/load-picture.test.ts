@@ -1,0 +1,48 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { asRevision } from '../../model/index.ts';
+import { pictureOf, type Look } from './load-picture.ts';
+
+interface Counters {
+  readonly hits: number;
+  readonly misses: number;
+}
+
+/** What two nodes tell that serve one tenant. */
+function look(atMs: number, one: Counters, other: Counters): Look {
+  const sum = { hits: one.hits + other.hits, misses: one.misses + other.misses };
+  const load = { opsPerSecond: 0, connections: 0, evicted: 0 };
+  const node = { ...load, isAlive: true, usedBytes: 0, memoryBytes: 1 };
+  const tenant = {
+    ...load,
+    bytes: 0,
+    items: 0,
+    keys: 0,
+    demandPerSecond: 0,
+    bandwidthPerSecond: 0,
+  };
+  const nodes = [
+    { ...node, name: 'n1', ...one },
+    { ...node, name: 'n2', ...other },
+  ];
+  const usage = { nodes, tenants: [{ ...tenant, tenant: 'shop', ...sum }] };
+  return { atMs, usage: { ...usage, revision: asRevision(1) }, shards: [] };
+}
+
+const count = fc.nat(1000);
+const counters = fc.record({ hits: count, misses: count });
+
+test('a hit rate is that of the reads between two looks, and unknown where a node began anew', () => {
+  fc.assert(
+    fc.property(counters, counters, counters, fc.boolean(), (before, other, reads, isNew) => {
+      const went = { hits: before.hits + reads.hits, misses: before.misses + reads.misses };
+      // It has served less than before, which only a new process can say.
+      const now = isNew ? { hits: before.hits - 1, misses: before.misses + reads.misses } : went;
+      const { nodes, tenants } = pictureOf(look(0, before, other), look(1000, now, other), 5);
+      const total = reads.hits + reads.misses;
+      const expected = isNew || total === 0 ? null : reads.hits / total;
+      expect(nodes.find(({ name }) => name === 'n1')?.hitRate).toBe(expected);
+      expect(tenants[0].hitRate).toBe(expected);
+    }),
+  );
+});

@@ -1,0 +1,175 @@
+/** What `top` shows: how busy nodes, tenants and shards are, and what came of it since the last look. */
+import { few } from '../../model/few.ts';
+import type {
+  LatencyView,
+  NodeUsageView,
+  OperationOutput,
+  ShardView,
+  TenantLoadView,
+} from '../../meta/admin/index.ts';
+import { roughLatency } from '../../meta/admin/words.ts';
+import { roughSize } from '../admin/admin-views.ts';
+import type { Report } from '../output/output.ts';
+
+export interface Look {
+  readonly atMs: number;
+  readonly usage: OperationOutput<'cluster.usage'>;
+  readonly shards: readonly ShardView[];
+}
+
+interface Rates {
+  /**
+   * The share of reads since the last look that were hits; null: there were none, or nodes have
+   * come or gone.
+   */
+  readonly hitRate: number | null;
+  readonly evictedPerSecond: number | null;
+}
+
+interface LoadPicture {
+  readonly nodes: ReadonlyArray<
+    Rates &
+      Pick<NodeUsageView, 'name' | 'isAlive' | 'opsPerSecond' | 'connections'> &
+      Pick<NodeUsageView, 'usedBytes' | 'memoryBytes'> & { readonly latency: LatencyView }
+  >;
+  readonly tenants: ReadonlyArray<
+    Rates &
+      Pick<TenantLoadView, 'tenant' | 'opsPerSecond' | 'connections' | 'bytes' | 'keys'> &
+      Pick<TenantLoadView, 'processorUsPerSecond' | 'bandwidthPerSecond'>
+  >;
+  readonly shards: ReadonlyArray<
+    Pick<ShardView, 'id' | 'opsPerSecond' | 'bytes' | 'items'> & { readonly primary: string | null }
+  >;
+}
+
+type Counters = Pick<NodeUsageView, 'hits' | 'misses' | 'evicted'>;
+
+const NO_LATENCY: LatencyView = { get: null, set: null };
+const UNKNOWN: Rates = { hitRate: null, evictedPerSecond: null };
+
+/**
+ * The busiest of each kind, the busiest first.
+ *
+ * @param before undefined: this is the first look
+ */
+export function pictureOf(before: Look | undefined, now: Look, limit: number): LoadPicture {
+  const seconds = before === undefined ? 0 : (now.atMs - before.atMs) / 1000;
+  const nodesBefore = new Map(before?.usage.nodes.map((node) => [node.name, node]));
+  const tenantsBefore = new Map(before?.usage.tenants.map((one) => [one.tenant, one]));
+  // A tenant's counters are sums over the nodes: with one that begins anew they tell nothing.
+  const nodesNow = new Map(now.usage.nodes.map((node) => [node.name, node]));
+  const isSteady = [...nodesBefore.values()].every((node) => {
+    const same = nodesNow.get(node.name);
+    return same !== undefined && hasGoneOn(node, same);
+  });
+  return {
+    nodes: busiest(now.usage.nodes, limit).map((node) => ({
+      name: node.name,
+      isAlive: node.isAlive,
+      opsPerSecond: node.opsPerSecond,
+      ...ratesBetween(nodesBefore.get(node.name), node, seconds),
+      usedBytes: node.usedBytes,
+      memoryBytes: node.memoryBytes,
+      connections: node.connections,
+      latency: node.latency ?? NO_LATENCY,
+    })),
+    tenants: busiest(now.usage.tenants, limit).map((one) => ({
+      tenant: one.tenant,
+      opsPerSecond: one.opsPerSecond,
+      ...(isSteady ? ratesBetween(tenantsBefore.get(one.tenant), one, seconds) : UNKNOWN),
+      bytes: one.bytes,
+      keys: one.keys,
+      connections: one.connections,
+      processorUsPerSecond: one.processorUsPerSecond,
+      bandwidthPerSecond: one.bandwidthPerSecond,
+    })),
+    shards: busiest(now.shards, limit).map(({ id, opsPerSecond, bytes, items, copies }) => ({
+      id,
+      opsPerSecond,
+      bytes,
+      items,
+      primary: copies.find(({ role }) => role === 'primary')?.name ?? null,
+    })),
+  };
+}
+
+function busiest<T extends { readonly opsPerSecond: number }>(all: readonly T[], limit: number) {
+  return all.toSorted((one, other) => other.opsPerSecond - one.opsPerSecond).slice(0, limit);
+}
+
+function hasGoneOn(before: Counters, now: Counters): boolean {
+  return now.hits >= before.hits && now.misses >= before.misses && now.evicted >= before.evicted;
+}
+
+function ratesBetween(before: Counters | undefined, now: Counters, seconds: number): Rates {
+  if (before === undefined || seconds <= 0 || !hasGoneOn(before, now)) return UNKNOWN;
+  const hits = now.hits - before.hits;
+  const reads = hits + now.misses - before.misses;
+  return {
+    hitRate: reads === 0 ? null : hits / reads,
+    evictedPerSecond: Math.round((now.evicted - before.evicted) / seconds),
+  };
+}
+
+function percentiles(time: LatencyView['get']): string | undefined {
+  return time === null ? undefined : `${roughLatency(time.p50Us)}/${roughLatency(time.p99Us)}`;
+}
+
+export function loadReport({ nodes, tenants, shards }: LoadPicture): Report & {
+  readonly view: Exclude<Report['view'], string>;
+} {
+  const right = 'right' as const;
+  const percent = (rate: number | null) =>
+    rate === null ? undefined : `${(rate * 100).toFixed(1)}%`;
+  return {
+    kind: 'Load',
+    data: { nodes, tenants, shards },
+    view: {
+      columns: [
+        { title: 'kind' },
+        { title: 'name' },
+        { title: 'ops/s', align: right },
+        { title: 'hits', align: right },
+        { title: 'evicted/s', align: right },
+        { title: 'memory', align: right },
+        { title: 'connections', align: right },
+        { title: 'cpu', align: right },
+        { title: 'traffic/s', align: right },
+        { title: 'get p50/p99', align: right, wide: true },
+        { title: 'set p50/p99', align: right, wide: true },
+      ],
+      rows: [
+        ...nodes.map((node) => [
+          ...['node', node.isAlive ? node.name : `${node.name} (down)`, node.opsPerSecond],
+          ...[percent(node.hitRate), node.evictedPerSecond ?? undefined],
+          ...[`${roughSize(node.usedBytes)}/${roughSize(node.memoryBytes)}`, node.connections],
+          ...[undefined, undefined],
+          ...[percentiles(node.latency.get), percentiles(node.latency.set)],
+        ]),
+        ...tenants.map((one) => [
+          ...['tenant', one.tenant, one.opsPerSecond, percent(one.hitRate)],
+          ...[one.evictedPerSecond ?? undefined, roughSize(one.bytes), one.connections],
+          ...[percent((one.processorUsPerSecond ?? 0) / 1e6), roughSize(one.bandwidthPerSecond)],
+          ...[undefined, undefined],
+        ]),
+        ...shards.map(({ id, primary, opsPerSecond, bytes }) => [
+          ...['shard', primary === null ? String(id) : `${id} at ${primary}`, opsPerSecond],
+          ...[undefined, undefined, roughSize(bytes), undefined, undefined, undefined],
+          ...[undefined, undefined],
+        ]),
+      ],
+    },
+    names: nodes.map(({ name }) => name),
+  };
+}
+
+/** Says which members a report of the load leaves out. */
+export function silenceOf({
+  silentNodes,
+}: {
+  readonly silentNodes?: readonly string[] | undefined;
+}): string[] {
+  return silentNodes === undefined
+    ? []
+    : [`no recent report from ${few(silentNodes)}: their load is unknown`];
+}

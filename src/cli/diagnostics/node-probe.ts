@@ -1,0 +1,72 @@
+/** What a node says of itself when it is asked directly, as a client would. */
+import { CachectlError } from '../../model/errors.ts';
+import { exchange, readInfo } from '../../tools/load/exchange.ts';
+import { type Reply, ReplyError } from '../../base/resp/index.ts';
+import { clock } from '../../base/runtime/node/clock.ts';
+import {
+  clientAddressOf,
+  clientRuntimeFor,
+  overEitherTransport,
+  type ListedNode,
+} from '../data/node-access.ts';
+
+export interface Caller {
+  readonly tenant: string | undefined;
+  readonly secret: string | undefined;
+  readonly timeoutMs: number;
+  /** The cluster's CA file; undefined: no TLS. */
+  readonly tlsCa: string | undefined;
+}
+
+export interface Probe {
+  /** It answers whoever reaches it. */
+  readonly isOpen: boolean;
+  /** By how much its clock is ahead of the one here; wrong by half of `tookMs` at most. */
+  readonly aheadMs: number;
+  readonly tookMs: number;
+}
+
+/**
+ * The replies to commands, sent by a tenant if the caller has a secret.
+ *
+ * @throws {CachectlError} where the node cannot be reached, or does not let the caller in
+ */
+export async function askNode(
+  node: ListedNode,
+  { tenant = 'default', secret, timeoutMs, tlsCa }: Caller,
+  requests: ReadonlyArray<readonly string[]>,
+): Promise<readonly Reply[]> {
+  const greeting = secret === undefined ? [] : [['AUTH', tenant, secret]];
+  const all = [...greeting, ...requests];
+  const address = clientAddressOf(node, tlsCa);
+  const replies = await exchange(await clientRuntimeFor(tlsCa), { address }, all, timeoutMs);
+  const refusal = replies.find(isRefusal);
+  if (refusal !== undefined) {
+    const hint = 'Pass the tenant with --tenant, and its secret in CACHECTL_SECRET.';
+    throw new CachectlError('ERR_CACHECTL_AUTH', refusal.text, { hint });
+  }
+  return replies.slice(greeting.length);
+}
+
+/** @throws {CachectlError} the same */
+export async function probeNode(node: ListedNode, caller: Caller): Promise<Probe> {
+  const ask = async (who: Caller) => {
+    const sentMs = clock.wallUs() / 1000;
+    const [info] = await askNode(node, who, [['INFO', 'server']]);
+    const heardMs = clock.wallUs() / 1000;
+    const theirsMs = Number(readInfo(info).get('server_time_usec')) / 1000;
+    return { aheadMs: theirsMs - (sentMs + heardMs) / 2, tookMs: heardMs - sentMs };
+  };
+  try {
+    const anonymously = (tlsCa: string | undefined) => ask({ ...caller, secret: undefined, tlsCa });
+    return { isOpen: true, ...(await overEitherTransport(node, caller.tlsCa, anonymously)) };
+  } catch (error) {
+    const isLocked = error instanceof CachectlError && error.code === 'ERR_CACHECTL_AUTH';
+    if (!isLocked || caller.secret === undefined) throw error;
+    return { isOpen: false, ...(await ask(caller)) };
+  }
+}
+
+function isRefusal(reply: Reply): reply is ReplyError {
+  return reply instanceof ReplyError && /^(WRONGPASS|NOAUTH)/.test(reply.text);
+}

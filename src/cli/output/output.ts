@@ -1,0 +1,208 @@
+/**
+ * What a command prints: one report, in the form that was asked for. Data goes to stdout, words
+ * to stderr, and in `json` and `yaml` every outcome has the same envelope.
+ */
+import { stripVTControlCharacters } from 'node:util';
+import { ERRORS, type CachectlError } from '../../model/errors.ts';
+import { wrap } from './wrap.ts';
+
+export const OUTPUT_FORMATS = ['table', 'wide', 'json', 'yaml', 'name', 'csv'] as const;
+export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
+
+interface Column {
+  readonly title: string;
+  /** Shown with `-o wide` only. */
+  readonly wide?: boolean;
+  /** Left out where a terminal has no room for all columns. */
+  readonly givesWay?: boolean;
+  /** Numbers stand at the right, so that they can be compared. */
+  readonly align?: 'right';
+}
+
+export interface Report {
+  /** What `data` is, such as `NodeList`. */
+  readonly kind: string;
+  /** For machines: plain JSON values. */
+  readonly data: unknown;
+  /** For people: `table` and `wide`. */
+  readonly view: string | { readonly columns: readonly Column[]; readonly rows: readonly Row[] };
+  /** For people as well: lines above a table. They are given the columns of the terminal, if any. */
+  readonly above?: (room: number | undefined) => readonly string[];
+  /** What the things shown are called, one a line: `-o name`. */
+  readonly names: readonly string[];
+}
+
+/** One cell for each column. An empty one is shown as `-`. */
+type Row = ReadonlyArray<string | number | undefined>;
+
+export interface Envelope {
+  readonly apiVersion: 'cachectl/v1';
+  readonly kind: string;
+  readonly data: unknown;
+  readonly warnings: readonly string[];
+  readonly error: {
+    readonly code: string;
+    readonly message: string;
+    readonly hint: string;
+    readonly details?: Readonly<Record<string, unknown>>;
+  } | null;
+}
+
+export function envelopeOf(report: Report, warnings: readonly string[]): Envelope {
+  return {
+    apiVersion: 'cachectl/v1',
+    kind: report.kind,
+    data: report.data,
+    warnings,
+    error: null,
+  };
+}
+
+export function envelopeOfError(error: CachectlError, warnings: readonly string[]): Envelope {
+  const { code, message, details } = error;
+  const hint = error.hint ?? ERRORS[code].remedy;
+  const more = details === undefined ? {} : { details };
+  return {
+    apiVersion: 'cachectl/v1',
+    kind: 'Error',
+    data: null,
+    warnings,
+    error: { code, message, hint, ...more },
+  };
+}
+
+/**
+ * The report in one of the forms, with a newline at its end.
+ *
+ * @param room columns of the terminal that shows it
+ */
+export async function render(
+  report: Report,
+  format: OutputFormat,
+  warnings: readonly string[],
+  room?: number,
+): Promise<string> {
+  switch (format) {
+    case 'json':
+    case 'yaml':
+      return serialize(envelopeOf(report, warnings), format);
+    case 'csv':
+      return csv(report.data);
+    case 'name':
+      return report.names.map((name) => `${name}\n`).join('');
+    case 'table':
+    case 'wide':
+      if (typeof report.view === 'string') return `${report.view}\n`;
+      return [
+        ...(report.above?.(room) ?? []).map((line) => `${line}\n`),
+        table(report.view.columns, report.view.rows, format === 'wide', room),
+      ].join('');
+  }
+}
+
+export async function serialize(envelope: Envelope, format: 'json' | 'yaml'): Promise<string> {
+  if (format === 'json') return `${JSON.stringify(envelope, undefined, 2)}\n`;
+  const { stringify } = await import('yaml');
+  return stringify(envelope, { lineWidth: 0 });
+}
+
+/**
+ * The data as RFC 4180 has it, a line for each entry. What is no plain value is JSON.
+ *
+ * @param fields what is shown of each, with its name above it; without: those that any of them has
+ * @param isBegun they have been named before
+ */
+export function csv(data: unknown, fields = csvFieldsOf(data), isBegun = false): string {
+  const cellOf = (value: unknown): string => {
+    if (value === null || value === undefined) return '';
+    const text = typeof value === 'string' ? asText(value) : JSON.stringify(value);
+    return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+  };
+  const rows = entriesOf(data).map((entry) =>
+    fields.map((field) => cellOf(Reflect.get(entry, field))),
+  );
+  const lines = isBegun || fields.length === 0 ? rows : [fields, ...rows];
+  return lines.map((row) => `${row.join(',')}\r\n`).join('');
+}
+
+/** A spreadsheet evaluates a cell that starts like a formula, unless an apostrophe comes first. */
+function asText(text: string): string {
+  return /^(?:[\t\r]|\s*[=+\-@])/.test(text) ? `'${text}` : text;
+}
+
+export function csvFieldsOf(data: unknown): readonly string[] {
+  return [...new Set(entriesOf(data).flatMap((entry) => Object.keys(entry)))];
+}
+
+function entriesOf(data: unknown): object[] {
+  return [data].flat().filter((one) => typeof one === 'object' && one !== null);
+}
+
+const GAP = '  ';
+const EMPTY = '-';
+/** Before what has no room beside the other columns. */
+const BELOW = '    ';
+
+/** The last column is not made narrower than this. */
+const LAST_MIN = 16;
+
+/**
+ * Lines, each with its end. Where a row is longer than there is room, the words in its last column go
+ * on below each other, or below the row. Without `room` a row is a line, so that other programs can read it.
+ */
+export function table(
+  columns: readonly Column[],
+  rows: readonly Row[],
+  wide: boolean,
+  room = Infinity,
+): string {
+  const all = columns.flatMap((column, at) => {
+    if (column.wide && !wide) return [];
+    const cells = [column.title.toUpperCase(), ...rows.map((row) => cell(row[at]))];
+    return [{ column, cells, width: Math.max(...cells.map(width)) }];
+  });
+  const needed = all.reduce((sum, each) => sum + each.width + GAP.length, -GAP.length);
+  const shown = needed > room && !wide ? all.filter(({ column }) => !column.givesWay) : all;
+  const lines = Array.from({ length: rows.length + 1 }, (_, line) =>
+    shown.map(({ cells }) => cells[line]),
+  );
+  const widths = shown.map((each) => each.width);
+  const last = shown.length - 1;
+  const begin = widths.slice(0, last).reduce((sum, each) => sum + each + GAP.length, 0);
+  const isText = shown[last]?.column.align !== 'right';
+  const isWrapped = isText && room - begin >= LAST_MIN;
+  const isBelow = isText && !isWrapped && begin + (widths[last] ?? 0) > room;
+  return lines
+    .map((line, row) => {
+      if (isBelow) {
+        const first = line
+          .slice(0, last)
+          .map((text, at) => pad(text, widths[at], shown[at].column));
+        // The head is a line, whatever goes on below the others.
+        const rest = row === 0 || line[last] === EMPTY ? [] : wrap(line[last], room - BELOW.length);
+        return `${[first.join(GAP).trimEnd(), ...rest.map((each) => BELOW + each)].join('\n')}\n`;
+      }
+      const padded = line.map((text, at) => {
+        if (at === last && isWrapped && begin + width(text) > room) {
+          return wrap(text, room - begin).join(`\n${' '.repeat(begin)}`);
+        }
+        return pad(text, widths[at], shown[at].column);
+      });
+      return `${padded.join(GAP).trimEnd()}\n`;
+    })
+    .join('');
+}
+
+function pad(text: string, columns: number, { align }: Column): string {
+  const space = ' '.repeat(columns - width(text));
+  return align === 'right' ? space + text : text + space;
+}
+
+function cell(value: string | number | undefined): string {
+  return value === undefined || value === '' ? EMPTY : String(value);
+}
+
+/** Columns on a terminal: colours take none. */
+function width(text: string): number {
+  return stripVTControlCharacters(text).length;
+}

@@ -1,0 +1,567 @@
+/** The settings of a cache node, as people give them, and what the node makes of them. */
+import { availableParallelism, hostname } from 'node:os';
+import {
+  CachectlError,
+  DEFAULT_ZONE,
+  isLoopback,
+  LIVE_SETTINGS,
+  liveSetting,
+  liveSettingFault,
+  nameSchema,
+  type ConfigValues,
+} from '../../model/index.ts';
+import { MEMORY_BYTES_MAX, MEMORY_BYTES_MIN, POLICY_NAMES } from '../../engine/index.ts';
+import {
+  DATABASES_DEFAULT,
+  DATABASES_MAX,
+  DOWNTIME_MS_DEFAULT,
+  NODE_SETTINGS,
+  type ClusterOptions,
+  type NodeOptions,
+  type NodeSettings,
+  type WarmRestartOptions,
+} from '../../node/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
+import {
+  address,
+  addresses,
+  choice,
+  count,
+  duration,
+  filePath,
+  size,
+  webAddress,
+  word,
+  yesOrNo,
+  badValue,
+  type Kind,
+  namespaceList,
+} from '../input/kinds.ts';
+import { setting, type Values } from '../input/settings.ts';
+import { tlsSettings } from '../tls/tls-settings.ts';
+
+const MINUTE_MS = 60_000;
+const DAY_MS = 1440 * MINUTE_MS;
+const SIZE_MAX = 2 ** 40;
+
+const name = word(
+  'up to 63 letters, digits, dots, dashes and underscores',
+  /^[A-Za-z0-9][\w.-]{0,62}$/,
+);
+
+const limit = <T>(kind: Kind<T>, fallback: T, summary: string) => ({
+  ...setting(kind, fallback, summary),
+  group: 'LIMIT',
+});
+const cluster = <T, Default extends T | undefined>(
+  kind: Kind<T>,
+  fallback: Default,
+  summary: string,
+) => ({
+  ...setting(kind, fallback, summary),
+  group: 'CLUSTER',
+});
+const clusterName = word(
+  'a name of up to 63 characters from a-z, 0-9, - and _',
+  /^[a-z0-9][a-z0-9_-]{0,62}$/,
+);
+/** Takes any Kubernetes label value, such as `US-ASHBURN-AD-1`. */
+const zoneName: Kind<string> = {
+  ...name,
+  parse: (text) => name.parse(text)?.toLowerCase().replaceAll('.', '_'),
+};
+
+const log = <T, Default extends T | undefined>(
+  kind: Kind<T>,
+  fallback: Default,
+  summary: string,
+) => ({
+  ...setting(kind, fallback, summary),
+  group: 'LOG',
+});
+
+/** A machine has no more cores for them. */
+const PROCESSES_MAX = 256;
+const processNumber = count({ min: 1, max: PROCESSES_MAX });
+const processCount: Kind<number> = {
+  label: '<count|auto>',
+  form: `${processNumber.form}, or auto`,
+  parse: (text) =>
+    text.trim().toLowerCase() === 'auto' ? availableParallelism() : processNumber.parse(text),
+  format: processNumber.format,
+};
+
+export const nodeSettings = {
+  listen: setting(address, { host: '127.0.0.1', port: 7400 }, 'Address for clients.'),
+  'tls-listen': {
+    ...setting(
+      address,
+      undefined,
+      'Address for TLS clients. If --listen is omitted, only TLS clients are accepted.',
+    ),
+    group: 'TLS',
+  },
+  ...tlsSettings,
+  'tls-cluster': {
+    ...setting(
+      choice(['yes', 'no'] as const),
+      'yes',
+      'Whether the certificate is also used for connections within the cluster. With `no` it serves clients only.',
+    ),
+    group: 'TLS',
+  },
+  http: setting(
+    address,
+    undefined,
+    'HTTP address for metrics and health checks. Default: disabled.',
+  ),
+  'metrics-token': {
+    ...setting(
+      word('1 to 512 printable characters', /^[!-~]{1,512}$/),
+      undefined,
+      'Token that gives Prometheus access to /metrics only.',
+    ),
+    secret: true,
+  },
+  'otlp-endpoint': setting(
+    webAddress,
+    undefined,
+    'OpenTelemetry collector. Spans are sent over HTTP to /v1/traces under this URL. Default: tracing is disabled.',
+  ),
+  'otlp-traces-endpoint': setting(
+    webAddress,
+    undefined,
+    'Full URL for spans. Overrides --otlp-endpoint.',
+  ),
+  name: setting(name, undefined, 'Name of the node. Default: its address.'),
+  memory: setting(
+    size({ min: MEMORY_BYTES_MIN, max: MEMORY_BYTES_MAX }),
+    NODE_SETTINGS.memoryBytes,
+    'Memory for keys, values and the index. The default is lower on machines with little memory.',
+  ),
+  processes: setting(
+    processCount,
+    1,
+    'Number of processes that serve as one node, each with a core and a share of the memory. auto: one per core.',
+  ),
+  'split-batches': setting(
+    namespaceList,
+    undefined,
+    'Tenants and namespaces, or * for all, in which a transaction that only sets and deletes keys may span shards, and is then not atomic. For proxies, and standalone nodes with several processes.',
+  ),
+  policy: setting(
+    choice(POLICY_NAMES),
+    NODE_SETTINGS.policy,
+    'Eviction policy. noeviction rejects writes when memory is full.',
+  ),
+  secret: {
+    ...setting(
+      word('1 to 512 printable characters', /^[!-~]{1,512}$/),
+      undefined,
+      'Password that clients send with AUTH.',
+    ),
+    secret: true,
+  },
+  'warm-restart': {
+    ...setting(
+      yesOrNo,
+      false,
+      'Save the data in --data-dir at a clean stop, and load it at the next start.',
+    ),
+    isSwitch: true,
+    group: 'WARM RESTART',
+  },
+  'data-dir': {
+    ...setting(
+      { ...filePath, label: '<directory>' },
+      undefined,
+      'Directory for --warm-restart. Without that flag, saved data in it is discarded.',
+    ),
+    group: 'WARM RESTART',
+  },
+  'max-downtime': {
+    ...setting(
+      duration({ max: 3650 * DAY_MS }),
+      DOWNTIME_MS_DEFAULT,
+      'Discard saved data that is older than this. 0: no limit.',
+    ),
+    group: 'WARM RESTART',
+  },
+  meta: cluster(
+    addresses,
+    undefined,
+    'Meta peers of the cluster to join. Default: standalone mode.',
+  ),
+  'meta-token': {
+    ...cluster(
+      word('1 to 512 printable characters', /^[!-~]{1,512}$/),
+      undefined,
+      'Join token, or the admin token of the meta peers.',
+    ),
+    secret: true,
+  },
+  zone: cluster(
+    zoneName,
+    DEFAULT_ZONE,
+    "Availability zone of the node. A shard's primary and replicas are placed in different zones.",
+  ),
+  weight: cluster(
+    count({ min: 0, max: 1000 }),
+    1,
+    'Placement weight: shards per unit of memory, relative to other nodes. 0: no shards.',
+  ),
+  machine: cluster(
+    word('1 to 255 printable characters', /^[!-~]{1,255}$/),
+    undefined,
+    "Machine of the node. A shard's primary and replicas are placed on different machines. Default: the host name.",
+  ),
+  'announce-host': cluster(
+    word('a host name or address', /^[\w.:%-]{1,255}$/),
+    undefined,
+    'Host announced to clients and other nodes. Default: the host of --listen.',
+  ),
+  'announce-port': cluster(
+    count({ min: 1, max: 65_535 }),
+    undefined,
+    'Port announced to clients. Default: the port of --listen.',
+  ),
+  'announce-tls-port': cluster(
+    count({ min: 1, max: 65_535 }),
+    undefined,
+    'Port announced to TLS clients. Default: the port of --tls-listen.',
+  ),
+  'announce-replication-port': cluster(
+    count({ min: 1, max: 65_535 }),
+    undefined,
+    'Port announced to other nodes. Default: --replication-port.',
+  ),
+  'replication-port': cluster(
+    count({ min: 1, max: 65_535 }),
+    undefined,
+    'Port for replication between nodes. Default: the port of --listen plus 10000.',
+  ),
+  'replica-port': cluster(
+    count({ min: 1, max: 65_535 }),
+    undefined,
+    'Port for replica reads. Default: any free port on a loopback address, otherwise disabled.',
+  ),
+  'tls-replica-port': cluster(
+    count({ min: 1, max: 65_535 }),
+    undefined,
+    'Like --replica-port, for TLS clients.',
+  ),
+  'replication-backlog': cluster(
+    size({ min: 64 * 1024, max: SIZE_MAX }),
+    32 * 1024 ** 2,
+    'Size of the replication backlog. A replica that falls further behind needs a full sync.',
+  ),
+  'max-replica-lag': cluster(
+    duration({ max: DAY_MS }),
+    1000,
+    'Maximum replication lag for replica reads. A replica with more lag rejects them.',
+  ),
+  databases: limit(
+    count({ min: 1, max: DATABASES_MAX }),
+    DATABASES_DEFAULT,
+    'Number of databases available to SELECT.',
+  ),
+  'max-value-size': limit(
+    LIVE_SETTINGS['max-value-size'],
+    NODE_SETTINGS.valueBytesMax,
+    'Maximum size of a value.',
+  ),
+  'max-key-size': limit(
+    LIVE_SETTINGS['max-key-size'],
+    NODE_SETTINGS.keyBytesMax,
+    'Maximum size of a key.',
+  ),
+  'max-arguments': limit(
+    LIVE_SETTINGS['max-arguments'],
+    NODE_SETTINGS.argumentCountMax,
+    'Maximum number of arguments in a command.',
+  ),
+  'max-request-size': limit(
+    LIVE_SETTINGS['max-request-size'],
+    NODE_SETTINGS.requestBytesMax,
+    'Maximum size of a command, including its arguments.',
+  ),
+  'max-inline-size': limit(
+    LIVE_SETTINGS['max-inline-size'],
+    NODE_SETTINGS.inlineBytesMax,
+    'Maximum size of an inline command.',
+  ),
+  'max-input': limit(
+    LIVE_SETTINGS['max-input'],
+    NODE_SETTINGS.inputBytesMax,
+    "Maximum total size of all clients' input buffers. Above it, clients with large buffers are disconnected.",
+  ),
+  'max-clients': limit(
+    LIVE_SETTINGS['max-clients'],
+    NODE_SETTINGS.clientsMax,
+    'Maximum number of client connections.',
+  ),
+  'max-output': limit(
+    LIVE_SETTINGS['max-output'],
+    NODE_SETTINGS.outputBytesMax,
+    'Maximum output buffer of one client. Above it, the client is disconnected.',
+  ),
+  'max-unread': {
+    ...setting(
+      LIVE_SETTINGS['max-unread'],
+      undefined,
+      "Maximum total size of all clients' output buffers. Above it, the client with the " +
+        'largest is disconnected. Default: the same as --memory.',
+    ),
+    group: 'LIMIT',
+  },
+  'output-pause': limit(
+    LIVE_SETTINGS['output-pause'],
+    NODE_SETTINGS.outputBytesPaused,
+    "Output buffer size at which the node stops reading a client's commands.",
+  ),
+  'output-timeout': limit(
+    LIVE_SETTINGS['output-timeout'],
+    NODE_SETTINGS.outputTimeoutMs,
+    'Disconnect a client that has not read its replies for this long. 0: never.',
+  ),
+  'idle-timeout': limit(
+    LIVE_SETTINGS['idle-timeout'],
+    NODE_SETTINGS.idleTimeoutMs,
+    'Disconnect a client that is idle for this long. 0: never.',
+  ),
+  'request-timeout': limit(
+    LIVE_SETTINGS['request-timeout'],
+    NODE_SETTINGS.requestTimeoutMs,
+    'Disconnect a client that stalls for this long in the middle of a command. 0: never.',
+  ),
+  'slowlog-threshold': limit(
+    LIVE_SETTINGS['slowlog-threshold'],
+    NODE_SETTINGS.slowlogUs / 1000,
+    'Minimum execution time of commands recorded in the slow log.',
+  ),
+  'slowlog-length': limit(
+    LIVE_SETTINGS['slowlog-length'],
+    NODE_SETTINGS.slowlogLength,
+    'Maximum number of entries in the slow log.',
+  ),
+  'latency-monitor-threshold': limit(
+    LIVE_SETTINGS['latency-monitor-threshold'],
+    NODE_SETTINGS.latencyThresholdMs,
+    'Minimum duration of events recorded for LATENCY. 0: disabled.',
+  ),
+  'notify-keyspace-events': limit(
+    LIVE_SETTINGS['notify-keyspace-events'],
+    NODE_SETTINGS.keyspaceEvents,
+    "Keyspace notifications to publish, with Redis' flags: Ex for expired keys, KEA for all events.",
+  ),
+  'max-tracking-keys': limit(
+    LIVE_SETTINGS['max-tracking-keys'],
+    NODE_SETTINGS.trackingKeysMax,
+    'Maximum number of keys tracked for client-side caching. They use at most a quarter of --memory.',
+  ),
+  'script-timeout': limit(
+    LIVE_SETTINGS['script-timeout'],
+    NODE_SETTINGS.scriptMsMax,
+    'CPU time after which a transaction or Lua script is stopped, unless it has written.',
+  ),
+  'script-hard-timeout': limit(
+    LIVE_SETTINGS['script-hard-timeout'],
+    NODE_SETTINGS.scriptHardMsMax,
+    'CPU time after which a transaction or Lua script is stopped even if it has written.',
+  ),
+  'script-memory': limit(
+    LIVE_SETTINGS['script-memory'],
+    NODE_SETTINGS.scriptBytesMax,
+    "Maximum memory for one tenant's Lua scripts.",
+  ),
+  'hot-key-samples': limit(
+    LIVE_SETTINGS['hot-key-samples'],
+    NODE_SETTINGS.hotKeySamples,
+    'Commands sampled per second to detect hot keys. 0: disabled.',
+  ),
+  'hot-key-rate': limit(
+    LIVE_SETTINGS['hot-key-rate'],
+    NODE_SETTINGS.hotKeyRate,
+    'Reads per second that make a key hot, so that clients may cache it. 0: disabled.',
+  ),
+  'enable-debug-command': setting(
+    choice(['no', 'local', 'yes'] as const),
+    'no',
+    'Which clients may run DEBUG SLEEP: none, local clients, or all.',
+  ),
+  'coalesce-us': limit(
+    count({ min: 0, max: 1000 }),
+    50,
+    'Microseconds to wait for more requests to batch when the node is falling behind. Saves CPU. 0: disabled.',
+  ),
+  'log-level': log(
+    choice(['debug', 'info', 'warn', 'error', 'silent'] as const),
+    'info',
+    'Minimum log level.',
+  ),
+  'log-format': log(
+    choice(['text', 'json'] as const),
+    undefined,
+    'Log format. Default: text on a terminal, otherwise json.',
+  ),
+};
+
+export type NodeSettingValues = Values<typeof nodeSettings>;
+
+/**
+ * @param version of this program
+ * @throws {CachectlError} `ERR_CACHECTL_VALUE` where a cluster is to be joined without what it takes
+ */
+export function nodeOptionsOf(
+  values: NodeSettingValues,
+  version = '0',
+  sharesPorts = false,
+): NodeOptions {
+  const { name: ownName, meta, 'enable-debug-command': debugCommand } = values;
+  const { 'tls-listen': tlsListen } = values;
+  if (tlsListen !== undefined && values['tls-cert'] === undefined) {
+    const hint = 'Create a certificate with `cachectl cert create`, and pass it as --tls-cert.';
+    const words = '--tls-listen requires --tls-cert';
+    throw new CachectlError('ERR_CACHECTL_USAGE', words, { hint });
+  }
+  if (meta !== undefined && values['split-batches'] !== undefined) {
+    const hint = 'Pass it to `cachectl proxy start`.';
+    const message = '--split-batches has no effect on a node of a cluster';
+    throw new CachectlError('ERR_CACHECTL_USAGE', message, { hint });
+  }
+  const listen = values.listen ?? tlsListen ?? nodeSettings.listen.default;
+  const isTlsOnly = values.listen === undefined && tlsListen !== undefined;
+  if (isTlsOnly && meta !== undefined && values['tls-cluster'] === 'no' && !sharesPorts) {
+    const hint = 'Add --listen, so that other cluster members can connect without TLS.';
+    const message = '--tls-cluster no is given without a plain-text port';
+    throw new CachectlError('ERR_CACHECTL_USAGE', message, { hint });
+  }
+  const warmRestart = warmRestartOf(values);
+  return {
+    listen,
+    isTlsOnly,
+    ...(sharesPorts ? { sharesPorts } : {}),
+    ...(tlsListen === undefined || isTlsOnly ? {} : { tlsListen }),
+    version,
+    ...(ownName === undefined ? {} : { name: ownName }),
+    announce: announcedAlone(values),
+    ...(values.databases === undefined ? {} : { databases: values.databases }),
+    ...(debugCommand === undefined ? {} : { debugCommand }),
+    ...(warmRestart === undefined ? {} : { warmRestart, savesAtShutdown: true }),
+    settings: liveSettingsOf(values),
+    ...(meta === undefined
+      ? {}
+      : { cluster: clusterOptionsOf(values, meta, listen.host, version) }),
+  };
+}
+
+/** @throws {CachectlError} `ERR_CACHECTL_USAGE` where there is no directory for it */
+export function warmRestartOf(values: NodeSettingValues): WarmRestartOptions | undefined {
+  if (values['warm-restart'] !== true) return undefined;
+  if (values['data-dir'] === undefined) {
+    const hint = 'Pass a directory that only this node uses, such as /var/lib/cachectl-node.';
+    throw new CachectlError('ERR_CACHECTL_USAGE', '--warm-restart requires --data-dir', { hint });
+  }
+  return { downtimeMsMax: values['max-downtime'] ?? DOWNTIME_MS_DEFAULT };
+}
+
+const ANY_HOSTS: ReadonlySet<string> = new Set(['0.0.0.0', '::']);
+
+/** Where a node that stands alone is reached: what is not given is what each client has used. */
+function announcedAlone(values: NodeSettingValues): Partial<Address> {
+  const { 'announce-host': host, 'announce-port': port } = values;
+  return {
+    ...(host === undefined || ANY_HOSTS.has(host) ? {} : { host }),
+    ...(port === undefined ? {} : { port }),
+  };
+}
+
+function clusterOptionsOf(
+  values: NodeSettingValues,
+  meta: readonly Address[],
+  listenHost: string,
+  version: string,
+): ClusterOptions {
+  const ownName = nameSchema.safeParse(values.name);
+  if (!ownName.success) {
+    if (values.name !== undefined) throw badValue('--name', values.name, clusterName.form);
+    const hint = 'The name identifies the node across restarts, such as --name n1.';
+    throw new CachectlError('ERR_CACHECTL_USAGE', '--name is missing', { hint });
+  }
+  const announceHost = values['announce-host'] ?? listenHost;
+  if (ANY_HOSTS.has(announceHost)) {
+    throw badValue('--announce-host', announceHost, 'an address that other machines can reach');
+  }
+  // Elsewhere a firewall may keep clients from it, and some wait long for each address they know.
+  const isAsItListens = announceHost === listenHost && values['announce-port'] === undefined;
+  const isOpenToAll = isAsItListens && isLoopback(listenHost);
+  const { 'replica-port': replicaPort, 'tls-replica-port': tlsReplicaPort } = values;
+  const speaksTls = values['tls-cert'] !== undefined && values['tls-cluster'] !== 'no';
+  const isTlsOnly = values.listen === undefined && values['tls-listen'] !== undefined;
+  return {
+    meta,
+    token: values['meta-token'],
+    name: ownName.data,
+    zone: values.zone ?? nodeSettings.zone.default,
+    weight: values.weight ?? nodeSettings.weight.default,
+    machine: values.machine ?? hostname(),
+    announceHost,
+    announcePort: values['announce-port'],
+    announceReplicationPort: values['announce-replication-port'],
+    replicationPort: values['replication-port'],
+    replicaPort: replicaPort ?? (isOpenToAll && !isTlsOnly ? 0 : undefined),
+    tlsReplicaPort: tlsReplicaPort ?? (isOpenToAll && speaksTls ? 0 : undefined),
+    announceTlsPort: values['announce-tls-port'],
+    speaksTls,
+    version,
+    replicaLagMsMax: values['max-replica-lag'] ?? nodeSettings['max-replica-lag'].default,
+    backlogBytesMax: values['replication-backlog'] ?? nodeSettings['replication-backlog'].default,
+    settingsOf: pushedSettingsOf,
+  };
+}
+
+/** What a config document of the cluster makes of a node's settings: its limits, and nothing else. */
+function pushedSettingsOf(given: ConfigValues): ReturnType<ClusterOptions['settingsOf']> {
+  const values: Record<string, unknown> = {};
+  const problems: string[] = [];
+  for (const [settingName, value] of Object.entries(given)) {
+    const fault = liveSettingFault(settingName, String(value));
+    if (fault === undefined) values[settingName] = liveSetting(settingName)?.parse(String(value));
+    else problems.push(fault.message);
+  }
+  return { settings: liveSettingsOf(values), problems };
+}
+
+/** What of the settings can be changed while a node runs; what was not given is left out. */
+function liveSettingsOf(values: NodeSettingValues): Partial<NodeSettings> {
+  const slowlogMs = values['slowlog-threshold'];
+  const settings = {
+    memoryBytes: values.memory,
+    policy: values.policy,
+    secret: values.secret,
+    valueBytesMax: values['max-value-size'],
+    keyBytesMax: values['max-key-size'],
+    argumentCountMax: values['max-arguments'],
+    requestBytesMax: values['max-request-size'],
+    inlineBytesMax: values['max-inline-size'],
+    inputBytesMax: values['max-input'],
+    clientsMax: values['max-clients'],
+    outputBytesMax: values['max-output'],
+    unreadBytesMax: values['max-unread'],
+    outputBytesPaused: values['output-pause'],
+    outputTimeoutMs: values['output-timeout'],
+    idleTimeoutMs: values['idle-timeout'],
+    requestTimeoutMs: values['request-timeout'],
+    slowlogUs: slowlogMs === undefined ? undefined : slowlogMs * 1000,
+    slowlogLength: values['slowlog-length'],
+    latencyThresholdMs: values['latency-monitor-threshold'],
+    keyspaceEvents: values['notify-keyspace-events'],
+    trackingKeysMax: values['max-tracking-keys'],
+    scriptMsMax: values['script-timeout'],
+    scriptHardMsMax: values['script-hard-timeout'],
+    scriptBytesMax: values['script-memory'],
+    hotKeySamples: values['hot-key-samples'],
+    hotKeyRate: values['hot-key-rate'],
+  };
+  return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
+}

@@ -1,0 +1,111 @@
+/** The settings of a proxy: those of a node that are about clients. */
+import { hostname, networkInterfaces } from 'node:os';
+import { CachectlError } from '../../model/index.ts';
+import type { NodeOptions } from '../../node/index.ts';
+import { nodeOptionsOf, nodeSettings } from './node-settings.ts';
+import { choice, word } from '../input/kinds.ts';
+import { setting, type Values } from '../input/settings.ts';
+
+/** All but what is about shards, which a proxy has none of. */
+const {
+  memory: _memory,
+  processes: _processes,
+  policy: _policy,
+  'warm-restart': _warmRestart,
+  'data-dir': _dataDirectory,
+  'max-downtime': _maxDowntime,
+  weight: _weight,
+  machine: _machine,
+  'announce-replication-port': _announceReplicationPort,
+  'replication-port': _replicationPort,
+  'replica-port': _replicaPort,
+  'tls-replica-port': _tlsReplicaPort,
+  'replication-backlog': _replicationBacklog,
+  'max-replica-lag': _maxReplicaLag,
+  'notify-keyspace-events': _notifyKeyspaceEvents,
+  'script-timeout': _scriptTimeout,
+  'script-hard-timeout': _scriptHardTimeout,
+  'script-memory': _scriptMemory,
+  'hot-key-samples': _hotKeySamples,
+  'hot-key-rate': _hotKeyRate,
+  ...ofClients
+} = nodeSettings;
+
+export const proxySettings = {
+  ...ofClients,
+  listen: setting(
+    nodeSettings.listen.kind,
+    { host: '127.0.0.1', port: 7600 },
+    'Address for clients.',
+  ),
+  name: setting(
+    nodeSettings.name.kind,
+    undefined,
+    'Name of the proxy. Default: proxy, the host name and the port.',
+  ),
+  'share-port': setting(
+    choice(['no', 'yes'] as const),
+    'no',
+    'Whether other proxies on this machine may listen on the same port (SO_REUSEPORT). The ' +
+      'kernel distributes the connections.',
+  ),
+  namespace: setting(
+    word('TENANT/NAME', /^[a-z0-9][a-z0-9_-]{0,62}\/[a-z0-9][a-z0-9_-]{0,62}$/),
+    undefined,
+    'Initial namespace of clients, such as default/jobs. Default: default/default.',
+  ),
+  meta: { ...nodeSettings.meta, summary: 'Meta peers of the cluster.' },
+  zone: { ...nodeSettings.zone, summary: 'Availability zone of the proxy.' },
+};
+
+export type ProxySettingValues = Values<typeof proxySettings>;
+
+/** For what clients track. */
+const MEMORY_BYTES = 64 * 1024 ** 2;
+const ANY_HOSTS: ReadonlySet<string> = new Set(['0.0.0.0', '::']);
+
+/** @throws {CachectlError} `ERR_CACHECTL_USAGE` where no cluster is named */
+export function proxyOptionsOf(values: ProxySettingValues, version: string): NodeOptions {
+  if (values.meta === undefined) {
+    const hint =
+      'Pass the addresses of the meta peers, such as --meta 10.0.0.1:7500,10.0.0.2:7500.';
+    throw new CachectlError('ERR_CACHECTL_USAGE', '--meta is missing', { hint });
+  }
+  const { 'tls-listen': tlsListen } = values;
+  const listen =
+    values.listen ?? (tlsListen === undefined ? proxySettings.listen.default : undefined);
+  const { host, port } = listen ?? tlsListen ?? proxySettings.listen.default;
+  const announceHost = values['announce-host'] ?? (ANY_HOSTS.has(host) ? ownAddress() : host);
+  const { 'split-batches': splitBatches = [], ...ofNode } = values;
+  const options = nodeOptionsOf(
+    {
+      ...ofNode,
+      ...(listen === undefined ? {} : { listen }),
+      name: values.name ?? nameFor(port),
+      memory: MEMORY_BYTES,
+      'announce-host': announceHost,
+    },
+    version,
+    values['share-port'] === 'yes',
+  );
+  const { cluster } = options;
+  const [tenant, name] = values.namespace?.split('/', 2) ?? [];
+  if (cluster === undefined) return options;
+  const entry = tenant === undefined || name === undefined ? {} : { entry: { tenant, name } };
+  return { ...options, cluster: { ...cluster, ...entry, splitBatches } };
+}
+
+/** Unique in its cluster, and the same after a restart. */
+function nameFor(port: number): string {
+  const host = hostname()
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9]+/g, '-');
+  return `proxy-${host}`.slice(0, 56) + `-${port}`;
+}
+
+/** By which other machines reach this one. */
+function ownAddress(): string {
+  const all = Object.values(networkInterfaces()).flatMap((found = []) => found);
+  const outer = all.find(({ internal, family }) => !internal && family === 'IPv4');
+  return outer?.address ?? hostname();
+}

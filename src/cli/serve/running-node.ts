@@ -1,0 +1,229 @@
+import { machine, release, totalmem, type } from 'node:os';
+import {
+  CacheNode,
+  NODE_SETTINGS,
+  NodeMetrics,
+  WarmUp,
+  type MakeFront,
+  type MakeNode,
+  type NodeOptions,
+  type ProcessFacts,
+} from '../../node/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
+import { createRuntime, type NodeRuntimeOptions } from '../../base/runtime/node/index.ts';
+import { filesLeft } from '../../base/runtime/node/machine.ts';
+import { connectionsFor } from './machine-fit.ts';
+import { holdAddress } from './held-address.ts';
+import type { RunningNodeHttp } from '../../observe/http/node-server.ts';
+import { openKnownNodes } from './known-nodes-file.ts';
+import { listenError } from './listen-error.ts';
+import { recordRun } from './run-record.ts';
+
+const FOR_NODES =
+  'This is the replication port. Stop the process that uses it, or set --replication-port.';
+const FOR_READERS =
+  'This is the port for replica reads. Stop the process that uses it, or set another --replica-port.';
+
+/** A cache node that serves in this process. */
+export interface RunningNode {
+  readonly node: CacheNode;
+  /** Rejects when the cluster will not have the node. */
+  readonly failed: Promise<never>;
+  /** Resolves when a client asks the node to stop, or `cluster stop` does. */
+  readonly dismissed: Promise<Dismissal>;
+  /** Where it serves HTTP, if it does. */
+  readonly http?: Address;
+  /**
+   * Takes no more clients, sends what is under way, closes, and saves for a warm restart. It may be called
+   * again, which repeats a save that has failed.
+   *
+   * @throws {CachectlError} `ERR_CACHECTL_DATA_DIR`
+   */
+  stop(): Promise<void>;
+}
+
+interface Dismissal {
+  readonly by: 'client' | 'cluster';
+  readonly isSaveWanted: boolean;
+  /** The process is to stay until it gets a signal. */
+  readonly keepsRunning: boolean;
+}
+
+/** A step of a warm restart, as a promise. */
+function finished(step: (done: (error: Error | undefined) => void) => void): Promise<void> {
+  return new Promise((resolve, reject) => step((error) => (error ? reject(error) : resolve())));
+}
+
+/** Clients that a Redis takes by default: nobody who sets nothing counts on more. */
+const CLIENTS_EXPECTED = 10_000;
+
+/**
+ * @param makeFront makes it a proxy
+ * @param beforeStart runs once the node has its address, and before it loads data or joins a cluster
+ * @throws {CachectlError} `ERR_CACHECTL_LISTEN`
+ */
+export async function runNode(
+  options: NodeOptions,
+  runtimeOptions: NodeRuntimeOptions,
+  makeFront?: MakeFront,
+  beforeStart?: () => Promise<void>,
+): Promise<RunningNode> {
+  const runtime = await holdAddress(createRuntime(runtimeOptions), options);
+  await beforeStart?.();
+  const files = filesLeft();
+  const connectionsMax = files === undefined ? Infinity : connectionsFor(files);
+  const failure = Promise.withResolvers<never>();
+  // Whoever starts a node may not be waiting yet.
+  failure.promise.catch(() => undefined);
+  const dismissal = Promise.withResolvers<Dismissal>();
+  let isSaveDue = true;
+  const onShutdown = (isSaveWanted: boolean): void => {
+    isSaveDue &&= isSaveWanted;
+    dismissal.resolve({ by: 'client', isSaveWanted, keepsRunning: false });
+  };
+  const onStopOrdered = (keepsRunning: boolean): void =>
+    dismissal.resolve({ by: 'cluster', isSaveWanted: true, keepsRunning });
+  // A proxy of `node start --processes` never outlives its meta peer.
+  const isPart = process.connected && options.sharesPorts === true;
+  const needsNodes = makeFront !== undefined && !isPart;
+  const cluster = options.cluster && {
+    ...options.cluster,
+    knownNodes: needsNodes ? await openKnownNodes(options.cluster.meta, runtime.log) : undefined,
+    onRefused: failure.reject,
+    onStopOrdered,
+  };
+  const node = new CacheNode(
+    runtime,
+    {
+      ...options,
+      ...(cluster === undefined ? {} : { cluster }),
+      connectionsMax,
+      onShutdown,
+    },
+    processFacts,
+    makeFront,
+  );
+  const { warmRestart } = node;
+  if (warmRestart !== undefined) await finished((done) => warmRestart.open(done));
+  await new Promise<void>((resolve, reject) => {
+    node.start((error, address) => {
+      if (error === undefined) {
+        resolve();
+        return;
+      }
+      const fail = (): void => reject(listenError(address, error, purposeOf(address, options)));
+      if (warmRestart === undefined) fail();
+      else node.stop(() => warmRestart.save(fail));
+    });
+  });
+  const wanted = options.settings?.clientsMax ?? NODE_SETTINGS.clientsMax;
+  const { clientsMax } = node.settings;
+  const isAskedFor = options.settings?.clientsMax !== undefined;
+  if (clientsMax < (isAskedFor ? wanted : CLIENTS_EXPECTED)) {
+    const message = `max-clients reduced from ${wanted} to ${clientsMax} because of the open file limit`;
+    runtime.log.write('warn', message, { hint: 'ulimit -n' });
+  }
+  // Let go at its end: its nodes have memory of their own.
+  let warmUp: WarmUp | undefined;
+  if (options.cluster !== undefined && makeFront === undefined) {
+    const makeNode: MakeNode = (...given) => new CacheNode(...given);
+    warmUp = new WarmUp(runtime, makeNode, () => (warmUp = undefined));
+  }
+  let closed: Promise<void> | undefined;
+  return {
+    node,
+    failed: failure.promise,
+    dismissed: dismissal.promise,
+    stop: async () => {
+      warmUp?.stop();
+      await (closed ??= new Promise<void>((resolve) => node.stop(resolve)));
+      if (warmRestart === undefined || !isSaveDue) return;
+      await finished((done) => warmRestart.save(done));
+      isSaveDue = false;
+    },
+  };
+}
+
+/** Serves a node's metrics and health on an HTTP server that already listens. */
+export async function runNodeHttp(
+  running: RunningNode,
+  http: RunningNodeHttp,
+  options: { readonly token: string | undefined; readonly version: string },
+): Promise<RunningNode> {
+  const { MetricsPage } = await import('../../observe/http/metrics-page.ts');
+  const { node } = running;
+  const source = new NodeMetrics(node);
+  const record = await recordRun('node', node.address, node.runtime.log);
+  const { death } = record;
+  const metrics = new MetricsPage(() => source.read(), { role: 'node', death, ...options });
+  // The first takes longest, and clients would wait meanwhile.
+  await metrics.answer(undefined);
+  http.serve({ metrics, source });
+  node.cluster?.tellDetails({ httpPort: http.address.port });
+  const stopBoth = async () => {
+    await http.close();
+    try {
+      await running.stop();
+    } finally {
+      await record.end();
+    }
+  };
+  return { ...running, http: http.address, stop: stopBoth };
+}
+
+/** Sends spans of the commands that clients trace to an OpenTelemetry collector, if one is named. */
+export async function exportTraces(
+  running: RunningNode,
+  options: {
+    /** The address of the collector as a whole. */
+    readonly endpoint: string | undefined;
+    /** For spans alone. */
+    readonly url: string | undefined;
+    readonly name: string;
+    readonly version: string;
+  },
+): Promise<RunningNode> {
+  const { endpoint, url, name, version } = options;
+  if (endpoint === undefined && url === undefined) return running;
+  const { TraceExporter, tracesUrl } = await import('../../observe/http/trace-exporter.ts');
+  const { node } = running;
+  const { host, port } = node.address;
+  const { announceHost = host, announcePort = port } = node.cluster?.options ?? {};
+  const exporter = new TraceExporter({
+    url: url ?? tracesUrl(endpoint ?? ''),
+    address: { host: announceHost, port: announcePort },
+    name,
+    version,
+  });
+  running.node.traces.sink = exporter;
+  const stopBoth = async () => {
+    try {
+      await running.stop();
+    } finally {
+      await exporter.close();
+    }
+  };
+  return { ...running, stop: stopBoth };
+}
+
+/** Undefined of the address that was asked for in so many words. */
+function purposeOf(address: Address, { listen, cluster }: NodeOptions): string | undefined {
+  if (address === listen) return undefined;
+  return address.port === cluster?.replicaPort ? FOR_READERS : FOR_NODES;
+}
+
+const OS = `${type()} ${release()} ${machine()}`;
+
+function processFacts(): ProcessFacts {
+  const { user, system } = process.cpuUsage();
+  return {
+    pid: process.pid,
+    residentBytes: process.memoryUsage.rss(),
+    userCpuUs: user,
+    systemCpuUs: system,
+    version: process.version,
+    os: OS,
+    executable: process.execPath,
+    systemMemoryBytes: totalmem(),
+  };
+}

@@ -1,0 +1,79 @@
+/** The hosts and memory of `cachectl init`, from flags or prompts. */
+import { Flags } from '@oclif/core';
+import { CachectlError } from '../../model/errors.ts';
+import { canPrompt, promptContext } from '../input/confirm.ts';
+import { badValue, type Kind } from '../input/kinds.ts';
+import { nodeSettings } from '../serve/node-settings.ts';
+import { defaultMetaHosts, hostList, type Machine, type MachineOrder } from './inventory.ts';
+
+const memory = nodeSettings.memory.kind;
+
+const hostsFlag = (summary: string) => Flags.string({ summary, helpValue: hostList.label });
+
+export const machineFlags = {
+  hosts: hostsFlag('Machines that run a cache node, by the address at which clients reach them.'),
+  memory: Flags.string({
+    summary: 'Memory for data on each node. With --add, the default is that of the last node.',
+    helpValue: memory.label,
+  }),
+  'meta-hosts': hostsFlag(
+    'Machines that run a meta peer. Default: the first three hosts, or the first if there are fewer. With --add: none.',
+  ),
+  'proxy-hosts': hostsFlag('Machines that run a proxy for non-cluster clients. Default: none.'),
+  zones: Flags.string({
+    summary: 'Availability zones, assigned to the hosts in turn.',
+    helpValue: '<zone,…>',
+  }),
+};
+
+type MachineFlags = { readonly [Name in keyof typeof machineFlags]: string | undefined };
+
+/**
+ * @param existing the machines of the cluster; none for a new one
+ * @throws {CachectlError} for a value that is invalid, or missing where nobody can be asked
+ */
+export async function readMachineOrder(
+  flags: MachineFlags,
+  existing: readonly Machine[],
+): Promise<MachineOrder> {
+  const given = <T>(name: keyof MachineFlags, kind: Kind<T>): T | undefined => {
+    const text = flags[name];
+    return text === undefined ? undefined : parsed(`--${name}`, text, kind);
+  };
+  const isNew = existing.length === 0;
+  const [meta, proxy] = [given('meta-hosts', hostList), given('proxy-hosts', hostList)];
+  const zones = flags.zones
+    ?.split(',')
+    .map((zone) => parsed('--zones', zone.trim(), nodeSettings.zone.kind));
+  const needsNodes = isNew || (meta === undefined && proxy === undefined);
+  const node =
+    given('hosts', hostList) ??
+    (needsNodes
+      ? await ask('--hosts', 'Hosts of the cache nodes, separated by commas:', hostList)
+      : []);
+  const bytes =
+    given('memory', memory) ??
+    memory.parse(existing.findLast((machine) => machine.memory !== undefined)?.memory ?? '') ??
+    (await ask('--memory', 'Memory for data on each node, such as 4gb:', memory));
+  return {
+    hosts: { node, meta: meta ?? (isNew ? defaultMetaHosts(node) : []), proxy: proxy ?? [] },
+    memory: memory.format(bytes),
+    zones: zones ?? [],
+  };
+}
+
+export function parsed<T>(place: string, text: string, kind: Kind<T>): T {
+  const value = kind.parse(text);
+  if (value === undefined) throw badValue(place, text, kind.form);
+  return value;
+}
+
+async function ask<T>(flag: string, message: string, kind: Kind<T>): Promise<T> {
+  if (!canPrompt()) {
+    const hint = 'For example: cachectl init prod --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --memory 4gb';
+    throw new CachectlError('ERR_CACHECTL_USAGE', `${flag} is missing`, { hint });
+  }
+  const { input } = await import('@inquirer/prompts');
+  const validate = (text: string) => kind.parse(text) !== undefined || `expected ${kind.form}`;
+  return parsed(flag, await input({ message, validate }, promptContext()), kind);
+}

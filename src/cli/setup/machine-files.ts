@@ -1,0 +1,103 @@
+/**
+ * The config files and tokens of one machine. Pure.
+ *
+ * Only meta peers get the admin token. Paths of certificates are relative, so that the same files work
+ * in the machine's folder and in /etc/cachectl.
+ */
+import { isIP } from 'node:net';
+import { stringify } from 'yaml';
+import { isLoopback } from '../../model/loopback.ts';
+import { formatAddress } from '../../model/quantities.ts';
+import { folderOf, rolesOf, type Machine, type ProcessRole } from './inventory.ts';
+
+export const PORTS = Object.freeze({
+  meta: { main: 7500, http: 7580 },
+  node: { main: 7400, http: 7480 },
+  proxy: { main: 7600, http: 7680 },
+});
+
+export interface Tokens {
+  readonly admin: string;
+  readonly join: string;
+  readonly metrics: string;
+}
+
+export interface ClusterLayout {
+  /** All of them, including those that are being added. */
+  readonly machines: readonly Machine[];
+  /** False: the cluster exists, so a meta peer waits for `meta add`. */
+  readonly isNew: boolean;
+  readonly tokens: Tokens;
+}
+
+export const addressOf = ({ host }: Machine, role: ProcessRole): string =>
+  formatAddress({ host, port: PORTS[role].main });
+
+export const metaAddresses = (machines: readonly Machine[]): string[] =>
+  machines.filter(({ meta }) => meta !== undefined).map((one) => addressOf(one, 'meta'));
+
+/** By file name. */
+export function machineFiles(machine: Machine, layout: ClusterLayout): Map<string, string> {
+  return new Map(
+    rolesOf(machine).flatMap((role) => [
+      [`${role}.yaml`, configOf(machine, role, layout)],
+      [`${role}.env`, environmentOf(role, layout.tokens)],
+    ]),
+  );
+}
+
+function environmentOf(role: ProcessRole, { admin, join, metrics }: Tokens): string {
+  const own =
+    role === 'meta'
+      ? [`CACHECTL_ADMIN_TOKEN=${admin}`, `CACHECTL_JOIN_TOKEN=${join}`]
+      : [`CACHECTL_META_TOKEN=${join}`];
+  return [...own, `CACHECTL_METRICS_TOKEN=${metrics}`, ''].join('\n');
+}
+
+function configOf(machine: Machine, role: ProcessRole, layout: ClusterLayout): string {
+  const { host } = machine;
+  // On the machine itself, its name often resolves to a loopback address. `::` accepts IPv4 too.
+  const listenHost = isIP(host) !== 0 || isLoopback(host) ? host : '::';
+  const listen = formatAddress({ host: listenHost, port: PORTS[role].main });
+  const member = {
+    'tls-listen': listen,
+    'announce-host': host,
+    meta: metaAddresses(layout.machines),
+  };
+  const own = {
+    meta: {
+      listen,
+      'data-dir': '/var/lib/cachectl',
+      ...(layout.isNew && foundingSettings(layout)),
+    },
+    node: { ...member, memory: machine.memory, machine: host, zone: machine.zone },
+    proxy: member,
+  };
+  const settings = {
+    name: machine[role],
+    ...own[role],
+    http: formatAddress({ host: listenHost, port: PORTS[role].http }),
+    'tls-cert': `${folderOf(machine)}.crt`,
+    'tls-key': `${folderOf(machine)}.key`,
+    'tls-ca': 'ca.crt',
+    'tls-mode': 'require',
+    'log-format': 'json',
+  };
+  return `# All settings: cachectl ${role} start --help\n${stringify(settings)}${role === 'node' ? WARM_RESTART : ''}`;
+}
+
+/** The directory is the `StateDirectory` of the systemd unit. */
+const WARM_RESTART = `# To keep the data over a planned restart:
+# warm-restart: yes
+# data-dir: /var/lib/cachectl-node
+`;
+
+function foundingSettings({ machines }: ClusterLayout): object {
+  const peers = machines.filter(({ meta }) => meta !== undefined);
+  const nodes = machines.filter(({ node }) => node !== undefined).length;
+  return {
+    peers: peers.map((peer) => `${peer.meta}=${addressOf(peer, 'meta')}`),
+    'initial-nodes': nodes,
+    replicas: Math.min(1, nodes - 1),
+  };
+}

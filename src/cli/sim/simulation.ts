@@ -1,0 +1,327 @@
+/** What `sim run` does: campaigns over targets, their progress, and what comes of them. */
+import { existsSync } from 'node:fs';
+import { plural } from '../../model/few.ts';
+import { CachectlError } from '../../model/index.ts';
+import { clock } from '../../base/runtime/node/clock.ts';
+import { differences, junit, openTarget, reportFailure, WORLDS } from '../../sim/index.ts';
+import type { Campaign, Runnable, SeedResult, Target } from '../../sim/index.ts';
+import { runCampaign, runSeed, writeFailure } from '../../sim/host/index.ts';
+import { recordRun, type Recorded } from '../../sim/scenarios/service/index.ts';
+import { expectationLines, expectationPage, type Judged } from './expectations.ts';
+import { readScenarioText } from './scenario-text.ts';
+import { orUsageError } from './usage-error.ts';
+import type { Report } from '../output/output.ts';
+
+export interface SimulateOptions {
+  readonly targets: readonly string[];
+  readonly seed: number;
+  /** A file's own seed counts unless one was given. */
+  readonly isSeedGiven: boolean;
+  readonly seeds: number;
+  readonly milliseconds: number;
+  readonly jobs: number;
+  readonly failuresDirectory: string;
+  readonly version: string;
+  readonly requiresPoints: boolean;
+  /** Protections that are left out, one at a time; `each` stands for all that a file names. */
+  readonly without: readonly string[];
+  readonly wantsPage: boolean;
+  readonly signal: AbortSignal;
+  readonly say: (message: string) => void;
+  readonly warn: (message: string) => void;
+}
+
+interface Outcome {
+  readonly target: string;
+  /** The protection that is left out. */
+  readonly without: string | undefined;
+  readonly runnable: Runnable;
+  /** What goes wrong for want of the protection, in a comparison. */
+  readonly differences: readonly string[] | undefined;
+  readonly campaign: Campaign;
+  readonly seconds: number;
+  readonly seedFirst: number;
+  readonly seedResults: readonly SeedResult[];
+  readonly recorded: Recorded | undefined;
+}
+
+export interface Simulated {
+  readonly report: Report;
+  readonly hasFailed: boolean;
+  readonly junit: string;
+  /** One run of each scenario of a service, as HTML. */
+  readonly page: () => Promise<string>;
+}
+
+/** Stands for all that there are, one after another. */
+export const EACH = 'each';
+
+const FAILURES_WRITTEN_MAX = 10;
+const PROGRESS_MS = 1000;
+/** Where nobody watches, a line is said this much less often. */
+const PROGRESS_QUIET_FACTOR = 10;
+/** Trace hashes are listed for campaigns up to this size. */
+const HASHES_MAX = 10_000;
+
+export async function simulateTargets(options: SimulateOptions): Promise<Simulated> {
+  const outcomes: Outcome[] = [];
+  const targets: Wanted[] = [];
+  for (const name of options.targets) targets.push(...(await usable(name, options)));
+  if (options.wantsPage && !targets.some(({ hasPage }) => hasPage)) {
+    const message = 'HTML reports are available only for service scenarios (files with version 2)';
+    throw new CachectlError('ERR_CACHECTL_VALUE', message, { hint: 'See docs/scenarios.md.' });
+  }
+  for (const { target, isComparison } of targets) {
+    // The file as it is comes before what it is compared with.
+    const whole = isComparison
+      ? outcomes.findLast(({ without }) => without === undefined)
+      : undefined;
+    outcomes.push(await simulate(target, whole?.campaign, options));
+    if (options.signal.aborted) break;
+  }
+  const hasFailed = outcomes.some(({ campaign, differences: found }) => {
+    if (found !== undefined) return found.length === 0;
+    return campaign.failures.length > 0 || (options.requiresPoints && campaign.missed.length > 0);
+  });
+  const judged = outcomes.map((outcome): Judged => {
+    const seed = outcome.campaign.failures.at(0)?.seed ?? outcome.seedFirst;
+    return { ...outcome, seed };
+  });
+  return {
+    report: { ...reportOf(outcomes), above: (room) => expectationLines(judged, room) },
+    page: () => expectationPage(judged),
+    hasFailed,
+    junit: junit(outcomes, options.requiresPoints),
+  };
+}
+
+interface Wanted {
+  /** Whether it has a page to show. */
+  readonly hasPage: boolean;
+  readonly target: Target;
+  readonly isComparison: boolean;
+}
+
+async function usable(name: string, { without, warn }: SimulateOptions): Promise<Wanted[]> {
+  const isFile = /[./]/.test(name) || existsSync(name);
+  const target: Target = isFile
+    ? { kind: 'file', name, text: await readScenarioText(name, warn) }
+    : { kind: 'world', name };
+  return orUsageError(() => {
+    const { service } = openTarget(target, WORLDS);
+    if (target.kind === 'world' || without.length === 0) {
+      return [{ target, isComparison: false, hasPage: service !== undefined }];
+    }
+    if (!without.includes(EACH)) {
+      return without.map((protection) => {
+        openTarget({ ...target, without: protection }, WORLDS);
+        return { target: { ...target, without: protection }, isComparison: false, hasPage: true };
+      });
+    }
+    const others = Object.keys(service?.without ?? {}).map((protection) => ({
+      target: { ...target, without: protection },
+      isComparison: true,
+      hasPage: true,
+    }));
+    return [{ target, isComparison: false, hasPage: service !== undefined }, ...others];
+  });
+}
+
+async function simulate(
+  target: Target,
+  whole: Campaign | undefined,
+  options: SimulateOptions,
+): Promise<Outcome> {
+  let recorded: Recorded | undefined;
+  const runnable = recording(openTarget(target, WORLDS), (latest) => (recorded = latest));
+  const fixed = options.isSeedGiven ? undefined : runnable.seed;
+  const seedResults: SeedResult[] = [];
+  const beginUs = clock.monotonicUs();
+  const secondsSince = (): number => (clock.monotonicUs() - beginUs) / 1e6;
+  const progress = new Progress(runnable.title, options.say);
+  let written = 0;
+  let described = Promise.resolve();
+  const campaign = await runCampaign({
+    target,
+    runnable,
+    seedFirst: fixed ?? options.seed,
+    seeds: fixed === undefined ? options.seeds : 1,
+    milliseconds: options.milliseconds,
+    jobs: options.jobs,
+    signal: options.signal,
+    onResult: (result, soFar) => {
+      if (seedResults.length < HASHES_MAX) seedResults.push(result);
+      progress.show(soFar, secondsSince());
+      if (result.failure === undefined || whole !== undefined) return undefined;
+      written += 1;
+      if (written > FAILURES_WRITTEN_MAX) return undefined;
+      progress.interrupt();
+      // One after another, whatever thread they come from.
+      described = described.then(async () => {
+        options.say(await describeFailure(target, result.seed, options));
+      });
+      return described;
+    },
+  });
+  progress.interrupt();
+  const seconds = secondsSince();
+  const seedFirst = fixed ?? options.seed;
+  const without = target.kind === 'file' ? target.without : undefined;
+  const found = whole === undefined ? undefined : differences(whole, campaign);
+  const outcome = { target: nameOf(target), without, runnable, differences: found, campaign };
+  return { ...outcome, seconds, seedFirst, seedResults, recorded };
+}
+
+/** Hands over the measurements of each run of a service, so that plots need no second run. */
+function recording(runnable: Runnable, onRecorded: (recorded: Recorded) => void): Runnable {
+  if (runnable.service === undefined) return runnable;
+  return {
+    ...runnable,
+    async runAsync(seed, options) {
+      const recorded = await recordRun(runnable.scenario(seed), options);
+      onRecorded(recorded);
+      return recorded.result;
+    },
+  };
+}
+
+/** As it is written behind `sim run`. */
+const nameOf = (target: Target): string =>
+  target.kind === 'file' && target.without !== undefined
+    ? `${target.name} --without ${target.without}`
+    : target.name;
+
+/** Runs it again for what a campaign does not keep, and writes it down. */
+async function describeFailure(
+  target: Target,
+  seed: number,
+  options: SimulateOptions,
+): Promise<string> {
+  const runnable = openTarget(target, WORLDS);
+  const scenario = runnable.scenario(seed);
+  const result = await runSeed(runnable, seed, options.signal);
+  const again = `cachectl sim run ${nameOf(target)} --seed ${seed}`;
+  if (result === undefined) return `seed ${seed} failed. For the report, run: ${again}`;
+  if (result.failure === undefined) {
+    return `seed ${seed} failed, but passes when repeated: the run is not deterministic`;
+  }
+  const path = writeFailure(options.failuresDirectory, scenario, result, options.version);
+  const report = reportFailure(scenario, result, {
+    replay: `cachectl sim replay ${path}`,
+    room: process.stderr.columns,
+    // What a service expected is not explained by the last words of the cluster's parts.
+    ...(result.failure.oracle === 'expectation' ? { transitions: 0 } : {}),
+  });
+  return `${report}\nseed      ${again}\n`;
+}
+
+function reportOf(outcomes: readonly Outcome[]): Report {
+  const data = outcomes.map(({ target, differences: found, campaign, seconds, seedResults }) => ({
+    target,
+    ...(found === undefined ? {} : { differences: found }),
+    seeds: campaign.seeds,
+    seconds: round(seconds),
+    events: campaign.steps,
+    eventsPerSecond: Math.round(campaign.steps / seconds),
+    seedsPerMinute: Math.round((campaign.seeds * 60) / seconds),
+    virtualSeconds: round(campaign.virtualUs / 1e6),
+    virtualOverReal: round(campaign.virtualUs / 1e6 / seconds),
+    faults: Object.fromEntries(campaign.injected),
+    points: Object.fromEntries(campaign.points),
+    missed: campaign.missed,
+    expected: campaign.expected,
+    failures: campaign.failures.map(({ seed, traceHash, failure }) => ({
+      seed,
+      traceHash,
+      ...failure,
+    })),
+    traceHashes: Object.fromEntries(
+      seedResults
+        .toSorted((a, b) => a.seed - b.seed)
+        .map(({ seed, traceHash }) => [seed, traceHash]),
+    ),
+  }));
+  return {
+    kind: 'SimulationReport',
+    data,
+    view: {
+      columns: [
+        { title: 'target' },
+        { title: 'seeds', align: 'right' },
+        { title: 'failures', align: 'right' },
+        { title: 'faults', align: 'right' },
+        { title: 'points' },
+        { title: 'virtual', align: 'right', givesWay: true },
+        { title: 'events/s', align: 'right', givesWay: true },
+        { title: 'seeds/min', align: 'right', givesWay: true },
+        { title: 'never reached', wide: true },
+      ],
+      rows: outcomes.map(rowOf),
+    },
+    names: outcomes.flatMap(({ campaign }) => campaign.failures.map(({ seed }) => String(seed))),
+  };
+}
+
+function rowOf({ target, campaign, seconds }: Outcome): Array<string | number> {
+  const { points, missed } = campaign;
+  return [
+    target,
+    campaign.seeds,
+    campaign.failures.length,
+    campaign.faults,
+    `${points.length - missed.length}/${points.length}`,
+    virtualTime(campaign.virtualUs),
+    Math.round(campaign.steps / seconds),
+    Math.round((campaign.seeds * 60) / seconds),
+    missed.join(', '),
+  ];
+}
+
+function virtualTime(virtualUs: number): string {
+  const seconds = virtualUs / 1e6;
+  if (seconds < 120) return `${seconds.toFixed(1)} s`;
+  return seconds < 7200 ? `${(seconds / 60).toFixed(1)} min` : `${(seconds / 3600).toFixed(1)} h`;
+}
+
+function round(value: number): number {
+  return Math.round(value * 1000) / 1000;
+}
+
+/** One line that says how far a campaign is: rewritten for a person, rare for a log. */
+class Progress {
+  readonly #title: string;
+  readonly #say: (message: string) => void;
+  readonly #isTerminal = process.stderr.isTTY;
+  #lastUs = clock.monotonicUs();
+  #isShown = false;
+
+  constructor(title: string, say: (words: string) => void) {
+    this.#title = title;
+    this.#say = say;
+  }
+
+  show(campaign: Campaign, seconds: number): void {
+    const nowUs = clock.monotonicUs();
+    const everyMs = this.#isTerminal ? PROGRESS_MS : PROGRESS_MS * PROGRESS_QUIET_FACTOR;
+    if (nowUs - this.#lastUs < everyMs * 1000) return;
+    this.#lastUs = nowUs;
+    const { points, missed, failures } = campaign;
+    const line = [
+      `${this.#title}: ${plural(campaign.seeds, 'seed')}`,
+      `${Math.round((campaign.seeds * 60) / seconds)}/min`,
+      `${virtualTime(campaign.virtualUs)} of virtual time`,
+      plural(campaign.faults, 'fault'),
+      `${points.length - missed.length}/${points.length} points`,
+      plural(failures.length, 'failure'),
+    ].join(' · ');
+    if (this.#isTerminal) process.stderr.write(`\r\u001b[K${line}`);
+    else this.#say(line);
+    this.#isShown = this.#isTerminal;
+  }
+
+  /** Makes room for other words. */
+  interrupt(): void {
+    if (this.#isShown) process.stderr.write('\r\u001b[K');
+    this.#isShown = false;
+  }
+}

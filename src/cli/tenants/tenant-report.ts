@@ -1,0 +1,52 @@
+import type { OperationOutput } from '../../meta/admin/index.ts';
+import { describeRefusals } from './quota-refusals.ts';
+import { formatSize } from '../../model/quantities.ts';
+import { roughSize, when } from '../admin/admin-views.ts';
+
+/** A tenant in lines: what it is allowed, and what it uses. */
+export function tenantInWords({
+  tenant,
+  namespaces,
+  usage,
+  replicas,
+  losses = [],
+}: OperationOutput<'tenant.show'>): string {
+  const { maxMemoryBytes, maxBandwidthBytes, maxUnreplicated } = tenant;
+  const size = (bytes: number | undefined) =>
+    bytes === undefined ? 'no limit' : formatSize(bytes);
+  const used = (amount: number | string, limit: number | string | undefined) =>
+    limit === undefined ? `${amount} (no limit)` : `${amount} of ${limit}`;
+  const risk = [
+    ...(maxUnreplicated.ms === undefined ? [] : [`${maxUnreplicated.ms}ms`]),
+    ...(maxUnreplicated.bytes === undefined ? [] : [formatSize(maxUnreplicated.bytes)]),
+  ];
+  const reads = usage.hits + usage.misses;
+  const ratio = reads === 0 ? '-' : `${((100 * usage.hits) / reads).toFixed(1)} %`;
+  const lines: ReadonlyArray<readonly [string, string]> = [
+    ['name', tenant.name],
+    ['policy', tenant.policy],
+    [
+      'memory',
+      `${used(roughSize(usage.bytes), maxMemoryBytes && size(maxMemoryBytes))}, excluding replicas`,
+    ],
+    ['keys', `${usage.keys}, ${usage.items} including replicas`],
+    ['qps', used(usage.opsPerSecond, tenant.maxQps)],
+    ['connections', used(usage.connections, tenant.maxConnections)],
+    ['bandwidth', size(maxBandwidthBytes)],
+    ...(usage.refused === undefined ? [] : [['refused', describeRefusals(usage.refused)] as const]),
+    [
+      'replicas',
+      replicas === tenant.replicas ? `${replicas}` : `${replicas}, ${tenant.replicas} requested`,
+    ],
+    ['ack', tenant.ack],
+    ['priority', tenant.priority ?? 'normal'],
+    ['unreplicated', risk.length === 0 ? 'no limit' : `at most ${risk.join(' or ')}`],
+    ['hits', `${ratio}, ${usage.evicted} evicted`],
+    ...losses.map(({ sinceMs, words }) => ['lost', `since ${when(sinceMs)}: ${words}`] as const),
+    ['secret', tenant.hasSecret ? 'yes' : 'no'],
+    ['namespaces', namespaces.map(({ name }) => name).join(', ')],
+    ['revision', String(tenant.revision)],
+  ];
+  const width = Math.max(...lines.map(([title]) => title.length));
+  return lines.map(([title, words]) => `${title.padEnd(width)}  ${words}`).join('\n');
+}

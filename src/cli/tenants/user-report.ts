@@ -1,0 +1,59 @@
+/** Users as people see them, and what is said of rules that have no effect here. */
+import { parseRules, RuleError } from '../../model/access-rules.ts';
+import { suggest } from '../../model/suggest.ts';
+import type { UserView } from '../../meta/admin/index.ts';
+import type { Report } from '../output/output.ts';
+
+export function userReport(users: readonly UserView[]): Report {
+  return {
+    kind: 'UserList',
+    data: users,
+    view: {
+      columns: [
+        { title: 'tenant' },
+        { title: 'name' },
+        { title: 'on' },
+        { title: 'secrets', align: 'right' },
+        { title: 'rules' },
+      ],
+      rows: users.map(({ tenant, name, isOn, isOpen, secrets, rules }) => [
+        tenant,
+        name,
+        isOn ? 'yes' : 'no',
+        isOpen === true ? 'any' : secrets,
+        rules,
+      ]),
+    },
+    names: users.map(({ name }) => name),
+  };
+}
+
+/** What rules name that this release does not have: an existing file may be of a server that does. */
+export async function unknownNames(rules: string): Promise<string[]> {
+  const { commandNames, CATEGORIES } = await import('../../node/index.ts');
+  const known = new Set(commandNames());
+  const words = (): readonly string[] => {
+    try {
+      return parseRules(rules).sets.flatMap(({ commands }) => commands);
+    } catch (error) {
+      // The peers say what is wrong.
+      if (error instanceof RuleError) return [];
+      throw error;
+    }
+  };
+  return words().flatMap((rule) => {
+    const name = rule.slice(1);
+    const isCategory = name.startsWith('@');
+    const isKnown = isCategory
+      ? name === '@all' || CATEGORIES.includes(name.slice(1))
+      : known.has(name) || known.has(name.split('|')[0]);
+    if (isKnown) return [];
+    const near = isCategory
+      ? suggest(name.slice(1), [...CATEGORIES])
+      : suggest(name.split('|')[0], [...known]);
+    const hint = near === undefined ? '' : ` Did you mean ${isCategory ? '@' : ''}${near}?`;
+    return [
+      `unknown ${isCategory ? 'category' : 'command'} ${name}: ${rule} has no effect.${hint}`,
+    ];
+  });
+}

@@ -1,0 +1,152 @@
+/**
+ * A directory with an authority and the certificates that it has issued: `ca.crt` with `ca.key`, and
+ * for each name a `.crt` and a `.key`. Files are replaced whole, the key first: who finds it without its
+ * certificate waits for that.
+ */
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { CachectlError } from '../../model/errors.ts';
+import { parseAddress } from '../../model/quantities.ts';
+import {
+  blocksOf,
+  certificatesOf,
+  hostsOf,
+  isMember,
+  MEMBER_NAME,
+  nameOf,
+} from '../../base/runtime/node/tls/certificate-files.ts';
+import {
+  makeAuthority,
+  makeCertificate,
+  makeRevocations,
+  type Pair,
+} from '../../base/runtime/node/tls/certificate-maker.ts';
+import { badValue } from '../input/kinds.ts';
+
+const AUTHORITY = 'ca';
+/** Where clients look on the machine itself. */
+const LOCAL_HOSTS = ['localhost', '127.0.0.1', '::1'];
+const HOST = /^(?:\*\.)?[a-z0-9_](?:[a-z0-9_.-]{0,251}[a-z0-9])?$|^[0-9a-f:.]+$/i;
+
+export interface CertificateOrder {
+  readonly directory: string;
+  readonly name: string;
+  /** Names and addresses, as people write them. */
+  readonly hosts: readonly string[];
+  readonly days: number;
+  /** Whether it is that of a client, and of no part of the cluster. */
+  readonly isOfClient: boolean;
+}
+
+export interface WrittenFile {
+  readonly path: string;
+  readonly meaning: string;
+}
+
+/** @throws {CachectlError} where there is one of that name, or no key to sign it */
+export async function createCertificate(order: CertificateOrder): Promise<WrittenFile[]> {
+  const { directory, name, isOfClient, days } = order;
+  const hosts = order.hosts.map(checkedHost);
+  const path = join(directory, `${name}.crt`);
+  if (name === AUTHORITY) throw badValue('--name', name, "a name other than the CA's");
+  if (existsSync(path)) {
+    const hint = `To renew it: cachectl cert renew --dir ${directory} --name ${name}. To create another, pass --name.`;
+    throw new CachectlError('ERR_CACHECTL_EXISTS', `${path} already exists`, { hint });
+  }
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const written: WrittenFile[] = [];
+  if (!existsSync(join(directory, `${AUTHORITY}.crt`))) {
+    written.push(
+      ...writePair(directory, AUTHORITY, await makeAuthority('cachectl'), {
+        certificate: 'CA certificate: for all processes and clients',
+        key: 'CA private key: store it elsewhere',
+      }),
+    );
+  }
+  const all = isOfClient ? hosts : [...new Set([...hosts, ...LOCAL_HOSTS, MEMBER_NAME])];
+  const made = await makeCertificate(authorityIn(directory), { name, hosts: all, days });
+  const whose = isOfClient ? 'the client' : 'all cluster members';
+  return [
+    ...written,
+    ...writePair(directory, name, made, {
+      certificate: `certificate for ${whose}`,
+      key: `private key: only for ${whose}`,
+    }),
+  ];
+}
+
+/**
+ * Makes another certificate, with a key of its own, for the names of the one that there is.
+ *
+ * @param hosts instead of those that it has; none: the same
+ */
+export async function renewCertificate(
+  order: Omit<CertificateOrder, 'isOfClient'>,
+): Promise<WrittenFile[]> {
+  const { directory, name, days } = order;
+  const path = join(directory, `${name}.crt`);
+  if (!existsSync(path)) {
+    const hint = `To create it: cachectl cert create --dir ${directory} --name ${name}`;
+    throw new CachectlError('ERR_CACHECTL_NOT_FOUND', `${path} does not exist`, { hint });
+  }
+  const [before] = certificatesOf(path);
+  const given = order.hosts.map(checkedHost);
+  const own = isMember(before) ? [...LOCAL_HOSTS, MEMBER_NAME] : [];
+  const hosts = given.length === 0 ? hostsOf(before) : [...new Set([...given, ...own])];
+  const made = await makeCertificate(authorityIn(directory), { name, hosts, days });
+  return writePair(directory, name, made, {
+    certificate: 'running processes reload it within ten seconds, or immediately on SIGHUP',
+    key: 'private key',
+  });
+}
+
+/** Adds a certificate to the list of those that the authority has withdrawn. */
+export async function revokeCertificate(directory: string, file: string): Promise<WrittenFile> {
+  const [certificate] = certificatesOf(file);
+  const path = join(directory, `${AUTHORITY}.crl`);
+  const before = existsSync(path) ? blocksOf(path).map(({ text }) => text) : [];
+  const list = await makeRevocations(authorityIn(directory), certificate.serialNumber, before[0]);
+  replace(path, list, 0o644);
+  return { path, meaning: `revokes '${nameOf(certificate.subject)}': pass it as --tls-crl` };
+}
+
+function authorityIn(directory: string): Pair {
+  const certificate = join(directory, `${AUTHORITY}.crt`);
+  const key = join(directory, `${AUTHORITY}.key`);
+  if (existsSync(key) && existsSync(certificate)) {
+    return { certificate: readFileSync(certificate, 'utf8'), key: readFileSync(key, 'utf8') };
+  }
+  const missing = existsSync(certificate) ? key : certificate;
+  const hint = 'Copy the CA certificate and its key there temporarily.';
+  const words = `${missing} does not exist, and is needed to sign certificates`;
+  throw new CachectlError('ERR_CACHECTL_NOT_FOUND', words, { hint });
+}
+
+function writePair(
+  directory: string,
+  name: string,
+  { certificate, key }: Pair,
+  meanings: { readonly certificate: string; readonly key: string },
+): WrittenFile[] {
+  const [keyPath, path] = [join(directory, `${name}.key`), join(directory, `${name}.crt`)];
+  replace(keyPath, key, 0o600);
+  replace(path, certificate, 0o644);
+  return [
+    { path, meaning: meanings.certificate },
+    { path: keyPath, meaning: meanings.key },
+  ];
+}
+
+function replace(path: string, text: string, mode: number): void {
+  const unfinished = `${path}.${process.pid}`;
+  writeFileSync(unfinished, text, { mode });
+  renameSync(unfinished, path);
+}
+
+/** People copy addresses with their ports. */
+function checkedHost(text: string): string {
+  const trimmed = text.trim();
+  const host = parseAddress(trimmed)?.host ?? trimmed.replace(/^\[(.*)\]$/, '$1');
+  if (HOST.test(host)) return host.toLowerCase();
+  throw badValue('--host', text, 'names or addresses, such as n1.example,10.0.0.4');
+}

@@ -1,0 +1,47 @@
+/** The settings that name the certificates of a process, and what it makes of them. */
+import { CachectlError } from '../../model/errors.ts';
+import type { RunningTls } from './running-tls.ts';
+import { choice, filePath, type Kind } from '../input/kinds.ts';
+import { setting, type Values } from '../input/settings.ts';
+
+const tls = <T>(kind: Kind<T>, summary: string) => ({
+  ...setting(kind, undefined, summary),
+  group: 'TLS',
+});
+
+/** Of a process that listens. */
+export const tlsSettings = {
+  'tls-cert': tls(filePath, 'TLS certificate, including intermediates.'),
+  'tls-key': tls(filePath, 'Private key of the certificate.'),
+  'tls-ca': tls(filePath, 'Trusted CA certificates.'),
+  'tls-crl': tls(filePath, 'Certificate revocation list (CRL).'),
+  'tls-mode': {
+    ...setting(
+      choice(['prefer', 'require'] as const),
+      'prefer',
+      'Whether cluster members may still connect without TLS. Set it to `require` once all have certificates.',
+    ),
+    group: 'TLS',
+  },
+};
+
+export type TlsSettingValues = Values<typeof tlsSettings>;
+
+/**
+ * What a process that listens has of certificates; undefined: none.
+ *
+ * @throws {CachectlError} where some are missing, or do not fit
+ */
+export async function tlsOf(values: TlsSettingValues): Promise<RunningTls | undefined> {
+  const { 'tls-cert': cert, 'tls-key': key, 'tls-ca': ca, 'tls-crl': crl } = values;
+  if (cert === undefined || key === undefined) {
+    const given = Object.entries({ '--tls-cert': cert, '--tls-key': key, '--tls-ca': ca });
+    const [missing, there] = [given.filter(([, file]) => !file), given.filter(([, file]) => file)];
+    if (there.length === 0) return undefined;
+    const words = `${there[0]?.[0]} requires ${missing[0]?.[0]}`;
+    const hint = 'Create a certificate and its key with `cachectl cert create`.';
+    throw new CachectlError('ERR_CACHECTL_USAGE', words, { hint });
+  }
+  const { runTls } = await import('./running-tls.ts');
+  return runTls({ cert, key, ca, crl }, values['tls-mode']);
+}

@@ -1,7 +1,0 @@
-import type { QuotaRefusalCounts } from '../../../cluster/index.ts';
-import { refusalsByQuota } from '../../../meta/admin/words.ts';
-
-/** Such as `12 by max-qps, 3 by max-connections in the last minute`. */
-export function describeRefusals(refused: QuotaRefusalCounts): string {
-  return `${refusalsByQuota(refused)} in the last minute`;
-}

@@ -1,0 +1,189 @@
+/**
+ * A user's ACL rules, compiled against this node's commands. Unrestricted users have no `Access`,
+ * and are not checked.
+ *
+ * - A single rule set must allow the command, all its keys and all its channels.
+ * - A command on the whole keyspace either filters out the keys that the user may not see, or needs
+ *   access to all keys. So do the keyless commands that reveal keys.
+ */
+import type { KeyPattern, RuleSet } from '../../../model/index.ts';
+import { categoriesOf } from '../../exec/command-description.ts';
+import type { Command } from '../../exec/command.ts';
+import { globMatcher, type GlobMatcher } from '../../exec/glob.ts';
+import type { Arguments } from '../../exec/request.ts';
+import type { KeyAccess } from '../../exec/request-keys.ts';
+
+/** The reason for a denial. `object` is the command, key or channel. */
+export interface Denial {
+  readonly reason: 'command' | 'key' | 'channel';
+  readonly object: string;
+}
+
+/** Always allowed: connection setup, health checks, and a proxy's own commands. */
+const FREE: ReadonlySet<string> = new Set([
+  ...['auth', 'hello', 'quit', 'reset', 'health'],
+  ...['carry.again', 'carry.repeated'],
+]);
+/** Commands that filter out the keys that the user may not see. */
+const FILTERING: ReadonlySet<string> = new Set([
+  ...['keys', 'scan', 'clusterscan', 'randomkey'],
+  ...['cluster|countkeysinslot', 'cluster|getkeysinslot'],
+]);
+/** Keyless commands that reveal keys, or affect other clients. */
+const REVEALING: ReadonlySet<string> = new Set([
+  ...['monitor', 'client|list', 'client|kill', 'client|unblock', 'slowlog|get', 'hotkeys'],
+  ...['debug', 'debug|object', 'shutdown', 'acl|log'],
+]);
+const PUBLISHING: ReadonlySet<string> = new Set(['publish', 'spublish']);
+const SUBSCRIBING: ReadonlySet<string> = new Set(['subscribe', 'ssubscribe', 'psubscribe']);
+
+interface Pattern extends KeyPattern {
+  readonly matches: GlobMatcher;
+}
+
+class CompiledSet {
+  readonly #commands = new Set<Command>();
+  /** Commands that are allowed only with certain first arguments. */
+  readonly #firstArguments = new Map<Command, Set<string>>();
+  readonly #keys: readonly Pattern[];
+  readonly #channels: readonly string[];
+  readonly #channelMatchers: readonly GlobMatcher[];
+  readonly hasAllKeys: boolean;
+  readonly #hasAllChannels: boolean;
+
+  constructor({ commands, keys, channels }: RuleSet, all: readonly Command[]) {
+    for (const rule of commands) this.#apply(rule, all);
+    this.#keys = keys.map((key) => ({
+      ...key,
+      matches: globMatcher(Buffer.from(key.pattern)),
+    }));
+    this.hasAllKeys = keys.some(({ pattern, reads, writes }) => pattern === '*' && reads && writes);
+    this.#channels = channels;
+    this.#hasAllChannels = channels.includes('*');
+    this.#channelMatchers = channels.map((channel) => globMatcher(Buffer.from(channel)));
+  }
+
+  get isFree(): boolean {
+    return this.hasAllKeys && this.#hasAllChannels;
+  }
+
+  allows(call: Arguments, command: Command): boolean {
+    if (this.#commands.has(command)) return true;
+    const first = this.#firstArguments.get(command);
+    return first !== undefined && call.count > 1 && first.has(call.word(1));
+  }
+
+  allowsEach(commands: readonly Command[]): boolean {
+    return commands.every((command) => this.#commands.has(command));
+  }
+
+  allowsKey(bytes: Uint8Array, start: number, end: number, { reads, writes }: KeyAccess): boolean {
+    if (this.hasAllKeys) return true;
+    for (const key of this.#keys) {
+      const isEnough = (!reads || key.reads) && (!writes || key.writes);
+      if (isEnough && key.matches(bytes, start, end)) return true;
+    }
+    return false;
+  }
+
+  /** A pattern must appear literally in the rules, or it could match more than they do. */
+  allowsChannel(name: Uint8Array, isPattern: boolean): boolean {
+    if (this.#hasAllChannels) return true;
+    if (isPattern) return this.#channels.includes(Buffer.from(name).toString());
+    return this.#channelMatchers.some((matches) => matches(name));
+  }
+
+  #apply(rule: string, all: readonly Command[]): void {
+    const isAdded = rule.startsWith('+');
+    const name = rule.slice(1);
+    const [outer, argument] = name.split('|', 2);
+    for (const command of all) {
+      const { fullName, spec } = command;
+      const isMeant = name.startsWith('@')
+        ? name === '@all' || categoriesOf(spec).includes(name)
+        : fullName === name || (argument === undefined && fullName.startsWith(`${name}|`));
+      if (!isMeant) continue;
+      if (isAdded) this.#commands.add(command);
+      else this.#commands.delete(command);
+      this.#firstArguments.delete(command);
+    }
+    const plain = all.find(({ fullName, spec }) => fullName === outer && !spec.subcommands);
+    if (argument === undefined || plain === undefined || !isAdded) return;
+    this.#firstArguments.set(plain, (this.#firstArguments.get(plain) ?? new Set()).add(argument));
+  }
+}
+
+const NO_ACCESS: KeyAccess = { flags: [], reads: false, writes: false };
+
+export class Access {
+  readonly #sets: readonly CompiledSet[];
+
+  constructor(sets: readonly RuleSet[], all: readonly Command[]) {
+    this.#sets = sets.map((set) => new CompiledSet(set, all));
+  }
+
+  /** Whether the rules allow everything. */
+  isFree(all: readonly Command[]): boolean {
+    return this.#sets.some((set) => set.isFree && set.allowsEach(all));
+  }
+
+  /** Undefined if the request is allowed. */
+  denialOf(call: Arguments, command: Command): Denial | undefined {
+    if (FREE.has(command.fullName)) return undefined;
+    let denial: Denial | undefined;
+    for (const set of this.#sets) {
+      if (!set.allows(call, command)) continue;
+      const found = denialIn(set, call, command);
+      if (found === undefined) return undefined;
+      denial ??= found;
+    }
+    return denial ?? { reason: 'command', object: command.fullName };
+  }
+
+  /** Whether the user may know that this key exists. */
+  sees(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
+    return this.#sets.some((set) => set.allowsKey(bytes, start, end, NO_ACCESS));
+  }
+
+  hears(channel: Uint8Array): boolean {
+    return this.#sets.some((set) => set.allowsChannel(channel, false));
+  }
+
+  get hasAllKeys(): boolean {
+    return this.#sets.some((set) => set.hasAllKeys);
+  }
+}
+
+function denialIn(set: CompiledSet, call: Arguments, command: Command): Denial | undefined {
+  const { fullName } = command;
+  const { bytes, starts, ends } = call;
+  const keys = command.keysOf(call);
+  for (let key = 0; key < keys.count && !keys.areChannels && !set.hasAllKeys; key++) {
+    const index = keys.at(key);
+    if (set.allowsKey(bytes, starts[index], ends[index], keys.accessAt(key, call))) continue;
+    return { reason: 'key', object: call.text(index) };
+  }
+  if (!set.hasAllKeys && needsAllKeys(call, command)) return { reason: 'key', object: '*' };
+  const isSubscribing = SUBSCRIBING.has(fullName);
+  if (!isSubscribing && !PUBLISHING.has(fullName)) return undefined;
+  const last = isSubscribing ? call.count : 2;
+  for (let index = 1; index < last; index++) {
+    if (set.allowsChannel(call.copy(index), fullName === 'psubscribe')) continue;
+    return { reason: 'channel', object: call.text(index) };
+  }
+  return undefined;
+}
+
+/** Whether the command reveals or changes keys that are not among its arguments. */
+function needsAllKeys(call: Arguments, command: Command): boolean {
+  const { fullName, spec, isOnAllKeys } = command;
+  if (FILTERING.has(fullName)) return false;
+  if (REVEALING.has(fullName) || fullName.startsWith('hotkeys|')) return true;
+  // `BY` and `GET` patterns refer to further keys.
+  if (spec.name === 'sort' || spec.name === 'sort_ro') {
+    for (let index = 2; index < call.count; index++) {
+      if (call.is(index, 'by') || call.is(index, 'get')) return true;
+    }
+  }
+  return isOnAllKeys;
+}

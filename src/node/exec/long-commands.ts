@@ -1,0 +1,234 @@
+/**
+ * Schedules commands that take too long for one event loop turn. They run in steps, and other
+ * clients are served in between.
+ *
+ * The command's own client is blocked until the reply. Each turn runs one step in total. A few
+ * commands run round-robin and the rest queue, which limits their memory. A long reply is sent in
+ * parts as the client reads it; a command that waits for its client leaves the rotation.
+ *
+ * While the node is overloaded, each step is followed by a pause.
+ */
+import { writeError } from '../../base/resp/index.ts';
+import { invariant, type OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
+import type { Call } from './call.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { Command } from './command.ts';
+import { failureOf } from './failure.ts';
+import type { AtomicExecution } from './atomic-execution.ts';
+import { StoresInSteps } from './store-in-steps.ts';
+import type { Session } from '../connection/session.ts';
+import type { SlowRequest } from '../observability/slow-log.ts';
+import { describeRequest } from '../observability/slow-request.ts';
+
+export interface LongCommand {
+  /** Does up to about half a millisecond of work; returns whether the command is done. */
+  step(): boolean;
+  /** The error reply, if any, after the last step. */
+  failure?: string | undefined;
+  /** Frees its resources if the command is abandoned. */
+  end?(): void;
+  /** Writes the reply, or its beginning, once, after the last step. */
+  reply(out: OutputBuffer): void;
+  /** Writes the next part of a long reply; returns whether it was the last. */
+  replyMore?(out: OutputBuffer): boolean;
+}
+
+/** What long commands need of the node. */
+export interface LongCommandsHost {
+  readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'log'>;
+  readonly atomic: Pick<AtomicExecution, 'budget' | 'exceeded' | 'isRunning' | 'stopped'>;
+  readonly turn: { readonly isPressed: boolean };
+  beginBatch(): void;
+  countError(text: string): void;
+  /** Accounts for the time that a command has taken. */
+  took(command: Command, durationUs: number, request: () => SlowRequest): void;
+}
+
+interface Running {
+  readonly session: Session;
+  readonly command: Command;
+  readonly request: SlowRequest;
+  readonly work: LongCommand;
+  readonly isMuted: boolean;
+  /** All work is done, and the reply has begun. */
+  isReplying: boolean;
+  /** The error reply, if any. */
+  failure: string | undefined;
+  /** The total time of its steps. */
+  tookUs: number;
+}
+
+const CONCURRENT_MAX = 4;
+/** The pause after each half-millisecond step while the node is overloaded. */
+const REST_PRESSED_MS = 10;
+
+export class LongCommands {
+  /** Builds and stores large result collections. */
+  readonly stores: StoresInSteps;
+  readonly #node: LongCommandsHost;
+  /** In order of arrival. */
+  #running: Running[] = [];
+  /** Finished commands whose client is not reading the reply. */
+  readonly #waiting = new Map<Session, Running>();
+  #turn = 0;
+  /** Whether the next step is scheduled. */
+  #isScheduled = false;
+
+  constructor(node: LongCommandsHost & NodeParts) {
+    this.stores = new StoresInSteps(node);
+    this.#node = node;
+  }
+
+  /**
+   * Runs `work` as the call's command: inline if it takes one step, or in a transaction or script.
+   */
+  start(call: Call, work: LongCommand): void {
+    const { clock } = this.#node.runtime;
+    const startUs = clock.monotonicUs();
+    const { atomic } = this.#node;
+    let isWorkDone = work.step();
+    while (!isWorkDone && atomic.isRunning) {
+      const limit = atomic.budget.exceeded(call.command?.isWrite);
+      if (limit !== undefined) {
+        work.end?.();
+        atomic.stopped(call, 'time');
+        atomic.exceeded = work.failure = `ERR the command was stopped after ${limit}`;
+      }
+      isWorkDone = limit !== undefined || work.step();
+    }
+    if (isWorkDone) {
+      if (work.failure !== undefined) {
+        call.fail(work.failure);
+        return;
+      }
+      work.reply(call.out);
+      let isDone = work.replyMore === undefined;
+      while (!isDone) isDone = work.replyMore?.(call.out) ?? true;
+      return;
+    }
+    const { session, command } = call;
+    invariant(command !== undefined, 'a long command has no command');
+    const isMuted = session.replyMode === 'off' || session.replyMode === 'skip-this';
+    session.block({ reason: 'steps' });
+    // Pushes about later changes must follow the reply, which has the earlier values.
+    session.beginReply();
+    this.#add({
+      session,
+      command,
+      request: describeRequest(call),
+      work,
+      isMuted,
+      isReplying: false,
+      failure: undefined,
+      tookUs: clock.monotonicUs() - startUs,
+    });
+  }
+
+  /** Call when the client's output has drained. */
+  drained(session: Session): void {
+    const waiting = this.#waiting.get(session);
+    if (waiting === undefined || session.isClogged) return;
+    this.#waiting.delete(session);
+    this.#add(waiting);
+  }
+
+  /** Call when the client's blocked request has been executed. */
+  settled(session: Session): void {
+    this.stores.forget(session);
+  }
+
+  /** Call when the client has disconnected. */
+  forget(session: Session): void {
+    this.#waiting.get(session)?.work.end?.();
+    this.#waiting.delete(session);
+    this.stores.forget(session);
+    for (const running of this.#running) if (running.session === session) running.work.end?.();
+  }
+
+  #add(running: Running): void {
+    this.#running.push(running);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#running.length === 0) return;
+    this.#isScheduled = true;
+    const { runtime, turn } = this.#node;
+    if (turn.isPressed && !this.#areOthersWaiting())
+      runtime.timers.after(REST_PRESSED_MS, this.#runNext);
+    else runtime.timers.defer(this.#runNext);
+  }
+
+  /**
+   * Whether other clients wait for locked keys, or behind a long command on a shared connection.
+   */
+  #areOthersWaiting(): boolean {
+    const { stores } = this;
+    return stores.holds.isUsed || this.#running.some(({ session }) => session.origin.isShared);
+  }
+
+  readonly #runNext = (): void => {
+    this.#isScheduled = false;
+    this.#running = this.#running.filter(({ session }) => !session.closed);
+    if (this.#running.length === 0) return;
+    this.#turn = (this.#turn + 1) % Math.min(CONCURRENT_MAX, this.#running.length);
+    const running = this.#running[this.#turn];
+    this.#node.beginBatch();
+    const { clock } = this.#node.runtime;
+    const startUs = clock.monotonicUs();
+    const isDone = running.isReplying ? this.#replyMore(running) : this.#step(running);
+    running.tookUs += clock.monotonicUs() - startUs;
+    const { session } = running;
+    // It only waits once it is replying: earlier it would hold its working memory for long.
+    const mustWait = !isDone && running.isReplying && session.isClogged;
+    if (isDone || mustWait) this.#running.splice(this.#turn, 1);
+    if (isDone) {
+      this.#node.took(running.command, running.tookUs, () => running.request);
+      session.endReply();
+      this.#end(running);
+    } else if (mustWait && !session.closed) {
+      this.#waiting.set(session, running);
+    }
+    this.#schedule();
+  };
+
+  /** Unblocks the client. A request that was kept runs again, now that its result is ready. */
+  #end({ session, failure }: Running): void {
+    if (!session.isHeldBack || failure === undefined) {
+      session.resume('steps');
+    } else {
+      this.stores.forget(session);
+      session.answer('steps', (out) => writeError(out, failure));
+    }
+  }
+
+  /** Returns whether the command is finished. */
+  #step(running: Running): boolean {
+    const { session, command, work } = running;
+    try {
+      if (!work.step()) return false;
+      running.failure = work.failure;
+    } catch (error) {
+      running.failure = failureOf(error, command, this.#node.runtime.log);
+    }
+    const { failure } = running;
+    if (failure !== undefined) this.#node.countError(failure);
+    if (session.isHeldBack) return true;
+    if (failure !== undefined) {
+      session.respond((out) => writeError(out, failure));
+      return true;
+    }
+    if (running.isMuted) return true;
+    running.isReplying = true;
+    session.respond((out) => work.reply(out));
+    return work.replyMore === undefined;
+  }
+
+  #replyMore({ session, work }: Running): boolean {
+    let isDone = true;
+    session.respond((out) => {
+      isDone = work.replyMore?.(out) ?? true;
+    });
+    return isDone;
+  }
+}

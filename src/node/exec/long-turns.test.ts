@@ -1,0 +1,126 @@
+/** What becomes of writes, and of others, when commands keep a node for longer than its lease. */
+import { describe, expect, test } from 'vitest';
+import { encodeRequest } from '../../base/resp/index.ts';
+import { OutputBuffer, type Connection } from '../../base/runtime/index.ts';
+import { SCRIPT_STEPS_A_MS } from '../../sim/kernel/script-time.ts';
+import { mapOf } from '../cluster/test-support.ts';
+import { CLOSED, FIRST_EPOCH, NodeWorld, OTHER } from '../test-support.ts';
+
+const WRITE = "redis.call('SET', KEYS[1], 'new') for _ = 1, tonumber(ARGV[1]) do end return 'done'";
+const DONE = '$4\r\ndone\r\n';
+
+const evalFor = (ms: number): string[] => ['EVAL', WRITE, '1', 'key', `${ms * SCRIPT_STEPS_A_MS}`];
+
+function requestsOf(...requests: ReadonlyArray<readonly string[]>): OutputBuffer {
+  const output = new OutputBuffer();
+  for (const request of requests) encodeRequest(output, request);
+  return output;
+}
+
+/** The leader has given all shards to the other node. */
+function replace(world: NodeWorld): void {
+  const { leader } = world;
+  leader.map = mapOf(
+    FIRST_EPOCH + 1,
+    [OTHER],
+    leader.nodes().map(({ id }) => id),
+  );
+  const { epoch, shards } = leader.map;
+  leader.push('map', { map: { epoch, shards: [...shards] }, nodes: leader.nodes(), replicas: 1 });
+}
+
+describe('a pipeline of long scripts', () => {
+  const scripts = Array.from({ length: 16 }, () => evalFor(150));
+
+  test('leaves room for heartbeats, so that the lease is held on', () => {
+    const world = new NodeWorld();
+    let longestMs = 0;
+    let heardAtUs = world.simulation.queue.nowUs;
+    const answer = world.leader.answerHeartbeat;
+    world.leader.answerHeartbeat = (call) => {
+      const { nowUs } = world.simulation.queue;
+      longestMs = Math.max(longestMs, (nowUs - heardAtUs) / 1000);
+      heardAtUs = nowUs;
+      return answer(call);
+    };
+    world.send(requestsOf(...scripts));
+    world.run(3000);
+    expect(world.replies.join('')).toBe(DONE.repeat(16));
+    expect(longestMs).toBeLessThan(600);
+  });
+
+  test('leaves room for other clients', () => {
+    const world = new NodeWorld();
+    const others: string[] = [];
+    let other: Connection | undefined;
+    world.connect(others, (connection) => (other = connection));
+    world.run(1);
+    world.send(requestsOf(...scripts));
+    world.run(200);
+    other?.send(requestsOf(['PING']));
+    world.run(200);
+    expect(others).toEqual(['+PONG\r\n']);
+    expect(world.replies.join('').length).toBeLessThan(DONE.length * 4);
+  });
+
+  test('is carried out to its end where the client has said that it sends no more', () => {
+    const world = new NodeWorld();
+    const replies: string[] = [];
+    world.connect(replies, (connection) => {
+      connection.send(requestsOf(...scripts));
+      connection.close();
+    });
+    world.run(3000);
+    world.ask('GET', 'key');
+    world.run(5);
+    expect(world.replies.join('')).toContain('new');
+  });
+});
+
+describe.each([
+  ['a script', [evalFor(2000)], DONE],
+  [
+    'a transaction',
+    [['MULTI'], ...Array.from({ length: 10 }, () => evalFor(200)), ['EXEC']],
+    `+OK\r\n${'+QUEUED\r\n'.repeat(10)}*10\r\n${DONE.repeat(10)}`,
+  ],
+])('%s that outlasts the lease', (_name, requests, reply) => {
+  test('is answered once the lease is renewed', () => {
+    const world = new NodeWorld();
+    const answer = world.leader.answerHeartbeat;
+    world.send(requestsOf(...requests));
+    world.run(1);
+    world.leader.answerHeartbeat = () => undefined;
+    world.run(2100);
+    expect(world.replies.join('')).not.toContain('done');
+    world.leader.answerHeartbeat = answer;
+    world.run(1000);
+    expect(world.replies.join('')).toBe(reply);
+  });
+
+  test('has no answer where another node has taken over, since nobody knows what it will keep', () => {
+    const world = new NodeWorld();
+    world.send(requestsOf(...requests));
+    world.run(1500);
+    replace(world);
+    world.run(2000);
+    expect(world.replies.join('')).not.toContain('done');
+    expect(world.replies.at(-1)).toBe(CLOSED);
+  });
+});
+
+test('a script that outlasts the lease is answered no sooner because a replica has what it wrote', () => {
+  const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
+  world.follow([0], FIRST_EPOCH);
+  const answer = world.leader.answerHeartbeat;
+  world.ask(...evalFor(2000));
+  world.run(1);
+  world.leader.answerHeartbeat = () => undefined;
+  world.run(2100);
+  world.ack(world.told('DATA', 0)[0]);
+  world.run(10);
+  expect(world.replies).toEqual([]);
+  world.leader.answerHeartbeat = answer;
+  world.run(1000);
+  expect(world.replies.join('')).toBe(DONE);
+});

@@ -1,0 +1,124 @@
+/** The arguments of a request: byte ranges of one array. */
+import { haveSameBytes } from '../../base/runtime/index.ts';
+
+/** Up to here a loop is cheaper than a `Buffer`, and V8 keeps the string flat. */
+const TEXT_LOOP_MAX = 12;
+
+/** Where the arguments of a request are; `RequestParser` is one. */
+export interface RequestArguments {
+  readonly argumentBytes: Uint8Array;
+  readonly starts: Int32Array;
+  readonly ends: Int32Array;
+  readonly argumentCount: number;
+}
+
+/** Reads the arguments of the request that was loaded last. */
+export class Arguments {
+  /** Argument i is `bytes[starts[i], ends[i])`; 0 is the command's name. */
+  bytes: Uint8Array = new Uint8Array(0);
+  starts: Int32Array = new Int32Array(0);
+  ends: Int32Array = new Int32Array(0);
+  count = 0;
+
+  load(request: RequestArguments): this {
+    const { argumentBytes, starts, ends } = request;
+    // They are the same throughout a pipeline, and storing a reference costs a write barrier.
+    if (this.bytes !== argumentBytes) this.bytes = argumentBytes;
+    if (this.starts !== starts) this.starts = starts;
+    if (this.ends !== ends) this.ends = ends;
+    this.count = request.argumentCount;
+    return this;
+  }
+
+  /** The request that begins at an argument of this one, as after `COMMAND GETKEYS`. */
+  from(index: number): Arguments {
+    const { bytes, starts, ends, count } = this;
+    return new Arguments().load({
+      argumentBytes: bytes,
+      starts: starts.subarray(index, count),
+      ends: ends.subarray(index, count),
+      argumentCount: count - index,
+    });
+  }
+
+  /** Copies the request, to be executed later. */
+  keep(): RequestArguments {
+    const { bytes, starts, ends, count } = this;
+    const first = starts[0];
+    return {
+      argumentBytes: bytes.slice(first, ends[count - 1]),
+      starts: starts.slice(0, count).map((start) => start - first),
+      ends: ends.slice(0, count).map((end) => end - first),
+      argumentCount: count,
+    };
+  }
+
+  length(index: number): number {
+    return this.ends[index] - this.starts[index];
+  }
+
+  /** The argument as Latin-1 text, which preserves every byte. */
+  text(index: number): string {
+    return latin1(this.bytes, this.starts[index], this.ends[index]);
+  }
+
+  /** The argument as errors quote it: up to a NUL, as in Redis. */
+  quoted(index: number): string {
+    return untilNul(this.text(index));
+  }
+
+  /** The argument as text, in lower case. */
+  word(index: number): string {
+    return this.text(index).toLowerCase();
+  }
+
+  /** Whether two arguments are the same. */
+  isSameKey(one: number, other: number): boolean {
+    const length = this.length(one);
+    if (length !== this.length(other)) return false;
+    return haveSameBytes(this.bytes, this.starts[one], this.bytes, this.starts[other], length);
+  }
+
+  /** A copy of the argument's bytes. */
+  copy(index: number): Buffer {
+    return Buffer.from(this.bytes.slice(this.starts[index], this.ends[index]));
+  }
+
+  /** Compares the argument with a lower-case word, ignoring case. */
+  is(index: number, lowerCase: string): boolean {
+    const start = this.starts[index];
+    if (this.ends[index] - start !== lowerCase.length) return false;
+    for (let i = 0; i < lowerCase.length; i++) {
+      const byte = this.bytes[start + i];
+      const lower = byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte;
+      if (lower !== lowerCase.charCodeAt(i)) return false;
+    }
+    return true;
+  }
+}
+
+/** Builds a request from Latin-1 strings. */
+export function requestOf(words: readonly string[]): RequestArguments {
+  const [starts, ends] = [new Int32Array(words.length), new Int32Array(words.length)];
+  for (const [index, { length }] of words.entries()) {
+    starts[index] = index === 0 ? 0 : ends[index - 1];
+    ends[index] = starts[index] + length;
+  }
+  const argumentBytes = Buffer.from(words.join(''), 'latin1');
+  return { argumentBytes, starts, ends, argumentCount: words.length };
+}
+
+/** Decodes bytes as Latin-1. */
+export function latin1(bytes: Uint8Array, start: number, end: number): string {
+  if (end - start <= TEXT_LOOP_MAX) {
+    let text = '';
+    for (let at = start; at < end; at++) text += String.fromCharCode(bytes[at]);
+    return text;
+  }
+  return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
+}
+
+export function untilNul(text: string): string {
+  const end = text.indexOf('\0');
+  return end === -1 ? text : text.slice(0, end);
+}

@@ -1,0 +1,98 @@
+/** Time limits stop a transaction or a script before its first write, and afterwards only the hard one does. */
+import { describe, expect, test } from 'vitest';
+import { startCacheNode } from '../../../test/support/cache-node.ts';
+import { WireClient } from '../../../test/support/wire-client.ts';
+import { SCRIPT_STEPS_A_MS } from '../../sim/kernel/script-time.ts';
+import { NodeWorld } from '../test-support.ts';
+
+const spin = (ms: number): string => `for _ = 1, ${ms * SCRIPT_STEPS_A_MS} do end`;
+const evalOf = (script: string): string[] => ['EVAL', `${script} return 1`, '1', 'key'];
+const WRITE = "redis.call('INCR', KEYS[1])";
+const times = (count: number, request: string[]): string[][] =>
+  Array.from({ length: count }, () => request);
+
+/** Each look at the clock takes 100 µs, so that plain commands take time too. */
+class TimedWorld extends NodeWorld {
+  constructor() {
+    super({ lookUs: 100 });
+    Object.assign(this.cacheNode.settings, { scriptMsMax: 100, scriptHardMsMax: 600 });
+  }
+
+  /** The reply to the last request. */
+  last(...requests: string[][]): string {
+    for (const request of requests.slice(0, -1)) this.ask(...request);
+    this.run(2000);
+    this.replies.length = 0;
+    this.ask(...(requests.at(-1) ?? []));
+    this.run(2000);
+    return this.replies.join('');
+  }
+
+  exec(...requests: string[][]): string {
+    return this.last(['MULTI'], ...requests, ['EXEC']);
+  }
+}
+
+test('a script is stopped by script-timeout only before its first write', () => {
+  const world = new TimedWorld();
+  expect(world.last(evalOf(`${spin(300)} ${WRITE}`))).toContain('100 ms (script-timeout)');
+  expect(world.last(evalOf(`redis.call('DEL', KEYS[1]) ${spin(300)}`))).toContain('100 ms');
+  expect(world.last(evalOf(`${WRITE} ${spin(300)} ${WRITE}`))).toBe(':1\r\n');
+  expect(world.last(['GET', 'key'])).toBe('$1\r\n2\r\n');
+  expect(world.cacheNode.atomic.interruptions.all).toEqual([]);
+});
+
+describe.each([
+  ['scripts', times(6, evalOf(spin(40))), times(20, evalOf(spin(40)))],
+  ['plain commands', times(2000, ['GET', 'key']), times(8000, ['GET', 'key'])],
+])('a transaction of %s', (_name, long, endless) => {
+  const incr = ['INCR', 'key'];
+
+  test('has one time budget, and is discarded if that ends before the first write', () => {
+    const world = new TimedWorld();
+    expect(world.exec(...long, incr)).toMatch(/^-EXECABORT .* 100 ms \(script-timeout\)/);
+    expect(world.last(['EXISTS', 'key'])).toBe(':0\r\n');
+  });
+
+  test('runs to its end once it has written', () => {
+    expect(new TimedWorld().exec(incr, ...long, incr)).toMatch(/^\*\d+\r\n:1\r\n[^-]*:2\r\n$/);
+  });
+
+  test('is stopped by the hard limit, which the leader is told once', () => {
+    const world = new TimedWorld();
+    expect(world.exec(incr, ...endless, incr)).toMatch(/600 ms \(script-hard-timeout\).*\r\n$/);
+    world.run(10_000);
+    expect(world.leader.interruptions).toEqual([{ tenant: 'default', cause: 'time', count: 1 }]);
+  });
+});
+
+test('a command that changes the connection keeps its reply, and gains no time', () => {
+  const world = new TimedWorld();
+  const reply = world.exec(['CLIENT', 'SETNAME', 'a'], evalOf(spin(300)), ['INCR', 'key']);
+  expect(reply).toMatch(/^\*3\r\n\+OK\r\n-ERR .*100 ms.*\r\n-ERR .*100 ms/);
+});
+
+test('a reply above the limit discards a transaction that has not written', () => {
+  const world = new TimedWorld();
+  world.cacheNode.settings.outputBytesMax = 64 * 1024;
+  world.last(['RPUSH', 'key', ...Array.from({ length: 100 }, () => 'x'.repeat(1000))]);
+  expect(world.exec(['LRANGE', 'key', '0', '-1'], ['DEL', 'key'])).toMatch(
+    /^-EXECABORT .*max-output/,
+  );
+  expect(world.last(['LLEN', 'key'])).toBe(':100\r\n');
+});
+
+test('a script that has written may exceed script-memory, up to a reported limit', async () => {
+  await using own = await startCacheNode({ scriptBytesMax: 17 * 1024 ** 2, scriptMsMax: 10_000 });
+  await using client = await WireClient.to(own.port);
+  const keep = (megabytes: number): string =>
+    `local t, s = {}, ('x'):rep(1e6) for i = 1, ${megabytes} do t[i] = s .. i end`;
+  const run = async (script: string) => String(await client.ask(...evalOf(script)));
+  expect(await run(keep(30))).toContain('too much memory');
+  expect(await run(`${WRITE} ${keep(30)}`)).toBe(':1\r\n');
+  expect(await run(keep(30))).toContain('too much memory');
+  expect(await run(`${WRITE} ${keep(80)}`)).toContain('too much memory');
+  expect(own.node.atomic.interruptions.all).toEqual([
+    { tenant: 'default', cause: 'script-memory', count: 1 },
+  ]);
+});

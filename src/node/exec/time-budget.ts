@@ -1,0 +1,89 @@
+/**
+ * The CPU time of one transaction, including its scripts, or of one script. Time in which the
+ * process had no CPU does not count.
+ *
+ * Before its first write it may take `script-timeout`: stopping it then changes nothing. After that
+ * only `script-hard-timeout` stops it.
+ *
+ * Reading the CPU time costs more than running a small script. So it is read at most once a
+ * millisecond, and during a run only when the clock says that the limit may have been reached.
+ */
+import type { Runtime } from '../../base/runtime/index.ts';
+import type { NodeSettings } from '../settings.ts';
+
+const READ_AGAIN_US = 1000;
+const US_PER_MS = 1000;
+
+export interface TimeBudgetHost {
+  readonly runtime: Pick<Runtime, 'clock' | 'processor'>;
+  readonly settings: Pick<NodeSettings, 'scriptMsMax' | 'scriptHardMsMax'>;
+  /** Counts changes of keys. */
+  readonly changes: number;
+  /** Undefined: the node is standalone. */
+  readonly cluster?: { atomicContinues(nowUs: number, limitMs: number): void } | undefined;
+}
+
+export class TimeBudget {
+  /** The monotonic time of the last check. */
+  checkedAtUs = 0;
+  readonly #node: TimeBudgetHost;
+  /** The last reading of the CPU time, and when it was taken. */
+  #usedUs = 0;
+  #readAtUs = -Infinity;
+  /** The CPU time at the start, or a little more. */
+  #startUsedUs = 0;
+  #changesAtStart = 0;
+  #hasOtherEffects = false;
+
+  constructor(node: TimeBudgetHost) {
+    this.#node = node;
+  }
+
+  begin(): void {
+    const nowUs = this.#node.runtime.clock.monotonicUs();
+    if (nowUs - this.#readAtUs > READ_AGAIN_US) this.#read(nowUs);
+    this.#startUsedUs = this.#usedUs + (nowUs - this.#readAtUs);
+    this.#changesAtStart = this.#node.changes;
+    this.#hasOtherEffects = false;
+  }
+
+  get hasWritten(): boolean {
+    return this.#hasOtherEffects || this.#node.changes !== this.#changesAtStart;
+  }
+
+  /** Records an effect that counts as a write but changes no key, such as `PUBLISH`. */
+  noteEffect(): void {
+    this.#hasOtherEffects = true;
+  }
+
+  /**
+   * The limit that was exceeded, for an error reply; undefined while there is time left.
+   *
+   * @param isWriting whether a write command is in progress
+   */
+  exceeded(isWriting = false): string | undefined {
+    const { scriptMsMax, scriptHardMsMax } = this.#node.settings;
+    const isHard = (isWriting || this.hasWritten) && scriptHardMsMax > scriptMsMax;
+    const limitMs = isHard ? scriptHardMsMax : scriptMsMax;
+    if (!this.hasTaken(limitMs)) {
+      this.#node.cluster?.atomicContinues(this.checkedAtUs, Math.max(scriptMsMax, scriptHardMsMax));
+      return undefined;
+    }
+    return `${limitMs} ms (${isHard ? 'script-hard-timeout' : 'script-timeout'})`;
+  }
+
+  /** Whether more CPU time than this was used since `begin`. */
+  hasTaken(limitMs: number): boolean {
+    const nowUs = this.#node.runtime.clock.monotonicUs();
+    this.checkedAtUs = nowUs;
+    const endUsedUs = this.#startUsedUs + limitMs * US_PER_MS;
+    const unreadUs = nowUs - this.#readAtUs;
+    if (this.#usedUs + unreadUs > endUsedUs && unreadUs > READ_AGAIN_US) this.#read(nowUs);
+    return this.#usedUs > endUsedUs;
+  }
+
+  #read(nowUs: number): void {
+    this.#usedUs = this.#node.runtime.processor.usedUs();
+    this.#readAtUs = nowUs;
+  }
+}

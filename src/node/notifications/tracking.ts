@@ -1,0 +1,306 @@
+/**
+ * Invalidations for client-side caching (`CLIENT TRACKING`).
+ *
+ * In the default mode the node remembers who has read a key until it has invalidated it once
+ * (`tracking-table.ts`); in broadcast mode a client registers prefixes instead. Invalidations are
+ * RESP3 pushes, or are redirected to another client, which may be a RESP2 subscriber.
+ */
+import {
+  writeArrayHeader,
+  writeBulk,
+  writeBulkText,
+  writeInteger,
+  writeNull,
+  writePushHeader,
+  type RespVersion,
+} from '../../base/resp/index.ts';
+import { OtherTables, type Domain, type Engine } from '../../engine/index.ts';
+import type { OutputBuffer, Runtime } from '../../base/runtime/index.ts';
+import { Broadcasts } from './broadcasts.ts';
+import { latin1, type Call } from '../exec/call.ts';
+import type { Command } from '../exec/command.ts';
+import { countLabels } from '../connection/client-labels.ts';
+import type { Session } from '../connection/session.ts';
+import type { Front } from '../front.ts';
+import type { NodeSettings } from '../settings.ts';
+import type { TrackingMode } from './tracking-mode.ts';
+import { TrackingTable, type Reader, type TrackingLimits } from './tracking-table.ts';
+
+/** The largest share of the data memory that the tracking table may use. */
+const MEMORY_SHARE = 1 / 4;
+/** The pause between two steps of `tidy`. */
+const TIDY_PAUSE_MS = 1;
+
+export interface TrackingHost {
+  readonly runtime: Pick<Runtime, 'timers'>;
+  readonly engine: Engine;
+  readonly settings: Pick<NodeSettings, 'trackingKeysMax'>;
+  readonly sessions: ReadonlyMap<number, Session>;
+  readonly front: Pick<Front, 'redirects'> | undefined;
+  readonly observers: { update(): void };
+  readonly databases: { namespaceOf(domain: Domain): Session['namespace'] };
+  readonly turn: { afterReplies(callback: () => void): void };
+}
+
+export class Tracking {
+  /** Whether any client tracks. Callers skip all other calls while none does. */
+  isUsed = false;
+  readonly #node: TrackingHost;
+  readonly #modes = new Map<Session, TrackingMode>();
+  readonly #readers = new Map<Session, Reader<Session>>();
+  readonly #table: TrackingTable<Session>;
+  #broadcasters = 0;
+  readonly #broadcasts = new Broadcasts((session, keys) => this.send(session, keys));
+  #isTidying = false;
+
+  constructor(node: TrackingHost) {
+    this.#node = node;
+    const { engine, settings } = node;
+    const limits = (): TrackingLimits => ({
+      keysMax: settings.trackingKeysMax,
+      bytesMax: engine.memoryBytes * MEMORY_SHARE,
+    });
+    const memory = new OtherTables(engine);
+    this.#table = new TrackingTable(engine.hash, memory, limits, (key, readers) => {
+      // `NOLOOP` does not apply: an eviction is not the client's own change.
+      for (const session of readers) this.send(session, [key]);
+    });
+  }
+
+  get clients(): number {
+    return this.#modes.size;
+  }
+
+  get keys(): number {
+    return this.#table.keys;
+  }
+
+  /** The total number of readers over all keys. */
+  get items(): number {
+    return this.#table.items;
+  }
+
+  /** The memory of the tracking table. */
+  get bytes(): number {
+    return this.#table.bytes;
+  }
+
+  /** The number of distinct broadcast prefixes. No prefix counts as the empty one. */
+  get prefixes(): number {
+    const named = [...this.#modes.values()]
+      .filter(({ broadcast }) => broadcast)
+      .flatMap(({ prefixes }) => (prefixes.length === 0 ? [''] : prefixes));
+    return new Set(named).size;
+  }
+
+  modeOf(session: Session): TrackingMode | undefined {
+    return this.#modes.get(session);
+  }
+
+  enable(session: Session, mode: TrackingMode): void {
+    this.#forget(this.#modes.get(session));
+    this.#modes.set(session, mode);
+    countLabels(session, mode);
+    if (mode.broadcast) this.#broadcasters++;
+    else if (!this.#readers.has(session)) this.#readers.set(session, this.#table.join(session));
+    this.isUsed = true;
+    this.#node.observers.update();
+    session.isTracking = !mode.broadcast;
+    session.getsInvalidations = true;
+  }
+
+  disable(session: Session): void {
+    const mode = this.#modes.get(session);
+    if (mode === undefined) return;
+    this.#forget(mode);
+    this.#modes.delete(session);
+    countLabels(session, undefined);
+    this.#broadcasts.forget(session);
+    const reader = this.#readers.get(session);
+    if (reader !== undefined) this.#table.leave(reader);
+    this.#readers.delete(session);
+    session.isTracking = false;
+    session.getsInvalidations = false;
+    this.isUsed = this.#modes.size > 0;
+    if (this.#readers.size === 0) this.#table.clear();
+    else this.tidy();
+    this.#node.observers.update();
+  }
+
+  #forget(mode: TrackingMode | undefined): void {
+    if (mode?.broadcast) this.#broadcasters--;
+  }
+
+  /** To be called after each command while tracking is used. */
+  commandDone(session: Session): void {
+    if (session.isTracking) this.#table.makeReady();
+    if (this.#broadcasts.areWaiting) this.#broadcasts.flush();
+    // `CLIENT CACHING` applies to one command, or to a whole transaction.
+    const mode = this.#modes.get(session);
+    if (mode?.caching === undefined || session.lastCommand.startsWith('client|')) return;
+    if (session.transaction === undefined && !session.isHeldBack) mode.caching = undefined;
+  }
+
+  /** Records the keys that a tracking client's command has read. */
+  remember(call: Call, command: Command): void {
+    const { session, domain, bytes, starts, ends } = call;
+    const reader = this.#readers.get(session);
+    if (reader === undefined || !command.isTracked || !this.remembers(session)) return;
+    const keys = command.keysOf(call);
+    for (let key = 0; key < keys.count; key++) {
+      const index = keys.at(key);
+      this.#table.add(domain, bytes, starts[index], ends[index], reader);
+    }
+  }
+
+  /** Whether the client's current reads are tracked. */
+  remembers(session: Session): boolean {
+    const mode = this.#modes.get(session);
+    if (mode === undefined || mode.broadcast) return false;
+    return mode.optIn ? mode.caching === true : !mode.optOut || mode.caching !== false;
+  }
+
+  /** Records a key that another node has read for the client, if `remembers` allowed it. */
+  note(session: Session, domain: Domain, key: Uint8Array): void {
+    const reader = this.#readers.get(session);
+    if (reader === undefined) return;
+    this.#table.makeReady();
+    this.#table.add(domain, key, 0, key.length, reader);
+  }
+
+  /** Incrementally reclaims dead entries, and evicts keys if a limit was lowered. */
+  tidy(): void {
+    if (this.#isTidying) return;
+    this.#isTidying = this.#table.tidy();
+    if (!this.#isTidying) return;
+    this.#node.runtime.timers.after(TIDY_PAUSE_MS, () => {
+      this.#isTidying = false;
+      this.tidy();
+    });
+  }
+
+  /** Invalidates the key `bytes[start, end)`. Expiry and eviction have no `writer`. */
+  invalidate(
+    domain: Domain,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    writer: Session | undefined,
+  ): void {
+    for (const session of this.#table.take(domain, bytes, start, end)) {
+      this.#notify(session, bytes.slice(start, end), writer);
+    }
+    if (this.#broadcasters === 0) return;
+    const key = latin1(bytes, start, end);
+    const namespace = this.#node.databases.namespaceOf(domain);
+    for (const [session, mode] of this.#modes) {
+      if (!mode.broadcast || session.namespace !== namespace) continue;
+      if (session === writer && mode.noLoop) continue;
+      if (session.user?.access?.sees(bytes, start, end) === false) continue;
+      const prefix = mode.prefixes.length === 0 ? '' : mode.prefixes.find((p) => key.startsWith(p));
+      if (prefix === undefined) continue;
+      if (writer === undefined) this.send(session, [bytes.slice(start, end)]);
+      else this.#broadcast(session, prefix, key);
+    }
+  }
+
+  #broadcast(session: Session, prefix: string, key: string): void {
+    // A multi-turn command continues after `commandDone`.
+    if (!this.#broadcasts.areWaiting) {
+      this.#node.turn.afterReplies(() => this.#broadcasts.flush());
+    }
+    this.#broadcasts.note(session, prefix, key);
+  }
+
+  /** Invalidates everything after a flush of these databases of the writer's namespace. */
+  invalidateAll(writer: Session, domains: readonly Domain[]): void {
+    for (const domain of domains) this.#table.forget(domain);
+    this.tidy();
+    // Including the writer, even with `NOLOOP`, as in Redis.
+    for (const session of this.#modes.keys()) {
+      if (session.namespace === writer.namespace) this.send(session, undefined);
+    }
+  }
+
+  /** Invalidates the whole cache of the selected clients. */
+  forgetAll(isMeant: (session: Session) => boolean): void {
+    for (const session of this.#modes.keys()) {
+      if (isMeant(session)) this.send(session, undefined);
+    }
+  }
+
+  #notify(session: Session, key: Uint8Array, writer: Session | undefined): void {
+    if (session !== writer || this.#modes.get(session)?.noLoop === false) {
+      this.send(session, [key]);
+    }
+  }
+
+  /** @param keys undefined: all keys */
+  send(session: Session, keys: readonly Uint8Array[] | undefined): void {
+    const { redirect } = this.#modes.get(session) ?? {};
+    if (redirect === undefined) return;
+    const listener = this.#node.sessions.get(redirect);
+    if (redirect === 0) {
+      if (takesPushes(session)) this.deliver(session, keys);
+    } else if (this.canListen(listener, session)) {
+      this.deliver(listener, keys);
+    } else if (this.#node.front?.redirects.invalidate(session, redirect, keys) !== true) {
+      this.breakRedirect(session);
+    }
+  }
+
+  /** Whether `listener` may get the invalidations of `session`. It lingers briefly after `QUIT`. */
+  canListen(listener: Session | undefined, session: Session): listener is Session {
+    if (listener?.origin.isShared !== false || listener.closeAfterReply) return false;
+    return listener.namespace?.tenant === session.namespace?.tenant;
+  }
+
+  deliver(listener: Session, keys: readonly Uint8Array[] | undefined): void {
+    if (takesPushes(listener)) listener.push((out) => writeInvalidation(out, keys));
+    else if (listener.subscriptions !== undefined) listener.push((out) => writeMessage(out, keys));
+  }
+
+  /** Reports that the client's redirect target is gone. */
+  breakRedirect(session: Session): void {
+    const mode = this.#modes.get(session);
+    if (mode === undefined) return;
+    mode.isBroken = true;
+    if (session.version === 3) session.push((out) => writeBroken(out, mode.redirect));
+  }
+}
+
+const takesPushes = ({ version, origin }: Session): boolean =>
+  version === 3 || origin.takesPushes === 'always';
+
+function writeBroken(out: OutputBuffer, redirect: number): void {
+  writePushHeader(out, 2, 3);
+  writeBulkText(out, 'tracking-redir-broken');
+  writeInteger(out, redirect);
+}
+
+/** Writes an invalidation as a RESP2 Pub/Sub message. */
+function writeMessage(out: OutputBuffer, keys: readonly Uint8Array[] | undefined): void {
+  writePushHeader(out, 3, 2);
+  writeBulkText(out, 'message');
+  writeBulkText(out, '__redis__:invalidate');
+  writeKeys(out, keys, 2);
+}
+
+function writeInvalidation(out: OutputBuffer, keys: readonly Uint8Array[] | undefined): void {
+  writePushHeader(out, 2, 3);
+  writeBulkText(out, 'invalidate');
+  writeKeys(out, keys, 3);
+}
+
+function writeKeys(
+  out: OutputBuffer,
+  keys: readonly Uint8Array[] | undefined,
+  version: RespVersion,
+): void {
+  if (keys === undefined) {
+    writeNull(out, version);
+    return;
+  }
+  writeArrayHeader(out, keys.length);
+  for (const key of keys) writeBulk(out, key);
+}

@@ -1,0 +1,53 @@
+/** Collects the contents of a heartbeat from the parts of the node. */
+import { hasFeature } from '../../../model/index.ts';
+import type { Runtime } from '../../../base/runtime/index.ts';
+import type { ProcessFacts } from '../../process-facts.ts';
+import { evictableBytesOf } from '../../replication/index.ts';
+import { memoryOf } from '../../cluster/cluster-options.ts';
+import type { NodeReport } from './node-report.ts';
+import { OwnMeasures, type MeasuredNode } from './own-measures.ts';
+import { ProcessorTimes } from './processor-times.ts';
+import { ShardReports, type ReportedParts } from './shard-reports.ts';
+import type { Tenants } from '../../tenants/tenants.ts';
+import { UsageReports } from './usage-reports.ts';
+
+export interface ReportingParts extends ReportedParts {
+  readonly node: MeasuredNode &
+    Parameters<typeof memoryOf>[0] & { readonly processFacts: () => ProcessFacts };
+  readonly tenants: Tenants;
+  readonly clock: Runtime['clock'];
+}
+
+export class HeartbeatReport {
+  readonly #parts: ReportingParts;
+  readonly #shards: ShardReports;
+  readonly #usage: UsageReports;
+  readonly #measures: OwnMeasures;
+  readonly #processor: ProcessorTimes;
+
+  constructor(parts: ReportingParts) {
+    const { node, tenants, sizes } = parts;
+    this.#parts = parts;
+    this.#shards = new ShardReports(parts);
+    this.#usage = new UsageReports(tenants, (domain) => sizes.itemsLed(domain));
+    this.#measures = new OwnMeasures(node);
+    this.#processor = new ProcessorTimes(tenants.active, node.processFacts);
+  }
+
+  next(featureVersion: number): NodeReport {
+    const { clock, node, states, tenants } = this.#parts;
+    const nowUs = clock.monotonicUs();
+    this.#processor.look(nowUs);
+    const unreached = states.replication.unreached();
+    const deposed = states.replication.deposed.recent(nowUs);
+    return {
+      shards: this.#shards.next(nowUs),
+      ...this.#usage.next(nowUs, featureVersion),
+      evictableBytes: evictableBytesOf(tenants.domains()),
+      ...memoryOf(node),
+      measures: this.#measures.next(nowUs),
+      ...(unreached.length === 0 ? {} : { unreached }),
+      ...(deposed.length > 0 && hasFeature(featureVersion, 'countedReceipts') ? { deposed } : {}),
+    };
+  }
+}

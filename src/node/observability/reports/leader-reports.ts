@@ -1,0 +1,112 @@
+/** Sends a node's reports to the leader. A lost one is not retried: the next supersedes it. */
+import {
+  CachectlError,
+  readKnown,
+  usageAnswerSchema,
+  type UsageAnswer,
+  type UsageCall,
+  type BusyCall,
+  type FunctionsCall,
+  type CurvesCall,
+  type GuardrailsCall,
+  type HotKeysCall,
+  type InterruptionsCall,
+  type LossesCall,
+  type NodeFacts,
+  type RefusalsCall,
+  type RequestTimesCall,
+  type ServiceLevelsCall,
+  type ToldKey,
+  type WorkCall,
+  type WorkloadCall,
+} from '../../../model/index.ts';
+import type { RpcClient, RpcOutcome } from '../../../base/rpc/index.ts';
+
+const TIMEOUT_MS = 2000;
+/** A commit, and the wait for all nodes. */
+const FUNCTIONS_TIMEOUT_MS = 10_000;
+const HOT_KEYS_TIMEOUT_MS = 1000;
+
+export class LeaderReports {
+  readonly #facts: Pick<NodeFacts, 'id' | 'bootId'>;
+  readonly #leader: () => RpcClient | undefined;
+
+  /** @param leader returns undefined while there is no leader to report to */
+  constructor(facts: Pick<NodeFacts, 'id' | 'bootId'>, leader: () => RpcClient | undefined) {
+    this.#facts = facts;
+    this.#leader = leader;
+  }
+
+  tellServiceLevels(levels: ServiceLevelsCall['levels']): void {
+    const { id, bootId } = this.#facts;
+    this.#tell('node.service-levels', { id, bootId, levels } satisfies ServiceLevelsCall);
+  }
+
+  /** Reaches the socket before it returns. */
+  tellBusy(forMs: number): void {
+    this.#tell('node.busy', { id: this.#facts.id, forMs } satisfies BusyCall);
+    this.#leader()?.flush();
+  }
+
+  tellRequestTimes(times: Omit<RequestTimesCall, 'id'>): void {
+    this.#tell('node.request-times', { id: this.#facts.id, ...times } satisfies RequestTimesCall);
+  }
+
+  tellWork(work: Omit<WorkCall, 'id'>): void {
+    this.#tell('node.work', { id: this.#facts.id, ...work } satisfies WorkCall);
+  }
+
+  tellRefusals(tenants: RefusalsCall['tenants']): void {
+    this.#tell('node.refusals', { id: this.#facts.id, tenants } satisfies RefusalsCall);
+  }
+
+  tellWorkloads(tenants: WorkloadCall['tenants']): void {
+    this.#tell('node.workloads', { id: this.#facts.id, tenants } satisfies WorkloadCall);
+  }
+
+  tellCurves(curves: CurvesCall['curves']): void {
+    this.#tell('node.curves', { id: this.#facts.id, curves } satisfies CurvesCall);
+  }
+
+  /** @param taken called once a leader has accepted them, which an earlier release does not */
+  tellLosses(losses: LossesCall['losses'], taken: () => void): void {
+    this.#tell('node.losses', { id: this.#facts.id, losses } satisfies LossesCall, taken);
+  }
+
+  /** `taken` is as in `tellLosses`. */
+  tellGuardrailHits(hits: GuardrailsCall['hits'], taken: () => void): void {
+    this.#tell('node.guardrails', { id: this.#facts.id, hits } satisfies GuardrailsCall, taken);
+  }
+
+  /** `taken` is as in `tellLosses`. */
+  tellInterruptions(interruptions: InterruptionsCall['interruptions'], taken: () => void): void {
+    const call: InterruptionsCall = { id: this.#facts.id, interruptions };
+    this.#tell('node.interruptions', call, taken);
+  }
+
+  tellUsage(batch: Omit<UsageCall, 'id' | 'bootId'>, done: (answer: UsageAnswer) => void): void {
+    const call: UsageCall = { id: this.#facts.id, bootId: this.#facts.bootId, ...batch };
+    this.#leader()?.call('node.usage', call, TIMEOUT_MS, (outcome) => {
+      const answer = outcome.ok ? readKnown(usageAnswerSchema, outcome.body) : undefined;
+      if (answer?.success === true) done(answer.data);
+    });
+  }
+
+  tellHotKeys(keys: readonly ToldKey[]): void {
+    const call: HotKeysCall = { id: this.#facts.id, keys: [...keys] };
+    this.#leader()?.call('node.hot-keys', call, HOT_KEYS_TIMEOUT_MS, () => {});
+  }
+
+  storeFunctions(call: FunctionsCall, done: (outcome: RpcOutcome) => void): void {
+    const leader = this.#leader();
+    if (leader !== undefined) leader.call('node.functions', call, FUNCTIONS_TIMEOUT_MS, done);
+    else done({ ok: false, error: new CachectlError('ERR_CACHECTL_CONNECT', 'no meta leader') });
+  }
+
+  #tell(method: string, call: unknown, taken?: () => void): void {
+    const told = ({ ok }: RpcOutcome): void => {
+      if (ok) taken?.();
+    };
+    this.#leader()?.call(method, call, TIMEOUT_MS, told);
+  }
+}

@@ -1,0 +1,91 @@
+/** The periodic reports that a node sends besides its heartbeats. */
+import type { Push } from '../../../model/index.ts';
+import type { Interruptions } from '../../exec/interruptions.ts';
+import type { Guardrails } from '../../admission/guardrails/index.ts';
+import type { WorkloadSample } from '../hot-keys/workload-sample.ts';
+import type { RequestTimes } from '../request-times.ts';
+import { Curves } from './curves.ts';
+import type { LeaderReports } from './leader-reports.ts';
+import { Losses } from './losses.ts';
+import type { Publications } from '../../cluster/publications.ts';
+import { RecentTimes } from './recent-times.ts';
+import { Refusals } from './refusals.ts';
+import { ServiceLevels } from '../../tenants/service-levels.ts';
+import type { Tenants } from '../../tenants/tenants.ts';
+import { UsageBatches, type UsageBatch } from './usage-batches.ts';
+import { WorkReports, type WorkingNode } from './work-reports.ts';
+import { Workloads } from './workloads.ts';
+
+export interface ReportSources {
+  readonly tenants: Tenants;
+  readonly publications: Publications;
+  readonly guardrails: Guardrails;
+  readonly featureVersion: number;
+  isOpenNow(): boolean;
+}
+
+export interface ReportedNode extends WorkingNode {
+  readonly requestTimes: RequestTimes;
+  readonly atomic: { readonly interruptions: Interruptions };
+  readonly hotKeys: { readonly workload: WorkloadSample };
+  readonly engine: { readonly memoryBytes: number };
+}
+
+/** Sends one kind of report if it is due. */
+type Report = (leader: LeaderReports | undefined, nowUs: number, wallUs: number) => void;
+
+function report<News>(
+  source: { due(nowUs: number, wallUs: number): News | undefined },
+  send: (leader: LeaderReports, news: News) => void,
+): Report {
+  return (leader, nowUs, wallUs) => {
+    const news = source.due(nowUs, wallUs);
+    if (news !== undefined && leader !== undefined) send(leader, news);
+  };
+}
+
+export class RegularReports {
+  readonly #serviceLevels: ServiceLevels;
+  readonly #usage: UsageBatches;
+  readonly #reports: readonly Report[];
+
+  constructor(sources: ReportSources, node: ReportedNode, nowUs: number) {
+    const { tenants, publications, guardrails } = sources;
+    const all = () => tenants.all();
+    const losses = new Losses(all, (tenant) => publications.lostOf(tenant));
+    const workloads = new Workloads(() => node.hotKeys.workload, nowUs);
+    this.#serviceLevels = new ServiceLevels(tenants);
+    this.#usage = new UsageBatches(sources, nowUs);
+    this.#reports = [
+      report(this.#usage, (to, batches) => this.#tellUsage(to, batches)),
+      report(this.#serviceLevels, (to, levels) => to.tellServiceLevels(levels)),
+      report(new RecentTimes(node.requestTimes, nowUs), (to, times) => to.tellRequestTimes(times)),
+      report(new WorkReports(node, sources), (to, work) => to.tellWork(work)),
+      report(losses, (to, lost) => to.tellLosses(lost.losses, lost.taken)),
+      report(node.atomic.interruptions, (to, it) => to.tellInterruptions(it.news, it.taken)),
+      report(new Curves(all, () => node.engine.memoryBytes), (to, curves) => to.tellCurves(curves)),
+      report(new Refusals(all), (to, refusals) => to.tellRefusals(refusals)),
+      report(workloads, (to, sampled) => to.tellWorkloads(sampled)),
+      report(guardrails, (to, { hits, taken }) => to.tellGuardrailHits(hits, taken)),
+    ];
+  }
+
+  /** To be called about ten times a second. */
+  tell(leader: LeaderReports | undefined, nowUs: number, wallUs: number): void {
+    for (const send of this.#reports) send(leader, nowUs, wallUs);
+  }
+
+  /** The process has stopped serving. */
+  tellLast(leader: LeaderReports | undefined, nowUs: number, wallUs: number): void {
+    if (leader !== undefined) this.#tellUsage(leader, this.#usage.final(nowUs, wallUs));
+  }
+
+  #tellUsage(leader: LeaderReports, batches: readonly UsageBatch[]): void {
+    for (const batch of batches) leader.tellUsage(batch, (answer) => this.#usage.answered(answer));
+  }
+
+  /** Sets the tenants whose service levels are reported. */
+  ask(push: Push<'objectives'>): void {
+    this.#serviceLevels.ask(push);
+  }
+}

@@ -1,0 +1,101 @@
+import { expect, test } from 'vitest';
+import type { WorkCall } from '../../../model/index.ts';
+import { NodeWorld } from '../../test-support.ts';
+
+const SECRET = 'TOPSECRET';
+
+class World extends NodeWorld {
+  constructor() {
+    super();
+    // Nothing takes time in the simulator: so every command is slow.
+    this.carryOut('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
+  }
+
+  carryOut(...words: string[]): void {
+    this.ask(...words);
+    this.run(1);
+  }
+
+  /** What the leader knows after the next report. */
+  lastWork(): WorkCall {
+    this.run(5100);
+    const [work] = this.leader.works.values();
+    return work;
+  }
+
+  commands(): ReadonlyArray<readonly [string, string | null]> {
+    return this.lastWork().slowCommands.map(({ command, key }) => [command, key]);
+  }
+}
+
+test('the leader hears of the last slow commands with their first key, and of no value', () => {
+  const world = new World();
+  world.carryOut('SET', 'one', SECRET);
+  world.carryOut('MSET', '{a}two', SECRET, '{a}three', SECRET);
+  world.carryOut('OBJECT', 'FREQ', 'four');
+  world.carryOut('EVAL', 'return ARGV[1]', '1', 'five', SECRET);
+  world.carryOut('EVAL', 'return ARGV[1]', '0', SECRET);
+  world.carryOut('SPUBLISH', 'channel', SECRET);
+  world.carryOut('GET', `${'k'.repeat(63)}\u0007${'k'.repeat(99)}`);
+  const work = world.lastWork();
+  expect(JSON.stringify(work)).not.toContain(SECRET);
+  expect(work.slowCommands.map(({ command, key }) => [command, key])).toEqual([
+    ['get', `${'k'.repeat(63)}${String.raw`\x07`}`],
+    ['spublish', null],
+    ['eval', null],
+    ['eval', 'five'],
+    ['object|freq', 'four'],
+    ['mset', '{a}two'],
+    ['set', 'one'],
+    ['config|set', null],
+  ]);
+  expect(work.slowCommands.map(({ isCut }) => isCut).indexOf(true)).toBe(0);
+  expect(work.slowCommands[1]).toMatchObject({ tenant: 'default', isCut: false, durationUs: 0 });
+});
+
+test('however many there are, the last 20 are told, until the log is cleared', () => {
+  const world = new World();
+  for (let at = 0; at < 50; at++) world.carryOut('GET', `${at}`);
+  expect(world.commands()).toEqual(Array.from({ length: 20 }, (_, at) => ['get', `${49 - at}`]));
+  world.carryOut('CONFIG', 'SET', 'slowlog-log-slower-than', '-1');
+  world.carryOut('SLOWLOG', 'RESET');
+  expect(world.commands()).toEqual([]);
+});
+
+test('errors are told by their kind, and words that a script makes up are none', () => {
+  const world = new World();
+  const fail = (code: string) =>
+    world.carryOut('EVAL', `return redis.error_reply('${code} what else')`, '0');
+  world.carryOut('INCR', 'one', 'two');
+  world.carryOut('EVAL', 'nonsense', '0');
+  fail(SECRET);
+  fail('ALSO');
+  const kinds = () =>
+    world.lastWork().errors.map(({ code, count, lastMs }) => [code, count, lastMs]);
+  const before = kinds();
+  expect(before.map(([code, count]) => [code, count])).toEqual([
+    ['ERR', 2],
+    ['other', 2],
+  ]);
+  fail('OOM');
+  fail('ALSO');
+  const after = kinds();
+  // The error that did not happen again keeps its time.
+  expect(after[0]).toEqual(before[0]);
+  expect(after.slice(1).map(([code, count]) => [code, count])).toEqual([
+    ['other', 3],
+    ['OOM', 1],
+  ]);
+  expect(Number(after[1][2])).toBeGreaterThan(Number(before[1][2]));
+});
+
+test('the leader hears how many clients there are', () => {
+  const world = new World();
+  world.connect([], () => {});
+  expect(world.lastWork().clients).toEqual({
+    connected: 2,
+    max: 20_000,
+    refused: 0,
+    endedUnread: 0,
+  });
+});

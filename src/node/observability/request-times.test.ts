@@ -1,0 +1,100 @@
+import { describe, expect, test } from 'vitest';
+import { RecentTimes } from './reports/recent-times.ts';
+import { RequestTimes } from './request-times.ts';
+import { FIRST_EPOCH, NodeWorld } from '../test-support.ts';
+
+/** That a node reports of its requests, by their names: the times that half of them took. */
+function halves(info: string): Record<string, number> {
+  const lines = info.matchAll(/^request_percentiles_usec_(\w+):p50=([\d.]+)/gm);
+  return Object.fromEntries([...lines].map(([, name, us]) => [name, Number(us)]));
+}
+
+describe('the time of a request', () => {
+  test('is that until its reply is sent: a write waits for its replica', () => {
+    const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
+    world.run(5000);
+    world.lead(3);
+    world.run(1);
+    world.ask('SET', 'key', 'value');
+    world.run(500);
+    world.follow([0], FIRST_EPOCH);
+    expect(world.replies).toEqual([]);
+    world.ack(world.told('DATA', 0)[0]);
+    world.run(1);
+    world.ask('INFO', 'latencystats');
+    world.run(1);
+    const [reply, info] = world.replies;
+    expect(reply).toBe('+OK\r\n');
+    const { set } = halves(info);
+    expect(set).toBeGreaterThan(480_000);
+    expect(set).toBeLessThan(530_000);
+    expect(info).toMatch(/latency_percentiles_usec_set:p50=1\.0/);
+  });
+
+  test('begins anew after CONFIG RESETSTAT', () => {
+    const world = new NodeWorld();
+    world.ask('GET', 'key');
+    world.run(1);
+    world.ask('CONFIG', 'RESETSTAT');
+    world.ask('INFO', 'latencystats');
+    world.run(1);
+    expect(world.replies[0]).toBe('$-1\r\n');
+    expect(halves(world.replies.slice(1).join(''))).toEqual({});
+  });
+});
+
+const GET = { fullName: 'get' };
+const SET = { fullName: 'set' };
+
+/** Reads of one client, each with these commands. */
+class Reads {
+  nowUs = 0;
+  readonly times = new RequestTimes({ monotonicUs: () => this.nowUs, wallUs: () => 0 });
+
+  add(count: number, tookUs: number, commands: ReadonlyArray<{ fullName: string }>): void {
+    for (let read = 0; read < count; read++) {
+      const timed = this.times.read(undefined);
+      this.nowUs += tookUs;
+      for (const command of commands) timed?.replied(command);
+      timed?.answered();
+    }
+  }
+}
+
+test('one read in eight is timed, whichever of the clients that take turns it is', () => {
+  const reads = new Reads();
+  for (let round = 0; round < 4000; round++) {
+    for (const tookUs of [10, 1000]) reads.add(1, tookUs, [GET, { fullName: 'ping' }, GET, SET]);
+  }
+  const { get, set } = reads.times;
+  expect(get.timings.count).toBe(2 * set.timings.count);
+  expect(set.timings.count / 8000).toBeCloseTo(1 / 8, 3);
+  const short = get.timings.cumulative(5).at(-1)?.count ?? 0;
+  expect(short / get.timings.count).toBeCloseTo(0.5, 1);
+});
+
+test('the leader is told of the last half minute, and once that there was nothing', () => {
+  const reads = new Reads();
+  const recent = new RecentTimes(reads.times, 0);
+  const tell = () => {
+    reads.nowUs += 15_000_000;
+    return recent.due(reads.nowUs);
+  };
+  expect(tell()).toBeUndefined();
+  reads.add(800, 100, [GET]);
+  expect(recent.due(reads.nowUs)).toBeUndefined();
+  expect(tell()).toMatchObject({ get: { p50Us: expect.closeTo(100, -1) as number }, set: null });
+  reads.add(80, 5000, [GET]);
+  // One in eleven is slow.
+  expect(tell()?.get?.p50Us).toBeLessThan(110);
+  reads.add(80, 5000, [GET]);
+  const { p50Us = 0, p99Us = 0 } = tell()?.get ?? {};
+  expect(p50Us).toBeGreaterThan(4700);
+  expect(p99Us).toBeLessThan(5300);
+  const idle = Array.from({ length: 4 }, tell);
+  expect(idle.slice(1)).toEqual([{ get: null, set: null }, undefined, undefined]);
+  reads.add(800, 100, [GET]);
+  reads.times.reset();
+  reads.add(800, 900, [GET]);
+  expect(tell()?.get?.p50Us).toBeGreaterThan(850);
+});

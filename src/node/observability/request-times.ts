@@ -1,0 +1,97 @@
+/**
+ * The latency of GET and SET within the node, from reading a request to sending its reply. Unlike
+ * the execution time, it includes waiting for other clients, a lease or replicas.
+ *
+ * One in every eight socket reads is timed, so a long event loop turn is represented in proportion
+ * to the clients that it delays. A tenant's latency objective is checked against the same times.
+ */
+import type { Clock } from '../../base/runtime/index.ts';
+import type { ServiceCounter } from '../tenants/service-counter.ts';
+import { LatencyHistogram } from './latency-histogram.ts';
+
+/** One read is timed in each group of this many. */
+const READS = 8;
+
+export class RequestTime {
+  /** Replaced on reset. */
+  timings = new LatencyHistogram();
+  totalUs = 0;
+
+  add(durationUs: number, requests: number): void {
+    this.timings.add(durationUs, requests);
+    this.totalUs += durationUs * requests;
+  }
+}
+
+export class RequestTimes {
+  readonly get = new RequestTime();
+  readonly set = new RequestTime();
+  readonly #clock: Clock;
+  /** The state of a simple PRNG: a fixed pattern would miss some clients that take turns. */
+  #state = 1;
+  /** The index of the last timed read within its group. */
+  #place = 0;
+  #untilTimed = 1;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Call after each socket read. Undefined: its requests are not timed. */
+  read(before: TimedRead | undefined): TimedRead | undefined {
+    if (before?.isUnsent === true) return before;
+    if (--this.#untilTimed > 0) return undefined;
+    this.#state = (Math.imul(this.#state, 1_664_525) + 1_013_904_223) >>> 0;
+    const place = Math.floor((this.#state / 2 ** 32) * READS);
+    this.#untilTimed = READS - this.#place + place;
+    this.#place = place;
+    return new TimedRead(this, this.#clock);
+  }
+
+  reset(): void {
+    for (const time of [this.get, this.set]) {
+      time.timings = new LatencyHistogram();
+      time.totalUs = 0;
+    }
+  }
+}
+
+/** The requests of one timed read. */
+export class TimedRead {
+  readonly #times: RequestTimes;
+  readonly #clock: Clock;
+  readonly #sinceUs: number;
+  /** Requests whose reply is written but not sent yet. */
+  #gets = 0;
+  #sets = 0;
+
+  constructor(times: RequestTimes, clock: Clock) {
+    this.#times = times;
+    this.#clock = clock;
+    this.#sinceUs = clock.monotonicUs();
+  }
+
+  get isUnsent(): boolean {
+    return this.#gets + this.#sets > 0;
+  }
+
+  /** Counts a request that was executed, or refused after a wait. */
+  replied({ fullName }: { readonly fullName: string }): void {
+    if (fullName === 'get') this.#gets++;
+    else if (fullName === 'set') this.#sets++;
+  }
+
+  /**
+   * Call when the replies so far are sent.
+   *
+   * @param service the counter of the client's tenant, if it has objectives
+   */
+  answered(service?: ServiceCounter): void {
+    if (!this.isUnsent) return;
+    const durationUs = this.#clock.monotonicUs() - this.#sinceUs;
+    if (this.#gets > 0) this.#times.get.add(durationUs, this.#gets);
+    if (this.#sets > 0) this.#times.set.add(durationUs, this.#sets);
+    service?.took(durationUs, (this.#gets + this.#sets) * READS);
+    this.#gets = this.#sets = 0;
+  }
+}

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import { EFFORT } from '../../../test/support/effort.ts';
+import { clusterWorld } from '../worlds/cluster/index.ts';
+import { runScenario } from '../runner/run.ts';
+import { meet, type SimTls } from './tls.ts';
+
+const members = (tls: SimTls) => ({ tls, security: 'members' }) as const;
+
+test('members find a way to each other until one takes nothing that is plain', () => {
+  expect(meet(members('none'), members('none'))).toBe('plain');
+  expect(meet(members('prefer'), members('none'))).toBe('late');
+  expect(meet(members('none'), members('prefer'))).toBe('plain');
+  expect(meet(members('prefer'), members('require'))).toBe('tls');
+  expect(meet(members('none'), members('require'))).toBe('refused');
+  expect(meet(members('require'), members('none'))).toBe('refused');
+  expect(meet(members('prefer'), { tls: 'none', security: 'plain' })).toBe('late');
+});
+
+/** Each start of a process may be with certificates or without, as while a cluster goes over. */
+test('a cluster of which a part has certificates keeps all its promises', () => {
+  const mixed: typeof clusterWorld = {
+    ...clusterWorld,
+    build: (simulation, scenario, hooks) => {
+      const subject = clusterWorld.build(simulation, scenario, hooks);
+      for (const process of simulation.processes) {
+        process.tlsOf = (life) => ((process.id + life) % 2 === 0 ? 'prefer' : 'none');
+      }
+      return subject;
+    },
+  };
+  for (let seed = 1; seed <= 3 * EFFORT; seed++) {
+    const { failure } = runScenario(mixed, mixed.draw(seed));
+    expect(failure, `seed ${seed}`).toBeUndefined();
+  }
+}, 120_000);

@@ -1,0 +1,166 @@
+/** The text of a scenario or failure file, which knows where each of its fields stands. */
+import { isMap, isScalar, isSeq, LineCounter, parseDocument, type Document } from 'yaml';
+import type { z } from 'zod';
+import { suggest } from '../../model/suggest.ts';
+
+/** Thrown for an invalid scenario file or failure file. */
+export class ScenarioFileError extends Error {
+  override readonly name = 'ScenarioFileError';
+
+  /** @param place line and column, from 1; `undefined` if the error has no location */
+  constructor(file: string, place: Place | undefined, field: string, words: string) {
+    const where = place === undefined ? file : `${file}:${place.line}:${place.col}`;
+    super(field === '' ? `${where}: ${words}` : `${where}: ${field}: ${words}`);
+  }
+}
+
+interface Place {
+  readonly line: number;
+  readonly col: number;
+}
+
+export interface Problem {
+  readonly path: readonly PropertyKey[];
+  readonly words: string;
+}
+
+const PROBLEMS_SHOWN_MAX = 20;
+
+export type Raw = Readonly<Record<string, unknown>>;
+
+export function isRecord(value: unknown): value is Raw {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+export class Source {
+  readonly #file: string;
+  readonly #lines = new LineCounter();
+  readonly #document: Document;
+
+  /** @throws {ScenarioFileError} where it is neither YAML nor JSON */
+  constructor(text: string, file: string) {
+    this.#file = file;
+    this.#document = parseDocument(text, { lineCounter: this.#lines, merge: true });
+    const [error] = this.#document.errors;
+    if (error !== undefined) {
+      const place = this.#lines.linePos(error.pos[0]);
+      const words = error.message.replace(/ at line[\s\S]*$/, '');
+      throw new ScenarioFileError(file, place, '', inPlainWords(words));
+    }
+  }
+
+  root(): Raw {
+    const value: unknown = this.#document.toJS();
+    if (!isRecord(value)) return this.fail([], 'is not a mapping of names to values');
+    return value;
+  }
+
+  fail(path: readonly PropertyKey[], words: string): never {
+    throw new ScenarioFileError(this.#file, this.#placeOf(path), path.join('.'), words);
+  }
+
+  /** Reports the problems together, one a line. There must be at least one. */
+  failAll(problems: readonly Problem[]): never {
+    const [first, ...others] = problems.slice(0, PROBLEMS_SHOWN_MAX).map(({ path, words }) => {
+      return new ScenarioFileError(this.#file, this.#placeOf(path), path.join('.'), words);
+    });
+    const lines = [...new Set([first, ...others].map(({ message }) => message))];
+    if (problems.length > PROBLEMS_SHOWN_MAX) lines.push('… and more');
+    first.message = lines.join('\n  ');
+    throw first;
+  }
+
+  /**
+   * @param root what was looked at, whose place in the file is `prefix`
+   * @param fieldsAt the names that there may be at a place, to tell who mistyped one
+   */
+  failBy(
+    { issues }: Pick<z.ZodError, 'issues'>,
+    prefix: readonly PropertyKey[],
+    root?: unknown,
+    fieldsAt: (path: readonly PropertyKey[], root: unknown) => readonly string[] = () => [],
+  ): never {
+    const typos = issues
+      .flatMap((issue) =>
+        issue.code === 'unrecognized_keys'
+          ? issue.keys.map((key) => ({ at: issue.path, key }))
+          : [],
+      )
+      .slice(0, PROBLEMS_SHOWN_MAX + 1)
+      .map(({ at, key }) => ({ at, key, known: fieldsAt(at, root) }));
+    // A field whose name is mistyped is not reported as missing too.
+    const intended = new Set(
+      typos.map(({ at, key, known }) => [...at, suggest(key, known)].join('.')),
+    );
+    const others = issues.filter(
+      ({ code, path }) =>
+        code !== 'unrecognized_keys' &&
+        !(intended.has(path.join('.')) && valueAt(root, path) === undefined),
+    );
+    return this.failAll([
+      ...typos.map(({ at, key, known }) => {
+        return { path: [...prefix, ...at, key], words: `no such field${meant(key, known)}` };
+      }),
+      ...others.map((issue) => ({ path: [...prefix, ...issue.path], words: wordsOf(issue, root) })),
+    ]);
+  }
+
+  /** Whether the file itself says something there. */
+  has(path: readonly PropertyKey[]): boolean {
+    return this.#document.hasIn(path);
+  }
+
+  #placeOf(path: readonly PropertyKey[]): Place | undefined {
+    for (let length = path.length; length >= 0; length -= 1) {
+      const offset = this.#offsetOf(path.slice(0, length));
+      if (offset !== undefined) return this.#lines.linePos(offset);
+    }
+    return undefined;
+  }
+
+  /** Where the field stands, its name included. */
+  #offsetOf(path: readonly PropertyKey[]): number | undefined {
+    const parent =
+      path.length <= 1 ? this.#document.contents : this.#document.getIn(path.slice(0, -1), true);
+    const last = path.at(-1);
+    if (isMap(parent) && last !== undefined) {
+      const pair = parent.items.find(({ key }) => isScalar(key) && key.value === last);
+      return isScalar(pair?.key) ? pair.key.range?.[0] : undefined;
+    }
+    const node = isSeq(parent) && typeof last === 'number' ? parent.get(last, true) : parent;
+    return isScalar(node) || isMap(node) || isSeq(node) ? node.range?.[0] : undefined;
+  }
+}
+
+function wordsOf(issue: z.core.$ZodIssue, root: unknown): string {
+  const choices = choicesOf(issue);
+  const given = valueAt(root, issue.path);
+  if (root !== undefined && given === undefined) return 'is missing';
+  if (choices.length === 0 || typeof given !== 'string') return issue.message;
+  return `there is no '${given}'${meant(given, choices)}`;
+}
+
+/** What was meant, or all that there is. */
+function meant(given: string, known: readonly string[]): string {
+  const near = suggest(given, known);
+  if (near !== undefined) return `; did you mean '${near}'?`;
+  return known.length === 0 ? '' : `; expected one of ${known.join(', ')}`;
+}
+
+function choicesOf(issue: z.core.$ZodIssue): string[] {
+  if (issue.code === 'invalid_value') return issue.values.map(String);
+  if (issue.code !== 'invalid_union' || !('options' in issue)) return [];
+  return (issue.options ?? []).map(String);
+}
+
+function valueAt(root: unknown, path: readonly PropertyKey[]): unknown {
+  let value = root;
+  for (const key of path) {
+    value = typeof value === 'object' && value !== null ? Reflect.get(value, key) : undefined;
+  }
+  return value;
+}
+
+function inPlainWords(words: string): string {
+  return /tab/i.test(words) ? `${words}: indent with spaces` : words;
+}

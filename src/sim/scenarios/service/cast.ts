@@ -1,0 +1,150 @@
+/** Who takes part in a scenario beside its own clients: the cluster, its tenants, their watchers. */
+import {
+  DEFAULT_NAMESPACE,
+  DEFAULT_TENANT,
+  slotOfKey,
+  TIMING,
+  type Namespace,
+} from '../../../model/index.ts';
+import { CLUSTER_MUTANTS } from '../../worlds/cluster/mutants.ts';
+import type { ClusterMistakes } from '../../worlds/cluster/parts.ts';
+import {
+  isMetaPeer,
+  isNode,
+  type ClusterScenario,
+  type DataOperation,
+} from '../../worlds/cluster/scenario.ts';
+import type { Account } from '../../worlds/cluster/tenants.ts';
+import { WATCHER, type ServiceScenario } from './compile.ts';
+import type { ServiceFile, Workload } from './schema.ts';
+import { tenantOf, watchedTenants } from './topology.ts';
+
+/** Watchers write so often, and no more than so many times. */
+const WATCH_MS = 25;
+const WATCHED_MAX = 1000;
+const WATCHED_BYTES = 40;
+/** Each so many-th time a watcher deletes what it wrote so many writes before. */
+const DELETED = { every: 2, writesAgo: 41 };
+const WATCH_TIMEOUT_MS = 1000;
+/** Leaves space for a number within the 63 characters of a name. */
+const STEM_LENGTH_MAX = 58;
+
+/** What the rest of a scenario needs to know of its cluster. */
+export interface Cast {
+  /** Those whose writes are watched: client by client. */
+  readonly watchers: readonly Account[];
+  /** By watcher: the tenant whose promises it watches. */
+  readonly watched: ReadonlyMap<Account, string>;
+  readonly tenants: readonly Account[];
+  /** All but the default namespace of each tenant. */
+  readonly namespaces: ReadonlyArray<Omit<Namespace, 'createdAtMs'>>;
+}
+
+/** The tenants and their namespaces, and a watcher beside each tenant with the same promises. */
+export function castOf(service: ServiceFile): Cast {
+  let numbers = 0;
+  const nextNumber = (): number => (numbers += 1);
+  const entries = Object.entries(service.tenants);
+  const tenants = entries.map(([name, tenant]): Account => {
+    const { policy, maxQps, maxConnections, guardrails } = tenant;
+    const bytes = { maxMemoryBytes: tenant.maxMemory, maxBandwidthBytes: tenant.maxBandwidth };
+    const settings = { policy, maxQps, maxConnections, ...bytes, ...promiseOf(service, name) };
+    const number = name === DEFAULT_TENANT ? 0 : nextNumber();
+    return { name, number, promised: 'default', settings, guardrails };
+  });
+  const watched = new Map<Account, string>();
+  const taken = new Set(Object.keys(service.tenants));
+  for (const tenant of watchedTenants(service)) {
+    const settings = { policy: 'noeviction' as const, ...promiseOf(service, tenant) };
+    const promised =
+      settings.ack === undefined || settings.ack === 'primary' ? 'default' : settings.ack;
+    const name = takeName(`watch-${tenant}`, taken);
+    watched.set({ name, number: nextNumber(), promised, settings }, tenant);
+  }
+  const namespaces = entries.flatMap(([tenant, { namespaces: own }]) =>
+    Object.entries(own).map(([name, { maxMemory: maxMemoryBytes }]) => {
+      const slot = homeSlotOf(service, { tenant, namespace: name });
+      return { tenant, name, number: nextNumber(), maxMemoryBytes, slot };
+    }),
+  );
+  return { tenants, namespaces, watchers: [...watched.keys()], watched };
+}
+
+/** A valid tenant name like `wanted` that is not taken yet. */
+function takeName(wanted: string, taken: Set<string>): string {
+  const stem = wanted.slice(0, STEM_LENGTH_MAX);
+  let name = stem;
+  for (let i = 2; taken.has(name); i += 1) name = `${stem}-${i}`;
+  taken.add(name);
+  return name;
+}
+
+function promiseOf(service: ServiceFile, name: string) {
+  const tenant = tenantOf(service, name);
+  if (tenant === undefined) return {};
+  const { ack, maxUnreplicated: ms } = tenant;
+  return { ack, maxUnreplicated: ms === undefined ? {} : { ms } };
+}
+
+type KeySpace = Pick<Workload, 'tenant' | 'namespace'>;
+
+/** The user name that logs in to a namespace. */
+export const userOf = ({ tenant, namespace }: KeySpace): string =>
+  namespace === DEFAULT_NAMESPACE ? tenant : `${tenant}/${namespace}`;
+
+/** The slot of all keys of a one-shard namespace, as `namespace create` chooses it. */
+export function homeSlotOf(service: ServiceFile, space: KeySpace): number | undefined {
+  if (tenantOf(service, space.tenant)?.namespaces[space.namespace]?.oneShard !== true)
+    return undefined;
+  const bytes = Buffer.from(userOf(space));
+  return slotOfKey(bytes, 0, bytes.length);
+}
+
+export function mistakesOf({ cluster }: ServiceFile): ClusterMistakes {
+  const all: ClusterMistakes = {};
+  for (const { name, mistakes } of CLUSTER_MUTANTS) {
+    if (cluster.mistakes.includes(name)) Object.assign(all, mistakes);
+  }
+  return all;
+}
+
+export function clusterOf(
+  service: ServiceFile,
+  { peers, ...scenario }: ServiceScenario,
+): ClusterScenario {
+  const { cluster, lasts } = service;
+  const writes = Math.min(WATCHED_MAX, Math.floor(lasts / WATCH_MS));
+  const thinkMs = Math.floor(lasts / writes);
+  const operations = watchedTenants(service).flatMap((_, client) =>
+    Array.from({ length: writes }, (__, i): DataOperation => {
+      const common = { id: client * WATCHED_MAX + i, client, thinkMs };
+      const deleted = i - DELETED.writesAgo;
+      return i % DELETED.every === 0 && deleted >= 0
+        ? { ...common, kind: 'delete', key: deleted }
+        : { ...common, kind: 'set', key: i, bytes: WATCHED_BYTES };
+    }),
+  );
+  return {
+    ...scenario,
+    peers: peers.filter(({ name }) => isMetaPeer(name) || isNode(name) || WATCHER.test(name)),
+    faults: [],
+    operations,
+    options: {
+      electionTimeoutMs: TIMING.electionTimeoutMs,
+      heartbeatIntervalMs: TIMING.raftHeartbeatMs,
+      snapshotEveryEntries: 1000,
+      callTimeoutMs: WATCH_TIMEOUT_MS,
+      shards: cluster.shards,
+      replicas: cluster.replicas,
+      memoryBytes: cluster.memory,
+      backlogBytes: cluster.backlog,
+      featureVersion: cluster.featureVersion,
+      walkBuckets: 512,
+      keys: 1,
+      tenants: [],
+      lateNodes: peers
+        .map(({ name }) => name)
+        .filter((name) => isNode(name) && Number(name.slice(1)) > cluster.nodes),
+    },
+  };
+}

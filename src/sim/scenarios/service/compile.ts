@@ -1,0 +1,107 @@
+/** Makes what the simulator runs of a service's file: peers, faults and operations, for a seed. */
+import { z } from 'zod';
+import { isMetaPeer } from '../../worlds/cluster/scenario.ts';
+import { NEVER, Stream } from '../../kernel/keyed-random.ts';
+import type { Fault } from '../../faults/index.ts';
+import { SCENARIO_VERSION, type PeerSettings, type Scenario } from '../../runner/scenario.ts';
+import type { Raw } from '../scenario-source.ts';
+import { SHARED_MACHINE } from '../../kernel/scheduler.ts';
+import { LIMITS } from './limits.ts';
+import type { ServiceOperation } from './operation.ts';
+import type { ReadServiceFile } from './service-file.ts';
+import { serviceFileSchema, type ServiceFile } from './schema.ts';
+import { STEPS } from './steps/index.ts';
+import type { Names } from './steps/step.ts';
+import { clientsOf, members, namesOf, watchedTenants } from './topology.ts';
+
+export const SERVICE_WORLD = 'service';
+
+/** What is left of a file once faults and operations are made of it. */
+export const serviceOptions: z.ZodType<Raw> = z
+  .record(z.string(), z.unknown())
+  .superRefine((raw, context) => {
+    const issues = serviceFileSchema.safeParse(serviceFileOf(raw)).error?.issues ?? [];
+    for (const { path, message } of issues) context.addIssue({ code: 'custom', path, message });
+  });
+
+/** @returns to be read as a service's file */
+export const serviceFileOf = (options: Raw): Raw => ({ title: SERVICE_WORLD, ...options });
+
+export type ServiceScenario = Scenario<Raw, ServiceOperation>;
+
+const CONVERGE_MS = 90_000;
+/** Ids of what one step becomes are next to each other. */
+const PARTS_MAX = 100;
+/** The zone of those that have none, or do not tell it. */
+const NO_ZONE = 'none';
+/** How far clocks drift by themselves; leases bear more. */
+const DRIFT_PPM = 200;
+
+/** What is compiled is left out of the options; what is left says all that runs by itself. */
+const COMPILED = ['title', 'teaches', 'seed', 'timeline', 'without', 'drill', 'captured'];
+
+export function compile({ service, raw }: ReadServiceFile, seed: number): ServiceScenario {
+  const calm = { shape: 'uniform', minUs: 100, spreadUs: 200 } as const;
+  const names: Names = (who) => namesOf(service, who);
+  return {
+    version: SCENARIO_VERSION,
+    world: SERVICE_WORLD,
+    seed,
+    timing: { warmUpMs: LIMITS.warmUpMs, faultsMs: service.lasts, convergeMs: CONVERGE_MS },
+    peers: peersOf(service, seed),
+    network: {
+      latency: calm,
+      giveUpUs: 5_000_000,
+      loss: NEVER,
+      reset: NEVER,
+      split: NEVER,
+      bitFlip: NEVER,
+      replay: NEVER,
+    },
+    disk: {
+      latency: { shape: 'uniform', minUs: 20, spreadUs: 50 },
+      syncLatency: { shape: 'uniform', minUs: 300, spreadUs: 700 },
+      slow: NEVER,
+    },
+    options: Object.fromEntries(Object.entries(raw).filter(([name]) => !COMPILED.includes(name))),
+    faults: service.timeline.flatMap((step, i) =>
+      (STEPS.get(step.do)?.faults?.(step, names) ?? []).map((fault, part): Fault => ({
+        ...fault,
+        id: i * PARTS_MAX + part,
+        atMs: step.at,
+      })),
+    ),
+    operations: service.timeline.flatMap((step, i) =>
+      (STEPS.get(step.do)?.operations?.(step, names) ?? []).map(
+        ({ afterMs = 0, ...doing }, part): ServiceOperation => ({
+          ...doing,
+          id: i * PARTS_MAX + part,
+          client: 0,
+          atMs: step.at + afterMs,
+        }),
+      ),
+    ),
+  };
+}
+
+export const WATCHER = /^c\d+$/;
+export const OPERATOR = 'operator';
+
+function peersOf(service: ServiceFile, seed: number): PeerSettings[] {
+  const stream = new Stream(seed, 'plays: clocks');
+  const names = [
+    ...members(service),
+    ...watchedTenants(service).map((_, i) => ({ name: `c${i + 1}`, zone: NO_ZONE })),
+    { name: OPERATOR, zone: NO_ZONE },
+    ...clientsOf(service).map(({ name, zone = NO_ZONE }) => ({ name, zone })),
+  ];
+  return names.map(({ name, zone }, i) => ({
+    name,
+    zone: service.cluster.tellsZones ? zone : NO_ZONE,
+    driftPpm: stream.between(-DRIFT_PPM, DRIFT_PPM, i),
+    clockOffsetUs: stream.between(0, 1_000_000, i, 1),
+    timerLatenessUsMax: 0,
+    // Not for nodes: the simulator does not predict the latency of requests.
+    ...(isMetaPeer(name) && { schedulingDelays: SHARED_MACHINE }),
+  }));
+}

@@ -1,0 +1,98 @@
+/** The operator: a process of its own that asks the cluster for what people ask for, when it is due. */
+import { z } from 'zod';
+import { RpcClient } from '../../../base/rpc/index.ts';
+import type { Address, Runtime } from '../../../base/runtime/index.ts';
+import type { Simulation } from '../../kernel/simulation.ts';
+import type { ServiceOperation } from './operation.ts';
+import { transportOf } from './transport.ts';
+
+type Asked = Extract<ServiceOperation, { kind: 'ask' | 'rebalance' }>;
+
+const TIMEOUT_MS = 2000;
+const CONNECT_TIMEOUT_MS = 500;
+const AGAIN_MS = 250;
+/** What is refused for now is asked for again: leaders change, and nodes are declared dead in time. */
+const TRIES_MAX = 20;
+
+const planBody = z.object({ plan: z.int() });
+
+export class Operator {
+  readonly #simulation: Simulation;
+  readonly #addresses: readonly Address[];
+  readonly #seeds: readonly Address[];
+  #client: RpcClient | undefined;
+  #runtime: Runtime | undefined;
+
+  /**
+   * @param addresses of the meta peers
+   * @param seeds of the nodes
+   */
+  constructor(simulation: Simulation, addresses: readonly Address[], seeds: readonly Address[]) {
+    this.#simulation = simulation;
+    this.#addresses = addresses;
+    this.#seeds = seeds;
+  }
+
+  /** The program of its process. */
+  run(runtime: Runtime): void {
+    this.#runtime = runtime;
+    this.#client = new RpcClient(runtime, {
+      addresses: this.#addresses,
+      connectTimeoutMs: CONNECT_TIMEOUT_MS,
+    });
+  }
+
+  ask(operation: Asked, triesLeft = TRIES_MAX): void {
+    if (operation.kind === 'ask') {
+      this.#call(operation.method, operation.body, () => this.#again(operation, triesLeft));
+      return;
+    }
+    this.#call(
+      'rebalance.plan',
+      {},
+      () => this.#again(operation, triesLeft),
+      (body) =>
+        this.#call('rebalance.apply', { plan: planBody.parse(body).plan }, () =>
+          this.#again(operation, triesLeft),
+        ),
+    );
+  }
+
+  /** Has keys end when so long is over, each where it is. */
+  expire(user: string, keys: readonly string[], afterMs: number): void {
+    if (this.#runtime === undefined) return;
+    const router = transportOf(this.#runtime, { via: 'nodes', addresses: this.#seeds, user });
+    router.open((error) => {
+      if (error !== undefined) this.#simulation.note(undefined, `expire: ${error.message}`);
+      for (const key of error === undefined ? keys : []) {
+        const args = ['PEXPIRE', key, String(afterMs)];
+        router.call(
+          key,
+          args,
+          TIMEOUT_MS,
+          () => {},
+          () => {},
+        );
+      }
+    });
+  }
+
+  #again(operation: Asked, triesLeft: number): void {
+    if (triesLeft === 0) return;
+    this.#runtime?.timers.after(AGAIN_MS, () => this.ask(operation, triesLeft - 1));
+  }
+
+  #call(
+    method: string,
+    body: unknown,
+    onError: () => void,
+    onAnswer?: (body: unknown) => void,
+  ): void {
+    this.#client?.call(method, body, TIMEOUT_MS, (outcome) => {
+      const words = outcome.ok ? 'done' : outcome.error.message;
+      this.#simulation.note(undefined, `${method} ${JSON.stringify(body)}: ${words}`);
+      if (outcome.ok) onAnswer?.(outcome.body);
+      else onError();
+    });
+  }
+}

@@ -1,0 +1,230 @@
+/**
+ * The file that a service team writes, as one table: from it come what is read, the complaints, and
+ * the JSON Schema that editors know it by.
+ */
+import { z } from 'zod';
+import { FEATURE_VERSION, FIRST_FEATURE_VERSION } from '../../../model/features.ts';
+import { nameSchema } from '../../../model/id-schemas.ts';
+import { ackSchema, evictionPolicySchema } from '../../../model/tenant.ts';
+import { CLUSTER_MUTANTS } from '../../worlds/cluster/mutants.ts';
+import { captured, drill, manifest } from './drill-fields.ts';
+import { about, name, originState } from './fields.ts';
+import { duration, rate, share, size, sizes } from './kinds.ts';
+import { LIMITS, pastLimit, upTo } from './limits.ts';
+import { step } from './steps/index.ts';
+
+export const SERVICE_FILE_VERSION = 2;
+
+const zones = z.array(nameSchema).min(1).max(LIMITS.zones, pastLimit(LIMITS.zones, 'zones'));
+
+const cluster = z.strictObject({
+  peers: about(
+    z.union([z.literal(1), z.literal(3), z.literal(5)], { error: 'is 1, 3 or 5' }),
+    'Metadata peers.',
+  ).default(3),
+  nodes: about(upTo(1, LIMITS.nodes, 'nodes'), 'Cache nodes: n1, n2, and so on.').default(3),
+  proxies: about(upTo(0, LIMITS.proxies, 'proxies'), 'Proxies: x1, x2, and so on.').default(0),
+  zones: about(zones, 'Zones, assigned to nodes, peers and proxies round-robin.').default([
+    'a',
+    'b',
+    'c',
+  ]),
+  zoneLatency: about(
+    duration,
+    'One-way latency added between processes in different zones.',
+  ).prefault('0ms'),
+  tellsZones: about(z.boolean(), 'Whether nodes report their zone to the cluster.').default(true),
+  memory: about(size, 'Memory of each node.').prefault('8mb'),
+  replicas: about(upTo(0, LIMITS.replicas, 'replicas'), 'Replicas per shard.').default(1),
+  shards: about(
+    upTo(1, LIMITS.shards, 'shards'),
+    'Number of shards, the unit of replication and movement.',
+  ).default(8),
+  backlog: about(
+    size,
+    'Size of the replication backlog that a primary keeps for disconnected replicas.',
+  ).prefault('1mb'),
+  featureVersion: about(
+    z.int().min(FIRST_FEATURE_VERSION).max(FEATURE_VERSION),
+    'Cluster feature version. At 1, nodes stop serving when there is no meta leader.',
+  ).default(FEATURE_VERSION),
+  mistakes: about(
+    z.array(z.enum(CLUSTER_MUTANTS.map((each) => each.name))),
+    'Safety rules to break on purpose, to show their effect.',
+  ).default([]),
+});
+
+const namespace = z.strictObject({
+  oneShard: about(z.boolean(), 'Whether all its keys are kept in one shard.').default(false),
+  maxMemory: about(size, "Memory of the namespace, within its tenant's.").optional(),
+});
+
+const tenant = z.strictObject({
+  policy: about(evictionPolicySchema, 'Eviction policy.').default('tinylfu'),
+  maxMemory: about(size, 'Memory of the tenant in the whole cluster.').optional(),
+  maxQps: about(z.int().min(1), 'Operations per second, across the cluster.').optional(),
+  maxConnections: about(
+    z.int().min(1).max(10_000_000),
+    'Connections, across the cluster.',
+  ).optional(),
+  maxBandwidth: about(size, 'Bytes per second in both directions, across the cluster.').optional(),
+  ack: about(ackSchema, 'When a write is acknowledged.').default('primary'),
+  maxUnreplicated: about(
+    duration,
+    'Writes are not acknowledged while replica lag exceeds this.',
+  ).optional(),
+  guardrails: about(
+    z.record(z.string(), z.union([z.string(), z.number().transform(String)])),
+    'Enforced guardrails, by name, such as { max-value-size: 100kb }.',
+  ).default({}),
+  namespaces: z.record(nameSchema, namespace).default({}),
+});
+
+const origin = z.strictObject({
+  latency: originState.latency.prefault('20ms'),
+  capacity: originState.capacity.default(100),
+  failures: originState.failures.prefault('0%'),
+});
+
+const rateOverTime = z.union([rate, z.record(z.string(), rate)], {
+  error: "must be a rate such as '200/s', or rates by time such as { 0s: 100/s, 5s: 2000/s }",
+});
+
+/** What traffic groups and queues have in common. */
+const workload = {
+  tenant: about(nameSchema, 'The tenant that owns the keys.').default('default'),
+  namespace: about(nameSchema, "One of the tenant's namespaces.").default('default'),
+  via: about(
+    z.enum(['nodes', 'proxies']),
+    'Whether it connects to the nodes as a cluster client, or to one proxy at a time.',
+  ).default('nodes'),
+  zones: about(
+    zones,
+    'Zones, assigned to its processes round-robin. A process fails with its zone. Default: none.',
+  ).optional(),
+};
+
+const processes = upTo(1, LIMITS.groupProcesses, 'processes in one group');
+
+const group = z.strictObject({
+  client: about(
+    z.enum(['sdk', 'plain']),
+    'The cachectl SDK in front of the origin, or a plain Redis client.',
+  ).default('sdk'),
+  ...workload,
+  processes: about(processes, 'Processes of the service.').default(2),
+  rate: about(rateOverTime, 'Total call rate of the group.').prefault('100/s'),
+  data: about(
+    z.enum(['strings', 'sessions']),
+    'What the keys hold. Sessions are hashes, and need a plain client.',
+  ).default('strings'),
+  keys: about(upTo(1, LIMITS.keys, 'keys in one group'), 'Number of keys.').default(500),
+  pick: about(
+    z.enum(['uniform', 'zipf']),
+    'Distribution of key popularity. Default: uniform, or zipf if there is a skew.',
+  ).optional(),
+  skew: about(z.number().min(0).max(2), 'The Zipf exponent, from 0 to 2. Default: 1.').optional(),
+  reads: about(share, 'Fraction of calls that are reads. The rest are writes.').prefault('100%'),
+  size: about(sizes, 'Size of a value.').prefault('100b'),
+  ttl: about(
+    duration,
+    'How long a value stays fresh. 0: a plain client writes without a TTL.',
+  ).prefault('10m'),
+  warm: about(z.boolean(), 'Whether the cache starts with all keys loaded.').default(true),
+  timeout: about(duration, 'Time limit for a call.').prefault('250ms'),
+  loads: about(
+    z.boolean(),
+    'Cache-aside: after a miss or a failed read, load the value from the origin and store it. Plain client only.',
+  ).optional(),
+  keySize: about(size, 'Minimum key length. Plain client only.').optional(),
+  scans: about(share, 'Fraction of calls that list all keys. Plain client only.').optional(),
+  reconnects: about(
+    z.boolean(),
+    'Whether each call has a connection of its own. Plain client only.',
+  ).optional(),
+  writing: about(
+    z.enum(['aside', 'through', 'behind']),
+    'What a write does in the cache: delete the key, store the value, or store it and save it later.',
+  ).default('through'),
+  reading: about(
+    z.enum(['leases', 'single-flight', 'none']),
+    'Who loads a missing key: one process for all, one reader in each process, or every reader. SDK only.',
+  ).optional(),
+  jitter: about(share, 'Maximum fraction of the TTL to subtract at random. SDK only.').optional(),
+  grace: about(
+    duration,
+    'How long after its TTL a stale value is served while it is reloaded. SDK only.',
+  ).optional(),
+  softTimeout: about(
+    duration,
+    'How long a reader waits for a fresh value if a stale one exists. SDK only.',
+  ).optional(),
+  refreshAhead: about(
+    z.number().min(0),
+    'How early a value is reloaded before it expires, as a multiple of its load time. SDK only.',
+  ).optional(),
+  near: about(duration, 'TTL of the in-process near cache. SDK only.').optional(),
+  hedge: about(
+    z.boolean(),
+    'Whether slow reads are also sent to a replica (hedging). SDK only.',
+  ).optional(),
+});
+
+const queue = z.strictObject({
+  ...workload,
+  rate: about(rateOverTime, 'Jobs pushed by all producers together.').prefault('50/s'),
+  size: about(sizes, 'Size of a job.').prefault('100b'),
+  producers: about(processes, 'Processes that push jobs.').default(1),
+  workers: about(processes, 'Processes that run jobs, each one at a time.').default(2),
+  work: about(duration, 'How long a job runs.').prefault('10ms'),
+  take: about(
+    z.enum(['pop', 'move']),
+    'Whether a worker removes a job with BRPOP, or keeps it in an active list with BLMOVE until it is finished.',
+  ).default('move'),
+  redeliver: about(
+    duration,
+    'How long a job may stay in the active list before it is queued again. Default: 2s.',
+  ).optional(),
+  retries: about(
+    z.int().min(0).max(20),
+    'How often a producer repeats a failed push, after 500 ms each.',
+  ).default(0),
+  timeout: about(duration, 'Time limit for a command, apart from blocking.').prefault('1s'),
+});
+
+export const serviceFileSchema = z.strictObject({
+  version: z.literal(SERVICE_FILE_VERSION),
+  title: about(z.string().min(1).max(200), 'One line for the reports.'),
+  teaches: about(z.string().max(2000), 'What the scenario demonstrates.').optional(),
+  seed: about(z.int().min(0), 'The only seed to run, unless you give another.').optional(),
+  lasts: about(duration, 'Duration of the traffic.').prefault('10s'),
+  manifest: manifest.optional(),
+  cluster: cluster.prefault({}),
+  tenants: z.record(nameSchema, tenant).default({}),
+  origin: origin.prefault({}),
+  traffic: z.record(name, group).default({}),
+  queues: z.record(name, queue).default({}),
+  timeline: z.array(step).max(LIMITS.steps, pastLimit(LIMITS.steps, 'steps')).default([]),
+  phases: about(
+    z.record(name, duration),
+    'When each phase begins. It ends where the next one begins.',
+  ).default({}),
+  expect: about(
+    z.record(name, z.array(z.string()).min(1)),
+    "Expectations by phase, or for 'all' phases, such as 'hitRate >= 0.9' or 'hitRate of shop >= 0.9'.",
+  ).default({}),
+  without: about(
+    z.record(name, z.record(z.string(), z.unknown())),
+    'For each protection, by name: the overrides that disable it.',
+  ).default({}),
+  drill: drill.prefault({}),
+  captured: captured.prefault({}),
+});
+
+/** A scenario as it was written, with all defaults, in milliseconds and bytes. */
+export type ServiceFile = z.output<typeof serviceFileSchema>;
+export type Group = ServiceFile['traffic'][string];
+export type Queue = ServiceFile['queues'][string];
+export type Workload = Group | Queue;
+export type Step = ServiceFile['timeline'][number];
+export type StepKind = Step['do'];

@@ -1,0 +1,128 @@
+/** A process of a service: cachectl's own client, over the origin. */
+import type { Runtime } from '../../../base/runtime/index.ts';
+import { FILL_DEFAULTS } from '../../../sdk/index.ts';
+import {
+  ServiceProcess,
+  type CallRecord,
+  type Origin,
+  type ServiceCall,
+  type ServiceSettings,
+} from '../../worlds/sdk/index.ts';
+import type { SimProcess } from '../../kernel/process.ts';
+import type { Simulation } from '../../kernel/simulation.ts';
+import { firstCalls, WARMING_AT_ONCE, type ClientOptions, type ServiceClient } from './client.ts';
+import { failureOf, type CallOutcome } from './recorder.ts';
+import type { Group } from './schema.ts';
+import { RETRY_MS } from './transport.ts';
+
+const LOAD_TIMEOUT_MS = 10_000;
+/** A cache that is too small for all keys of its group never has them. */
+const WARMING_TRIES_MAX = 5;
+
+const isOfCache = ({ outcome }: CallRecord): boolean =>
+  outcome === 'hit' || outcome === 'near' || outcome === 'stale';
+
+export class SdkClient implements ServiceClient {
+  readonly #process: SimProcess;
+  readonly #options: ClientOptions;
+  readonly #service: ServiceProcess;
+  readonly #first: ServiceCall[];
+  #firstLeft: number;
+  #hasBegun = false;
+
+  constructor(simulation: Simulation, process: SimProcess, origin: Origin, options: ClientOptions) {
+    this.#process = process;
+    this.#options = options;
+    const { group, traffic, route } = options;
+    this.#first = firstCalls(options);
+    this.#firstLeft = this.#first.length;
+    const settings = settingsOf(group, route.user);
+    this.#service = new ServiceProcess({
+      simulation,
+      origin,
+      settings,
+      traffic,
+      seeds: route.addresses,
+      listener: {
+        onCall: (call) => this.#called(call),
+        onCommand: ({ key, beganUs, error }) => {
+          if (this.#hasBegun) {
+            options.onCommand(key, beganUs, error);
+          }
+        },
+      },
+    });
+  }
+
+  get isReady(): boolean {
+    return this.#service.cache !== undefined && this.#firstLeft === 0;
+  }
+
+  async run(runtime: Runtime): Promise<void> {
+    await this.#service.run(this.#process, runtime);
+    const warm = async (): Promise<void> => {
+      for (let call = this.#first.shift(); call !== undefined; call = this.#first.shift()) {
+        await this.#make(call, runtime);
+        this.#firstLeft -= 1;
+      }
+    };
+    await Promise.all(Array.from({ length: WARMING_AT_ONCE }, warm));
+  }
+
+  begin(): void {
+    this.#hasBegun = true;
+    this.#service.begin();
+  }
+
+  burst(calls: number): void {
+    for (let i = 0; i < calls; i += 1) void this.#service.call(this.#options.traffic.draw());
+  }
+
+  /**
+   * Calls for a group's first keys until the cache has them: a load is stored after its reader has
+   * it.
+   */
+  async #make(call: ServiceCall, { timers }: Runtime): Promise<void> {
+    for (let tries = 1; tries <= WARMING_TRIES_MAX; tries += 1) {
+      const record = await this.#service.call(call);
+      if (!this.#options.warms || (record !== undefined && isOfCache(record))) return;
+      // The first reader has loaded it, and the store is on its way.
+      if (tries > 1) await new Promise<void>((resolve) => void timers.after(RETRY_MS, resolve));
+    }
+  }
+
+  #called(call: CallRecord): void {
+    if (this.#hasBegun) this.#options.onCall(call, call.atUs, outcomeOf(call));
+  }
+}
+
+function outcomeOf({ outcome, error }: CallRecord): CallOutcome {
+  switch (outcome) {
+    case 'near':
+      return 'hit';
+    case 'absent':
+      return 'loaded';
+    case 'failed':
+      return failureOf(error);
+    default:
+      return outcome;
+  }
+}
+
+function settingsOf(group: Group, tenant: string): ServiceSettings {
+  const { jitter = FILL_DEFAULTS.jitter, refreshAhead = FILL_DEFAULTS.refreshAhead } = group;
+  return {
+    tenant,
+    reading: group.reading ?? 'leases',
+    jitter,
+    refreshAhead,
+    timeoutMs: group.timeout,
+    ttlMs: group.ttl,
+    graceMs: group.grace ?? 0,
+    softTimeoutMs: group.softTimeout ?? 0,
+    negativeTtlMs: 0,
+    loadTimeoutMs: LOAD_TIMEOUT_MS,
+    hedge: group.hedge ?? false,
+    nearTtlMs: group.near ?? 0,
+  };
+}

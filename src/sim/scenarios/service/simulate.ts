@@ -1,0 +1,105 @@
+/**
+ * Scenarios in a team's own tests:
+ *
+ *     const shop = scenario({ traffic: { shop: { rate: '200/s' } }, timeline: [...], expect: {...} });
+ *     const { failure } = await simulate(shop, { seeds: 10 });
+ */
+import type FastCheck from 'fast-check';
+import { stringify } from 'yaml';
+import type { z } from 'zod';
+import { parseManifest } from '../../../tools/manifest/index.ts';
+import { applyManifest } from '../capture/index.ts';
+import { openTarget } from '../target.ts';
+import { isRecord, Source } from '../scenario-source.ts';
+import type { Failure } from '../../runner/run.ts';
+import type { Verdict, World } from '../../runner/world.ts';
+import { serviceFileArbitrary } from './arbitrary.ts';
+import { readServiceFile } from './service-file.ts';
+import { SERVICE_FILE_VERSION, type serviceFileSchema } from './schema.ts';
+import { serviceWorld } from './world.ts';
+
+/**
+ * The fields of a scenario file, without `version`. The title is optional, and appears in reports.
+ */
+export type ScenarioInput = Omit<z.input<typeof serviceFileSchema>, 'version' | 'title'> & {
+  readonly title?: string;
+};
+
+/** A validated scenario. */
+export interface CheckedScenario {
+  readonly title: string;
+  /** The scenario as the text of a file. */
+  readonly text: string;
+}
+
+export interface ScenarioOptions {
+  /** The text of a manifest to apply to the tenants, in place of the file that `manifest` names. */
+  readonly manifest?: string;
+}
+
+export interface SimulateOptions {
+  /** Default 1. */
+  readonly seed?: number;
+  /** Number of seeds to run in sequence, stopping at the first failure. Default 1. */
+  readonly seeds?: number;
+  /** The name of a protection in the scenario to disable. */
+  readonly without?: string;
+}
+
+export interface Simulated {
+  /** `undefined` if all expectations were met and no checker failed. */
+  readonly failure: Failure | undefined;
+  /** The last seed that was run: the one that failed. */
+  readonly seed: number;
+  /** The expectations of that run, with their measured values. */
+  readonly expectations: readonly Verdict[];
+  /** Identical for the same scenario and seed, on any machine. */
+  readonly traceHash: string;
+}
+
+const WORLDS: readonly World[] = [serviceWorld];
+const NAME = 'scenario';
+
+/**
+ * Validates a scenario.
+ *
+ * @param input its fields, or the text of a file
+ * @throws {ScenarioFileError} naming the invalid field
+ * @throws {CachectlError} for an invalid manifest
+ */
+export function scenario(
+  input: ScenarioInput | string,
+  { manifest }: ScenarioOptions = {},
+): CheckedScenario {
+  const text =
+    typeof input === 'string'
+      ? input
+      : stringify({ version: SERVICE_FILE_VERSION, title: 'A scenario', ...input });
+  const source = new Source(text, NAME);
+  if (manifest === undefined) return { title: readServiceFile(source).service.title, text };
+  const parsed = parseManifest([{ name: 'manifest', text: manifest }]);
+  const { service, raw } = applyManifest(source, parsed);
+  return { title: service.title, text: stringify(raw) };
+}
+
+/** Runs a scenario in virtual time. */
+export async function simulate(
+  { text }: CheckedScenario,
+  { seed: first = 1, seeds = 1, without }: SimulateOptions = {},
+): Promise<Simulated> {
+  const left = without === undefined ? {} : { without };
+  const runnable = openTarget({ kind: 'file', name: NAME, text, ...left }, WORLDS);
+  let seed = first;
+  let result = await runnable.runAsync(seed);
+  while (result.failure === undefined && seed + 1 < first + seeds) {
+    seed += 1;
+    result = await runnable.runAsync(seed);
+  }
+  const { failure, verdicts: expectations, traceHash } = result;
+  return { failure, seed, expectations, traceHash };
+}
+
+/** A fast-check arbitrary that generates and shrinks clusters, traffic and faults. */
+export function arbitrary(fc: typeof FastCheck): FastCheck.Arbitrary<CheckedScenario> {
+  return serviceFileArbitrary(fc).map((raw) => scenario(stringify(isRecord(raw) ? raw : {})));
+}

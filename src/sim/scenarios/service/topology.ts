@@ -1,0 +1,107 @@
+/** The processes of a scenario, their zones, and which of them a selector means. */
+import { DEFAULT_TENANT } from '../../../model/tenant.ts';
+import { isMetaPeer, isNode, isProxy } from '../../worlds/cluster/scenario.ts';
+import type { ServiceFile, Step } from './schema.ts';
+
+type Topology = Pick<ServiceFile, 'cluster' | 'timeline' | 'traffic' | 'queues'>;
+
+export interface Member {
+  readonly name: string;
+  readonly zone: string;
+}
+
+/** A process of a traffic group or of a queue. */
+export interface Client {
+  readonly name: string;
+  /** Undefined: it is in no zone. */
+  readonly zone: string | undefined;
+  readonly role: keyof typeof PREFIXES;
+  /** The name of its group or queue. */
+  readonly of: string;
+  /** From 0, within its role. */
+  readonly number: number;
+}
+
+const PREFIXES = { traffic: 's', producers: 'p', workers: 'w' } as const;
+
+/** @returns meta peers, nodes (those that join later last), then proxies */
+export function members({ cluster, timeline }: Pick<Topology, 'cluster' | 'timeline'>): Member[] {
+  const late = timeline.filter((step) => step.do === 'add-node').length;
+  return [
+    ...numbered('m', cluster.peers, cluster.zones),
+    ...numbered('n', cluster.nodes + late, cluster.zones),
+    ...numbered('x', cluster.proxies, cluster.zones),
+  ];
+}
+
+function numbered(letter: string, many: number, zones: readonly string[]): Member[] {
+  return Array.from({ length: many }, (_, i) => ({
+    name: `${letter}${i + 1}`,
+    zone: zones[i % zones.length],
+  }));
+}
+
+export function clientsOf({ traffic, queues }: Pick<Topology, 'traffic' | 'queues'>): Client[] {
+  const some = (role: Client['role'], of: string, many: number, zones?: readonly string[]) =>
+    Array.from({ length: many }, (_, number): Client => {
+      const name = `${PREFIXES[role]}-${of}-${number + 1}`;
+      return { name, zone: zones?.[number % zones.length], role, of, number };
+    });
+  return [
+    ...Object.entries(traffic).flatMap(([name, { processes, zones }]) =>
+      some('traffic', name, processes, zones),
+    ),
+    ...Object.entries(queues).flatMap(([name, { producers, workers, zones }]) => [
+      ...some('producers', name, producers, zones),
+      ...some('workers', name, workers, zones),
+    ]),
+  ];
+}
+
+const KINDS = new Map([
+  ['nodes', isNode],
+  ['peers', isMetaPeer],
+  ['proxies', isProxy],
+]);
+
+/** The names that selectors stand for; `@leader` stays, since it is known only when it happens. */
+export function namesOf(service: Topology, who: string | readonly string[]): string[] {
+  const started = members(service).filter(
+    ({ name }) => !isNode(name) || Number(name.slice(1)) <= service.cluster.nodes,
+  );
+  const clients = clientsOf(service);
+  const names = [who].flat().flatMap((selector): string[] => {
+    if (selector === 'leader') return ['@leader'];
+    const isOfKind = KINDS.get(selector);
+    if (isOfKind !== undefined) return started.map(({ name }) => name).filter(isOfKind);
+    if (!selector.includes(':')) return [selector];
+    const inZone = [...started, ...clients].filter(
+      ({ zone }) => zone !== undefined && `zone:${zone}` === selector,
+    );
+    const inRole = clients.filter(({ role, of }) => `${role}:${of}` === selector);
+    return [...inZone, ...inRole].map(({ name }) => name);
+  });
+  return [...new Set(names)];
+}
+
+/** Until when a step lasts, in milliseconds from the beginning. */
+export function endOf(step: Step): number {
+  if ('for' in step) return step.at + step.for;
+  if (step.do === 'crash') return step.at + (step.restart ?? 0);
+  return step.at;
+}
+
+/** The settings of a tenant, if the file has any. */
+export const tenantOf = ({ tenants }: Pick<ServiceFile, 'tenants'>, name: string) =>
+  Object.hasOwn(tenants, name) ? tenants[name] : undefined;
+
+/** The tenants of which there are keys, by name. */
+export function watchedTenants({
+  tenants,
+  traffic,
+  queues,
+}: Pick<ServiceFile, 'tenants' | 'traffic' | 'queues'>): string[] {
+  const workloads = [...Object.values(traffic), ...Object.values(queues)];
+  const isUsed = workloads.some(({ tenant }) => tenant === DEFAULT_TENANT);
+  return [...new Set([...(isUsed ? [DEFAULT_TENANT] : []), ...Object.keys(tenants)])];
+}

@@ -1,0 +1,147 @@
+/** Checks of a scenario's traffic groups and queues, and of the limits on their total size. */
+import { formatDuration, formatSize, parseDurationMs } from '../../../model/quantities.ts';
+import { DEFAULT_NAMESPACE, DEFAULT_TENANT } from '../../../model/tenant.ts';
+import { CALL_WEIGHTS, LIMITS } from './limits.ts';
+import { unknown, type Problem } from './problem.ts';
+import type { Group, Queue, ServiceFile, Workload } from './schema.ts';
+import { clientsOf, members, tenantOf, watchedTenants } from './topology.ts';
+import { ratesOf } from './traffic.ts';
+
+type Path = readonly PropertyKey[];
+
+const PLAIN_ONLY = [
+  ...(['keySize', 'scans', 'reconnects', 'loads'] as const),
+] satisfies ReadonlyArray<keyof Group>;
+
+const SDK_ONLY = [
+  ...(['reading', 'jitter', 'grace', 'softTimeout', 'refreshAhead', 'near', 'hedge'] as const),
+] satisfies ReadonlyArray<keyof Group>;
+
+export function* trafficProblems(service: ServiceFile): Generator<Problem> {
+  const { traffic, queues } = service;
+  if (Object.keys({ ...traffic, ...queues }).length === 0) {
+    yield { path: ['traffic'], words: 'is missing or empty: nothing would be measured' };
+  }
+  for (const [name, group] of Object.entries(traffic)) {
+    yield* workloadProblems(service, ['traffic', name], group);
+    yield* groupProblems(['traffic', name], group);
+  }
+  for (const [name, queue] of Object.entries(queues)) {
+    const path = ['queues', name];
+    if (Object.hasOwn(traffic, name)) yield { path, words: 'is also the name of a traffic group' };
+    yield* workloadProblems(service, path, queue);
+    yield* queueProblems(path, queue);
+  }
+  yield* totalProblems(service);
+}
+
+function* workloadProblems(
+  service: ServiceFile,
+  path: Path,
+  workload: Workload,
+): Generator<Problem> {
+  const { tenants, cluster, lasts } = service;
+  const { tenant, namespace, zones = [], via, size } = workload;
+  if (tenant !== DEFAULT_TENANT) {
+    yield* unknown([...path, 'tenant'], 'tenant', tenant, Object.keys(tenants));
+  }
+  if (namespace !== DEFAULT_NAMESPACE) {
+    const known = Object.keys(tenantOf(service, tenant)?.namespaces ?? {});
+    yield* unknown([...path, 'namespace'], 'namespace', namespace, known);
+  }
+  for (const [i, zone] of zones.entries()) {
+    yield* unknown([...path, 'zones', i], 'zone', zone, cluster.zones);
+  }
+  if (via === 'proxies' && cluster.proxies === 0) {
+    yield { path: [...path, 'via'], words: 'there are no proxies: set cluster.proxies' };
+  }
+  if (size.to > LIMITS.memoryBytesMax) {
+    const words = `exceeds the limit of a scenario: at most ${formatSize(LIMITS.memoryBytesMax)}`;
+    yield { path: [...path, 'size'], words };
+  }
+  yield* rateProblems([...path, 'rate'], workload.rate, lasts);
+}
+
+function* rateProblems(path: Path, rate: Workload['rate'], lastsMs: number): Generator<Problem> {
+  if (typeof rate !== 'object') return;
+  let before = -1;
+  for (const time of Object.keys(rate)) {
+    const atMs = time === '0' ? 0 : parseDurationMs(time);
+    const field = [...path, time];
+    if (atMs === undefined)
+      yield { path: field, words: `'${time}' is not a duration such as '5s'` };
+    else if (atMs <= before) yield { path: field, words: 'comes before the one above it' };
+    else if (before === -1 && atMs !== 0)
+      yield { path: field, words: 'the first rate must start at 0s' };
+    else if (atMs >= lastsMs)
+      yield { path: field, words: `is past the end, at ${formatDuration(lastsMs)}` };
+    before = atMs ?? before;
+  }
+}
+
+function* groupProblems(path: Path, group: Group): Generator<Problem> {
+  const at = (field: keyof Group, words: string): Problem => ({ path: [...path, field], words });
+  if (group.skew !== undefined && group.pick === 'uniform') {
+    yield at('skew', "applies only to 'pick: zipf'");
+  }
+  if (group.client === 'plain') {
+    for (const field of SDK_ONLY) {
+      if (group[field] !== undefined)
+        yield at(field, 'applies only to the SDK, not to a plain client');
+    }
+    if (group.data === 'sessions' && group.loads === true) {
+      yield at('loads', 'does not apply to sessions, which have no origin');
+    }
+    return;
+  }
+  for (const field of PLAIN_ONLY) {
+    if (group[field] !== undefined)
+      yield at(field, 'applies only to a plain client, not to the SDK');
+  }
+  if (group.via === 'proxies') yield at('via', "needs 'client: plain': the SDK connects to nodes");
+  if (group.data === 'sessions') yield at('data', "needs 'client: plain': the SDK has no hashes");
+  if (group.ttl === 0) yield at('ttl', 'must be above 0: the SDK requires a TTL');
+}
+
+function* queueProblems(path: Path, { take, redeliver, work }: Queue): Generator<Problem> {
+  if (work > LIMITS.workMs) {
+    const words = `exceeds the limit of a scenario: at most ${formatDuration(LIMITS.workMs)}`;
+    yield { path: [...path, 'work'], words };
+  }
+  if (redeliver === undefined) return;
+  const field = [...path, 'redeliver'];
+  if (take === 'pop') yield { path: field, words: "applies only to 'take: move'" };
+  if (redeliver === 0) yield { path: field, words: 'must be above 0' };
+}
+
+function* totalProblems(service: ServiceFile): Generator<Problem> {
+  const path = [Object.keys(service.traffic).length === 0 ? 'queues' : 'traffic'];
+  const own = members(service).length + watchedTenants(service).length + 1;
+  const processes = own + clientsOf(service).length;
+  if (processes > LIMITS.processes) {
+    const words = `makes ${processes} processes including the cluster's, and the limit is ${LIMITS.processes}`;
+    yield { path, words };
+  }
+  const calls = totalCalls(service);
+  if (calls > LIMITS.calls) {
+    yield { path, words: `makes ${Math.round(calls)} calls, and the limit is ${LIMITS.calls}` };
+  }
+}
+
+/** The calls of all groups, queues and bursts, as they count towards the limit. */
+export function totalCalls({ traffic, queues, timeline, lasts }: ServiceFile): number {
+  let calls = 0;
+  for (const group of Object.values(traffic))
+    calls += callsOf(group, lasts) * CALL_WEIGHTS[group.data];
+  for (const queue of Object.values(queues)) calls += callsOf(queue, lasts) * CALL_WEIGHTS.jobs;
+  for (const step of timeline) if (step.do === 'burst') calls += step.calls;
+  return calls;
+}
+
+function callsOf(workload: Workload, lastsMs: number): number {
+  const rates = ratesOf(workload);
+  return rates.reduce((sum, { fromMs, perSecond }, i) => {
+    const untilMs = rates.at(i + 1)?.fromMs ?? lastsMs;
+    return sum + (perSecond * (untilMs - fromMs)) / 1000;
+  }, 0);
+}

@@ -1,0 +1,102 @@
+/** What clients have in common that put jobs into a key and take them out: their calls, and what is noted of them. */
+import type { CachectlError } from '../../../model/index.ts';
+import type { Reply } from '../../../base/resp/index.ts';
+import type { Address, Runtime } from '../../../base/runtime/index.ts';
+import { Router } from '../../../sdk/nodes/router.ts';
+import type { Simulation } from '../../kernel/simulation.ts';
+import { isRefused } from './client.ts';
+import type { KeyRead } from './key-history.ts';
+import type { QuotaJudge } from './quota-judge.ts';
+import type { TrackedWrite } from './shard-judge.ts';
+import type { Account } from './tenants.ts';
+
+export interface JobOptions {
+  readonly simulation: Simulation;
+  readonly name: string;
+  readonly account: Account;
+  readonly seeds: readonly Address[];
+  readonly timeoutMs: number;
+  readonly quotas: Pick<QuotaJudge, 'called'> | undefined;
+  /** Whether jobs are put in now. */
+  isOpen(): boolean;
+  /** Whether no more are coming. */
+  isOver(): boolean;
+  onAcknowledged(write: TrackedWrite, key: string): void;
+}
+
+export const PACE_MS = 70;
+const CONNECT_TIMEOUT_MS = 1000;
+const CALLS_MAX = 10;
+
+export type Outcome =
+  | { readonly kind: 'reply'; readonly reply: Reply }
+  /** Surely not carried out. */
+  | { readonly kind: 'refused' }
+  | { readonly kind: 'unknown' };
+
+/** Why a write may not be missing by the time of a read; undefined where it may. */
+export type WhyKept = (write: TrackedWrite, read: KeyRead) => string | undefined;
+
+export abstract class JobClient {
+  readonly key: string;
+  readonly account: Account;
+  protected readonly options: JobOptions;
+  readonly #keyId: string;
+
+  constructor(options: JobOptions, what: string) {
+    this.options = options;
+    this.account = options.account;
+    this.key = `${options.name}:${what}`;
+    this.#keyId = `${options.account.number}/${this.key}`;
+  }
+
+  /** The program of its process, beside others. */
+  abstract run(runtime: Runtime): void;
+
+  /** Why it is not done; undefined: all jobs are taken. */
+  abstract get pending(): string | undefined;
+
+  /** What is wrong, once it is done. */
+  abstract fault(whyKept: WhyKept): string | undefined;
+
+  /** Calls back with connections of its own. */
+  protected withRouter(runtime: Runtime, use: (router: Router) => void): void {
+    const { seeds, account } = this.options;
+    const credentials = account.number === 0 ? undefined : { tenant: account.name, secret: 'any' };
+    const common = { seeds, credentials, connectTimeoutMs: CONNECT_TIMEOUT_MS };
+    const router = new Router(runtime, { ...common, callsPerNodeMax: CALLS_MAX });
+    const open = (): void =>
+      router.open((error) => {
+        if (error === undefined) use(router);
+        else runtime.timers.after(PACE_MS, open);
+      });
+    open();
+  }
+
+  protected newWrite(value: string | undefined): TrackedWrite {
+    const { account, simulation } = this.options;
+    return {
+      value,
+      calledAtUs: simulation.queue.nowUs,
+      returnedAtUs: undefined,
+      isRefused: false,
+      promised: account.promised,
+      keyId: this.#keyId,
+      place: undefined,
+      loss: undefined,
+    };
+  }
+
+  protected acknowledge(write: TrackedWrite): void {
+    write.returnedAtUs = this.options.simulation.queue.nowUs;
+    this.options.onAcknowledged(write, this.key);
+  }
+
+  protected call(router: Router, args: readonly string[], done: (outcome: Outcome) => void): void {
+    this.options.quotas?.called(this.options.account.name);
+    const fail = (error: CachectlError): void =>
+      done({ kind: isRefused(error) ? 'refused' : 'unknown' });
+    const succeed = (reply: Reply): void => done({ kind: 'reply', reply });
+    router.call(this.key, args, this.options.timeoutMs, succeed, fail);
+  }
+}

@@ -1,0 +1,215 @@
+/**
+ * What really happened to writes, as only someone sees who looks into all nodes at once: after each
+ * step of a node it reads what its shards have come to, and tells the judge of each shard.
+ */
+import type { NodeId, ShardId } from '../../../model/index.ts';
+import type { HeldShard } from '../../../node/replication/index.ts';
+import { invariant } from '../../../base/runtime/index.ts';
+import type { SimProcess } from '../../kernel/process.ts';
+import { OracleViolation, type Simulation } from '../../kernel/simulation.ts';
+import { extentOf, type Copy, type Extent, type NodesView } from './copies.ts';
+import { misledUntilUs } from './misled.ts';
+import { DRIFT_PPM_MAX } from './scenario.ts';
+import type { JudgedNode } from './judged-node.ts';
+import { ShardJudge, type Lead } from './shard-judge.ts';
+
+/** A shard of a node when it was looked at last. */
+interface Seen {
+  readonly held: HeldShard;
+  readonly end: number;
+  readonly epoch: number;
+  readonly isWhole: boolean;
+  readonly lead: Lead | undefined;
+  /** The copy when it was whole last, where it has been kept since. */
+  readonly kept: Extent | undefined;
+  readonly epochMin: number;
+  readonly history: HeldShard['history'];
+  readonly freshAtUs: number;
+}
+
+export class Ledger implements NodesView {
+  readonly #simulation: Simulation;
+  /** By shard. */
+  readonly #judges: Array<ShardJudge | undefined> = [];
+  /** By process and shard. */
+  readonly #seen: Array<Array<Seen | undefined> | undefined> = [];
+  readonly #nodes: ReadonlyMap<SimProcess, JudgedNode>;
+  readonly #ids: ReadonlyMap<SimProcess, NodeId>;
+  readonly #down = new Set<NodeId>();
+  readonly #stopping = new Set<SimProcess>();
+
+  constructor(
+    simulation: Simulation,
+    nodes: ReadonlyMap<SimProcess, JudgedNode>,
+    ids: ReadonlyMap<SimProcess, NodeId>,
+  ) {
+    this.#simulation = simulation;
+    this.#nodes = nodes;
+    this.#ids = ids;
+  }
+
+  judgeOf(shard: ShardId): ShardJudge {
+    return (this.#judges[shard] ??= new ShardJudge(shard, this));
+  }
+
+  nowUs(): number {
+    return this.#simulation.shownAtUs;
+  }
+
+  isDown(node: NodeId): boolean {
+    return this.#down.has(node);
+  }
+
+  isStopping(process: SimProcess): boolean {
+    return this.#stopping.has(process);
+  }
+
+  stops(process: SimProcess): void {
+    this.#stopping.add(process);
+  }
+
+  copiesOf(shard: ShardId): Copy[] {
+    const copies: Copy[] = [];
+    for (const [process, node] of this.#nodes) {
+      const held = node.cluster?.replication.held(shard);
+      if (process.status !== 'down' && held?.isWhole === true) {
+        copies.push(this.#copyOf(process, held));
+      }
+    }
+    return copies;
+  }
+
+  #copyOf(process: SimProcess, held: HeldShard): Copy {
+    const node = this.#ids.get(process);
+    invariant(node !== undefined, 'only nodes have copies');
+    const { parts, end } = extentOf(held);
+    return { node, process, life: process.life, parts, end };
+  }
+
+  nodeDown(node: NodeId, isDown: boolean): void {
+    if (!isDown) {
+      this.#down.delete(node);
+      return;
+    }
+    this.#down.add(node);
+    for (const judge of this.#judges) judge?.declaredDead(node);
+  }
+
+  /** A node has taken a step. */
+  stepped(process: SimProcess, node: JudgedNode, isOpen: boolean): void {
+    const { cluster } = node;
+    if (cluster === undefined) return;
+    const seen = (this.#seen[process.id] ??= []);
+    for (const held of cluster.replication.shards) {
+      const last = seen[held.id];
+      const known = last?.held === held ? last : undefined;
+      let lead = known?.lead;
+      if (known === undefined || isChanged(held, known)) {
+        lead = this.#look(process, held, known);
+        seen[held.id] = {
+          held,
+          lead,
+          end: held.backlog.end,
+          epoch: held.epoch,
+          isWhole: held.isWhole,
+          epochMin: held.epochMin,
+          history: held.history,
+          freshAtUs: held.freshAtUs,
+          kept: keptOf(held, known),
+        };
+      }
+      if (isOpen && lead !== undefined) this.judgeOf(held.id).served(lead);
+    }
+  }
+
+  /** To be told while what it had is still there. */
+  ended(process: SimProcess): void {
+    // It may have been killed in the middle of a step, with what it wrote in it acknowledged.
+    const node = this.#nodes.get(process);
+    if (node !== undefined) this.stepped(process, node, node.cluster?.isOpenNow() === true);
+    this.#seen[process.id] = undefined;
+    this.#stopping.delete(process);
+    for (const held of node?.cluster?.replication.shards ?? []) {
+      if (held.isWhole) this.judgeOf(held.id).lookAt(this.#copyOf(process, held));
+    }
+  }
+
+  /** @returns as what it leads the shard, where it does */
+  #look(process: SimProcess, held: HeldShard, known: Seen | undefined): Lead | undefined {
+    const { id, epoch, backlog, history } = held;
+    const { streams } = this.judgeOf(id);
+    if (known !== undefined) this.#callOut(held, known);
+    if (held.role === 'replica' && held.isWhole) this.#checkFreshness(process, held);
+    let lead: Lead | undefined;
+    if (held.role === 'primary') {
+      const isNew = known?.lead === undefined || known.epoch !== epoch;
+      lead = isNew ? this.#begin(process, held, known) : known.lead;
+      const from = isNew ? (history.parts.at(-1)?.offset ?? 0) : known.end;
+      streams.read(held, from, this.nowUs());
+    }
+    if (held.isWhole) {
+      streams.reached(process, { epoch: history.epoch, offset: backlog.end });
+    }
+    return lead;
+  }
+
+  #begin(process: SimProcess, held: HeldShard, known: Seen | undefined): Lead {
+    const { id, epoch, history, isClearing } = held;
+    const { parts } = history;
+    const extents = [{ parts, end: parts.at(-1)?.offset ?? 0 }];
+    if (known?.kept !== undefined && !isClearing) extents.push({ ...known.kept });
+    const lead: Lead = { process, epoch, extents, servedAtUs: undefined };
+    this.judgeOf(id).began(lead);
+    return lead;
+  }
+
+  /** @throws {OracleViolation} where a replica is further behind than it says */
+  #checkFreshness(process: SimProcess, held: HeldShard): void {
+    const { id, history, backlog, freshAtUs } = held;
+    const clockUs = this.#nodes.get(process)?.cluster?.clockUs() ?? 0;
+    const staleUs = clockUs - freshAtUs;
+    const freshUs = this.nowUs() - staleUs / (1 - DRIFT_PPM_MAX / 1_000_000);
+    const position = { epoch: history.epoch, offset: backlog.end };
+    const lacked = this.judgeOf(id).streams.lackedAt(position, freshUs);
+    // By its own clock, or by what a primary said that did not know that it was none.
+    if (lacked === undefined || misledUntilUs(this.#simulation.processes) > freshUs) return;
+    const [behind, says] = [this.nowUs() - lacked.atUs, staleUs].map((us) => Math.round(us / 1000));
+    const sentence = `${process.name} says that its copy of shard ${id} is ${says} ms behind, and it is ${behind} ms`;
+    throw new OracleViolation('staleness', sentence);
+  }
+
+  #callOut(held: HeldShard, known: Seen): void {
+    const { role, epoch, epochMin, isWhole, history, followers, backlog } = held;
+    const simulation = this.#simulation;
+    if (role === 'primary') {
+      let isCopying = false;
+      for (const of of followers.values()) isCopying ||= !of.isCaughtUp && of.copiedBytes > 0;
+      const isWritten = known.lead !== undefined && backlog.end > known.end;
+      const point = 'cluster: a full copy is made while writes go on';
+      simulation.sometimes(isCopying && isWritten, point);
+      return;
+    }
+    simulation.sometimes(
+      isWhole && known.isWhole && history !== known.history && backlog.end > 0,
+      'cluster: a copy goes on from the backlog',
+    );
+    simulation.sometimes(
+      epochMin > epoch && epochMin !== known.epochMin,
+      'cluster: a copy is sealed against its old primary',
+    );
+  }
+}
+
+const isChanged = (held: HeldShard, known: Seen): boolean =>
+  known.end !== held.backlog.end ||
+  known.epoch !== held.epoch ||
+  known.isWhole !== held.isWhole ||
+  (known.lead !== undefined) !== (held.role === 'primary') ||
+  known.epochMin !== held.epochMin ||
+  known.history !== held.history ||
+  known.freshAtUs !== held.freshAtUs;
+
+function keptOf(held: HeldShard, known: Seen | undefined): Extent | undefined {
+  if (held.isWhole) return extentOf(held);
+  return held.isBeingRenewed ? known?.kept : undefined;
+}

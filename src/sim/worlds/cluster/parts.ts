@@ -1,0 +1,153 @@
+/** The programs under test, as this world sets them up: a meta peer, and a cache node. */
+import {
+  asShardId,
+  FEATURE_VERSION,
+  LEASE_TIMES,
+  SLOT_COUNT,
+  slotOfKey,
+  type ShardId,
+} from '../../../model/index.ts';
+import { adminCalls } from '../../../meta/admin/index.ts';
+import type { ControllerRules, MetaPeerOptions } from '../../../meta/index.ts';
+import {
+  LEASE_RULES,
+  ROUTING_RULES,
+  WITNESS_RULES,
+  type LeaseRules,
+  type NodeOptions,
+  type NodeRules,
+  type ProcessFacts,
+  type RoutingRules,
+  type WitnessRules,
+} from '../../../node/index.ts';
+import type { ReplicationRules } from '../../../node/replication/index.ts';
+import type { Address, Clock, Runtime } from '../../../base/runtime/index.ts';
+import type { SimProcess } from '../../kernel/process.ts';
+import { isMetaPeer, isNode, type ClusterScenario } from './scenario.ts';
+
+/** Rules to be played by in place of the right ones, to prove the oracles. */
+export interface ClusterMistakes {
+  readonly rules?: Partial<ControllerRules>;
+  readonly leaseRules?: Partial<LeaseRules>;
+  readonly witnessRules?: Partial<WitnessRules>;
+  readonly replicationRules?: Partial<ReplicationRules>;
+  readonly routingRules?: Partial<RoutingRules>;
+  readonly nodeRules?: Partial<NodeRules> | undefined;
+  /** What nodes take for their machine's clock. */
+  readonly clockOf?: (clock: Clock) => Clock;
+}
+
+const CLUSTER = 'sim';
+const META_PORT = 7500;
+const NODE_PORT = 7400;
+const REPLICATION_PORT = 17_400;
+/** Longer than a lease: scripts may take as long as some tenants need. */
+const SCRIPT_MS_MAX = 10_000;
+const SEGMENT_BYTES_MAX = 64 * 1024;
+
+/** Where clients reach a node. */
+export const nodeAddress = (host: string): Address => ({ host, port: NODE_PORT });
+
+const metaAddress = (host: string): Address => ({ host, port: META_PORT });
+
+export const metaAddresses = ({ peers }: Pick<ClusterScenario, 'peers'>): Address[] =>
+  peers.filter(({ name }) => isMetaPeer(name)).map(({ name }) => metaAddress(name));
+
+export function metaPeerOptions(
+  name: string,
+  { options, peers }: ClusterScenario,
+  { rules = {} }: ClusterMistakes,
+): MetaPeerOptions {
+  const nodes = peers.filter((peer) => isNode(peer.name)).length;
+  return {
+    name,
+    cluster: CLUSTER,
+    listen: metaAddress(name),
+    bootstrap: new Map(metaAddresses({ peers }).map((address) => [address.host, address])),
+    directory: 'meta',
+    shardCount: options.shards,
+    replicas: options.replicas,
+    initialNodes: nodes - options.lateNodes.length,
+    featureVersion: options.featureVersion ?? FEATURE_VERSION,
+    makeCalls: adminCalls,
+    raftLimits: {
+      electionTimeoutMs: options.electionTimeoutMs,
+      heartbeatIntervalMs: options.heartbeatIntervalMs,
+    },
+    raftStorage: {
+      snapshotEntries: options.snapshotEveryEntries,
+      segmentBytesMax: SEGMENT_BYTES_MAX,
+    },
+    times: LEASE_TIMES,
+    rules,
+  };
+}
+
+export function nodeRuntime(runtime: Runtime, { clockOf }: ClusterMistakes): Runtime {
+  return clockOf === undefined ? runtime : { ...runtime, clock: clockOf(runtime.clock) };
+}
+
+export const PROCESS_FACTS: ProcessFacts = {
+  pid: 1,
+  residentBytes: 0,
+  userCpuUs: 0,
+  systemCpuUs: 0,
+  version: 'sim',
+};
+
+/** A process that cannot start is a mistake in the simulation. */
+export function expectStarted(error?: Error): void {
+  if (error !== undefined) throw error;
+}
+
+/** @param extraBytes memory beyond the scenario's `memoryBytes` */
+export function cacheNodeOptions(
+  { name, zone }: SimProcess,
+  { options, peers }: ClusterScenario,
+  {
+    leaseRules,
+    witnessRules,
+    replicationRules = {},
+    routingRules,
+    nodeRules = {},
+  }: ClusterMistakes,
+  extraBytes = 0,
+): NodeOptions {
+  const { memoryBytes, backlogBytes: backlogBytesMax, walkBuckets, replicaPort } = options;
+  return {
+    listen: nodeAddress(name),
+    name,
+    rules: nodeRules,
+    settings: { memoryBytes: memoryBytes + extraBytes, policy: 'lru', scriptMsMax: SCRIPT_MS_MAX },
+    cluster: {
+      meta: metaAddresses({ peers }),
+      name,
+      zone,
+      weight: 1,
+      machine: name,
+      announceHost: name,
+      replicationPort: REPLICATION_PORT,
+      version: '0',
+      replicaLagMsMax: 5000,
+      settingsOf: () => ({ settings: {}, problems: [] }),
+      backlogBytesMax,
+      walkBuckets,
+      replicationRules,
+      replicaPort,
+      leaseRules: { ...LEASE_RULES, ...leaseRules },
+      witnessRules: { ...WITNESS_RULES, ...witnessRules },
+      routingRules: { ...ROUTING_RULES, ...routingRules },
+    },
+  };
+}
+
+/**
+ * By the first map, whose slots stay: `shardSlots` the other way round.
+ *
+ * @param home the slot that all keys of the tenant are kept in, where they are
+ */
+export function shardOfKey(key: string, shards: number, home?: number): ShardId {
+  const bytes = Buffer.from(key);
+  const slot = home ?? slotOfKey(bytes, 0, bytes.length);
+  return asShardId(Math.floor((slot * shards) / SLOT_COUNT));
+}

@@ -1,0 +1,59 @@
+/** Nobody’s memory is given up because it is late, or away for a while. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { runScenario } from '../../runner/run.ts';
+import { parseScenarioFile } from '../../scenarios/scenario-file.ts';
+import { WORLDS } from '../index.ts';
+import { clusterWorld } from './index.ts';
+
+/** @returns what came about, of a scenario in `scenarios/cluster` */
+function wordsOf(scenario: string, seed: number): readonly string[] {
+  const name = join(import.meta.dirname, `../../../../scenarios/cluster/${scenario}.yaml`);
+  const { resolve } = parseScenarioFile(readFileSync(name, 'utf8'), name, WORLDS);
+  const { failure, transitions } = runScenario(clusterWorld, resolve(seed));
+  expect(failure, `${scenario}, seed ${seed}`).toBeUndefined();
+  return transitions.map((transition) => transition.words);
+}
+
+test(
+  'a shard waits for its last copy while its primary is started anew',
+  { timeout: 300_000 },
+  () => {
+    let waited = 0;
+    for (let seed = 1; seed <= 5; seed += 1) {
+      const words = wordsOf('replica-comes-back', seed);
+      const from = words.findIndex((text) => text === 'n2 is down');
+      const back = words.findIndex((text, index) => index > from && text === 'n2 is up');
+      const between = words.slice(from, back).filter((text) => text === 'n1 is up');
+      if (from !== -1 && between.length > 0) waited += 1;
+    }
+    expect(waited).toBeGreaterThan(0);
+  },
+);
+
+test.each([
+  ['is asked, though its time is almost over', 'replica-comes-back-late'],
+  ['counts, though it was away for long before the primary was gone', 'replica-comes-back-last'],
+])('a last copy that comes back %s', { timeout: 300_000 }, (_words, scenario) => {
+  for (const seed of [2, 3]) {
+    const words = wordsOf(scenario, seed);
+    const back = words.lastIndexOf('n2 is up');
+    const given = /^shard \d+: failover to n2,/;
+    expect(words.slice(back).filter((text) => given.test(text)).length).toBeGreaterThan(0);
+  }
+});
+
+test('the best copy is waited for, though its answer is late', { timeout: 300_000 }, () => {
+  const given = [4, 5].flatMap((seed) =>
+    wordsOf('best-replica-answers-late', seed).filter((text) => /failover to n2,/.test(text)),
+  );
+  expect(given.length).toBeGreaterThan(0);
+});
+
+test('a node that is stopped gives last copies away first', { timeout: 300_000 }, () => {
+  const words = wordsOf('last-copy-ends', 1);
+  const after = words.slice(words.indexOf('is stopped in order'));
+  expect(after.filter((text) => /: switch to n2,/.test(text)).length).toBeGreaterThan(0);
+  expect(after.filter((text) => /: failover to/.test(text))).toEqual([]);
+});

@@ -1,0 +1,566 @@
+/**
+ * Replication alone, over the simulated network: whatever happens to nodes and connections, copies
+ * end up equal to their primary, and what a follower acknowledged it has.
+ */
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { EFFORT } from '../../../../test/support/effort.ts';
+import { asEpoch } from '../../../model/index.ts';
+import type { PolicyName } from '../../../engine/index.ts';
+import type { ReplicationRules } from '../../../node/replication/index.ts';
+import { CALM, idOf, NAMES, SHARDS, TestWorld } from './test-support.ts';
+
+const key = fc.integer({ min: 0, max: 60 }).map((number) => `key:${number}`);
+const shard = fc.integer({ min: 0, max: SHARDS - 1 });
+const name = fc.integer({ min: 0, max: NAMES.length - 1 });
+
+const step = fc.oneof(
+  {
+    weight: 12,
+    arbitrary: fc.record({
+      kind: fc.constant('write' as const),
+      key,
+      value: fc.oneof(
+        fc.constant(''),
+        fc.string({ minLength: 1, maxLength: 20 }),
+        fc.integer({ min: 100, max: 9000 }).map((length) => 'x'.repeat(length)),
+      ),
+      ttlMs: fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 3000 })),
+    }),
+  },
+  {
+    weight: 12,
+    arbitrary: fc.record({
+      kind: fc.constant('edit' as const),
+      // Some of them are strings, too.
+      key: fc.integer({ min: 52, max: 67 }),
+      element: fc.integer({ min: 0, max: 20 }),
+      length: fc.option(fc.constantFrom(0, 3, 100, 700), { nil: undefined, freq: 3 }),
+      ttlMs: fc.oneof({ weight: 5, arbitrary: fc.constant(0) }, fc.integer({ min: 1, max: 3000 })),
+      fieldTtlMs: fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 3000 })),
+    }),
+  },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('wait' as const), ms: fc.nat(400) }) },
+  { weight: 4, arbitrary: fc.record({ kind: fc.constant('wait' as const), ms: fc.nat(8) }) },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('promote' as const), shard }) },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('learner' as const), shard, name }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant('drop' as const), shard }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant('restart' as const), name }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant('reset' as const), name }) },
+);
+
+type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
+
+function perform(world: TestWorld, of: Step): void {
+  switch (of.kind) {
+    case 'write':
+      world.write(of.key, of.value, of.ttlMs);
+      return;
+    case 'edit': {
+      const value = of.length === undefined ? undefined : 'y'.repeat(of.length);
+      world.edit(of.key, of.element, value, of.ttlMs, of.fieldTtlMs);
+      return;
+    }
+    case 'wait':
+      world.run(of.ms);
+      return;
+    case 'promote': {
+      const { primary, replicas, id } = world.map.shards[of.shard];
+      const [to] = replicas;
+      const held = world.node(to ?? null)?.replication?.held(id);
+      const hasAny = held?.isWhole === true || held?.isBeingRenewed === true;
+      if (to === undefined || primary === null || !hasAny) return;
+      const rest = [...replicas.slice(1), primary];
+      world.change(world.map.shards[of.shard], { primary: to, replicas: rest });
+      return;
+    }
+    case 'learner': {
+      const target = world.map.shards[of.shard];
+      const id = idOf(NAMES[of.name]);
+      if (target.primary === id || target.replicas.includes(id)) return;
+      world.change(target, { replicas: [...target.replicas, id] });
+      return;
+    }
+    case 'drop': {
+      const target = world.map.shards[of.shard];
+      if (target.replicas.length > 1) world.change(target, { replicas: target.replicas.slice(1) });
+      return;
+    }
+    case 'restart': {
+      const { process } = world.nodes[of.name];
+      // Its memory is gone: the controller would have promoted another one first.
+      for (const target of world.map.shards) {
+        if (target.primary === idOf(NAMES[of.name])) return;
+      }
+      if (process.status !== 'running') return;
+      process.kill();
+      process.start();
+      return;
+    }
+    case 'reset': {
+      const { network } = world.simulation;
+      for (const other of world.nodes) {
+        if (other.name !== NAMES[of.name]) {
+          network.resetConnections(world.nodes[of.name].process, other.process);
+        }
+      }
+    }
+  }
+}
+
+const ROUGH = { loss: [1, 50], reset: [1, 400], split: [1, 3], bitFlip: [1, 400] } as const;
+
+/** Copies end up equal to their primary, whatever happened. */
+function convergence(rules: Partial<ReplicationRules>): fc.IProperty<unknown> {
+  return fc.property(
+    fc.array(step, { minLength: 5, maxLength: 120 }),
+    fc.nat(1_000_000),
+    fc.constantFrom(4096, 32 * 1024, 1024 * 1024),
+    fc.boolean(),
+    (steps, seed, backlogBytesMax, isRough) => {
+      const world = new TestWorld(seed, isRough ? ROUGH : {}, backlogBytesMax, rules);
+      // Each turn of the event loop takes a while, so that steps of a copy come between writes.
+      for (const { process } of world.nodes) process.callbackUs = isRough ? 300 : 0;
+      for (const of of steps) perform(world, of);
+      for (const { process } of world.nodes) process.callbackUs = 0;
+      world.simulation.network.settings = CALM;
+      for (let tries = 0; tries < 40 && world.difference() !== undefined; tries++) world.run(500);
+      expect(world.difference()).toBeUndefined();
+    },
+  );
+}
+
+/** A replica that has to be copied anew, with other keys, and has no room for both copies. */
+function worldWithoutRoom(policy: PolicyName) {
+  const world = new TestWorld(1, {}, 4096);
+  const [{ primary, replicas }] = world.map.shards;
+  const [source, copy] = [primary, replicas[0]].map((id) => world.node(id));
+  if (source === undefined || copy === undefined) throw new Error('both are there');
+  world.policy = policy;
+  world.memoryBytes = 2 * 1024 * 1024;
+  for (const { id } of world.map.shards) world.change(world.map.shards[id], { primary, replicas });
+  for (const { process } of [source, copy]) {
+    process.kill();
+    process.start();
+  }
+  world.run(100);
+  const names = (letter: string): string[] =>
+    Array.from({ length: 1000 }, (_, i) => `${letter}:${i}`);
+  for (const text of names('before')) world.write(text, 'x'.repeat(1000), 0);
+  world.run(2000);
+  expect(world.difference()).toBeUndefined();
+  const { network } = world.simulation;
+  const links = [
+    network.link(source.process, copy.process),
+    network.link(copy.process, source.process),
+  ];
+  for (const link of links) network.cut(link);
+  for (const text of names('before')) world.write(text, '', 0);
+  for (const text of names('after')) world.write(text, 'x'.repeat(1000), 0);
+  world.run(5000);
+  const heal = (): void => {
+    for (const link of links) network.heal(link);
+  };
+  return { world, source, copy, heal };
+}
+
+describe('copies of a shard', () => {
+  test('end up equal to their primary, whatever happened', () => {
+    // Found by chance: a connection from before a restart was heard after the one that followed it.
+    const found = { seed: 1266165259, path: '176:2:1:3:4:4:3:4:4:4:4:4:4:4:4:4:4:4:24' };
+    fc.assert(convergence({}), { ...found, endOnFailure: true });
+    fc.assert(convergence({}), { numRuns: 20 * EFFORT });
+  });
+
+  test.each<[string, Partial<ReplicationRules>]>([
+    ['resumes at a position of another history', { mayResume: () => true }],
+    ['passes no removal on', { streamsRemoval: () => false }],
+  ])('do not where replication %s', (_, rules) => {
+    const found = fc.check(convergence(rules), { numRuns: 1000, endOnFailure: true });
+    expect(found.failed).toBe(true);
+  });
+
+  test.each<[string, Partial<ReplicationRules>, boolean]>([
+    ['are', {}, true],
+    [
+      'are not, where removals are not passed on meanwhile,',
+      { streamsRemoval: (held) => [...held.followers.values()].every((of) => of.isCaughtUp) },
+      false,
+    ],
+  ])('%s equal after keys were deleted while the copy was made', (_, rules, isEqual) => {
+    const world = new TestWorld(1, {}, 1024 * 1024, rules);
+    for (let i = 0; i < 300; i++) world.write(`key:${i}`, `value ${i}`, 0);
+    world.run(100);
+    const [target] = world.map.shards;
+    const primary = world.node(target.primary);
+    if (primary === undefined) throw new Error('it is there');
+    primary.process.callbackUs = 500;
+    world.change(target, { learners: [idOf('d')] });
+    for (let i = 0; i < 300; i++) {
+      if (world.shardOf(Buffer.from(`key:${i}`)).id !== target.id) continue;
+      world.run(1);
+      world.write(`key:${i}`, '', 0);
+    }
+    primary.process.callbackUs = 0;
+    world.run(2000);
+    expect(world.difference() === undefined).toBe(isEqual);
+  });
+
+  test('lose nothing that they acknowledged when one becomes primary', () => {
+    const world = new TestWorld(1, {});
+    for (let i = 0; i < 200; i++) world.write(`key:${i}`, `value ${i}`, 0);
+    world.run(100);
+    for (const target of world.map.shards) {
+      const [to] = target.replicas;
+      world.change(target, { primary: to, replicas: [] });
+    }
+    for (let i = 0; i < 200; i++) {
+      const text = `key:${i}`;
+      const primary = world.node(world.shardOf(Buffer.from(text)).primary);
+      expect(world.read(primary, text)).toBe(`value ${i}`);
+    }
+  });
+
+  test('keep what they acknowledged while they are made anew', () => {
+    const keys = Array.from({ length: 40 }, (_, i) => `key:${i}`);
+    fc.assert(
+      fc.property(fc.nat(40_000), fc.nat(1_000_000), (afterUs, seed) => {
+        const world = new TestWorld(seed, {}, 4096);
+        for (const text of keys) world.write(text, '1', 0);
+        world.run(100);
+        const { network, queue } = world.simulation;
+        const target = world.shardOf(Buffer.from('key:1'));
+        const [old, copy] = [target.primary, target.replicas[0]].map((id) => world.node(id));
+        if (old === undefined || copy === undefined) throw new Error('both are there');
+        const links = [
+          network.link(old.process, copy.process),
+          network.link(copy.process, old.process),
+        ];
+        for (const link of links) network.cut(link);
+        // More than the backlog holds, so that the copy has to be made anew.
+        for (const text of keys) world.write(text, `2${'x'.repeat(3000)}`, 0);
+        world.run(5000);
+        for (const link of links) network.heal(link);
+        old.process.callbackUs = 500;
+        const held = copy.replication?.held(target.id);
+        for (let ms = 0; held?.isWhole === true && ms < 5000; ms++) world.run(1);
+        queue.runUntil(queue.nowUs + afterUs);
+        const sealed = copy.replication?.seal([target.id], asEpoch(9));
+        expect(sealed?.[0].epoch).toBe(1);
+        old.process.kill();
+        world.change(target, { primary: target.replicas[0], replicas: [] });
+        for (const text of keys) {
+          if (world.shardOf(Buffer.from(text)).id !== target.id) continue;
+          expect(world.read(copy, text)?.[0]).toMatch(/[12]/);
+        }
+      }),
+      { numRuns: 12 * EFFORT },
+    );
+  });
+
+  test.each(['lru', 'noeviction'] as const)('become whole without room for two (%s)', (policy) => {
+    const { world, copy, heal } = worldWithoutRoom(policy);
+    heal();
+    for (let tries = 0; tries < 40 && world.difference() !== undefined; tries++) world.run(500);
+    expect(world.difference()).toBeUndefined();
+    expect(world.read(copy, 'after:7')).toBeDefined();
+  });
+
+  test('without room for two keep what they said when they were sealed', () => {
+    for (const afterMs of [0, 5, 10, 20, 40, 80, 160, 300]) {
+      const { world, source, copy, heal } = worldWithoutRoom('lru');
+      heal();
+      source.process.callbackUs = copy.process.callbackUs = 20;
+      const { id } = world.map.shards[0];
+      const held = copy.replication?.held(id);
+      for (let ms = 0; held?.isBeingRenewed === false && ms < 5000; ms++) world.run(1);
+      world.run(afterMs);
+      const [sealed] = copy.replication?.seal([id], asEpoch(world.map.epoch + 1)) ?? [];
+      world.run(150);
+      world.change(world.map.shards[id], { primary: idOf(copy.name), replicas: [] });
+      world.run(2000);
+      if (sealed.epoch > 0) expect(copy.digests().get(id)?.items).toBeGreaterThan(0);
+    }
+  });
+
+  test('have nothing of a shard that was to begin empty', () => {
+    for (const afterMs of [0, 5, 20, 100]) {
+      const world = new TestWorld(1, {});
+      for (let i = 0; i < 3000; i++) world.write(`key:${i}`, 'old', 0);
+      world.run(200);
+      const target = world.shardOf(Buffer.from('key:1'));
+      const [old, copy, third] = [target.primary, target.replicas[0], idOf('d')].map((id) =>
+        world.node(id),
+      );
+      if (old === undefined || copy === undefined) throw new Error('both are there');
+      copy.process.callbackUs = 300;
+      // Clearing has to wait for the walk that this begins.
+      const other = world.map.shards.find(
+        ({ id, primary }) => id !== target.id && primary !== idOf(copy.name),
+      );
+      if (other === undefined) throw new Error('it leads one of three');
+      world.change(other, { primary: idOf(copy.name), replicas: [] });
+      world.run(2000 + afterMs);
+      old.process.kill();
+      const emptyAt = asEpoch(world.map.epoch + 1);
+      world.change(target, { primary: idOf(copy.name), replicas: [], emptyAt });
+      world.run(10);
+      world.change(world.map.shards[target.id], { replicas: [idOf('d')] });
+      world.run(5000);
+      expect(third?.replication?.held(target.id)?.isWhole).toBe(true);
+      expect(third?.digests().get(target.id)).toBeUndefined();
+    }
+  });
+
+  test.each<[string, Partial<ReplicationRules>, string]>([
+    ['nothing', {}, 'before'],
+    ['all, where epochs are not compared,', { takesEpoch: () => true }, 'on its way'],
+  ])('take %s of a primary that a seal shuts out', (_, rules, value) => {
+    const world = new TestWorld(1, {}, 1024 * 1024, rules);
+    world.write('key:1', 'before', 0);
+    world.run(100);
+    const { id, primary, replicas } = world.shardOf(Buffer.from('key:1'));
+    const replica = world.node(replicas[0]);
+    const held = world.node(primary)?.replication?.held(id);
+    if (replica === undefined || held === undefined) throw new Error('both are there');
+    world.write('key:1', 'on its way', 0);
+    const [sealed] = replica.replication?.seal([id], asEpoch(2)) ?? [];
+    world.run(1000);
+    expect(world.read(replica, 'key:1')).toBe(value);
+    // Who leads the shard next is chosen by where the seal found it.
+    const isAcked = held.followers.get(replicas[0])?.ackedOffset === held.backlog.end;
+    expect(isAcked).toBe(value !== 'before');
+    expect(sealed.offset).toBeLessThan(held.backlog.end);
+  });
+
+  test('take nothing of it when they have connected anew, either', () => {
+    const world = new TestWorld(1, {});
+    world.write('key:1', 'before', 0);
+    world.run(100);
+    const { id, primary, replicas } = world.shardOf(Buffer.from('key:1'));
+    const [source, replica] = [primary, replicas[0]].map((node) => world.node(node));
+    if (source === undefined || replica === undefined) throw new Error('both are there');
+    replica.replication?.seal([id], asEpoch(2));
+    world.simulation.network.resetConnections(source.process, replica.process);
+    world.run(100);
+    world.write('key:1', 'after', 0);
+    world.run(1000);
+    expect(replica.replication?.links()).not.toEqual([]);
+    expect(world.read(replica, 'key:1')).toBe('before');
+  });
+
+  test('say that they have all up to a position once they have it', () => {
+    const world = new TestWorld(1, {});
+    world.run(100);
+    const { id, primary, replicas } = world.shardOf(Buffer.from('key:1'));
+    const replica = world.node(replicas[0])?.replication;
+    const held = world.node(primary)?.replication?.held(id);
+    if (replica === undefined || held === undefined) throw new Error('both are there');
+    world.write('key:1', 'a value', 0);
+    const position = { ...held.position };
+    const told: number[] = [];
+    replica.whenAt(id, position, ({ offset }) => told.push(offset));
+    expect(told).toEqual([]);
+    world.run(100);
+    expect(told).toEqual([position.offset]);
+    replica.whenAt(id, position, ({ offset }) => told.push(offset));
+    expect(told).toHaveLength(2);
+  });
+
+  test('are cleared of what a deposed primary had not passed on', () => {
+    const world = new TestWorld(1, {});
+    world.write('key:1', 'kept', 0);
+    world.run(100);
+    const target = world.shardOf(Buffer.from('key:1'));
+    const old = world.node(target.primary);
+    const { network } = world.simulation;
+    const other = world.node(target.replicas[0]);
+    if (old === undefined || other === undefined) throw new Error('both are there');
+    network.cut(network.link(old.process, other.process));
+    network.cut(network.link(other.process, old.process));
+    world.write('key:1', 'not passed on', 0);
+    world.change(target, { primary: target.replicas[0], replicas: [idOf(old.name)] });
+    world.write('key:1', 'new', 0);
+    network.heal(network.link(old.process, other.process));
+    network.heal(network.link(other.process, old.process));
+    world.run(5000);
+    expect(world.read(old, 'key:1')).toBe('new');
+    expect(world.difference()).toBeUndefined();
+  });
+});
+
+test('a copy is paused no longer than it is said again and again', () => {
+  const world = new TestWorld(1, {});
+  world.write('key:1', 'value', 0);
+  const { id, primary } = world.shardOf(Buffer.from('key:1'));
+  const isWhole = (): boolean | undefined => world.node(idOf('d'))?.replication?.held(id)?.isWhole;
+  const pause = (): void => world.node(primary)?.replication?.setThrottle(id, 0);
+  pause();
+  world.change(world.map.shards[id], { learners: [idOf('d')] });
+  for (let turn = 0; turn < 10; turn++) {
+    world.run(2000);
+    pause();
+  }
+  expect(isWhole()).toBe(false);
+  world.run(11_000);
+  expect(isWhole()).toBe(true);
+});
+
+test('links last while nothing is written, be a copy paused or not', () => {
+  const world = new TestWorld(1, {});
+  world.write('key:1', 'value', 0);
+  // Nothing but this copy goes from its primary to that node.
+  const { id, primary } = world.shardOf(Buffer.from('key:1'));
+  world.node(primary)?.replication?.setThrottle(id, 0);
+  world.change(world.map.shards[id], { learners: [idOf('d')] });
+  world.run(2000);
+  const began = (): string =>
+    JSON.stringify(
+      world.nodes.map(({ replication }) =>
+        (replication?.links() ?? []).map(({ node, direction, sinceMs }) => {
+          return [node, direction, sinceMs];
+        }),
+      ),
+    );
+  const before = began();
+  expect(before).toContain('"from"');
+  world.run(30_000);
+  expect(began()).toBe(before);
+});
+
+test('a replica acknowledges within milliseconds, and at once where somebody waits for it', () => {
+  const world = new TestWorld(1, {});
+  const { id, primary } = world.shardOf(Buffer.from('key:1'));
+  const { replication, process } = world.node(primary) ?? {};
+  const held = replication?.held(id);
+  if (held === undefined || process === undefined) throw new Error('no primary leads the shard');
+  const isAcked = (): boolean => held.isAckedBy(1, held.backlog.end);
+  world.write('key:1', 'first', 0);
+  world.run(3);
+  expect(isAcked()).toBe(false);
+  world.run(12);
+  expect(isAcked()).toBe(true);
+  world.write('key:1', 'second', 0);
+  let isTold = false;
+  world.simulation.step(process, 'wait', () =>
+    replication?.whenAcked(held, held.backlog.end, 1, (isGood) => (isTold = isGood)),
+  );
+  world.run(2);
+  expect(isTold).toBe(true);
+});
+
+test('a primary keeps of its past what a replica lacks, and hardly more', () => {
+  const world = new TestWorld(1, {});
+  const { id, primary, replicas } = world.shardOf(Buffer.from('key:1'));
+  const source = world.node(primary);
+  const copy = world.node(replicas[0]);
+  if (source === undefined || copy === undefined) throw new Error('both are there');
+  const write = (value: string): void => {
+    for (let i = 0; i < 50; i++) world.write('key:1', value + 'x'.repeat(9000), 0);
+  };
+  const { network } = world.simulation;
+  const links = [
+    network.link(source.process, copy.process),
+    network.link(copy.process, source.process),
+  ];
+  const twoChunks = 128 * 1024;
+  write('first');
+  world.run(100);
+  expect(source.replication?.backlogBytes).toBeLessThanOrEqual(twoChunks);
+  for (const link of links) network.cut(link);
+  write('second');
+  world.run(30_000);
+  expect(source.replication?.backlogBytes).toBeGreaterThan(400_000);
+  for (const link of links) network.heal(link);
+  world.run(5000);
+  expect(world.read(copy, 'key:1')).toContain('second');
+  expect(copy.replication?.held(id)?.copiedBytes).toBe(0);
+  expect(source.replication?.backlogBytes).toBeLessThanOrEqual(twoChunks);
+});
+
+test.each([
+  [false, 'another took over without it'],
+  [true, 'it was handed over with it'],
+])('whoever waits for a replica is told %s where %s', (isHandedOver) => {
+  const world = new TestWorld(1, {});
+  const target = world.shardOf(Buffer.from('key:1'));
+  const [source, copy] = [target.primary, target.replicas[0]].map((id) => world.node(id));
+  const held = source?.replication?.held(target.id);
+  if (source === undefined || copy === undefined || held === undefined) {
+    throw new Error('both are there');
+  }
+  const { network } = world.simulation;
+  const links = [
+    network.link(source.process, copy.process),
+    network.link(copy.process, source.process),
+  ];
+  for (const link of links) network.cut(link);
+  world.write('key:1', 'second', 0);
+  const told: boolean[] = [];
+  world.simulation.step(source.process, 'wait', () =>
+    source.replication?.whenAcked(held, held.backlog.end, 1, (isAcked) => told.push(isAcked)),
+  );
+  held.setFrozen(true);
+  world.run(1500);
+  expect(told).toEqual([]);
+  const handedOver = isHandedOver ? { handedOver: target.epoch } : {};
+  world.change(target, { primary: idOf(copy.name), replicas: [idOf(source.name)], ...handedOver });
+  world.run(10);
+  expect(told).toEqual([isHandedOver]);
+});
+
+test.each([
+  [2, 'another that has all', [idOf('b'), idOf('d')]],
+  [1, 'one that takes the place of a silent one', [idOf('d')]],
+])('whoever waits for %i replicas goes on once the map names %s', (count, _, replicas) => {
+  const world = new TestWorld(1, {});
+  world.change(world.map.shards[0], { replicas: [idOf('b')], learners: [idOf('d')] });
+  world.run(1000);
+  if (count === 1) world.running('b').process.pause();
+  world.write(world.keysOf(0, 1)[0], 'value', 0);
+  const { replication, process } = world.running('a');
+  const held = replication.held(world.map.shards[0].id);
+  if (held === undefined) throw new Error('it leads the shard');
+  const told: boolean[] = [];
+  world.simulation.step(process, 'wait', () =>
+    replication.whenAcked(held, held.backlog.end, count, (isAcked) => told.push(isAcked)),
+  );
+  world.run(1000);
+  expect(told).toEqual([]);
+  world.change(world.map.shards[0], { replicas, learners: [] });
+  world.run(1);
+  expect(told).toEqual([true]);
+});
+
+test('what expires is gone at its copies, and where those become primaries', () => {
+  const world = new TestWorld(1, CALM);
+  const left = (): number => world.nodes.reduce((sum, { domain }) => sum + (domain?.items ?? 0), 0);
+  const wait = (): void => {
+    for (let second = 0; second < 12; second++) {
+      world.run(1000);
+      for (const node of world.nodes) {
+        const { engine, process } = world.running(node.name);
+        engine.nowMs = Math.floor(process.clock.wallUs() / 1000);
+        engine.maintain(1e8);
+      }
+    }
+  };
+  const fill = (): void => {
+    for (let number = 0; number < 80; number++) {
+      world.edit(number, 1, 'value', 1000);
+      world.write(`string:${number}`, 'value', 1000);
+    }
+    world.run(500);
+    expect(left()).toBe(320);
+  };
+  fill();
+  wait();
+  expect(left()).toBe(0);
+  fill();
+  for (const one of world.map.shards) {
+    const { primary, replicas } = one;
+    world.change(one, { primary: replicas[0], replicas: primary === null ? [] : [primary] });
+  }
+  wait();
+  expect(left()).toBe(0);
+});

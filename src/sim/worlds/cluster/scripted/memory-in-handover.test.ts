@@ -1,0 +1,82 @@
+/** A change of primaries makes nobody evict or refuse writes while there is room. */
+import { expect, test } from 'vitest';
+import { CacheNode } from '../../../../node/index.ts';
+import { createTenants, DEFAULT_ACCOUNT } from '../tenants.ts';
+import { expectStarted, PROCESS_FACTS } from '../parts.ts';
+import { ScriptedCluster, type Client } from './test-support.ts';
+
+const MIB = 1024 * 1024;
+/** One for each shard. */
+const TAGS = ['{b}', '{c}', '{a}'];
+const VALUE = 'x'.repeat(1000);
+
+/** Each shard has 70% of what it may hold. Nodes take long to go through their records. */
+function filledCluster(nodes: string[], shardMib: number) {
+  const cluster = new ScriptedCluster({
+    nodes,
+    runNode: (_, runtime, options) => {
+      const settings = { ...options.settings, memoryBytes: 12 * MIB };
+      const slow = {
+        ...options,
+        settings,
+        cluster: { ...(options.cluster ?? expect.unreachable()), walkBuckets: 1 },
+      };
+      const node = new CacheNode(runtime, slow, () => PROCESS_FACTS);
+      node.start(expectStarted);
+      return node;
+    },
+  });
+  const client = cluster.connect('x1');
+  for (let at = 0; at < shardMib * 700; at += 10) {
+    for (const tag of TAGS) {
+      client.send(...Array.from({ length: 10 }, (_, i) => ['SET', `${tag}${at + i}`, VALUE]));
+    }
+    cluster.run(5);
+  }
+  cluster.run(1500);
+  expect(new Set(TAGS.map((tag) => cluster.shardOf(tag).id)).size).toBe(3);
+  expect(new Set(client.replies)).toEqual(new Set(['OK']));
+  return { cluster, client };
+}
+
+/** Adds keys to a shard for a few seconds, while the primary of another changes. */
+function writeDuring(cluster: ScriptedCluster, client: Client, tag: string, change: () => void) {
+  let written = 0;
+  const write = (count: number): void => {
+    for (const end = written + count; written < end; cluster.run(5)) {
+      client.send(['SET', `${tag}new${written++}`, 'v']);
+    }
+  };
+  write(300);
+  change();
+  write(700);
+  expect(new Set(client.replies)).toEqual(new Set(['OK']));
+  expect([...cluster.nodes.values()].map(({ stats }) => stats.evicted).filter(Boolean)).toEqual([]);
+}
+
+test('a node that hands a shard over does not count it against its other shards', () => {
+  const { cluster, client } = filledCluster(['n1', 'n2'], 3.5);
+  const busy = TAGS.map((tag) => cluster.nodeOf(tag)).toSorted()[1];
+  const [kept, given] = TAGS.filter((tag) => cluster.nodeOf(tag) === busy);
+  writeDuring(cluster, client, kept, () => {
+    cluster.atLeader((peer) =>
+      peer.call('shard.failover', { shard: cluster.shardOf(given).id }, 5000, () => {}),
+    );
+  });
+  expect(cluster.nodeOf(given)).not.toBe(busy);
+});
+
+test("a shard that is larger than a tenant's quota fails over, and the tenant keeps its room", () => {
+  const { cluster } = filledCluster(['n1', 'n2', 'n3'], 2);
+  const settings = { maxMemoryBytes: MIB };
+  const small = { ...DEFAULT_ACCOUNT, name: 'small', number: 1, settings };
+  cluster.atLeader((peer) => createTenants(peer, [small]));
+  cluster.run(1000);
+  const [lost] = TAGS;
+  const involved = [cluster.nodeOf(lost), cluster.nodeOf(lost, 'replica')];
+  const other = TAGS.find((tag) => !involved.includes(cluster.nodeOf(tag))) ?? '';
+  const client = cluster.connect(cluster.nodeOf(other));
+  client.send(['AUTH', small.name, 'any']);
+  writeDuring(cluster, client, other, () => cluster.process(involved[0]).kill());
+  expect(cluster.nodeOf(lost)).toBe(involved[1]);
+});

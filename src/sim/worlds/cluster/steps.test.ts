@@ -1,0 +1,100 @@
+/** What a transaction changes is at a copy whole, or not at all: at any moment, whatever happens. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { slotOfKey } from '../../../model/index.ts';
+import { idOf, NAMES, SHARDS, TestWorld } from './test-support.ts';
+
+const LOOK_US = 100;
+
+const step = fc.oneof(
+  {
+    weight: 8,
+    arbitrary: fc.record({
+      kind: fc.constant('write' as const),
+      shard: fc.nat(SHARDS - 1),
+      bytes: fc.oneof(fc.nat(30), fc.integer({ min: 1000, max: 15_000 })),
+    }),
+  },
+  { weight: 8, arbitrary: fc.record({ kind: fc.constant('wait' as const), ms: fc.nat(6) }) },
+  {
+    weight: 1,
+    arbitrary: fc.record({ kind: fc.constant('learner' as const), shard: fc.nat(SHARDS - 1) }),
+  },
+  {
+    weight: 1,
+    arbitrary: fc.record({ kind: fc.constant('promote' as const), shard: fc.nat(SHARDS - 1) }),
+  },
+);
+
+/** The first copy with keys that differ, which were always written together. */
+function torn(world: TestWorld, keys: readonly string[][]): string | undefined {
+  for (const { id } of world.map.shards) {
+    for (const name of NAMES) {
+      const node = world.node(idOf(name));
+      if (node?.replication?.held(id)?.isWhole !== true) continue;
+      const values = new Set(keys[id].map((key) => world.read(node, key)));
+      if (values.size > 1) return `shard ${id} at ${name}`;
+    }
+  }
+  return undefined;
+}
+
+function property(isTogether: boolean): fc.IProperty<unknown> {
+  return fc.property(
+    fc.array(step, { minLength: 5, maxLength: 60 }),
+    fc.nat(1_000_000),
+    fc.constantFrom(4096, 64 * 1024, 1024 * 1024),
+    (steps, seed, backlogBytesMax) => {
+      const world = new TestWorld(seed, { reset: [1, 400], split: [1, 3] }, backlogBytesMax);
+      const keys = world.map.shards.map(({ id }) => world.keysOf(id, 4));
+      const { queue } = world.simulation;
+      for (const [number, of] of steps.entries()) {
+        if (of.kind === 'write') {
+          const value = `${number}${'x'.repeat(of.bytes)}`;
+          if (isTogether) world.writeTogether(keys[of.shard], value);
+          else for (const key of keys[of.shard]) world.write(key, value, 0);
+        } else if (of.kind === 'wait') {
+          for (let looks = 0; looks < (of.ms * 1000) / LOOK_US; looks++) {
+            queue.runUntil(queue.nowUs + LOOK_US);
+            expect(torn(world, keys)).toBeUndefined();
+          }
+        } else {
+          const shard = world.map.shards[of.shard];
+          const [to] = shard.replicas;
+          if (of.kind === 'learner') {
+            const others = NAMES.map(idOf).filter((id) => id !== shard.primary && id !== to);
+            world.change(shard, { replicas: [to, others[number % others.length]] });
+          } else if (world.node(to)?.replication?.held(shard.id)?.isWhole === true) {
+            world.change(shard, { primary: to, replicas: shard.primary ? [shard.primary] : [] });
+          }
+        }
+      }
+    },
+  );
+}
+
+test('no copy ever has half of what was written together', () => {
+  fc.assert(property(true), { numRuns: 25 });
+});
+
+test('some copy has, where it is written one by one', () => {
+  expect(fc.check(property(false), { numRuns: 300, endOnFailure: true }).failed).toBe(true);
+});
+
+test('keys that lie in one Buffer are told apart, and may be overwritten before the end', () => {
+  const world = new TestWorld(1, {});
+  const { engine, domain, replication, process } = world.running('a');
+  const bytes = Buffer.from(world.keysOf(0, 4).join(' '));
+  world.simulation.step(process, 'write together', () => {
+    replication.writer.beginAtomic();
+    for (const { 0: key, index: start } of String(bytes).matchAll(/\S+/g)) {
+      const end = start + key.length;
+      const ref = engine.set(domain, bytes, start, key.length, bytes, start, key.length, 0);
+      replication.changed(domain, bytes, start, end, slotOfKey(bytes, start, end), ref);
+    }
+    bytes.fill(0);
+    replication.writer.endAtomic();
+  });
+  world.run(100);
+  expect(world.difference()).toBeUndefined();
+});

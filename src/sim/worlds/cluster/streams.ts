@@ -1,0 +1,182 @@
+/** All that the primaries of one shard have ever written, and how far each process has had it. */
+import type { Epoch } from '../../../model/index.ts';
+import { EDIT, JournalReader } from '../../../engine/index.ts';
+import { EffectReader } from '../../../node/replication/effects.ts';
+import type { HeldShard, StreamPosition } from '../../../node/replication/index.ts';
+import type { SimProcess } from '../../kernel/process.ts';
+import { FIELD } from './key-commands.ts';
+import type { KeyWrite } from './key-history.ts';
+
+/** One change of a key. Its position is the end of it. */
+export interface Effect extends StreamPosition {
+  /** Undefined: nobody saw what was written up to there. */
+  readonly keyId: string | undefined;
+  readonly value: string | undefined;
+  readonly atUs: number;
+  /** The latest `atUs` of the shard so far: a node that runs a script is ahead of the others. */
+  readonly latestUs: number;
+}
+
+/** Where a write is in the stream. */
+export interface Place extends StreamPosition {
+  /**
+   * `own`: there is its effect. `before`: it deleted what was not there, and rests on the effect
+   * before it. `unseen`: it is there or further ahead, since the stream was not kept.
+   */
+  readonly kind: 'own' | 'before' | 'unseen';
+  readonly atUs: number;
+}
+
+export class ShardStreams {
+  readonly #byEpoch = new Map<Epoch, Effect[]>();
+  readonly #byKey = new Map<string, Effect[]>();
+  /** The last part that nobody saw. */
+  #unseen: Effect | undefined;
+  /** By epoch. */
+  readonly #reached = new Map<Epoch, Map<SimProcess, number>>();
+  readonly #reader = new EffectReader();
+  #latestUs = 0;
+
+  /** Reads what the primary has written from that offset on. */
+  read({ epoch, backlog }: HeldShard, from: number, atUs: number): void {
+    const latestUs = (this.#latestUs = Math.max(this.#latestUs, atUs));
+    let offset = from;
+    while (offset < backlog.end && backlog.read(offset)) {
+      const { readBytes, readStart, readEnd } = backlog;
+      const bytes = Buffer.from(readBytes.buffer, readBytes.byteOffset, readBytes.length);
+      let at = readStart;
+      while (at < readEnd) {
+        const next = this.#reader.next(readBytes, at, readEnd);
+        offset += next - at;
+        at = next;
+        const { keyId, value } = changeAt(this.#reader, bytes);
+        this.#add({ epoch, offset, atUs, latestUs, keyId, value });
+      }
+    }
+    // Nobody follows, or others' effects have taken its place in the backlog since.
+    if (offset < backlog.end) {
+      this.#unseen = {
+        epoch,
+        offset: backlog.end,
+        atUs,
+        latestUs,
+        keyId: undefined,
+        value: undefined,
+      };
+      this.#add(this.#unseen);
+    }
+  }
+
+  #add(effect: Effect): void {
+    listOf(this.#byEpoch, effect.epoch).push(effect);
+    if (effect.keyId !== undefined) listOf(this.#byKey, effect.keyId).push(effect);
+  }
+
+  find(keyId: string, { value, calledAtUs }: KeyWrite): Place | undefined {
+    const effects = this.effectsOf(keyId);
+    const since: Effect[] = [];
+    for (let i = effects.length - 1; i >= 0 && effects[i].latestUs >= calledAtUs; i -= 1) {
+      if (effects[i].atUs >= calledAtUs && effects[i].value === value) since.push(effects[i]);
+    }
+    const own = since.at(0);
+    // Of what several clients take from a queue, nobody can tell whose is which.
+    const isSure = value !== undefined || since.length === 1;
+    if (own !== undefined) return placeOf(own, isSure ? 'own' : 'unseen');
+    const before = value === undefined ? effects.at(-1) : undefined;
+    // What a deletion rests on may be in a part that nobody saw, too.
+    const fromUs = Math.min(calledAtUs, before?.atUs ?? Infinity);
+    if (this.#unseen !== undefined && this.#unseen.atUs >= fromUs) {
+      return placeOf(this.#unseen, 'unseen');
+    }
+    return before && placeOf(before, 'before');
+  }
+
+  effectsOf(keyId: string): readonly Effect[] {
+    return this.#byKey.get(keyId) ?? [];
+  }
+
+  /** An effect from before `beforeUs` that is the first of its epoch which a copy at this position lacks. */
+  lackedAt(position: StreamPosition, beforeUs: number): Effect | undefined {
+    for (const [epoch, effects] of this.#byEpoch) {
+      if (epoch < position.epoch) continue;
+      const from = epoch === position.epoch ? position.offset : 0;
+      const first = firstAfter(effects, from);
+      if (first !== undefined && first.atUs < beforeUs) return first;
+    }
+    return undefined;
+  }
+
+  /** The process has, or has had, the stream of that epoch up to there. */
+  reached(process: SimProcess, { epoch, offset }: StreamPosition): void {
+    let reached = this.#reached.get(epoch);
+    if (reached === undefined) this.#reached.set(epoch, (reached = new Map<SimProcess, number>()));
+    if (offset > (reached.get(process) ?? -1)) reached.set(process, offset);
+  }
+
+  /** Those that have had it as a part of that epoch's stream. */
+  holdersOf({ epoch, offset }: StreamPosition): SimProcess[] {
+    const reached = [...(this.#reached.get(epoch) ?? [])];
+    return reached.filter(([, end]) => end >= offset).map(([process]) => process);
+  }
+
+  /** The first effect of the epoch that only its writer has ever had. */
+  firstUnshared(epoch: Epoch, writer: SimProcess | undefined): Effect | undefined {
+    const others = [...(this.#reached.get(epoch) ?? [])].filter(([process]) => process !== writer);
+    const shared = Math.max(0, ...others.map(([, end]) => end));
+    return firstAfter(this.#byEpoch.get(epoch) ?? [], shared);
+  }
+}
+
+function placeOf({ epoch, offset, atUs }: Effect, kind: Place['kind']): Place {
+  return { epoch, offset, atUs, kind };
+}
+
+/** Searched from the end, where it is as a rule. */
+function firstAfter(effects: readonly Effect[], offset: number): Effect | undefined {
+  let first = effects.length;
+  while (first > 0 && effects[first - 1].offset > offset) first -= 1;
+  return effects.at(first);
+}
+
+function changeAt(reader: EffectReader, bytes: Buffer): Pick<Effect, 'keyId' | 'value'> {
+  const { namespace, keyStart, keyLength, valueStart, valueLength } = reader;
+  const keyId = `${namespace}/${text(bytes, keyStart, keyLength)}`;
+  if (reader.isEdit) return { keyId, value: elementIn(bytes, valueStart, valueLength) };
+  return { keyId, value: reader.isRemoval ? undefined : text(bytes, valueStart, valueLength) };
+}
+
+const edits = new JournalReader();
+
+/** What was written into a collection: see `key-commands.ts`. */
+function elementIn(bytes: Buffer, start: number, length: number): string | undefined {
+  edits.begin(bytes, start, start + length);
+  let value: string | undefined;
+  while (edits.next()) {
+    const name = text(bytes, edits.nameStart, edits.nameLength);
+    if (edits.kind === EDIT.cut) value = undefined;
+    else if (edits.kind === EDIT.insert)
+      value = name.charCodeAt(0) <= KIND_MAX ? entryIn(name) : name;
+    else if (edits.kind === EDIT.put && name !== '') {
+      value = name === FIELD ? text(bytes, edits.valueStart, edits.valueLength) : name;
+    }
+  }
+  return value;
+}
+
+/** What streams have instead of elements begins with its kind, up to this: an entry, or what a group knows. */
+const KIND_MAX = 4;
+
+/** What a client has written into an entry: its only value, at the end. */
+function entryIn(element: string): string | undefined {
+  return element.startsWith('\0') ? /c\d+\.\d+(?:\.x*)?$/.exec(element)?.[0] : undefined;
+}
+
+function text(bytes: Buffer, start: number, length: number): string {
+  return bytes.toString('latin1', start, start + length);
+}
+
+function listOf<Key, Item>(lists: Map<Key, Item[]>, key: Key): Item[] {
+  let list = lists.get(key);
+  if (list === undefined) lists.set(key, (list = []));
+  return list;
+}

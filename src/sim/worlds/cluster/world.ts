@@ -1,0 +1,555 @@
+/**
+ * The world of the whole cluster: three meta peers, cache nodes and clients, each a process with a
+ * clock of its own, under all faults; and an oracle for each thing that is promised to clients.
+ */
+import { nodeIdOfName, type NodeId } from '../../../model/index.ts';
+import { openMetaPeer, type MetaPeer } from '../../../meta/index.ts';
+import { CacheNode, DUTY, type NodeOptions } from '../../../node/index.ts';
+import { makeProxy } from '../../../proxy/index.ts';
+import type { RaftCore } from '../../../raft/core.ts';
+import type { Effects } from '../../../raft/effects.ts';
+import type { Runtime } from '../../../base/runtime/index.ts';
+import type { Draws } from '../../kernel/keyed-random.ts';
+import type { SimProcess } from '../../kernel/process.ts';
+import { OracleViolation, type Simulation } from '../../kernel/simulation.ts';
+import { leaderAmong, Supervisor } from '../../kernel/supervisor.ts';
+import type { BuildHooks, Subject, World } from '../../runner/world.ts';
+import { Administrator } from './administrator.ts';
+import { Chronicle, type Decision } from './chronicle.ts';
+import { DataClient } from './client.ts';
+import { Convergence } from './convergence.ts';
+import { HealthChecker } from './health-checker.ts';
+import { judgeKey } from './key-history.ts';
+import { Ledger } from './ledger.ts';
+import { NodeSituations } from './node-situations.ts';
+import { OnlyPrimaries } from './only-primaries.ts';
+import { CLUSTER_ORACLES } from './oracles.ts';
+import {
+  cacheNodeOptions,
+  metaAddresses,
+  expectStarted,
+  metaPeerOptions,
+  nodeAddress,
+  nodeRuntime,
+  PROCESS_FACTS,
+  shardOfKey,
+  type ClusterMistakes,
+} from './parts.ts';
+import { CLUSTER_POINTS } from './points.ts';
+import { QuotaJudge } from './quota-judge.ts';
+import {
+  clientNumber,
+  CLUSTER_FAULTS,
+  clusterOperation,
+  clusterOptions,
+  drawClusterScenario,
+  isClient,
+  isData,
+  isMetaPeer,
+  isNode,
+  isProxy,
+  type AdminOperation,
+  type ClusterOperation,
+  type ClusterOptions,
+  type ClusterScenario,
+  type DataOperation,
+} from './scenario.ts';
+import { withScriptTime } from '../../kernel/script-time.ts';
+import { probes } from './probes.ts';
+import type { JobClient } from './job-client.ts';
+import { JobStream } from './job-stream.ts';
+import { Queue } from './queue.ts';
+import { checkReceipts } from './receipt-checker.ts';
+import { conversationsOf } from './replies/conversation.ts';
+import { withoutPeer } from './without-peer.ts';
+import { trackedKeysOf } from './tracked-keys.ts';
+import type { ShardJudge, TrackedWrite } from './shard-judge.ts';
+import type { Effect } from './streams.ts';
+import { accountsOf, createTenants, type Account } from './tenants.ts';
+import { withWorkloads, workloadAccounts, workloadBytes, Workloads } from './workloads/index.ts';
+
+/** What a supervisor waits before it starts a process again that has stopped by itself. */
+const SETUP_US = 100_000;
+/** How often it is looked whether the cluster has converged. */
+const LOOK_US = 20_000;
+
+/** One life of a meta peer. */
+interface Running {
+  /** Once it is open. */
+  peer: MetaPeer | undefined;
+  core: RaftCore | undefined;
+  wasLeading: boolean;
+}
+
+/** What another world builds on, which has this one inside. */
+export interface ClusterExtras {
+  /** By client: the tenant that it is of; further tenants come after them. */
+  readonly accounts?: readonly Account[];
+  /** Whether others than its clients may fill the nodes. */
+  readonly mayBeFull?: boolean;
+  /** Told of what the meta peers have decided. */
+  readonly onDecision?: (decision: Decision) => void;
+}
+
+export class ClusterSubject implements Subject {
+  readonly #simulation: Simulation;
+  readonly #scenario: ClusterScenario;
+  readonly #mistakes: ClusterMistakes;
+  readonly #running = new Map<SimProcess, Running>();
+  /** Those that run. */
+  readonly nodes = new Map<SimProcess, CacheNode>();
+  readonly #ids = new Map<SimProcess, NodeId>();
+  readonly #byId = new Map<NodeId | null, SimProcess>();
+  readonly #clients: DataClient[] = [];
+  readonly #queues: JobClient[] = [];
+  readonly #accounts: readonly Account[];
+  readonly #workloads: Workloads;
+  readonly #mayBeFull: boolean;
+  readonly #administrator: Administrator;
+  readonly #ledger: Ledger;
+  readonly #chronicle: Chronicle;
+  readonly #convergence: Convergence;
+  readonly #onlyPrimaries: OnlyPrimaries;
+  readonly #quotas: QuotaJudge | undefined;
+  readonly #situations: NodeSituations;
+  readonly health: HealthChecker;
+  /** Acknowledged writes that a failover has lost, known once the run is over. */
+  readonly lostWrites = new Map<TrackedWrite, Account>();
+  readonly #supervisor: Supervisor;
+  #isReadingAll = false;
+  /** The leader that knows most: one that stood still may seem to lead after its successor. */
+  #lastLeader: MetaPeer | undefined;
+  #leaders = 0;
+  #lookedAtUs = -Infinity;
+  #missing: string | undefined = 'nobody has looked yet';
+
+  constructor(
+    simulation: Simulation,
+    scenario: ClusterScenario,
+    mistakes: ClusterMistakes,
+    { addPeer }: BuildHooks,
+    { accounts = accountsOf(scenario.options), mayBeFull = false, onDecision }: ClusterExtras = {},
+  ) {
+    this.#accounts = [...accounts, ...workloadAccounts(scenario)];
+    this.#mayBeFull = mayBeFull;
+    this.#simulation = simulation;
+    this.#supervisor = new Supervisor(simulation, 'cluster');
+    this.#scenario = scenario;
+    this.#mistakes = mistakes;
+    this.#ledger = new Ledger(simulation, this.nodes, this.#ids);
+    this.#convergence = new Convergence(this.nodes, this.#byId);
+    this.#onlyPrimaries = new OnlyPrimaries(simulation, this.nodes);
+    this.#situations = new NodeSituations(simulation, () => this.leader());
+    this.health = new HealthChecker(simulation, this);
+    const { quotas } = scenario.options;
+    this.#quotas = quotas === undefined ? undefined : new QuotaJudge(simulation, this.nodes);
+    this.#chronicle = new Chronicle(
+      simulation,
+      this.#ledger,
+      (id) => this.#byId.get(id),
+      onDecision,
+    );
+    this.#administrator = new Administrator({
+      simulation,
+      addresses: metaAddresses(scenario),
+      operations: scenario.operations.filter(isAdministration),
+      // Some tenants' writes are refused for good where there are too few copies.
+      undrains: scenario.options.tenants.some((promised) => promised !== 'default'),
+      perform: (operation) => this.perform(operation),
+    });
+    const isOver = (): boolean => this.#supervisor.isHealed;
+    this.#workloads = new Workloads(simulation, scenario, isOver, (...of) => this.#judgeOf(...of));
+    for (const { name } of scenario.peers) {
+      if (isMetaPeer(name)) {
+        const process = addPeer(name, (runtime) => this.#openPeer(process, runtime));
+      } else if (isNode(name)) {
+        const process = addPeer(name, (runtime) => this.#startNode(process, runtime));
+        this.#ids.set(process, nodeIdOfName(name));
+        this.#byId.set(nodeIdOfName(name), process);
+      } else if (isProxy(name)) {
+        const process = addPeer(name, (runtime) => {
+          const options = cacheNodeOptions(process, scenario, { nodeRules: mistakes.nodeRules });
+          startProxy(runtime, options);
+        });
+      } else if (isClient(name)) {
+        const client = this.#client(name, scenario.operations.filter(isData));
+        this.#clients.push(client);
+        const tracked = trackedKeysOf(simulation, scenario, name, this.#clients);
+        const conversations = conversationsOf(scenario, client, isOver, this.#quotas);
+        const queues = this.#queuesOf(client, isOver);
+        this.#queues.push(...queues);
+        addPeer(name, (runtime) => {
+          client.run(runtime);
+          tracked?.run(runtime);
+          for (const queue of queues) queue.run(runtime);
+          for (const conversation of conversations) conversation.run(runtime);
+          if (client === this.#clients[0]) this.#workloads.run(runtime);
+        });
+      } else {
+        addPeer(name, (runtime) => this.#administrator.run(runtime));
+      }
+    }
+  }
+
+  start(): void {
+    const { lateNodes } = this.#scenario.options;
+    for (const process of this.#simulation.processes) {
+      if (!lateNodes.includes(process.name)) process.start();
+    }
+    this.#setUp();
+  }
+
+  /** Every node has its part in it, every copy is there, and clients have written. */
+  isReady(): boolean {
+    if (!this.#clients.every(({ isWarm }) => isWarm)) return false;
+    const peer = this.leadingPeer();
+    if (peer === undefined) return false;
+    return this.#convergence.pending(peer, this.#startedNodes()) === undefined;
+  }
+
+  begun(): void {
+    this.#workloads.hasBegun = true;
+    this.health.begin(this.#scenario, this.isReady());
+  }
+
+  leader(): SimProcess | undefined {
+    return leaderAmong(this.#running);
+  }
+
+  processOf(node: NodeId): SimProcess | undefined {
+    return this.#byId.get(node);
+  }
+
+  /** A majority of the meta peers, most nodes, and all clients. */
+  core(draws: Draws): readonly SimProcess[] {
+    const { usable } = this.#supervisor;
+    const peers = usable.filter(({ name }) => isMetaPeer(name));
+    const nodes = this.#startedNodes();
+    const spared = peers.length > 2 && draws.chance([1, 2]) ? draws.pick(peers) : undefined;
+    const { replicas, tracking } = this.#scenario.options;
+    // Clients that track keys must be told of changes by each node.
+    const isSpare = nodes.length > replicas + 1 && tracking === undefined;
+    const gone = draws.chance([1, 4]) && isSpare ? draws.pick(nodes) : undefined;
+    const isLate = (process: SimProcess): boolean => isNode(process.name) && process.life === 0;
+    return usable.filter((process) => process !== spared && process !== gone && !isLate(process));
+  }
+
+  healed(core: readonly SimProcess[]): void {
+    this.#supervisor.healed(core);
+    this.health.disturb();
+    this.#administrator.tidyUp();
+    // Each client does more, so that what was done before is no excuse.
+    this.#clients.forEach((client, number) => {
+      for (const probe of probes(number)) client.insist(probe);
+    });
+  }
+
+  pending(): string | undefined {
+    const { nowUs } = this.#simulation.queue;
+    if (nowUs < this.#lookedAtUs + LOOK_US) return this.#missing;
+    this.#lookedAtUs = nowUs;
+    this.#missing = this.#look();
+    return this.#missing;
+  }
+
+  #look(): string | undefined {
+    for (const { name, left, lastError } of this.#clients) {
+      if (left > 0) return `${left} operations of ${name} have no outcome yet (${lastError})`;
+    }
+    for (const { pending } of [...this.#queues, this.#workloads]) {
+      if (pending !== undefined) return pending;
+    }
+    const core = this.#supervisor.core.filter(({ name }) => isNode(name));
+    const peer = this.leadingPeer();
+    if (peer === undefined) return 'no meta peer leads';
+    // The leases that it has given run for a moment yet, and then all may change.
+    if (this.leader()?.status !== 'running') return 'the meta leader stands still';
+    const missing = this.#convergence.pending(peer, core);
+    if (missing !== undefined || this.#isReadingAll) return missing;
+    this.#isReadingAll = true;
+    const isDrained = [...peer.state.nodes.values()].some(({ state }) => state === 'draining');
+    this.#simulation.sometimes(isDrained, 'cluster: a drained node is empty');
+    for (const client of this.#clients) client.readAll();
+    return 'all keys are being read';
+  }
+
+  afterStep(process: SimProcess): void {
+    const node = this.nodes.get(process);
+    if (node === undefined) {
+      const running = this.#running.get(process);
+      if (running?.peer !== undefined) this.#lookAtPeer(process, running, running.peer);
+      return;
+    }
+    // First, since what two primaries write is lost as well.
+    const isOpen = node.cluster?.isOpenNow() === true;
+    this.#lookAtNode(process, node, isOpen);
+    this.#quotas?.stepped(process, node);
+    this.#ledger.stepped(process, node, isOpen);
+    this.#workloads.stepped(process, node);
+  }
+
+  ended(process: SimProcess): void {
+    this.#ledger.ended(process);
+    this.health.disturb();
+    this.#running.delete(process);
+    this.nodes.delete(process);
+    this.#onlyPrimaries.forget(process);
+    this.#situations.forget(process);
+    this.#simulation.note(process, process.hasPower ? 'killed' : 'power lost');
+  }
+
+  settle(): number {
+    return 0;
+  }
+
+  finalChecks(): void {
+    this.health.check();
+    this.#checkHistories();
+    this.#workloads.finalChecks();
+    const peer = this.#lastLeader;
+    if (peer !== undefined) checkReceipts(peer, this.#ledger);
+    const words = peer && this.#convergence.difference(peer, this.#supervisor.core);
+    if (words !== undefined) throw new OracleViolation('equal-copies', words);
+  }
+
+  describe(process: SimProcess): string {
+    const node = this.nodes.get(process);
+    if (node?.cluster !== undefined) {
+      const { routing } = node.cluster;
+      const own = routing.map.shards.filter(({ id }) => routing.duties[id] === DUTY.primary);
+      const isOpen = node.cluster.isOpenNow();
+      const leased = isOpen ? 'leased' : 'no lease';
+      return `${leased} map ${routing.map.epoch} primary of ${own.map(({ id }) => id).join(' ')}`;
+    }
+    const core = this.#running.get(process)?.core;
+    return core === undefined ? process.status : `${core.role} ${core.term}`;
+  }
+
+  #startedNodes(): SimProcess[] {
+    return [...this.#ids.keys()].filter(({ life }) => life > 0);
+  }
+
+  leadingPeer(): MetaPeer | undefined {
+    const leader = this.leader();
+    const peer = leader === undefined ? undefined : this.#running.get(leader)?.peer;
+    return peer?.isLeading === true ? peer : undefined;
+  }
+
+  /** What primaries were seen to write to a key of a tenant. */
+  effectsOf(tenant: string, key: string): readonly Effect[] {
+    const account = this.#accounts.find(({ name }) => name === tenant);
+    if (account === undefined) return [];
+    return this.#judgeOf(key, account).streams.effectsOf(`${account.number}/${key}`);
+  }
+
+  #checkHistories(): void {
+    for (const client of this.#clients) {
+      for (const { key, writes, reads } of client.records) {
+        const judge = this.#judgeOf(key, client.account);
+        const fault = judgeKey(key, writes, reads, (write, read) => {
+          const why = judge.faultOfMiss(write, read);
+          if (why === undefined) this.lostWrites.set(write, client.account);
+          this.#simulation.sometimes(
+            why === undefined,
+            'cluster: acknowledged writes are lost by a failover',
+          );
+          return why;
+        });
+        if (fault === undefined) continue;
+        throw new OracleViolation('no-loss', `tenant ${client.account.name}: ${fault.sentence}`);
+      }
+    }
+    for (const queue of this.#queues) {
+      const judge = this.#judgeOf(queue.key, queue.account);
+      const fault = queue.fault((...missed) => judge.faultOfMiss(...missed));
+      if (fault !== undefined) throw new OracleViolation('no-loss', fault);
+    }
+  }
+
+  #lookAtPeer(process: SimProcess, running: Running, peer: MetaPeer): void {
+    this.#chronicle.stepped(process, peer);
+    if (peer.isLeading && peer.state.revision >= (this.#lastLeader?.state.revision ?? 0)) {
+      this.#lastLeader = peer;
+    }
+    if (peer.isLeading && !running.wasLeading) {
+      this.#leaders += 1;
+      if (this.#leaders > 1) this.health.disturb();
+      this.#simulation.note(process, 'leads');
+      this.#simulation.sometimes(this.#leaders > 1, 'cluster: a second leader takes over');
+      this.#simulation.signal('leading', process);
+    }
+    running.wasLeading = peer.isLeading;
+  }
+
+  #lookAtNode(process: SimProcess, node: CacheNode, isOpen: boolean): void {
+    const { cluster, engine } = node;
+    if (cluster === undefined) return;
+    if (engine.usedBytes > engine.memoryBytes) {
+      const words = `${process.name} uses ${engine.usedBytes} bytes of ${engine.memoryBytes}`;
+      throw new OracleViolation('memory', words);
+    }
+    this.#situations.stepped(process, node, isOpen);
+    this.#onlyPrimaries.stepped(process, cluster, isOpen);
+  }
+
+  #client(name: string, operations: readonly DataOperation[]): DataClient {
+    const { options, peers } = this.#scenario;
+    const number = clientNumber(name);
+    const account = this.#accounts[number];
+    return new DataClient({
+      simulation: this.#simulation,
+      name,
+      number,
+      account,
+      seeds: peers.filter((peer) => isNode(peer.name)).map((peer) => nodeAddress(peer.name)),
+      operations: operations.filter(({ client }) => client === number),
+      timeoutMs: options.callTimeoutMs,
+      keys: options.keys,
+      clients: this.#clients,
+      mayBeFull: this.#mayBeFull,
+      quotas: this.#quotas,
+      onAcknowledged: (write, key) => this.#acknowledged(write, key, account),
+      onOutcome: ({ key, kind, ...outcome }) =>
+        this.health.observe({
+          ...{ ...outcome, client: name, isProxied: false, mayQueue: false },
+          series: `the ${kind} of tenant ${account.name}`,
+          shard: shardOfKey(key, options.shards, account.slot),
+        }),
+    });
+  }
+
+  #queuesOf({ name, account }: DataClient, isOver: () => boolean): JobClient[] {
+    const { options, peers } = this.#scenario;
+    const queue = {
+      ...{ name, account, isOver, simulation: this.#simulation, quotas: this.#quotas },
+      seeds: peers.filter((peer) => isNode(peer.name)).map((peer) => nodeAddress(peer.name)),
+      timeoutMs: options.callTimeoutMs,
+      isOpen: () => this.#clients.every(({ isWarm }) => isWarm),
+      onAcknowledged: (write: TrackedWrite, key: string) => this.#acknowledged(write, key, account),
+    };
+    return [new Queue(queue), new JobStream(queue)];
+  }
+
+  #acknowledged(write: TrackedWrite, key: string, account: Account): void {
+    this.#judgeOf(key, account).acknowledged(write, this.#scenario.options.replicas + 1);
+  }
+
+  #judgeOf(key: string, { slot }: Account): ShardJudge {
+    return this.#ledger.judgeOf(shardOfKey(key, this.#scenario.options.shards, slot));
+  }
+
+  /** Tenants are created as soon as there is a cluster. */
+  #setUp(): void {
+    this.#simulation.schedule(SETUP_US, 'set up', () => {
+      const process = this.leader();
+      const peer = this.leadingPeer();
+      if (process !== undefined && peer !== undefined) {
+        process.enter(process.life, 'set up', () => createTenants(peer, this.#accounts));
+      }
+      if (!this.#supervisor.isHealed) this.#setUp();
+    });
+  }
+
+  /** Carries out what is asked of processes, not of the leader. */
+  perform(operation: Extract<AdminOperation, { kind: 'join' | 'stop' }>): void {
+    const process = this.#simulation.processNamed(operation.node);
+    if (process === undefined) return;
+    this.health.disturb();
+    if (operation.kind === 'join') {
+      if (process.life === 0) process.start();
+      return;
+    }
+    const node = this.nodes.get(process);
+    if (node === undefined || process.status !== 'running') return;
+    const { life } = process;
+    const { restartMs } = operation;
+    this.#simulation.note(process, 'is stopped in order');
+    this.#ledger.stops(process);
+    process.enter(life, 'stop', () => {
+      node.stop(() => {
+        process.kill();
+        this.#simulation.schedule(restartMs * 1000, 'restart', () => {
+          if (process.status === 'down' && this.#supervisor.isWanted(process)) process.start();
+        });
+      });
+    });
+  }
+
+  #startNode(process: SimProcess, runtime: Runtime): void {
+    if (process.life > 1) this.#simulation.signal('restart', process);
+    const scenario = this.#scenario;
+    const options = cacheNodeOptions(process, scenario, this.#mistakes, workloadBytes(scenario));
+    let isInScript = (): boolean => false;
+    const own = withScriptTime(nodeRuntime(runtime, this.#mistakes), process, () => isInScript());
+    const node = new CacheNode(own, options, () => PROCESS_FACTS);
+    isInScript = () => node.scripts.isRunning;
+    this.nodes.set(process, node);
+    node.start(expectStarted);
+  }
+
+  #openPeer(process: SimProcess, runtime: Runtime): void {
+    const running: Running = { peer: undefined, core: undefined, wasLeading: false };
+    this.#running.set(process, running);
+    openMetaPeer(
+      runtime,
+      {
+        ...metaPeerOptions(process.name, this.#scenario, this.#mistakes),
+        observer: {
+          onStep: (core, _input, effects) => {
+            running.core = core;
+            this.#stepped(process, effects);
+          },
+        },
+        onFailure: (error) => this.#supervisor.gaveUp(process, error),
+      },
+      (opening) => {
+        if (opening.error !== undefined) {
+          this.#supervisor.gaveUp(process, opening.error);
+          return;
+        }
+        const { peer } = opening;
+        running.peer = peer;
+        peer.listen((error) => {
+          if (error !== undefined) this.#supervisor.gaveUp(process, error);
+        });
+      },
+    );
+  }
+
+  #stepped(process: SimProcess, { events }: Effects): void {
+    for (const event of events) {
+      if (event.kind !== 'role') continue;
+      this.#simulation.note(process, `${event.role} of term ${event.term}`);
+      if (event.role !== 'follower') this.#simulation.signal(event.role, process);
+    }
+  }
+}
+
+export function startProxy(runtime: Runtime, options: NodeOptions): CacheNode {
+  const proxy = new CacheNode(runtime, options, () => PROCESS_FACTS, makeProxy);
+  proxy.start(expectStarted);
+  return proxy;
+}
+
+const isAdministration = (operation: ClusterOperation): operation is AdminOperation =>
+  !isData(operation);
+
+export const clusterWorld = clusterWorldWith({});
+
+export function clusterWorldWith(
+  mistakes: ClusterMistakes,
+): World<ClusterOptions, ClusterOperation> {
+  return {
+    name: 'cluster',
+    summary: 'three meta peers, cache nodes with replication, moves and failover, and clients',
+    oracles: CLUSTER_ORACLES,
+    points: CLUSTER_POINTS,
+    faults: CLUSTER_FAULTS,
+    options: clusterOptions,
+    operation: clusterOperation,
+    draw: (seed, peers) => withWorkloads(drawClusterScenario(seed, peers)),
+    withoutPeer,
+    build: (simulation, scenario, hooks) =>
+      new ClusterSubject(simulation, scenario, mistakes, hooks),
+  };
+}

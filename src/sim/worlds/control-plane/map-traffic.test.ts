@@ -1,0 +1,104 @@
+/** What nodes are sent of the map: all of it once, whoever leads, and then what changes. */
+import { expect, test } from 'vitest';
+import {
+  changeShards,
+  METADATA_KEYS,
+  nodeIdOfName,
+  nodesDigest,
+  PUSHES,
+} from '../../../model/index.ts';
+import { MetaWorld } from '../../../meta/test-support.ts';
+import { put } from '../../../meta/store/test-support.ts';
+import { LEASE_RULES } from '../../../node/cluster/lease.ts';
+import type { SimProcess } from '../../kernel/process.ts';
+import { SimNode } from './node.ts';
+
+const NODES = ['a', 'b', 'c', 'd'];
+const SHARDS = 2000;
+/** Of a map with so many shards: more than 100 bytes each. */
+const MAP_BYTES = SHARDS * 100;
+
+class MapWorld extends MetaWorld {
+  readonly nodes = new Map<SimProcess, SimNode>();
+
+  constructor() {
+    super({ options: { shardCount: SHARDS, initialNodes: NODES.length } });
+    const addresses = this.processes.map(({ name: host }) => ({ host, port: 7500 }));
+    for (const name of NODES) {
+      const process = this.add(name, 0, (runtime) => {
+        const options = { rules: LEASE_RULES, onFrozen: () => {} };
+        this.nodes.set(process, new SimNode(process, runtime, addresses, options));
+      });
+    }
+    this.untilAllKnow();
+  }
+
+  untilAllKnow(): void {
+    this.until('all nodes have the map, and a lease', () => {
+      const { epoch } = this.leader.state.map;
+      return (
+        epoch > 0 &&
+        [...this.nodes.values()].every((node) => node.hasLease && node.mapEpoch === epoch)
+      );
+    });
+  }
+
+  get sentBytes(): number {
+    const { network } = this.simulation;
+    const links = this.processes.flatMap((peer) =>
+      [...this.nodes.keys()].map((node) => network.link(peer, node).bytes),
+    );
+    return links.reduce((sum, bytes) => sum + bytes, 0);
+  }
+}
+
+test('a node has the whole map once, also where another peer leads', () => {
+  const world = new MapWorld();
+  expect(world.sentBytes).toBeGreaterThan(NODES.length * MAP_BYTES);
+  const before = world.sentBytes;
+  const { leader } = world;
+  world.processOf(leader).kill();
+  world.until('another peer leads', () => world.leader !== leader);
+  world.untilAllKnow();
+  // As long as news of nodes are gathered.
+  world.run(2000);
+  expect(world.sentBytes - before).toBeLessThan(MAP_BYTES);
+});
+
+test('a node is sent what changes, however long nothing has', () => {
+  const world = new MapWorld();
+  world.run(4000);
+  const before = world.sentBytes;
+  const { map } = world.leader.state;
+  const { epoch, shards } = changeShards(map, [{ id: map.shards[0].id, replicas: [] }]);
+  const changes = [
+    put(METADATA_KEYS.epoch, epoch),
+    put(METADATA_KEYS.shard(shards[0].id), shards[0]),
+  ];
+  expect(world.commit({ compares: [], changes }).kind).toBe('committed');
+  world.untilAllKnow();
+  expect(world.sentBytes - before).toBeLessThan(MAP_BYTES);
+});
+
+test('the nodes of a map have one digest, in whichever order they and their fields come', () => {
+  const nodes = NODES.map((name) => ({
+    ...{ id: nodeIdOfName(name), name, host: name, port: 1, replicationPort: 2, zone: 'z' },
+    ...{
+      machine: name,
+      weight: 1,
+      memoryBytes: 1,
+      bootId: '0'.repeat(16),
+      version: '0',
+      state: 'up',
+    },
+  }));
+  const parse = (given: readonly object[]) =>
+    PUSHES.map.parse({ map: { epoch: 1, shards: [] }, nodes: given });
+  const turned = nodes.map((node) => Object.fromEntries(Object.entries(node).toReversed()));
+  const digest = nodesDigest(parse(nodes));
+  expect(nodesDigest(parse(turned.toReversed()))).toBe(digest);
+  expect(nodesDigest(parse(nodes.map((node) => ({ ...node, host: 'elsewhere' }))))).not.toBe(
+    digest,
+  );
+  expect(nodesDigest({ ...parse(nodes), replicas: 1 })).not.toBe(digest);
+});

@@ -1,0 +1,126 @@
+/**
+ * Mistakes that caches and their clients have made, each as a part that works otherwise for as long
+ * as the mistake is looked for: all else is the real program. The oracles must notice each of them.
+ */
+import { FillLeases } from '../../../node/notifications/fill-leases.ts';
+import { Budget } from '../../../sdk/nodes/budget.ts';
+import { Fill, type Found } from '../../../sdk/reads/fill.ts';
+import { Journal } from '../../../sdk/writes/journal.ts';
+import { NewestWrites } from '../../../sdk/writes/newest-writes.ts';
+import { NearCache } from '../../../sdk/reads/near-cache.ts';
+import { Router } from '../../../sdk/nodes/router.ts';
+import { WriteQueue } from '../../../sdk/writes/write-queue.ts';
+
+export interface SdkMutant {
+  readonly name: string;
+  /** What the mistake is. */
+  readonly mistake: string;
+  /** Who made it, or what it is known by. */
+  readonly seenIn: string;
+  /** @returns takes it back */
+  make(): () => void;
+}
+
+/** Has all objects of a class carry out one method otherwise. */
+function replace<Owner extends object, Name extends keyof Owner>(
+  owner: Owner,
+  name: Name,
+  by: (original: Owner[Name]) => Owner[Name],
+): () => void {
+  const original = owner[name];
+  owner[name] = by(original);
+  return () => {
+    owner[name] = original;
+  };
+}
+
+const HANGS_MS = 30_000;
+
+export const SDK_MUTANTS: readonly SdkMutant[] = [
+  {
+    name: 'stores-what-is-old',
+    mistake: 'a value loaded before a write or deletion is stored after it',
+    seenIn: 'memcached’s “stale sets”, for which Facebook added leases (NSDI 2013)',
+    make: () => replace(FillLeases.prototype, 'isHeldBy', () => () => true),
+  },
+  {
+    name: 'near-and-deaf',
+    mistake: 'a near cache misses invalidations',
+    seenIn: 'Redis clients that do not notice the loss of their invalidation connection',
+    make: () => replace(NearCache.prototype, 'onPush', () => () => {}),
+  },
+  {
+    name: 'stale-for-ever',
+    mistake: 'a stale value served after an origin failure is stored again, and never expires',
+    seenIn: 'caches that extend a value’s TTL every time its reload fails',
+    make: () => {
+      const found = new WeakMap<object, Extract<Found<unknown>, { state: 'stale' }>>();
+      return replace(
+        Fill.prototype,
+        'step',
+        (step) =>
+          function (this: Fill<unknown>, input, nowMs) {
+            if (input.kind === 'found' && input.found.state === 'stale')
+              found.set(this, input.found);
+            const { token, value } = found.get(this) ?? {};
+            const effects = step.call(this, input, nowMs);
+            if (input.kind !== 'load-failed' || token === undefined) return effects;
+            return [...effects, { kind: 'store', token, value }];
+          },
+      );
+    },
+  },
+  {
+    name: 'waits-for-the-connection',
+    mistake: 'a call has no timeout, and waits until its connection breaks',
+    seenIn: 'ioredis, whose `commandTimeout` is not set by default',
+    make: () =>
+      replace(
+        Router.prototype,
+        'call',
+        (call) =>
+          function (this: Router, key, args, _timeoutMs, resolve, reject) {
+            call.call(this, key, args, HANGS_MS, resolve, reject);
+          },
+      ),
+  },
+  {
+    name: 'always-tries-again',
+    mistake: 'failed calls are retried without a budget',
+    seenIn: 'retry storms: “Addressing Cascading Failures”, Site Reliability Engineering (2016)',
+    make: () => replace(Budget.prototype, 'take', () => () => true),
+  },
+  {
+    name: 'forgets-what-failed',
+    mistake: 'write-behind drops writes that the origin rejects once',
+    seenIn: 'write-behind queues that log an error and continue',
+    make: () =>
+      replace(
+        WriteQueue.prototype,
+        'failed',
+        () =>
+          function (this: WriteQueue<unknown>, nowMs) {
+            this.saved(nowMs);
+            return [];
+          },
+      ),
+  },
+  {
+    name: 'own-writes-last',
+    mistake: 'a late write-behind overwrites a newer write of another process',
+    seenIn: 'write-behind queues that ignore other writers',
+    make: () =>
+      replace(NewestWrites.prototype, 'compare', () => async (_key, { bytes }) => {
+        return { bytes, count: 1, hasOthers: false };
+      }),
+  },
+  {
+    name: 'accepts-before-the-disk',
+    mistake: 'a write-behind is accepted before it is in the journal',
+    seenIn: 'queues that are called durable, but are flushed once a second',
+    make: () =>
+      replace(Journal.prototype, 'append', () => async (_key, _value, then) => {
+        then();
+      }),
+  },
+];

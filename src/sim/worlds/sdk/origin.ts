@@ -1,0 +1,161 @@
+/**
+ * The database behind the services: whatever is asked of it takes its time, so much goes on at once,
+ * and some of it fails. It knows which write of a key came after which, and who loaded what.
+ *
+ * It stands outside the network and never dies: what was begun for a process that ends meanwhile is
+ * carried out all the same.
+ */
+import type { SimProcess } from '../../kernel/process.ts';
+import type { Simulation } from '../../kernel/simulation.ts';
+import type { LoadRecord, OriginSettings, OriginValue, ServiceListener } from './types.ts';
+
+/** The write that every key has had at the beginning. */
+export const FIRST_WRITE = 'first';
+const FIRST: OriginValue = { write: FIRST_WRITE, load: 0, padding: '' };
+
+const MILLION = 1_000_000;
+
+/** A write that has taken place. */
+export interface AppliedWrite {
+  readonly write: string;
+  readonly atUs: number;
+  /** Undefined: the key was deleted. */
+  readonly value: OriginValue | undefined;
+}
+
+export interface OriginWrite {
+  readonly write: string;
+  readonly key: string;
+  readonly value: OriginValue | undefined;
+}
+
+type FirstBytes = (process: SimProcess, load: number) => number;
+
+type Draft<T> = { -readonly [Name in keyof T]: T[Name] };
+
+export class Origin {
+  /** May be changed at any time; what goes on already goes on as it was. */
+  settings: OriginSettings;
+  readonly #simulation: Simulation;
+  readonly #listener: ServiceListener;
+  readonly #firstBytes: FirstBytes;
+  readonly #applied = new Map<string, AppliedWrite[]>();
+  readonly #waiting: Array<() => void> = [];
+  #busy = 0;
+  #requests = 0;
+  #loads = 0;
+
+  /** @param firstBytes the size of a value that nobody has written yet, by loader and load number */
+  constructor(
+    simulation: Simulation,
+    settings: OriginSettings,
+    listener: ServiceListener = {},
+    firstBytes: FirstBytes = () => 0,
+  ) {
+    this.#firstBytes = firstBytes;
+    this.#simulation = simulation;
+    this.settings = settings;
+    this.#listener = listener;
+  }
+
+  /** All writes of a key that have taken place, in their order, from the one before all runs on. */
+  history(key: string): readonly AppliedWrite[] {
+    return this.#applied.get(key) ?? [{ write: FIRST.write, atUs: 0, value: FIRST }];
+  }
+
+  /** Rejects where it fails. */
+  load(process: SimProcess, key: string): Promise<OriginValue | undefined> {
+    const { queue } = this.#simulation;
+    const load: Draft<LoadRecord> = {
+      load: (this.#loads += 1),
+      service: process.name,
+      key,
+      beganUs: queue.nowUs,
+      lookedUs: Infinity,
+      endedUs: Infinity,
+      write: undefined,
+      hasFailed: false,
+    };
+    this.#listener.onLoad?.(load);
+    return this.#request(process, {
+      carryOut: () => {
+        const value = this.history(key).at(-1)?.value;
+        load.lookedUs = queue.nowUs;
+        load.write = value?.write;
+        if (value === undefined) return undefined;
+        const padding =
+          value === FIRST ? 'x'.repeat(this.#firstBytes(process, load.load)) : value.padding;
+        return { ...value, padding, load: load.load };
+      },
+      ended: (hasFailed) => {
+        load.endedUs = queue.nowUs;
+        load.hasFailed = hasFailed;
+      },
+    });
+  }
+
+  /** All of them at one time. Where it rejects, they may have taken place all the same. */
+  save(process: SimProcess, writes: readonly OriginWrite[]): Promise<void> {
+    return this.#request(process, {
+      carryOut: () => {
+        const atUs = this.#simulation.queue.nowUs;
+        for (const { write, key, value } of writes) {
+          const history = this.#applied.get(key) ?? [...this.history(key)];
+          history.push({ write, atUs, value });
+          this.#applied.set(key, history);
+        }
+      },
+      ended: () => {},
+    });
+  }
+
+  #request<Result>(
+    process: SimProcess,
+    request: { carryOut(): Result; ended(hasFailed: boolean): void },
+  ): Promise<Result> {
+    const { life } = process;
+    return new Promise((resolve, reject) => {
+      this.#waiting.push(() =>
+        this.#serve(request.carryOut, (result) => {
+          request.ended(result === undefined);
+          process.enter(life, 'origin', () => {
+            if (result === undefined) reject(new Error('the origin has failed'));
+            else resolve(result.value);
+          });
+        }),
+      );
+      this.#next();
+    });
+  }
+
+  #next(): void {
+    while (this.#busy < this.settings.capacity) {
+      const serve = this.#waiting.shift();
+      if (serve === undefined) return;
+      this.#busy += 1;
+      serve();
+    }
+  }
+
+  /** @param done gets undefined where it has failed */
+  #serve<Result>(
+    carryOut: () => Result,
+    done: (result: { readonly value: Result } | undefined) => void,
+  ): void {
+    const { latencyMs, failures } = this.settings;
+    const draws = this.#simulation.stream('origin').sequence((this.#requests += 1));
+    const latencyUs = Math.round(latencyMs * (500 + draws.below(1001)));
+    const beforeUs = draws.between(0, latencyUs);
+    const hasFailed = draws.below(MILLION) < failures * MILLION;
+    // The answer is lost, rather than the request.
+    const isDone = !hasFailed || draws.chance([1, 4]);
+    this.#simulation.schedule(beforeUs, 'origin', () => {
+      const value = isDone ? { value: carryOut() } : undefined;
+      this.#simulation.schedule(latencyUs - beforeUs, 'origin', () => {
+        this.#busy -= 1;
+        done(hasFailed ? undefined : value);
+        this.#next();
+      });
+    });
+  }
+}

@@ -1,0 +1,207 @@
+/**
+ * One tenant's changes, in an order that the cluster accepts. Pruned namespaces go first, because
+ * they may block a lower quota. Users come after the guardrails that apply to them.
+ */
+import {
+  DEFAULT_NAMESPACE,
+  OBJECTIVE_KINDS,
+  parseDurationMs,
+  parseShare,
+  parseSize,
+  plural,
+} from '../../model/index.ts';
+import {
+  fieldChanges,
+  groupChange,
+  merged,
+  secretChange,
+  undeclared,
+  type Change,
+  type Planning,
+  type Sequence,
+} from './change.ts';
+import { planGuardrails } from './plan-guardrails.ts';
+import { planUsers } from './plan-users.ts';
+import {
+  TENANT_DEFAULTS,
+  THRESHOLDS_MS,
+  type NamespaceSpec,
+  type ObjectiveSpec,
+  type TenantSpec,
+} from './schema.ts';
+
+const BUILT_IN_NAMESPACE: NamespaceSpec = { 'one-shard': false, guardrails: new Map() };
+
+export function planTenant(planning: Planning, tenant: string, spec: TenantSpec): Sequence {
+  const declared = new Map([[DEFAULT_NAMESPACE, BUILT_IN_NAMESPACE], ...spec.namespaces]);
+  const live = planning.live.tenants.get(tenant);
+  refuseAboveQuota(planning, tenant, spec, merged(planning, live?.namespaces, declared));
+  return [
+    ...deleteNamespaces(planning, tenant, declared),
+    ...planSettings(planning, tenant, spec),
+    ...[...declared].flatMap(([name, own]) => planNamespace(planning, tenant, name, own)),
+    ...planGuardrails(planning, tenant, spec.guardrails, declared),
+    ...planObjectives(planning, tenant, spec),
+    ...planUsers(planning, tenant, spec.users),
+  ];
+}
+
+const bytesOf = (text: string | undefined) => (text === undefined ? undefined : parseSize(text));
+
+function planSettings(planning: Planning, name: string, { settings }: TenantSpec): Change[] {
+  const live = planning.live.tenants.get(name);
+  const hash = planning.newHashFor(name);
+  const before = live?.settings;
+  const after = { ...settings, replicas: settings.replicas ?? before?.replicas };
+  const fields = fieldChanges(before ?? TENANT_DEFAULTS, after);
+  if (live !== undefined && fields.length === 0 && hash === undefined) return [];
+
+  // The cluster checks a limit against the usage whenever it is sent, so only changes are.
+  const ifChanged = <T>(field: keyof typeof settings, value: T) =>
+    fields.some((change) => change.field === field) ? value : undefined;
+  const limits = {
+    maxMemoryBytes: bytesOf(settings['max-memory']),
+    maxQps: settings['max-qps'],
+    maxConnections: settings['max-connections'],
+    maxBandwidthBytes: bytesOf(settings['max-bandwidth']),
+  };
+  const common = {
+    name,
+    policy: settings.policy,
+    priority: settings.priority,
+    ack: settings.ack,
+    replicas: ifChanged('replicas', settings.replicas),
+    maxUnreplicated: {
+      ms: parseDurationMs(settings['max-unreplicated-time'] ?? ''),
+      bytes: bytesOf(settings['max-unreplicated-bytes']),
+    },
+  };
+  const execute: Change['execute'] = async (ask) => {
+    let ifRevision = live?.revision;
+    if (live === undefined) {
+      const input = { ...common, ...limits };
+      ifRevision = (await ask('tenant.create', input)).tenant.revision;
+    } else if (fields.length > 0) {
+      const input = {
+        ...common,
+        maxMemoryBytes: ifChanged('max-memory', limits.maxMemoryBytes ?? null),
+        maxQps: ifChanged('max-qps', limits.maxQps ?? null),
+        maxConnections: ifChanged('max-connections', limits.maxConnections ?? null),
+        maxBandwidthBytes: ifChanged('max-bandwidth', limits.maxBandwidthBytes ?? null),
+        ifRevision,
+      };
+      ifRevision = (await ask('tenant.update', input)).tenant.revision;
+    }
+    if (hash === undefined) return;
+    const overlapMs = live === undefined ? 0 : planning.overlapMs;
+    await ask('tenant.set-secret', { name, hash, overlapMs, ifRevision });
+  };
+  return [
+    {
+      action: live === undefined ? 'create' : 'update',
+      kind: 'tenant',
+      name,
+      fields: hash === undefined ? fields : [...fields, secretChange(live === undefined)],
+      place: planning.placeOf(['tenants', name]),
+      execute,
+    },
+  ];
+}
+
+function planNamespace(
+  planning: Planning,
+  tenant: string,
+  name: string,
+  spec: NamespaceSpec,
+): Change[] {
+  const path = ['tenants', tenant, 'namespaces', name];
+  const live = planning.live.tenants.get(tenant)?.namespaces.get(name);
+  const settingsOf = (own: NamespaceSpec) => ({
+    'max-memory': own['max-memory'],
+    'one-shard': own['one-shard'],
+  });
+  const fields = fieldChanges(settingsOf(live ?? BUILT_IN_NAMESPACE), settingsOf(spec));
+  if (live !== undefined || name === DEFAULT_NAMESPACE) {
+    const remedy =
+      name === DEFAULT_NAMESPACE
+        ? 'use another namespace'
+        : 'delete the namespace with its keys first, or use another name';
+    for (const { field, from, to } of fields) {
+      const message = `is immutable, and cannot change from ${from ?? 'none'} to ${to ?? 'none'}`;
+      planning.refuse([...path, field], `${message}: ${remedy}`);
+    }
+    return [];
+  }
+  const maxMemoryBytes = bytesOf(spec['max-memory']);
+  return [
+    {
+      action: 'create',
+      kind: 'namespace',
+      name: `${tenant}/${name}`,
+      fields: fields.map((field) => ({ ...field, from: null })),
+      place: planning.placeOf(path),
+      execute: async (ask) =>
+        ask('namespace.create', { tenant, name, maxMemoryBytes, oneShard: spec['one-shard'] }),
+    },
+  ];
+}
+
+function deleteNamespaces(
+  { live, prunes }: Planning,
+  tenant: string,
+  declared: ReadonlyMap<string, NamespaceSpec>,
+): Change[] {
+  if (!prunes) return [];
+  // Nodes report keys by tenant only.
+  const keys = plural(live.usage.get(tenant)?.keys ?? 0, 'key');
+  return undeclared(live.tenants.get(tenant)?.namespaces, declared).map(([name, { revision }]) => ({
+    action: 'delete',
+    kind: 'namespace',
+    name: `${tenant}/${name}`,
+    fields: [],
+    deletes: `all its keys (the tenant has ${keys})`,
+    execute: async (ask) => ask('namespace.delete', { tenant, name, ifRevision: revision }),
+  }));
+}
+
+function refuseAboveQuota(
+  planning: Planning,
+  tenant: string,
+  { settings, namespaces: declared }: TenantSpec,
+  namespaces: ReadonlyMap<string, NamespaceSpec>,
+): void {
+  const quota = settings['max-memory'];
+  for (const [name, { 'max-memory': own }] of namespaces) {
+    if ((bytesOf(own) ?? 0) <= (bytesOf(quota) ?? Infinity)) continue;
+    const owner = declared.has(name) ? ['namespaces', name] : [];
+    const message = `namespace '${name}' would have ${own}, more than its tenant's ${quota}`;
+    planning.refuse(['tenants', tenant, ...owner, 'max-memory'], message);
+  }
+}
+
+function planObjectives(planning: Planning, tenant: string, spec: TenantSpec): Change[] {
+  const before = planning.live.tenants.get(tenant)?.objectives ?? new Map<string, ObjectiveSpec>();
+  const after = merged(planning, before, spec.objectives);
+  const change = groupChange(before, after, ({ target, within, period }) =>
+    [target, ...(within === undefined ? [] : ['within', within]), 'over', period].join(' '),
+  );
+  if (change === undefined) return [];
+  const objectives = OBJECTIVE_KINDS.flatMap((kind) => {
+    const own = after.get(kind);
+    if (own === undefined) return [];
+    const [target = 0, periodMs] = [parseShare(own.target), parseDurationMs(own.period)];
+    return [{ kind, target, periodMs, thresholdMs: THRESHOLDS_MS.get(own.within ?? '') }];
+  });
+  return [
+    {
+      ...change,
+      kind: 'objectives',
+      name: tenant,
+      place: planning.placeOf(['tenants', tenant, 'objectives']),
+      execute: async (ask) =>
+        objectives.length === 0
+          ? ask('objective.delete', { tenant })
+          : ask('objective.set', { tenant, objectives }),
+    },
+  ];
+}

@@ -1,0 +1,89 @@
+/** Applies manifests to a simulated meta group. */
+import { AdminWorld } from '../../meta/admin/test-support.ts';
+import { StubNode } from '../../meta/test-support.ts';
+import type { RpcOutcome } from '../../base/rpc/index.ts';
+import {
+  changesOf,
+  executePlan,
+  manifestDocument,
+  manifestText,
+  parseManifest,
+  planChanges,
+  readLiveState,
+  readSecretHashes,
+  resolveSecrets,
+  type Ask,
+  type Change,
+} from './index.ts';
+
+export interface ApplyOptions {
+  readonly prunes?: boolean;
+  readonly isDryRun?: boolean;
+  readonly overlapMs?: number;
+  /** Runs between planning and executing. */
+  readonly meanwhile?: () => void;
+  /** The connection is lost after this many writes. */
+  readonly writesMax?: number;
+}
+
+export class ManifestWorld extends AdminWorld {
+  /** How many calls there have been. */
+  calls = 0;
+
+  readonly ask: Ask = async (name, input) => {
+    this.calls++;
+    // As on the wire.
+    const body: unknown = JSON.parse(JSON.stringify(input));
+    const outcome = await new Promise<RpcOutcome>((resolve) => {
+      this.leader.call(name, body, 10_000, resolve);
+    });
+    if (!outcome.ok) throw outcome.error;
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- both ends are of one table
+    return outcome.body as never;
+  };
+
+  /** The secret `{ env: NAME }` is `secret-of-NAME`. */
+  async apply(text: string, options: ApplyOptions = {}): Promise<Change[]> {
+    const { prunes = false, overlapMs = 0, isDryRun = false, meanwhile } = options;
+    const manifest = parseManifest([{ name: 'cluster.yaml', text }]);
+    const { secrets } = resolveSecrets(manifest, ({ env }) => `secret-of-${env}`);
+    const live = await this.#drive(readLiveState(this.ask));
+    const hashes = await this.#drive(readSecretHashes(this.ask));
+    const { random } = this.leader.runtime;
+    const plan = planChanges(manifest, live, { prunes, overlapMs, secrets, hashes, random });
+    meanwhile?.();
+    let { writesMax: writesLeft = Infinity } = options;
+    const ask: Ask = async (name, input) => {
+      if (writesLeft-- <= 0) throw new Error('interrupted');
+      return this.ask(name, input);
+    };
+    if (!isDryRun) await this.#drive(executePlan(plan, ask, () => {}));
+    return changesOf(plan);
+  }
+
+  /** Starts a node, because a rollout needs one. */
+  finishRollouts(): void {
+    const node = new StubNode(this, 'n1');
+    this.until('the node has a lease', () => node.holdsLease);
+    node.client?.call('node.details', { id: node.id, takesOneShard: true }, 1000, () => {});
+    this.run(10);
+    const phases = () => this.call('rollout.status', {}).rollouts.map(({ phase }) => phase);
+    this.until('rollouts end', () => phases().every((phase) => phase === 'done'), 60_000);
+  }
+
+  async manifest(): Promise<string> {
+    return manifestText(manifestDocument(await this.#drive(readLiveState(this.ask))));
+  }
+
+  /** Advances the simulation until the work is done. */
+  async #drive<T>(work: Promise<T>): Promise<T> {
+    const state = { isDone: false };
+    const finish = () => (state.isDone = true);
+    work.then(finish, finish);
+    while (!state.isDone) {
+      await new Promise((resolve) => setImmediate(resolve));
+      this.run(2);
+    }
+    return work;
+  }
+}
