@@ -1,6 +1,6 @@
 /**
- * Scenarios of services as fast-check draws them: data as a team would write it, which fast-check
- * makes small by itself. The caller passes in its own fast-check.
+ * Generates service scenarios as plain file data, which fast-check can shrink. The caller passes
+ * its own copy of fast-check.
  */
 import type FastCheck from 'fast-check';
 import type { Raw } from '../scenario-source.ts';
@@ -14,10 +14,10 @@ type Arbitrary<T> = FastCheck.Arbitrary<T>;
 const LASTS_MS = 8000;
 const INCIDENTS_MAX = 8;
 const TICK_MS = 250;
-/** When the leader has asked the replicas of a node that it does not hear, and has no answer yet. */
+/** By this time the leader has queried the replicas of a silent node, and awaits their replies. */
 const REPLACED_MS = 1250;
 
-/** Topology, tenants, traffic, faults and operations that fit together. */
+/** A consistent combination of topology, tenants, traffic, faults and operations. */
 export function serviceFileArbitrary(fc: typeof FastCheck): Arbitrary<Raw> {
   const cluster = fc
     .record({ nodes: fc.integer({ min: 3, max: 6 }), replicas: fc.constantFrom(1, 2, 2) })
@@ -46,7 +46,7 @@ export function serviceFileArbitrary(fc: typeof FastCheck): Arbitrary<Raw> {
       }),
     )
     .map((raw) => ({ ...raw, timeline: fitting(raw) }));
-  // What lasts for a moment only is seldom noticed: so it is not to be preferred.
+  // Very short faults rarely expose bugs, so disable the bias towards small values.
   return fc.noBias(services);
 }
 
@@ -83,8 +83,8 @@ const nodeNames = ({ nodes }: Topology): string[] =>
   Array.from({ length: nodes }, (_, i) => `n${i + 1}`);
 
 /**
- * What goes wrong at one time. Troubles seldom come alone: a link that is slow is cut next, a node
- * dies when its replicas are not equally far, and when it comes back, copies go over a slow network.
+ * One incident: a single step, or correlated faults. For example, a slow link is then cut, a node
+ * dies while its replicas differ in lag, or a full sync runs over a slow network.
  */
 function incidentArbitrary(fc: typeof FastCheck, cluster: Topology): Arbitrary<Raw[]> {
   return fc.oneof(
@@ -96,7 +96,9 @@ function incidentArbitrary(fc: typeof FastCheck, cluster: Topology): Arbitrary<R
   );
 }
 
-/** What a node hears, or what it says, comes late; later, what it says is lost, at least. */
+/**
+ * A node's incoming or outgoing traffic is delayed; later, at least its outgoing traffic is cut.
+ */
 function worseningLink(fc: typeof FastCheck, cluster: Topology): Arbitrary<Raw[]> {
   const names = nodeNames(cluster);
   return fc
@@ -124,7 +126,7 @@ function worseningLink(fc: typeof FastCheck, cluster: Topology): Arbitrary<Raw[]
     });
 }
 
-/** A node and another one lose touch, and then it dies: what it wrote last is not everywhere. */
+/** A node is partitioned from another and then dies, so its last writes are not on all replicas. */
 function deathApart(fc: typeof FastCheck, cluster: Topology): Arbitrary<Raw[]> {
   return fc
     .record({
@@ -145,7 +147,7 @@ function deathApart(fc: typeof FastCheck, cluster: Topology): Arbitrary<Raw[]> {
     });
 }
 
-/** A node dies, and gets its copies anew while the network between nodes is slow. */
+/** A node dies and restarts, and its full syncs run over a slow network. */
 function slowReturn(fc: typeof FastCheck, cluster: Topology): Arbitrary<Raw[]> {
   const names = nodeNames(cluster);
   return fc
@@ -161,15 +163,16 @@ function slowReturn(fc: typeof FastCheck, cluster: Topology): Arbitrary<Raw[]> {
     .map(({ node, at, restart, by, lasts, isDying, isSlow }) => {
       const sides = { between: node, and: names.filter((name) => name !== node) };
       const crash = { at: ms(at), do: 'crash', who: node, restart: ms(restart) };
-      // It is declared dead first, and copies begin after that.
+      // The full syncs begin only after the node is declared dead.
       const slow = { at: ms(at), do: 'slow-network', ...sides, by: ms(by), for: ms(2000 + lasts) };
       return [...(isDying ? [crash] : []), ...(isSlow ? [slow] : [])];
     });
 }
 
 /**
- * A node that the leader does not reach is replaced, and does not know it: its machine stalls again
- * and again, with its clocks. One of the others answers the leader, and hears it no more.
+ * A primary that is partitioned from the meta peers is replaced without noticing, because its
+ * machine stalls repeatedly, clocks included. Another node still reaches the leader, but no longer
+ * receives its messages.
  */
 function unawarePrimary(fc: typeof FastCheck, cluster: Topology): Arbitrary<Raw[]> {
   const names = nodeNames(cluster);
@@ -209,11 +212,11 @@ const ticks = (fc: typeof FastCheck, msMax: number): Arbitrary<number> =>
 
 const ms = (milliseconds: number): string => `${milliseconds}ms`;
 
-/** True as a rule; where less will do, it becomes false. */
+/** Usually true; shrinks to false. */
 const mostly = (fc: typeof FastCheck): Arbitrary<boolean> =>
   fc.option(fc.constant(true), { nil: false, freq: 9 });
 
-/** @param cluster whose nodes may be meant */
+/** @param cluster the topology whose nodes the step may name */
 function stepArbitrary(fc: typeof FastCheck, cluster: Topology): Arbitrary<Raw> {
   const names = nodeNames(cluster);
   const node = fc.constantFrom(...names);

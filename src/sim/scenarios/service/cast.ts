@@ -1,4 +1,4 @@
-/** Who takes part in a scenario beside its own clients: the cluster, its tenants, their watchers. */
+/** Derives the cluster, the tenants and their watchers (probe clients) from a scenario. */
 import {
   DEFAULT_NAMESPACE,
   DEFAULT_TENANT,
@@ -19,28 +19,30 @@ import { WATCHER, type ServiceScenario } from './compile.ts';
 import type { ServiceFile, Workload } from './schema.ts';
 import { tenantOf, watchedTenants } from './topology.ts';
 
-/** Watchers write so often, and no more than so many times. */
+/** The interval between a watcher's writes, and their maximum number. */
 const WATCH_MS = 25;
 const WATCHED_MAX = 1000;
 const WATCHED_BYTES = 40;
-/** Each so many-th time a watcher deletes what it wrote so many writes before. */
+/** Every `every`-th operation of a watcher deletes the key from `writesAgo` operations earlier. */
 const DELETED = { every: 2, writesAgo: 41 };
 const WATCH_TIMEOUT_MS = 1000;
 /** Leaves space for a number within the 63 characters of a name. */
 const STEM_LENGTH_MAX = 58;
 
-/** What the rest of a scenario needs to know of its cluster. */
+/** The accounts and namespaces of a scenario's cluster. */
 export interface Cast {
-  /** Those whose writes are watched: client by client. */
+  /** The account of each watcher, in client order. */
   readonly watchers: readonly Account[];
-  /** By watcher: the tenant whose promises it watches. */
+  /** For each watcher, the tenant whose durability settings it checks. */
   readonly watched: ReadonlyMap<Account, string>;
   readonly tenants: readonly Account[];
   /** All but the default namespace of each tenant. */
   readonly namespaces: ReadonlyArray<Omit<Namespace, 'createdAtMs'>>;
 }
 
-/** The tenants and their namespaces, and a watcher beside each tenant with the same promises. */
+/**
+ * The tenants, their namespaces, and for each tenant a watcher with the same durability settings.
+ */
 export function castOf(service: ServiceFile): Cast {
   let numbers = 0;
   const nextNumber = (): number => (numbers += 1);

@@ -1,4 +1,4 @@
-/** What is wrong with a scenario though each of its fields is well-formed. */
+/** Semantic checks of a scenario whose fields are individually valid. */
 import { CachectlError } from '../../../model/errors.ts';
 import { checkedGuardrail } from '../../../model/guardrail.ts';
 import { liveSettingFault } from '../../../model/live-settings.ts';
@@ -15,7 +15,7 @@ import { trafficProblems } from './traffic-checks.ts';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** @returns the first problems come first in the file */
+/** Yields the problems in file order. */
 export function* problemsOf(service: ServiceFile): Generator<Problem> {
   yield* topologyProblems(service);
   for (const [name, tenant] of Object.entries(service.tenants)) yield* tenantProblems(name, tenant);
@@ -184,7 +184,7 @@ function* whoProblems(
   }
 }
 
-/** Nobody can be killed, stopped or asleep while he is so already. */
+/** A process cannot crash, stop, pause or sleep while another of these steps affects it. */
 function* contradictions(service: ServiceFile): Generator<Problem> {
   const busy = new Map<string, Array<{ i: number; from: number; to: number }>>();
   for (const [i, step] of service.timeline.entries()) {

@@ -1,4 +1,4 @@
-/** What all client processes of a scenario have in common. */
+/** The interface and helpers shared by a scenario's client processes. */
 import type { Runtime } from '../../../base/runtime/index.ts';
 import type { ServiceCall } from '../../worlds/sdk/index.ts';
 import type { CallOutcome } from './recorder.ts';
@@ -6,23 +6,25 @@ import type { Group } from './schema.ts';
 import { keyOf, type GroupTraffic } from './traffic.ts';
 import type { Route } from './transport.ts';
 
-/** What runs in one process of a traffic group or a queue. It outlives the process's restarts. */
+/** One process of a traffic group or a queue. The object survives restarts of the process. */
 export interface ServiceClient {
-  /** Connected, and the group's keys are there where it is to write them. */
+  /** Whether it is connected and has finished its warm-up. */
   readonly isReady: boolean;
-  /** The program of its process. */
+  /** The entry point of the process. */
   run(runtime: Runtime): Promise<void> | void;
-  /** Traffic begins. To be called from within the process, as all that follows. */
+  /** Starts the traffic. This and `burst` must be called from within the process. */
   begin(): void;
-  /** Makes so many calls at once, beside its traffic. */
+  /** Makes this many concurrent calls, in addition to its regular traffic. */
   burst?(calls: number): void;
 }
 
-/** How a client reports to the recorder. Times are those of the simulation. */
+/** Callbacks to the recorder. Times are simulation times. */
 export interface Reporting {
   readonly nowUs: () => number;
   readonly onCall: (call: Pick<ServiceCall, 'kind'>, atUs: number, outcome: CallOutcome) => void;
-  /** Something was asked of the key's shard, since `atUs` until now; without `error` it has succeeded. */
+  /**
+   * A command to the key's shard, sent at `atUs`, has ended: successfully unless `error` is set.
+   */
   readonly onCommand: (key: string, atUs: number, error?: unknown) => void;
 }
 
@@ -35,12 +37,12 @@ export interface ClientOptions extends Reporting {
   readonly warms: boolean;
 }
 
-/** How many calls are in flight at a time before traffic begins. */
+/** Concurrent calls during the warm-up. */
 export const WARMING_AT_ONCE = 50;
-/** With this many keys there are some on each node. */
+/** Enough keys to reach every node. */
 const KEYS_EVERYWHERE = 100;
 
-/** The group's keys are written by one of its processes, and looked at by the others. */
+/** The warm-up calls: one process writes the group's keys, and the others read some of them. */
 export function firstCalls({ name, group, warms, traffic }: ClientOptions): ServiceCall[] {
   const keys = warms ? group.keys : Math.min(group.keys, KEYS_EVERYWHERE);
   return Array.from({ length: keys }, (_, i) => ({

@@ -94,12 +94,12 @@ export class Clients {
     });
   }
 
-  /** Traffic is over: later calls are not recorded. */
+  /** Ends the traffic: later calls are not recorded. */
   end(): void {
     this.#isOver = true;
   }
 
-  /** Counts the jobs that are left, once the cluster is at rest; undefined when that is done. */
+  /** Counts the remaining jobs once all clients are idle. Returns undefined when it is done. */
   pending(): string | undefined {
     for (const [name, queue] of this.#queues) {
       if (queue.left === 'counted') continue;
@@ -199,7 +199,7 @@ export class Clients {
     return new GroupTraffic({ simulation, name, group, process, lastsMs: service.lasts, beganUs });
   }
 
-  /** @param order of the process among all clients, by which they are spread over the proxies */
+  /** @param order the index of the process among all clients, which selects its first proxy */
   #route(workload: Workload, order: number): Route {
     const { via } = workload;
     const all = this.#options.names.filter(via === 'proxies' ? isProxy : isNode).map(nodeAddress);

@@ -1,4 +1,4 @@
-/** Makes what the simulator runs of a service's file: peers, faults and operations, for a seed. */
+/** Compiles a scenario file and a seed into the simulator's peers, faults and operations. */
 import { z } from 'zod';
 import { isMetaPeer } from '../../worlds/cluster/scenario.ts';
 import { NEVER, Stream } from '../../kernel/keyed-random.ts';
@@ -16,7 +16,7 @@ import { clientsOf, members, namesOf, watchedTenants } from './topology.ts';
 
 export const SERVICE_WORLD = 'service';
 
-/** What is left of a file once faults and operations are made of it. */
+/** The fields of a file that remain after its timeline is compiled. */
 export const serviceOptions: z.ZodType<Raw> = z
   .record(z.string(), z.unknown())
   .superRefine((raw, context) => {
@@ -24,20 +24,20 @@ export const serviceOptions: z.ZodType<Raw> = z
     for (const { path, message } of issues) context.addIssue({ code: 'custom', path, message });
   });
 
-/** @returns to be read as a service's file */
+/** Restores the required title, so that the options parse as a scenario file. */
 export const serviceFileOf = (options: Raw): Raw => ({ title: SERVICE_WORLD, ...options });
 
 export type ServiceScenario = Scenario<Raw, ServiceOperation>;
 
 const CONVERGE_MS = 90_000;
-/** Ids of what one step becomes are next to each other. */
+/** Each step gets a contiguous range of this many ids. */
 const PARTS_MAX = 100;
-/** The zone of those that have none, or do not tell it. */
+/** The zone of processes that have none, or do not report it. */
 const NO_ZONE = 'none';
-/** How far clocks drift by themselves; leases bear more. */
+/** Maximum background clock drift, well within what leases tolerate. */
 const DRIFT_PPM = 200;
 
-/** What is compiled is left out of the options; what is left says all that runs by itself. */
+/** Fields that are compiled or that a run does not need. The others become the world's options. */
 const COMPILED = ['title', 'teaches', 'seed', 'timeline', 'without', 'drill', 'captured'];
 
 export function compile({ service, raw }: ReadServiceFile, seed: number): ServiceScenario {

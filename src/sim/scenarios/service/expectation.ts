@@ -1,4 +1,4 @@
-/** Expectations as they are written, `hitRate of shop >= 90%`, and what became of them. */
+/** Parses and evaluates expectations such as `hitRate of shop >= 90%`. */
 import { parseDurationMs } from '../../../model/quantities.ts';
 import { suggest } from '../../../model/suggest.ts';
 import {
@@ -21,7 +21,7 @@ const HOLDS = {
 } as const;
 
 export interface Expectation {
-  /** As it was written. */
+  /** The source text. */
   readonly text: string;
   readonly measure: MeasureName;
   readonly statistic: Statistic | undefined;
@@ -30,12 +30,12 @@ export interface Expectation {
   readonly limit: number;
 }
 
-/** The phase that is the whole run. */
+/** The name of the phase that covers the whole run. */
 export const WHOLE = 'all';
 
 const FORM = /^(\w+)(?:\.(\w+))?(?:\s+of\s+([a-z0-9][a-z0-9_-]*))?\s*(>=|<=|==|>|<)\s*(\S+)$/;
 
-/** @returns what is wrong with it, in words, where it is none */
+/** @returns the expectation, or an error message if the text is invalid */
 export function parseExpectation(text: string): Expectation | string {
   const [, name, statistic, who, operator, number] = FORM.exec(text.trim()) ?? [];
   if (name === undefined || !isOperator(operator)) {
@@ -63,7 +63,7 @@ function parseLimit(text: string, name: MeasureName): number | undefined {
   return percent === '%' ? Number(amount) / 100 : Number(amount);
 }
 
-/** Judges by the worst of several numbers, unless the expectation says which. */
+/** Evaluates an expectation. A distribution is reduced to its worst value, unless one is named. */
 export function judge(
   { text, measure: name, statistic, who, operator, limit }: Expectation,
   phase: string,
@@ -86,7 +86,7 @@ const isStatistic = (name: string): name is Statistic => STATISTICS.some((each) 
 const isOperator = (text: string | undefined): text is keyof typeof HOLDS =>
   text !== undefined && Object.hasOwn(HOLDS, text);
 
-/** What was expected, and what came instead. */
+/** Describes a failed expectation and its measured value. */
 export function inWords({ phase, text, measured }: Verdict): string {
   const where = phase === WHOLE ? '' : ` in phase ${phase}`;
   const what =
@@ -94,7 +94,7 @@ export function inWords({ phase, text, measured }: Verdict): string {
   return `expected ${text}${where}, and ${what}`;
 }
 
-/** Three digits that count. */
+/** Formats a number with three significant digits. */
 export function rounded(value: number): string {
   return String(Number(value.toPrecision(3)));
 }

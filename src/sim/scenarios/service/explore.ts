@@ -1,6 +1,6 @@
 /**
- * Looks for scenarios that fail, with no scenario written for them: fast-check draws clusters,
- * traffic and faults, and makes what it finds small. The result is a file to keep.
+ * Searches for failing scenarios: fast-check generates clusters, traffic and faults, and shrinks
+ * the first failure. The result is a scenario file.
  */
 import fc from 'fast-check';
 import { stringify } from 'yaml';
@@ -13,24 +13,24 @@ import { serviceWorld } from './world.ts';
 
 export interface ExploreOptions {
   readonly seed: number;
-  /** Scenarios that are drawn, at most. */
+  /** Maximum number of generated scenarios. */
   readonly runs: number;
-  /** No scenario is drawn after this long. */
+  /** Time after which no new scenario is generated. */
   readonly milliseconds: number;
-  /** Rules that the cluster gets wrong. */
+  /** Names of the bugs to inject into the cluster. */
   readonly mistakes: readonly string[];
-  /** Runs to make what was found small, at most. */
+  /** Maximum number of runs for shrinking. */
   readonly shrinkRuns: number;
   readonly onRun: (runs: number, found: Found | undefined) => void;
 }
 
 export interface Found {
   readonly failure: Failure;
-  /** How many scenarios were drawn until then. */
+  /** Number of scenarios generated up to the failure. */
   readonly drawn: number;
   /** The scenario as a file. */
   readonly text: string;
-  /** Steps of its timeline. */
+  /** Number of steps in its timeline. */
   readonly steps: number;
 }
 
@@ -39,9 +39,9 @@ export interface Explored {
   readonly found: Found | undefined;
 }
 
-/** A timer takes no more. */
+/** The longest delay that a timer accepts. */
 const MILLISECONDS_MAX = 2 ** 31 - 1;
-/** The seed of every run: what differs is the scenario. */
+/** All runs use this seed; only the scenario varies. */
 const SEED = 1;
 
 export async function explore(options: ExploreOptions): Promise<Explored> {
@@ -50,7 +50,7 @@ export async function explore(options: ExploreOptions): Promise<Explored> {
   let drawn = 0;
   let found: Found | undefined;
   const fails = async (raw: Raw): Promise<boolean> => {
-    // Once its budget is spent, nothing smaller is looked for.
+    // Stop shrinking once its budget is spent.
     if (found !== undefined && runs - drawn >= shrinkRuns) return false;
     runs += 1;
     const service = serviceFileSchema.parse(raw);

@@ -1,4 +1,4 @@
-/** Fields that several parts of a scenario have. */
+/** Fields shared by several sections of a scenario. */
 import { z } from 'zod';
 import { duration, share } from './kinds.ts';
 
@@ -9,7 +9,7 @@ export const name = z
   .string()
   .regex(/^[a-z][a-z0-9-]{0,15}$/, 'a name is a to z, 0 to 9 and -, at most 16');
 
-/** Processes: `n1`, `m1`, `x1`, `leader` (of the meta peers), `zone:a`, `workers:mail`. */
+/** Process selectors, such as `n1`, `m1`, `x1`, `leader` (the meta leader) or `zone:a`. */
 const WHO =
   "a node such as 'n1', a meta peer such as 'm1', a proxy such as 'x1', 'leader', 'nodes', 'peers', " +
   "'proxies', 'zone:NAME', 'traffic:GROUP', 'producers:QUEUE' or 'workers:QUEUE'";

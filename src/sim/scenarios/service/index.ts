@@ -1,19 +1,13 @@
 /**
- * Scenarios of a service: a cluster, tenants, traffic, an origin, what goes wrong, and what is
- * expected all the same, in one file that its team writes.
+ * Service scenarios: one file describes a cluster, its tenants, traffic, an origin, a timeline of
+ * faults, and the expectations that must hold.
  *
- * Reading order:
- * - The file: `schema.ts` with `fields.ts`, `drill-fields.ts`, `kinds.ts`, `steps/` (the timeline), `limits.ts`, and `checks.ts` with
- *   `traffic-checks.ts` and `problem.ts`;
- *   `service-file.ts` (how it is read), `json-schema.ts` (for editors).
- * - What the simulator runs: `compile.ts` with `operation.ts` and `topology.ts`.
- * - The cluster: `cast.ts`, `provision.ts`, `proxies.ts`, `operator.ts`, and `world.ts`, which joins all parts.
- * - Its clients: `clients.ts` builds them from `client.ts`, `traffic.ts` and `transport.ts`. They are
- *   `sdk-client.ts`, `plain-client.ts` with `sessions.ts`, and `producer.ts` and `worker.ts` with `jobs.ts`.
- * - How it is judged: `recorder.ts`, `measures.ts`, `expectation.ts`.
- * - How it is shown: `record.ts`, `series.ts`, `plots.ts` (on a terminal), and `page/page.ts` (for
- *   browsers) with `page/lanes.ts`, `page/lines.ts`, `page/scale.ts`, `page/style.ts` and `page/markup.ts`.
- * - Scenarios in tests: `simulate.ts`, `arbitrary.ts`, and `explore.ts`, which looks for those that fail.
+ * A file is validated, then compiled for a seed into the simulator's processes, faults and
+ * operations. The world runs the production cluster with generated clients and records every call,
+ * command and load. Expectations, plots and reports are computed from that record alone, and the
+ * same file and seed always give the same record.
+ *
+ * Start with `schema.ts` (the file), `world.ts` (the run) and `measures.ts` (the results).
  */
 export { compile, SERVICE_WORLD } from './compile.ts';
 export { explore, type Explored } from './explore.ts';

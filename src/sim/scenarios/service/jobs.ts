@@ -61,7 +61,7 @@ export class Jobs {
     this.#jobs[numberOf(payload)].isFinished = true;
   }
 
-  /** @returns those of the active jobs that have been active for `afterMs` */
+  /** @returns the jobs that have been in the active list for at least `afterMs` */
   stalledAmong(active: readonly string[], afterMs: number): string[] {
     const nowUs = this.#nowUs();
     const sinceUs = (payload: string): number =>
@@ -71,12 +71,12 @@ export class Jobs {
     return stalled;
   }
 
-  /** The job is in one of the lists when the run is over. */
+  /** Records that the job is still in a list at the end of the run. */
   isLeft(payload: string): void {
     this.#jobs[numberOf(payload)].left += 1;
   }
 
-  /** Times are those of the simulation. */
+  /** Times are simulation times. */
   outcomes(): Array<Omit<RecordedJob, 'group' | 'tenant'>> {
     return this.#jobs.map(({ atUs, isAcknowledged, firstStartUs, starts, isFinished, left }) => ({
       atUs,

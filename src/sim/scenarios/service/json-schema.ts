@@ -1,4 +1,4 @@
-/** The file's JSON Schema, for editors; and by it the fields that there are at a place. */
+/** The JSON Schema of a scenario file, for editors and for suggesting field names. */
 import { z } from 'zod';
 import { isRecord, type Raw } from '../scenario-source.ts';
 import { serviceFileSchema } from './schema.ts';
@@ -30,7 +30,7 @@ function childOf(schema: unknown, key: PropertyKey): unknown {
     : additionalProperties;
 }
 
-/** The one of several forms whose `do` is that of the value. */
+/** Selects the `oneOf` alternative whose `do` matches the value. */
 function chosen(schema: unknown, value: unknown): unknown {
   if (!isRecord(schema) || !Array.isArray(schema['oneOf'])) return schema;
   return schema['oneOf'].find((form: unknown) => {

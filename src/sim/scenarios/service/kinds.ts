@@ -1,8 +1,8 @@
-/** How durations, sizes, rates and shares are written in a scenario, and what they are read as. */
+/** Parsers for the durations, sizes, rates and shares in a scenario. */
 import { z } from 'zod';
 import { DURATION_FORM, parseDurationMs, parseSize, SIZE_FORM } from '../../../model/quantities.ts';
 
-/** A text of a form, read by `parse`; `undefined` from it is a refusal. */
+/** A string or number that `parse` converts. It returns `undefined` for invalid input. */
 function written<T>(form: string, parse: (text: string) => T | undefined) {
   return z
     .union([z.string(), z.number()], { error: `is ${form}` })
@@ -22,14 +22,14 @@ export const duration = written(DURATION_FORM, (text) =>
 /** Bytes. */
 export const size = written(SIZE_FORM, parseSize);
 
-/** Bytes, from and to: `100b`, or `100b to 4kb`. */
+/** A range of bytes: `100b`, or `100b to 4kb`. */
 export const sizes = written(`${SIZE_FORM}, or two as in '100b to 4kb'`, (text) => {
   const [from, to = from, ...more] = text.split(' to ').map((part) => parseSize(part));
   if (from === undefined || to === undefined || to < from || more.length > 0) return undefined;
   return { from, to };
 });
 
-/** A second. */
+/** Events per second. */
 export const rate = written("a rate such as '200/s' or '30/m'", (text) => {
   const [, amount, unit] = /^(\d+(?:\.\d+)?)\s*(?:\/\s*(s|m))?$/.exec(text.trim()) ?? [];
   if (amount === undefined) return undefined;

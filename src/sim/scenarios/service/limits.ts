@@ -1,4 +1,4 @@
-/** The limits of a scenario, which keep a run short. The schema, the checks and the docs read them here. */
+/** Limits that keep a run short. The schema, the checks and the docs all read them here. */
 import { z } from 'zod';
 
 const MIB = 1024 * 1024;

@@ -1,6 +1,6 @@
 /**
- * What can be expected of a run, by name: each measure with its meaning, and how it comes out of
- * what was recorded. A call counts in the phase in which it ended.
+ * The measures that expectations can name, each with its description and its computation from the
+ * record. A call counts in the phase in which it ended.
  */
 import {
   hasFailed,
@@ -12,7 +12,7 @@ import {
   type RecordedLoad,
 } from './recorder.ts';
 
-/** What part of a run is looked at. */
+/** The part of a run to measure. */
 export interface Scope {
   readonly fromUs: number;
   readonly toUs: number;
@@ -20,7 +20,7 @@ export interface Scope {
   readonly who?: string;
 }
 
-/** Numbers of which one is asked for: `.p50`, `.max`. */
+/** A distribution, from which a statistic such as `.p50` or `.max` is selected. */
 type Spread = readonly number[];
 
 export interface Measure {
@@ -47,11 +47,11 @@ const endOf = ({ atUs, tookUs = 0 }: Named): number => atUs + tookUs;
 
 const callsIn = ({ calls }: Recorder, scope: Scope): RecordedCall[] => calls.filter(isIn(scope));
 
-/** Since one may never end, they count where they began. */
+/** A load counts in the phase in which it began, because it may never end. */
 const loadsIn = ({ loads }: Recorder, scope: Scope): RecordedLoad[] =>
   loads.filter(({ atUs, group, tenant }) => isIn(scope)({ atUs, group, tenant }));
 
-/** They count where they were pushed. */
+/** A job counts in the phase in which it was pushed. */
 const jobsIn = ({ jobs }: Recorder, scope: Scope): RecordedJob[] => jobs.filter(isIn(scope));
 
 const countOf = <T>(all: readonly T[], isMeant: (one: T) => boolean): number | undefined =>
@@ -181,8 +181,8 @@ export const STATISTICS = ['min', 'p50', 'p95', 'p99', 'max'] as const;
 export type Statistic = (typeof STATISTICS)[number];
 
 /**
- * @param statistic taken where the measure has several numbers
- * @returns undefined where there was nothing to measure
+ * @param statistic applies if the measure is a distribution
+ * @returns undefined if there was nothing to measure
  */
 export function measure(
   recorder: Recorder,
@@ -194,7 +194,7 @@ export function measure(
   return typeof found === 'object' ? statisticOf(found, statistic) : found;
 }
 
-/** @returns undefined where there is nothing to take it of */
+/** @returns undefined if the distribution is empty */
 export function statisticOf(spread: Spread, statistic: Statistic): number | undefined {
   if (spread.length === 0) return undefined;
   const sorted = spread.toSorted((a, b) => a - b);
@@ -202,15 +202,17 @@ export function statisticOf(spread: Spread, statistic: Statistic): number | unde
   return sorted[Math.max(0, Math.ceil(sorted.length * parts[statistic]) - 1)];
 }
 
-/** A time in which a shard answered nobody who asked it. */
+/** An interval in which a shard had commands outstanding and answered none. */
 export interface Gap {
   readonly shard: number;
   readonly fromUs: number;
-  /** Infinity: nobody was answered any more. */
+  /** Infinity if the shard never answered again. */
   readonly toUs: number;
 }
 
-/** Each from when a command was sent until one is answered, however short; by shard, then by time. */
+/**
+ * The intervals from a sent command to the next reply, however short, by shard and then by time.
+ */
 export function gapsOf(commands: readonly RecordedCommand[]): Gap[] {
   const byShard = new Map<number, RecordedCommand[]>();
   for (const command of commands) {
@@ -234,7 +236,7 @@ export function gapsOf(commands: readonly RecordedCommand[]): Gap[] {
   });
 }
 
-/** The longest gap of each shard, as far as it lies in the scope. */
+/** The longest gap of each shard, clipped to the scope. */
 function unavailableMs({ commands }: Recorder, scope: Scope): Spread {
   const isMeant = isIn({ ...scope, fromUs: -Infinity, toUs: Infinity });
   const worst = new Map<number, number>();

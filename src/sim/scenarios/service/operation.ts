@@ -1,4 +1,4 @@
-/** What is done in a run of a scenario that is no fault. */
+/** The operations of a scenario: timeline steps other than faults. */
 import { z } from 'zod';
 
 const count = z.int().min(0);

@@ -1,4 +1,4 @@
-/** The operator: a process of its own that asks the cluster for what people ask for, when it is due. */
+/** A simulated process that sends the timeline's admin requests to the cluster. */
 import { z } from 'zod';
 import { RpcClient } from '../../../base/rpc/index.ts';
 import type { Address, Runtime } from '../../../base/runtime/index.ts';
@@ -11,7 +11,7 @@ type Asked = Extract<ServiceOperation, { kind: 'ask' | 'rebalance' }>;
 const TIMEOUT_MS = 2000;
 const CONNECT_TIMEOUT_MS = 500;
 const AGAIN_MS = 250;
-/** What is refused for now is asked for again: leaders change, and nodes are declared dead in time. */
+/** Failed requests are retried, because elections and failure detection take time. */
 const TRIES_MAX = 20;
 
 const planBody = z.object({ plan: z.int() });
@@ -24,8 +24,8 @@ export class Operator {
   #runtime: Runtime | undefined;
 
   /**
-   * @param addresses of the meta peers
-   * @param seeds of the nodes
+   * @param addresses the meta peers
+   * @param seeds the nodes
    */
   constructor(simulation: Simulation, addresses: readonly Address[], seeds: readonly Address[]) {
     this.#simulation = simulation;
@@ -33,7 +33,7 @@ export class Operator {
     this.#seeds = seeds;
   }
 
-  /** The program of its process. */
+  /** The entry point of the process. */
   run(runtime: Runtime): void {
     this.#runtime = runtime;
     this.#client = new RpcClient(runtime, {
@@ -58,7 +58,7 @@ export class Operator {
     );
   }
 
-  /** Has keys end when so long is over, each where it is. */
+  /** Sets the TTL of the keys to `afterMs`. */
   expire(user: string, keys: readonly string[], afterMs: number): void {
     if (this.#runtime === undefined) return;
     const router = transportOf(this.#runtime, { via: 'nodes', addresses: this.#seeds, user });

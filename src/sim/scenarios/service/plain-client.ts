@@ -29,7 +29,7 @@ export class PlainClient implements ServiceClient {
   #life: { readonly runtime: Runtime; readonly transport: Transport } | undefined;
   #isOpen = false;
   #hasBegun = false;
-  /** To be answered before traffic begins: so each node knows this process, too. */
+  /** Warm-up calls. They also open this process's connection to each node. */
   readonly #first: ServiceCall[];
   #firstUnderWay = 0;
   #calls = 0;

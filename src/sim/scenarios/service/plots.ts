@@ -1,4 +1,4 @@
-/** Small plots for a terminal: a line each, with the greatest value at its end. */
+/** Sparklines for a terminal: one line per series, followed by its maximum. */
 import { rounded } from './expectation.ts';
 import type { ServiceFile } from './schema.ts';
 import { seriesOf } from './series.ts';
@@ -7,12 +7,12 @@ import type { Recorder } from './recorder.ts';
 const BARS = '▁▂▃▄▅▆▇█';
 const SLICES_MAX = 60;
 const SLICES_MIN = 20;
-/** Titles before the plots, and the greatest value behind them. */
+/** Columns reserved for the title and the maximum. */
 const WORDS = 38;
 
 /**
- * @param room columns of the terminal that shows them
- * @returns lines: steps and phases above, then a plot for each thing that was measured
+ * @param room the width of the terminal, in columns
+ * @returns lines: the phases and steps, then one plot per series
  */
 export function plots(
   service: Pick<ServiceFile, 'lasts' | 'phases' | 'timeline'>,

@@ -1,4 +1,4 @@
-/** What the checks of a scenario report. */
+/** The problem type of scenario checks, and a helper for unknown names. */
 import { suggest } from '../../../model/suggest.ts';
 import type { Problem } from '../scenario-source.ts';
 

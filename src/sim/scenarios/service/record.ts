@@ -1,4 +1,4 @@
-/** A run of a service's scenario with all that was measured, for whoever wants to see it. */
+/** Runs a service scenario and returns its measurements, for plots and reports. */
 import { runScenarioAsync, type AsyncRunOptions, type RunResult } from '../../runner/run.ts';
 import type { Scenario } from '../../runner/scenario.ts';
 import type { World } from '../../runner/world.ts';
@@ -10,7 +10,7 @@ export interface Recorded {
   readonly recorder: Recorder;
 }
 
-/** @param scenario of the world `service` */
+/** @param scenario a scenario of the `service` world */
 export async function recordRun(scenario: Scenario, options?: AsyncRunOptions): Promise<Recorded> {
   let recorder = new Recorder();
   const world: World = serviceWorldWith((built) => (recorder = built));

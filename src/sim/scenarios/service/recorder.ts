@@ -1,13 +1,14 @@
 /**
- * What a run of a scenario measures: each call of a service and each load of its origin, and how the
- * cluster is, looked at every so often. Times are microseconds from when traffic began.
+ * The record of a run: every call, command and origin load, and periodic samples of the cluster.
+ * Times are microseconds since the traffic began.
  */
 import { CachectlError } from '../../../model/index.ts';
 import type { Decision } from '../../worlds/cluster/chronicle.ts';
 
 /**
- * How a call ended: with a value of the cache, fresh or stale; with one of the origin; with none, of a
- * client that knows no origin; as a write; refused by the cluster; or without an answer.
+ * How a call ended: with a cached value (`hit`, `stale`), a value from the origin (`loaded`), a
+ * miss in a client without an origin (`missed`), an acknowledged write (`written`), a rejection by
+ * the cluster (`refused`), or no result (`failed`).
  */
 export type CallOutcome = 'hit' | 'stale' | 'loaded' | 'missed' | 'written' | 'refused' | 'failed';
 
@@ -20,14 +21,14 @@ export interface RecordedCall {
   readonly outcome: CallOutcome;
 }
 
-/** What a client asked a shard for. A call of a service may need none, or several. */
+/** A command sent to a shard. One call may need none, or several. */
 export interface RecordedCommand {
   readonly group: string;
   readonly tenant: string;
   readonly shard: number;
   readonly atUs: number;
   readonly tookUs: number;
-  /** Whether the shard gave an answer, be it a refusal. */
+  /** Whether the shard replied. A rejection counts as a reply. */
   readonly isAnswered: boolean;
 }
 
@@ -36,14 +37,14 @@ export interface RecordedLoad {
   readonly tenant: string;
   readonly key: string;
   readonly atUs: number;
-  /** Infinity while it goes on. */
+  /** Infinity while it is in flight. */
   readonly tookUs: number;
   readonly hasFailed: boolean;
 }
 
 export interface RecordedLoss {
   readonly tenant: string;
-  /** When the write that is lost was acknowledged. */
+  /** When the lost write was acknowledged. */
   readonly atUs: number;
 }
 
@@ -62,12 +63,12 @@ export interface RecordedJob {
 /** One node, proxy or meta peer at one moment. */
 export interface MemberSample {
   readonly status: 'running' | 'paused' | 'asleep' | 'down';
-  /** A node with a lease; a proxy that takes requests; the meta peer that leads. */
+  /** Whether a node has a lease, a proxy accepts requests, or a meta peer is the leader. */
   readonly isServing: boolean;
-  /** Shards that it is the primary of, by its own map. */
+  /** Number of shards that it is the primary of, according to its own map. */
   readonly primaries: number;
   readonly usedBytes: number;
-  /** The lag of its replica that is furthest behind; undefined where it has none. */
+  /** The highest lag among its replicas; undefined if it has none. */
   readonly lagMs: number | undefined;
 }
 
@@ -78,7 +79,7 @@ export interface ClusterSample {
   readonly members: ReadonlyMap<string, MemberSample>;
 }
 
-/** Something that happened at one moment, for whoever reads the story. */
+/** A control-plane decision, for the report's timeline. */
 export interface Happening {
   readonly atUs: number;
   readonly kind: Decision['kind'];
@@ -95,7 +96,7 @@ export class Recorder {
   readonly happenings: Happening[] = [];
   /** The groups that store sessions. */
   readonly sessionGroups = new Set<string>();
-  /** Each at the time of the call that found it missing. */
+  /** Each has the time of the call that found the session missing. */
   readonly lostSessions: Array<RecordedLoss & { readonly group: string }> = [];
   losses: readonly RecordedLoss[] = [];
   jobs: readonly RecordedJob[] = [];
@@ -107,8 +108,8 @@ export const hasFailed = ({ outcome }: Pick<RecordedCall, 'outcome'>): boolean =
   outcome === 'failed' || outcome === 'refused';
 
 /**
- * Whether a shard says no to what it could do: over a quota, against a guardrail, or full where nothing may
- * be evicted.
+ * Whether the error is a rejection by a healthy shard: a quota, a guardrail, full memory without
+ * eviction, or overload.
  */
 export const isRefusal = (error: unknown): boolean =>
   error instanceof CachectlError &&

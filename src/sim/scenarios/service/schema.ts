@@ -1,7 +1,4 @@
-/**
- * The file that a service team writes, as one table: from it come what is read, the complaints, and
- * the JSON Schema that editors know it by.
- */
+/** The schema of a scenario file. Parsing, error messages and the JSON Schema derive from it. */
 import { z } from 'zod';
 import { FEATURE_VERSION, FIRST_FEATURE_VERSION } from '../../../model/features.ts';
 import { nameSchema } from '../../../model/id-schemas.ts';
@@ -90,7 +87,7 @@ const rateOverTime = z.union([rate, z.record(z.string(), rate)], {
   error: "must be a rate such as '200/s', or rates by time such as { 0s: 100/s, 5s: 2000/s }",
 });
 
-/** What traffic groups and queues have in common. */
+/** Fields shared by traffic groups and queues. */
 const workload = {
   tenant: about(nameSchema, 'The tenant that owns the keys.').default('default'),
   namespace: about(nameSchema, "One of the tenant's namespaces.").default('default'),
@@ -221,7 +218,7 @@ export const serviceFileSchema = z.strictObject({
   captured: captured.prefault({}),
 });
 
-/** A scenario as it was written, with all defaults, in milliseconds and bytes. */
+/** A parsed scenario, with defaults applied, in milliseconds and bytes. */
 export type ServiceFile = z.output<typeof serviceFileSchema>;
 export type Group = ServiceFile['traffic'][string];
 export type Queue = ServiceFile['queues'][string];

@@ -1,4 +1,4 @@
-/** A process of a service: cachectl's own client, over the origin. */
+/** A service process that uses the SDK in front of the origin. */
 import type { Runtime } from '../../../base/runtime/index.ts';
 import { FILL_DEFAULTS } from '../../../sdk/index.ts';
 import {
@@ -16,7 +16,7 @@ import type { Group } from './schema.ts';
 import { RETRY_MS } from './transport.ts';
 
 const LOAD_TIMEOUT_MS = 10_000;
-/** A cache that is too small for all keys of its group never has them. */
+/** Bounds the warm-up, because a cache may be too small for all keys of the group. */
 const WARMING_TRIES_MAX = 5;
 
 const isOfCache = ({ outcome }: CallRecord): boolean =>
@@ -79,14 +79,13 @@ export class SdkClient implements ServiceClient {
   }
 
   /**
-   * Calls for a group's first keys until the cache has them: a load is stored after its reader has
-   * it.
+   * Repeats a warm-up call until it is a hit: a loaded value is stored after its reader returns.
    */
   async #make(call: ServiceCall, { timers }: Runtime): Promise<void> {
     for (let tries = 1; tries <= WARMING_TRIES_MAX; tries += 1) {
       const record = await this.#service.call(call);
       if (!this.#options.warms || (record !== undefined && isOfCache(record))) return;
-      // The first reader has loaded it, and the store is on its way.
+      // The first attempt loaded the value, and its store is still in flight.
       if (tries > 1) await new Promise<void>((resolve) => void timers.after(RETRY_MS, resolve));
     }
   }

@@ -1,17 +1,17 @@
-/** What was recorded, slice of time by slice: the lines of plots. */
+/** Aggregates the record into time series for plots. */
 import { gapsOf, statisticOf, type Gap } from './measures.ts';
 import { hasFailed, isOfCache, type Recorder } from './recorder.ts';
 
 export interface Series {
   readonly title: string;
   readonly unit: string;
-  /** Whether it is about the cluster as a whole, whoever asks. */
+  /** Whether it describes the whole cluster, whichever group or tenant is selected. */
   readonly isOfCluster?: boolean;
-  /** One a slice; undefined where there was nothing to measure. */
+  /** One value per time slice; undefined if there was nothing to measure. */
   readonly values: ReadonlyArray<number | undefined>;
 }
 
-/** A call takes as long as this now and then. */
+/** Shorter gaps are ordinary latency, not unavailability. */
 const GAP_US_MIN = 100_000;
 
 /** @param who a group or a tenant; undefined: all of them */

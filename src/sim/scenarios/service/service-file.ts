@@ -1,4 +1,4 @@
-/** Reads what a service team has written: a `ServiceFile`, or a complaint that names its place. */
+/** Parses and validates a scenario file. Errors name the line and the field. */
 import { parseQuoted } from '../quoted-values.ts';
 import { isRecord, type Raw, type Source } from '../scenario-source.ts';
 import { problemsOf } from './checks.ts';
@@ -11,14 +11,16 @@ export interface ReadServiceFile {
   readonly raw: Raw;
 }
 
-/** What `--without` was first given for protections of the scenarios that ship. */
+/**
+ * Current names of protections in shipped scenarios, by the former name that `--without` accepts.
+ */
 const FORMER_NAMES: ReadonlyMap<string, readonly string[]> = new Map([
   ['leases', ['fencing', 'fill-leases']],
 ]);
 
 /**
- * @param without the protection that is to be left out, by its name in the file
- * @param root what to read instead of the file's content
+ * @param without the name of a protection to disable
+ * @param root a mapping to read instead of the file's content
  * @throws {ScenarioFileError}
  */
 export function readServiceFile(
@@ -27,7 +29,7 @@ export function readServiceFile(
   root = source.root(),
 ): ReadServiceFile {
   const whole = readAs(source, root, []);
-  // Each is looked at, though it may not be run now.
+  // Validate every protection's overrides, even if this run does not use them.
   for (const name of Object.keys(whole.service.without)) lay(source, whole, name);
   if (without === undefined) return whole;
   const names = Object.keys(whole.service.without);
@@ -46,7 +48,7 @@ function lay(source: Source, { service, raw }: ReadServiceFile, name: string): R
   return readAs(source, overlay(raw, service.without[name]), ['without', name]);
 }
 
-/** @param layer where in the file stands what was laid over it */
+/** @param layer the path of the overrides that were applied, for error positions */
 function readAs(source: Source, raw: Raw, layer: readonly PropertyKey[]): ReadServiceFile {
   const placeOf = (path: readonly PropertyKey[]): readonly PropertyKey[] =>
     layer.length > 0 && source.has([...layer, ...path]) ? [...layer, ...path] : path;
@@ -67,7 +69,7 @@ function readAs(source: Source, raw: Raw, layer: readonly PropertyKey[]): ReadSe
   return { service: parsed.data, raw: parsed.raw };
 }
 
-/** Mappings are laid over mappings, null takes a field away, and all else replaces what was there. */
+/** Merges mappings recursively. `null` removes a field, and any other value replaces it. */
 export function overlay(under: Raw, over: Raw): Raw {
   const merged: Record<string, unknown> = { ...under };
   for (const [name, value] of Object.entries(over)) {

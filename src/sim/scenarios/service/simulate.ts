@@ -49,7 +49,7 @@ export interface SimulateOptions {
 export interface Simulated {
   /** `undefined` if all expectations were met and no checker failed. */
   readonly failure: Failure | undefined;
-  /** The last seed that was run: the one that failed. */
+  /** The last seed that was run: the failing one, if any. */
   readonly seed: number;
   /** The expectations of that run, with their measured values. */
   readonly expectations: readonly Verdict[];

@@ -1,4 +1,4 @@
-/** The processes of a scenario, their zones, and which of them a selector means. */
+/** The processes of a scenario, their zones, and the resolution of selectors. */
 import { DEFAULT_TENANT } from '../../../model/tenant.ts';
 import { isMetaPeer, isNode, isProxy } from '../../worlds/cluster/scenario.ts';
 import type { ServiceFile, Step } from './schema.ts';
@@ -64,7 +64,7 @@ const KINDS = new Map([
   ['proxies', isProxy],
 ]);
 
-/** The names that selectors stand for; `@leader` stays, since it is known only when it happens. */
+/** Resolves selectors to names. `@leader` is kept, because it is resolved when the step runs. */
 export function namesOf(service: Topology, who: string | readonly string[]): string[] {
   const started = members(service).filter(
     ({ name }) => !isNode(name) || Number(name.slice(1)) <= service.cluster.nodes,
@@ -84,7 +84,7 @@ export function namesOf(service: Topology, who: string | readonly string[]): str
   return [...new Set(names)];
 }
 
-/** Until when a step lasts, in milliseconds from the beginning. */
+/** When a step ends, in milliseconds since the traffic began. */
 export function endOf(step: Step): number {
   if ('for' in step) return step.at + step.for;
   if (step.do === 'crash') return step.at + (step.restart ?? 0);
@@ -95,7 +95,7 @@ export function endOf(step: Step): number {
 export const tenantOf = ({ tenants }: Pick<ServiceFile, 'tenants'>, name: string) =>
   Object.hasOwn(tenants, name) ? tenants[name] : undefined;
 
-/** The tenants of which there are keys, by name. */
+/** The names of the tenants that get a watcher: those listed, and `default` if it is used. */
 export function watchedTenants({
   tenants,
   traffic,

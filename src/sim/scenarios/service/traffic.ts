@@ -1,4 +1,4 @@
-/** What one process of a group asks for, and when: a function of the seed and of its place in the row. */
+/** Generates the calls of one process: a function of the seed and of each call's index. */
 import { parseDurationMs } from '../../../model/quantities.ts';
 import type { ServiceCall, Traffic } from '../../worlds/sdk/index.ts';
 import type { Stream } from '../../kernel/keyed-random.ts';
@@ -16,10 +16,10 @@ export interface GroupTrafficOptions {
   readonly simulation: Simulation;
   readonly name: string;
   readonly group: TrafficShape;
-  /** From 0. */
+  /** The index of the process in its group, from 0. */
   readonly process: number;
   readonly lastsMs: number;
-  /** When traffic has begun, in microseconds since the run has. */
+  /** When the traffic began, in microseconds since the start of the run. */
   readonly beganUs: () => number;
 }
 
@@ -29,7 +29,7 @@ export const keyOf = (
   { keySize = 0 }: Pick<Group, 'keySize'> = {},
 ): string => `${group}:${number}`.padEnd(keySize, '.');
 
-/** Rates by the millisecond from which each counts. */
+/** The rate schedule: each rate with its start time. */
 export function ratesOf({
   rate,
 }: Pick<Group, 'rate'>): Array<{ fromMs: number; perSecond: number }> {
@@ -44,7 +44,7 @@ export class GroupTraffic implements Traffic {
   readonly #options: GroupTrafficOptions;
   readonly #stream: Stream;
   readonly #rates: ReadonlyArray<{ readonly fromMs: number; readonly perSecond: number }>;
-  /** Zipf: how much all keys up to each weigh. Empty: all weigh the same. */
+  /** Cumulative Zipf weights of the keys. Empty for a uniform distribution. */
   readonly #weights: readonly number[];
   #calls = 0;
 
@@ -68,7 +68,7 @@ export class GroupTraffic implements Traffic {
     return { afterUs: Math.round((nextMs - nowMs) * 1000), call: this.draw() };
   }
 
-  /** Another call, whenever it is made. */
+  /** Generates the next call, without a start time. */
   draw(): ServiceCall {
     const draws = this.#stream.sequence(this.#options.process, (this.#calls += 1));
     const { name, group } = this.#options;
@@ -78,7 +78,9 @@ export class GroupTraffic implements Traffic {
     return { kind: isRead ? 'read' : group.writing, key, bytes };
   }
 
-  /** When the next call is made: as many as the rate says, and never in step with another process. */
+  /**
+   * The time of the next call. Intervals are jittered, so that processes do not run in lockstep.
+   */
   #nextMs(nowMs: number): number | undefined {
     const { group, process } = this.#options;
     const drawn = 0.5 + this.#stream.below(PPM, process, this.#calls, 1) / PPM;

@@ -13,7 +13,7 @@ import type { Workload } from './schema.ts';
 
 export interface Transport {
   open(done: (error: CachectlError | undefined) => void): void;
-  /** Calls one of the two: with a reply that is no error, or with the error. */
+  /** Calls exactly one of `resolve` and `reject`. An error reply goes to `reject`. */
   call(
     key: string,
     args: readonly string[],
@@ -24,7 +24,7 @@ export interface Transport {
   close(done: () => void): void;
 }
 
-/** Where a client connects, and as whom. */
+/** The addresses and the user of a client. */
 export interface Route {
   readonly via: Workload['via'];
   /** Nodes or proxies. Proxies are tried in this order. */
@@ -35,7 +35,7 @@ export interface Route {
 
 const CONNECT_TIMEOUT_MS = 1000;
 const CALLS_MAX = 10_000;
-/** The pause before a client tries again. */
+/** The delay before a client retries. */
 export const RETRY_MS = 50;
 
 const ignore = (): void => {};
@@ -53,7 +53,7 @@ export function transportOf(runtime: Runtime, route: Route): Transport {
   });
 }
 
-/** Opens a transport, however long it takes. `onFailure` is called for each attempt that fails. */
+/** Retries until the transport is open. `onFailure` is called for each failed attempt. */
 export function keepOpening(
   { timers }: Runtime,
   transport: Transport,

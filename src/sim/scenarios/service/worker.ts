@@ -29,7 +29,7 @@ const textsOf = (reply: Reply): string[] =>
 
 export class Worker implements ServiceClient {
   isReady = false;
-  /** It has no job and takes no more. */
+  /** Whether it has stopped taking jobs, and has none in progress. */
   isIdle = false;
   /** Why its last command failed. */
   lastError = 'no error';
@@ -51,7 +51,7 @@ export class Worker implements ServiceClient {
     });
   }
 
-  /** It waits for jobs from the moment it is connected. */
+  /** Does nothing: a worker waits for jobs as soon as it is connected. */
   begin(): void {}
 
   /** Reports the jobs that are still in the lists. To be called once all clients are idle. */
@@ -119,7 +119,7 @@ export class Worker implements ServiceClient {
 
   #sweep(afterMs: number): void {
     const { jobs, nowUs } = this.#options;
-    // A job comes next, whatever the outcome: else slow sweeps could leave no time for jobs.
+    // Always take a job next: otherwise slow sweeps could starve the queue.
     const next = (): void => this.#take();
     const requeue = ([payload, ...rest]: readonly string[]): void => {
       if (payload === undefined) {

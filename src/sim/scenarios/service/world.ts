@@ -1,10 +1,10 @@
 /**
- * The world that a service team describes: the whole cluster with its oracles, the team's own
- * clients and origin beside it, and what the team expects of them.
+ * The `service` world: the cluster of the `cluster` world with its checkers, plus the clients, the
+ * origin and the expectations of a scenario file.
  *
- * The cluster is that of the world `cluster`. Each tenant has a watcher there: a client that writes
- * all the time, in a tenant of its own with the same promises, and knows of each write whether it is
- * still there. So what a run loses is counted exactly, whatever the service's own keys do.
+ * Each tenant has a watcher: a probe client that writes continuously to a separate tenant with the
+ * same durability settings, and tracks whether each write survives. Lost writes are thus counted
+ * exactly, whatever happens to the service's own keys.
  */
 import fc from 'fast-check';
 import { DUTY } from '../../../node/index.ts';
@@ -126,7 +126,7 @@ class ServiceSubject implements Subject {
     return this.#cluster.leader();
   }
 
-  /** Everybody who has ever been there. */
+  /** Every process that has ever started. */
   core(_draws: Draws): readonly SimProcess[] {
     return this.#simulation.processes.filter(({ life }) => life > 0);
   }
@@ -275,7 +275,7 @@ class ServiceSubject implements Subject {
       }
     }
     const atUs = this.#simulation.queue.nowUs - beganUs;
-    // Without a leader it is as it was.
+    // Without a leader, keep the last known epoch.
     const before = this.#recorder.samples.at(-1)?.epoch ?? 0;
     const epoch = this.#cluster.leadingPeer()?.state.map.epoch ?? before;
     return { atUs, epoch, members: samples };
@@ -328,13 +328,13 @@ function nodeSample(process: SimProcess, node: JudgedNode | undefined): MemberSa
 
 export const serviceWorld = serviceWorldWith(() => {});
 
-/** Fast-check's, so that what is found can be made small as a file. */
+/** Generated with fast-check, so that a failing scenario can be shrunk as a file. */
 function drawServiceFile(seed: number): ServiceScenario {
   const [raw] = fc.sample(serviceFileArbitrary(fc), { seed, numRuns: 1 });
   return compile({ service: serviceFileSchema.parse(raw), raw }, seed);
 }
 
-/** @param onBuilt gets what will be recorded, before anything is */
+/** @param onBuilt receives the recorder before the run starts */
 export function serviceWorldWith(
   onBuilt: (recorder: Recorder) => void,
 ): World<Raw, ServiceOperation> {

@@ -1,10 +1,10 @@
-/** Steps that are faults. */
+/** Timeline steps that inject faults. */
 import { z } from 'zod';
 import { about, whom } from '../fields.ts';
 import { duration } from '../kinds.ts';
 import { stepKind, type Names } from './step.ts';
 
-/** Beyond the end of any run. */
+/** Later than the end of any run. */
 const NEVER_MS = 86_400_000;
 
 const lasts = about(duration, 'How long it lasts.');

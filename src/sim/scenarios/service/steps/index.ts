@@ -1,6 +1,6 @@
 /**
- * All steps of a timeline, in the order of docs/scenarios.md. To add one: write its row in `faults.ts`
- * or `operations.ts`, and list it here.
+ * All timeline steps, in the order of docs/scenarios.md. To add one, define it in `faults.ts` or
+ * `operations.ts`, and list it here.
  */
 import { z } from 'zod';
 import {

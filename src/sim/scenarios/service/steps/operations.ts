@@ -1,4 +1,4 @@
-/** Steps that operators take, and what happens to traffic and origin. */
+/** Timeline steps for admin operations, and for changes to the traffic and the origin. */
 import { z } from 'zod';
 import { nameSchema } from '../../../../model/id-schemas.ts';
 import { ackSchema, evictionPolicySchema } from '../../../../model/tenant.ts';

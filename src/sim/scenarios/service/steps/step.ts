@@ -1,6 +1,6 @@
 /**
- * A step of a timeline is one row: its fields as a team writes them, the faults and operations that
- * it becomes, and how it is drawn. `index.ts` is the table of them all.
+ * The definition of a timeline step: its fields, the faults and operations that it compiles to, and
+ * its generator. `index.ts` lists all steps.
  */
 import type FastCheck from 'fast-check';
 import { z } from 'zod';
@@ -14,15 +14,15 @@ type Arbitrary<T> = FastCheck.Arbitrary<T>;
 type Without<One, Fields extends PropertyKey> = One extends unknown ? Omit<One, Fields> : never;
 /** A fault at the time of its step. */
 export type StepFault = Without<Fault, 'id' | 'atMs'>;
-/** An operation at the time of its step, or some time after. */
+/** An operation at the time of its step, or `afterMs` later. */
 export type StepOperation = Without<ServiceOperation, 'id' | 'client' | 'atMs'> & {
   readonly afterMs?: number;
 };
 
-/** The names that selectors stand for. */
+/** Resolves selectors to process names. */
 export type Names = (who: string | readonly string[]) => string[];
 
-/** What fast-check draws for several steps alike. */
+/** Generators shared by several steps. */
 export interface StepDrawing {
   readonly fc: typeof FastCheck;
   readonly names: readonly string[];
@@ -40,11 +40,11 @@ interface Row<Name extends string, Fields extends z.ZodRawShape> {
   readonly fields: Fields;
   faults?(step: z.output<z.ZodObject<Fields>>, names: Names): readonly StepFault[];
   operations?(step: z.output<z.ZodObject<Fields>>, names: Names): readonly StepOperation[];
-  /** Its fields; without it, `sim explore` has no such steps. */
+  /** Generators for its fields. If absent, `sim explore` never generates this step. */
   readonly draw?: (drawing: StepDrawing) => Readonly<Record<string, Arbitrary<unknown>>>;
 }
 
-/** A row as those see it who do the same for each step. */
+/** A step definition without its field types, for code that handles all steps alike. */
 export interface AnyStep extends Pick<Row<string, z.ZodRawShape>, 'do' | 'draw'> {
   faults?(step: object, names: Names): readonly StepFault[];
   operations?(step: object, names: Names): readonly StepOperation[];
