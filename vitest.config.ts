@@ -63,7 +63,7 @@ export default defineConfig({
         test: {
           name: 'processes',
           include: ['test/**/*.test.ts'],
-          exclude: ['test/alone/**'],
+          exclude: ['test/timing/sketch-memory.test.ts'],
           ...shared,
         },
       },
@@ -71,7 +71,7 @@ export default defineConfig({
         // What looks at its whole process.
         test: {
           name: 'alone',
-          include: ['test/alone/**/*.test.ts'],
+          include: ['test/timing/sketch-memory.test.ts'],
           maxWorkers: 1,
           sequence: { groupOrder: 1 },
           setupFiles,

@@ -9,9 +9,9 @@
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClientLoad, type LoadClient } from '../test/support/client-load.ts';
-import { ClusterProcesses } from '../test/support/cluster-processes.ts';
-import { ioredisClient, nodeRedisClient } from '../test/support/stock-clients.ts';
+import { ClientLoad, type LoadClient } from '../test/harness/client-load.ts';
+import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
+import { ioredisClient, nodeRedisClient } from '../test/harness/stock-clients.ts';
 import { RedisCluster } from './support/redis-cluster.ts';
 
 const COMMAND_MS = 10_000;

@@ -20,7 +20,7 @@ import {
   type ServiceFile,
 } from '../src/sim/scenarios/service/schema.ts';
 import type { ScenarioInput } from '../src/sim/scenarios/service/simulate.ts';
-import { ClusterProcesses } from '../test/support/cluster-processes.ts';
+import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
 import { playReally } from './support/real-scenario.ts';
 
 const { values } = parseArgs({

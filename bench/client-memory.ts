@@ -11,7 +11,7 @@ import { readFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { cachectlBin } from '../test/support/cachectl.ts';
+import { cachectlBin } from '../test/harness/cachectl.ts';
 import { KeyWriter } from './support/key-writer.ts';
 import { startPinned, type Contender } from './support/redis-servers.ts';
 

@@ -15,8 +15,8 @@ import { median } from '../src/tools/load/index.ts';
 import { COMMANDS } from '../src/node/commands/index.ts';
 import { encodeRequest } from '../src/base/resp/index.ts';
 import { OutputBuffer } from '../src/base/runtime/index.ts';
-import { ClusterProcesses } from '../test/support/cluster-processes.ts';
-import { WireClient } from '../test/support/wire-client.ts';
+import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
+import { WireClient } from '../test/harness/wire-client.ts';
 import { CYCLES, fillOf, requestsOf, TAG, WITHOUT_CYCLE } from './support/command-cycles.ts';
 import { describeMachine, startNode, startPinned } from './support/redis-servers.ts';
 

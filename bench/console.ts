@@ -14,7 +14,7 @@ import fastify from 'fastify';
 import { z } from 'zod';
 import { buildConsole } from '../scripts/console.ts';
 import { serveConsole } from '../src/meta/http/console.ts';
-import { findBrowser, startBrowser } from '../test/support/browser.ts';
+import { findBrowser, startBrowser } from '../test/harness/browser.ts';
 import { MadeCluster } from './support/made-cluster.ts';
 
 const { values } = parseArgs({

@@ -14,8 +14,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
-import { ClusterProcesses } from '../test/support/cluster-processes.ts';
-import { WireClient } from '../test/support/wire-client.ts';
+import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
+import { WireClient } from '../test/harness/wire-client.ts';
 import { describeMachine, startPinned } from './support/redis-servers.ts';
 
 const { values: flags } = parseArgs({

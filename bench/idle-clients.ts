@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { startProxiedCluster } from '../test/support/proxied-cluster.ts';
+import { startProxiedCluster } from '../test/harness/proxied-cluster.ts';
 
 const IDLE_BYTES_MAX = 4096;
 const SETTLE_MS = 3000;

@@ -15,11 +15,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import type { Redis } from 'ioredis';
-import { until } from '../test/conformance/until.ts';
-import { startCachectl } from '../test/support/cachectl.ts';
-import { freePort, startRedisServer, type RedisServer } from '../test/support/redis-server.ts';
-import { clientOf, fill, send, type Words } from '../test/transfer/data.ts';
-import { at, resultOf, urlOf } from '../test/transfer/run.ts';
+import { until } from '../test/harness/until.ts';
+import { startCachectl } from '../test/harness/cachectl.ts';
+import { freePort, startRedisServer, type RedisServer } from '../test/harness/redis-server.ts';
+import { clientOf, fill, send, type Words } from '../test/processes/transfer/data.ts';
+import { at, resultOf, urlOf } from '../test/processes/transfer/run.ts';
 import { describeMachine } from './support/redis-servers.ts';
 
 const LIMIT_MS = 3_600_000;

@@ -15,7 +15,7 @@ import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import { median } from '../src/tools/load/index.ts';
-import { ClusterProcesses } from '../test/support/cluster-processes.ts';
+import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
 import { NotingLoad, percentilesOf } from './support/noting-load.ts';
 import { CLIENT_CORE, describeMachine, SERVER_CORE } from './support/redis-servers.ts';
 

@@ -13,7 +13,7 @@
 import { execFileSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
 import { Fleet, median, readCpuTime, type Workload } from '../src/tools/load/index.ts';
-import { freePort } from '../test/support/redis-server.ts';
+import { freePort } from '../test/harness/redis-server.ts';
 import {
   CLIENT_CORE,
   describeMachine,

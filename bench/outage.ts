@@ -6,8 +6,8 @@
  * Three nodes and a proxy, under load from ioredis and the SDK. Fails if any call fails.
  */
 import { parseArgs } from 'node:util';
-import { storeIsMissing } from '../test/support/metadata-stores.ts';
-import { OUTAGES, survive } from '../test/support/outages.ts';
+import { storeIsMissing } from '../test/harness/metadata-stores.ts';
+import { OUTAGES, survive } from '../test/harness/outages.ts';
 
 const { values } = parseArgs({
   options: {

@@ -14,7 +14,7 @@ import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClusterProcesses } from '../test/support/cluster-processes.ts';
+import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
 import { fillCluster } from './support/cluster-fill.ts';
 import { RedisCluster, type RedisNode } from './support/redis-cluster.ts';
 import { SteadyClient } from './support/steady-load.ts';

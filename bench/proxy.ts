@@ -19,9 +19,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Fleet, median, type Workload } from '../src/tools/load/index.ts';
-import { ClusterProcesses } from '../test/support/cluster-processes.ts';
-import { freePort } from '../test/support/redis-server.ts';
-import { WireClient } from '../test/support/wire-client.ts';
+import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
+import { freePort } from '../test/harness/redis-server.ts';
+import { WireClient } from '../test/harness/wire-client.ts';
 import { measure, type Sample } from './support/redis-client.ts';
 import {
   cachectlCommand,

@@ -19,7 +19,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import { SLOT_COUNT } from '../src/model/index.ts';
 import { median } from '../src/tools/load/index.ts';
-import { ClusterProcesses } from '../test/support/cluster-processes.ts';
+import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
 import { fillCluster } from './support/cluster-fill.ts';
 import { RedisCluster } from './support/redis-cluster.ts';
 import { SteadyClient } from './support/steady-load.ts';

@@ -14,7 +14,7 @@ import {
   TestLeader,
 } from '../src/node/cluster/test-support.ts';
 import { createRuntime } from '../src/base/runtime/node/index.ts';
-import { until } from '../test/support/cluster-nodes.ts';
+import { until } from '../test/harness/cluster-nodes.ts';
 import { type Command, measure } from './support/redis-client.ts';
 import { describeMachine, fill, startNode } from './support/redis-servers.ts';
 

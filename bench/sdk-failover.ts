@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { median } from '../src/tools/load/index.ts';
-import { ClusterProcesses } from '../test/support/cluster-processes.ts';
+import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
 import { describeMachine } from './support/redis-servers.ts';
 import { ClientProcess } from './support/client-process.ts';
 import { CLUSTER_CLIENTS, type Noticed, noticedSchema } from './support/sdk-failover-client.ts';

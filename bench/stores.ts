@@ -9,12 +9,12 @@
 import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
 import { Cluster } from 'ioredis';
-import { ClusterProcesses } from '../test/support/cluster-processes.ts';
+import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
 import {
   MetadataStoreServers,
   storeIsMissing,
   type StoreKind,
-} from '../test/support/metadata-stores.ts';
+} from '../test/harness/metadata-stores.ts';
 import { bringBack, killPrimaries, percentile } from './support/killed-primaries.ts';
 import { describeMachine } from './support/redis-servers.ts';
 

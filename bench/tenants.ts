@@ -12,7 +12,7 @@ import { nodeIdOfName, type NodeFacts } from '../src/model/index.ts';
 import { decodeSnapshotFile } from '../src/meta/snapshot/index.ts';
 import { RpcClient, type RpcOutcome } from '../src/base/rpc/index.ts';
 import { createRuntime } from '../src/base/runtime/node/index.ts';
-import { ControlPlane, run } from '../test/support/control-plane.ts';
+import { ControlPlane, run } from '../test/harness/control-plane.ts';
 
 const { values: flags } = parseArgs({
   options: {

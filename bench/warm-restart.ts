@@ -17,10 +17,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { cachectlBin } from '../test/support/cachectl.ts';
-import { freePort } from '../test/support/redis-server.ts';
-import { WireClient } from '../test/support/wire-client.ts';
-import { clientOf, fill } from '../test/transfer/data.ts';
+import { cachectlBin } from '../test/harness/cachectl.ts';
+import { freePort } from '../test/harness/redis-server.ts';
+import { WireClient } from '../test/harness/wire-client.ts';
+import { clientOf, fill } from '../test/processes/transfer/data.ts';
 import { describeMachine, SERVER_CORE } from './support/redis-servers.ts';
 
 const BATCH_KEYS = 5000;

@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
-import { ClusterProcesses } from '../test/support/cluster-processes.ts';
+import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
 
 const PROCESSES = 3;
 const KEYS = 24;

@@ -8,7 +8,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { redisServerIsMissing } from '../test/support/redis-server.ts';
+import { redisServerIsMissing } from '../test/harness/redis-server.ts';
 import { formatted } from './formatted.ts';
 import { LIBRARIES } from './libraries/list.ts';
 import { installFromDebian, installFromNpm, versionOf } from './libraries/packages.ts';

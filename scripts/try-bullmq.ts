@@ -8,8 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { runBullMqJobs } from '../bench/support/bullmq-load.ts';
 import { loadBullMq, type BullMq, type Job, type Queue } from '../bench/support/bullmq.ts';
 import { startProduction, startStandalone, type Login } from '../test/conformance/shapes.ts';
-import { until } from '../test/conformance/until.ts';
-import type { WireClient } from '../test/support/wire-client.ts';
+import { until } from '../test/harness/until.ts';
+import type { WireClient } from '../test/harness/wire-client.ts';
 
 const PROCESSED_JOBS = 5000;
 const DRAINED_JOBS = 200_000;

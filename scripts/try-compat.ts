@@ -8,9 +8,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';
-import { startCacheNode } from '../test/support/cache-node.ts';
-import { failedCompatCases, readCompatCases } from '../test/support/compat-cases.ts';
-import { freePort } from '../test/support/redis-server.ts';
+import { startCacheNode } from '../test/harness/cache-node.ts';
+import { failedCompatCases, readCompatCases } from '../test/harness/compat-cases.ts';
+import { freePort } from '../test/harness/redis-server.ts';
 
 const [path, program = 'redis-server'] = process.argv.slice(2);
 if (process.argv.length < 3) {

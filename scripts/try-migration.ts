@@ -9,10 +9,10 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { startProduction } from '../test/conformance/shapes.ts';
-import { until } from '../test/conformance/until.ts';
-import { startRedisServer } from '../test/support/redis-server.ts';
-import { clientOf, fill, keepWriting } from '../test/transfer/data.ts';
-import { run, startLive, urlOf } from '../test/transfer/run.ts';
+import { until } from '../test/harness/until.ts';
+import { startRedisServer } from '../test/harness/redis-server.ts';
+import { clientOf, fill, keepWriting } from '../test/processes/transfer/data.ts';
+import { run, startLive, urlOf } from '../test/processes/transfer/run.ts';
 
 const LIMIT_MS = 1_800_000;
 /** How long the writes go on once the copy is in sync. */

@@ -9,8 +9,8 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startCachectl } from '../test/support/cachectl.ts';
-import { freePort } from '../test/support/redis-server.ts';
+import { startCachectl } from '../test/harness/cachectl.ts';
+import { freePort } from '../test/harness/redis-server.ts';
 
 const root = join(import.meta.dirname, '..');
 const app = mkdtempSync(join(tmpdir(), 'cachectl-next-'));

@@ -1,7 +1,7 @@
 /**
  * Installs the packed archives and the last commit with npm, and runs them on each Node version.
  *
- * Needs the registry, which also supplies those Node versions. `npm test -- test/package` is the
+ * Needs the registry, which also supplies those Node versions. `npm test -- deploy/package` is the
  * quick part.
  */
 import { execFileSync, spawn } from 'node:child_process';

@@ -12,8 +12,8 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster } from 'ioredis';
-import { cachectlBin } from '../test/support/cachectl.ts';
-import { ClusterProcesses, type Part } from '../test/support/cluster-processes.ts';
+import { cachectlBin } from '../test/harness/cachectl.ts';
+import { ClusterProcesses, type Part } from '../test/harness/cluster-processes.ts';
 import { KnownWrites } from './known-writes.ts';
 
 const RELEASES = ['e95b7d1', 'a0fac94', '6de3ecd', '00c5a4a'];

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, Redis } from 'ioredis';
-import { ClusterProcesses } from '../../test/support/cluster-processes.ts';
+import { ClusterProcesses } from '../../test/harness/cluster-processes.ts';
 import type { Contender } from './redis-servers.ts';
 import { StallProbe } from './stall-probe.ts';
 

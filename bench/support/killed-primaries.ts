@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import { LEASE_TIMES, nodeIdOfName, slotOfKey } from '../../src/model/index.ts';
-import type { ClusterProcesses, Part } from '../../test/support/cluster-processes.ts';
+import type { ClusterProcesses, Part } from '../../test/harness/cluster-processes.ts';
 import { untilWritten } from './first-write.ts';
 
 const KEYS_A_KILL = 8;

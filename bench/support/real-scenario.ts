@@ -16,7 +16,7 @@ import type { ServiceFile, Step } from '../../src/sim/scenarios/service/schema.t
 import { GroupTraffic, keyOf } from '../../src/sim/scenarios/service/traffic.ts';
 import { transportOf } from '../../src/sim/scenarios/service/transport.ts';
 import { Simulation } from '../../src/sim/kernel/simulation.ts';
-import type { ClusterProcesses, Part } from '../../test/support/cluster-processes.ts';
+import type { ClusterProcesses, Part } from '../../test/harness/cluster-processes.ts';
 
 const LOOK_MS = 20;
 const MOVES_LOOK_MS = 100;

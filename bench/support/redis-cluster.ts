@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort } from '../../test/support/redis-server.ts';
+import { freePort } from '../../test/harness/redis-server.ts';
 
 const PORT_MAX = 55_000;
 const READY_ATTEMPTS = 300;

@@ -7,7 +7,7 @@ import { installed, setup as buildPackage } from '../../scripts/test-program.ts'
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { Fleet, type Workload } from '../../src/tools/load/index.ts';
-import { freePort } from '../../test/support/redis-server.ts';
+import { freePort } from '../../test/harness/redis-server.ts';
 
 export const SERVER_CORE = 0;
 export const CLIENT_CORE = 1;

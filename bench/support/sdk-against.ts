@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { median } from '../../src/tools/load/index.ts';
 import { folder, installFromNpm } from '../../scripts/libraries/packages.ts';
 import { ClientProcess } from './client-process.ts';
-import { startRedisServer } from '../../test/support/redis-server.ts';
+import { startRedisServer } from '../../test/harness/redis-server.ts';
 import { startNode } from './redis-servers.ts';
 
 const PROCESSES = 6;

@@ -5,7 +5,7 @@ import { basename, join, resolve } from 'node:path';
 import { Redis } from 'ioredis';
 import { installed, setup as buildPackage } from '../../scripts/test-program.ts';
 import { createCertificate } from '../../src/cli/tls/certificate-directory.ts';
-import { freePort } from '../../test/support/redis-server.ts';
+import { freePort } from '../../test/harness/redis-server.ts';
 import { type Contender, MEMORY, startNodeOf, startPinned } from './redis-servers.ts';
 
 export interface SecuredServer extends Contender {

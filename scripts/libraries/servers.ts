@@ -1,9 +1,9 @@
 /** What the libraries are tried against: a node, a cluster with its proxy, and Redis as the control. */
 import { RedisCluster } from '../../bench/support/redis-cluster.ts';
-import { startCacheNode } from '../../test/support/cache-node.ts';
-import { ClusterProcesses } from '../../test/support/cluster-processes.ts';
-import { startRedisServer } from '../../test/support/redis-server.ts';
-import { WireClient } from '../../test/support/wire-client.ts';
+import { startCacheNode } from '../../test/harness/cache-node.ts';
+import { ClusterProcesses } from '../../test/harness/cluster-processes.ts';
+import { startRedisServer } from '../../test/harness/redis-server.ts';
+import { WireClient } from '../../test/harness/wire-client.ts';
 
 /** `oneShard` is a proxy whose clients begin in a namespace with all keys in one shard. */
 export const TARGETS = ['node', 'proxy', 'oneShard', 'redis', 'cluster', 'redisCluster'] as const;

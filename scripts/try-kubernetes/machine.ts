@@ -4,8 +4,8 @@
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { KubernetesApi } from '../../test/support/kubernetes-api.ts';
-import type { Resource } from '../../test/support/kubernetes.ts';
+import { KubernetesApi } from '../../test/harness/kubernetes-api.ts';
+import type { Resource } from '../../test/harness/kubernetes.ts';
 import { ClusterDns } from './dns.ts';
 
 export const NAMESPACE = 'default';

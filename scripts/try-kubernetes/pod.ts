@@ -16,7 +16,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cachectlBin } from '../../test/support/cachectl.ts';
+import { cachectlBin } from '../../test/harness/cachectl.ts';
 import { type Machine, NAMESPACE, run } from './machine.ts';
 
 interface Variable {

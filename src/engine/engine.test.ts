@@ -1,7 +1,7 @@
 import { notStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EFFORT } from '../../test/support/effort.ts';
+import { EFFORT } from '../../test/harness/effort.ts';
 import type { Random } from '../base/runtime/index.ts';
 import type { Domain } from './domain.ts';
 import type { RemovalReason } from './engine-options.ts';

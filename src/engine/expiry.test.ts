@@ -1,7 +1,7 @@
 /** What has expired goes before anything that lives, and before a write is refused. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { EFFORT } from '../../test/support/effort.ts';
+import { EFFORT } from '../../test/harness/effort.ts';
 import { DeadlineIndex } from './deadline-index.ts';
 import { Engine, POLICY_NAMES, TURN_BYTES, type Domain, type PolicyName } from './index.ts';
 import { sequence } from './test-support.ts';

@@ -1,7 +1,7 @@
 import { strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { EFFORT } from '../../test/support/effort.ts';
+import { EFFORT } from '../../test/harness/effort.ts';
 import { Arena, STREAM_WRITES } from './arena.ts';
 import { KeyHash } from './hash.ts';
 import { KeyIndex } from './key-index.ts';

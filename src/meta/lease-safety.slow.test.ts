@@ -4,7 +4,7 @@
  * rules that this rests on.
  */
 import { describe, expect, test } from 'vitest';
-import { EFFORT } from '../../test/support/effort.ts';
+import { EFFORT } from '../../test/harness/effort.ts';
 import { Draws, Stream, type SimProcess } from '../sim/index.ts';
 import type { ControllerRules } from './index.ts';
 import { at, idOf, KEEPERS, MetaWorld, StubNode, type Keeper } from './test-support.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../test/support/effort.ts';
+import { EFFORT } from '../../test/harness/effort.ts';
 import { TIMING } from '../model/index.ts';
 import type { RaftLimits } from '../raft/index.ts';
 import { idOf, KEEPERS, MetaWorld, StubNode, type Keeper } from './test-support.ts';

@@ -5,7 +5,7 @@ import {
   freePort,
   redisServerIsMissing,
   startRedisServer,
-} from '../../test/support/redis-server.ts';
+} from '../../test/harness/redis-server.ts';
 import { SLOT_COUNT, slotOfKey } from './slots.ts';
 
 function slot(key: string | Uint8Array): number {

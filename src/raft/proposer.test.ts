@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../test/support/effort.ts';
+import { EFFORT } from '../../test/harness/effort.ts';
 import type { Runtime } from '../base/runtime/index.ts';
 import { PendingProposals } from './peer-requests.ts';
 import type { SubmitOutcome } from './peer-requests.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 
-import { EFFORT } from '../../test/support/effort.ts';
+import { EFFORT } from '../../test/harness/effort.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
 import type { Address, Connection, Runtime } from '../base/runtime/index.ts';
 import { createRuntime } from '../base/runtime/node/index.ts';

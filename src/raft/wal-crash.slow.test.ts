@@ -10,7 +10,7 @@ import { ok, strictEqual } from 'node:assert/strict';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 
-import { EFFORT } from '../../test/support/effort.ts';
+import { EFFORT } from '../../test/harness/effort.ts';
 import type { SystemError } from '../base/runtime/index.ts';
 import type { DiskImage } from '../sim/index.ts';
 import type { LogBatch, LogContents } from './stores.ts';

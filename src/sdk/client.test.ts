@@ -8,8 +8,8 @@ import {
   redisServerIsMissing,
   startRedisServer,
   type RedisServer,
-} from '../../test/support/redis-server.ts';
-import { startCachectl } from '../../test/support/cachectl.ts';
+} from '../../test/harness/redis-server.ts';
+import { startCachectl } from '../../test/harness/cachectl.ts';
 import { slotOfKey } from '../model/index.ts';
 import { clientRuntime } from '../base/runtime/node/client.ts';
 import { connect } from './connect.ts';

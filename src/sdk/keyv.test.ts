@@ -3,8 +3,8 @@ import { createCache } from 'cache-manager';
 import { Keyv } from 'keyv';
 import { Keyv as Keyv5 } from 'keyv-5';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startCachectl, type Started } from '../../test/support/cachectl.ts';
-import { freePort } from '../../test/support/redis-server.ts';
+import { startCachectl, type Started } from '../../test/harness/cachectl.ts';
+import { freePort } from '../../test/harness/redis-server.ts';
 import { connect, type CacheClient } from './connect.ts';
 import { KeyvStorage } from './keyv.ts';
 

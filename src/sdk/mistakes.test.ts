@@ -2,7 +2,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startCachectl, type Started } from '../../test/support/cachectl.ts';
+import { startCachectl, type Started } from '../../test/harness/cachectl.ts';
 import { connect } from './connect.ts';
 import { CacheClient, CachectlError } from './index.ts';
 import { CacheNamespace } from './namespace.ts';

@@ -14,7 +14,7 @@ import {
   TracerProvider,
 } from '@opentelemetry/sdk-trace';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startCachectl, type Started } from '../../test/support/cachectl.ts';
+import { startCachectl, type Started } from '../../test/harness/cachectl.ts';
 import { connect, type CacheClient } from './connect.ts';
 import { instrument } from './otel.ts';
 

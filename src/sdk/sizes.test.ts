@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { startCachectl } from '../../test/support/cachectl.ts';
-import { patternBytes, sizeSweep } from '../../test/support/size-sweep.ts';
+import { startCachectl } from '../../test/harness/cachectl.ts';
+import { patternBytes, sizeSweep } from '../../test/harness/size-sweep.ts';
 import { connect } from './connect.ts';
 
 test('values of any size come back intact from a real node', async () => {

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { startCacheNode } from '../support/cache-node.ts';
-import { EFFORT } from '../support/effort.ts';
-import { startProxiedCluster } from '../support/proxied-cluster.ts';
-import { WireClient } from '../support/wire-client.ts';
+import { startCacheNode } from '../harness/cache-node.ts';
+import { EFFORT } from '../harness/effort.ts';
+import { startProxiedCluster } from '../harness/proxied-cluster.ts';
+import { WireClient } from '../harness/wire-client.ts';
 import { send } from './deployment.ts';
 import { startProduction, startStandalone, type ClusterShape } from './shapes.ts';
-import { until } from './until.ts';
+import { until } from '../harness/until.ts';
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 

@@ -11,12 +11,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { listCommands } from '../../scripts/docs/commands.ts';
 import { testFiles } from '../../src/base/runtime/node/tls/test-support.ts';
-import { startCachectl, type Started } from '../support/cachectl.ts';
-import { freeBasePort, freePort } from '../support/redis-server.ts';
-import { WireClient } from '../support/wire-client.ts';
-import { COLLECTIONS, largeCollections } from '../transfer/data.ts';
+import { startCachectl, type Started } from '../harness/cachectl.ts';
+import { freeBasePort, freePort } from '../harness/redis-server.ts';
+import { WireClient } from '../harness/wire-client.ts';
+import { COLLECTIONS, largeCollections } from '../processes/transfer/data.ts';
 import { startProduction } from './shapes.ts';
-import { until } from './until.ts';
+import { until } from '../harness/until.ts';
 
 const FAILING_SCENARIO = `
 version: 2
@@ -290,7 +290,7 @@ test('meta peers and snapshots', async () => {
   expect(await run('meta set-failover --wait forever')).toContain('wait forever, failback on');
   expect(await run('meta set-failover --wait 10s')).toContain('wait 10s, failback on');
   expect(await run('upgrade finalize --yes')).toContain('feature version');
-  // The metadata is already there. test/meta migrates it between real stores.
+  // The metadata is already there. test/processes/meta migrates it between real stores.
   expect(await run('meta migrate --to embedded --yes', {}, 6)).toContain('already');
 });
 

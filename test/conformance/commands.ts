@@ -9,7 +9,7 @@ import { INTERNAL, type Guard } from './guards.ts';
 import { ALL_KEYS, comparable, LONG_KEY, type Reference } from './reference.ts';
 import { sample } from './sample.ts';
 import type { Account } from './shapes.ts';
-import { until } from './until.ts';
+import { until } from '../harness/until.ts';
 import { ask, canSend, FORMS, type Form } from './ways.ts';
 
 export interface Matrix {

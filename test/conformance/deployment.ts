@@ -1,9 +1,9 @@
 /** A running shape as the matrix uses it: the routes to one shard, and what an operator can change. */
 import { inspect } from 'node:util';
-import type { WireClient } from '../support/wire-client.ts';
+import type { WireClient } from '../harness/wire-client.ts';
 import { DESCRIBE, KEYS, LIBRARY, LOAD, NO_PADDING, SCRIPT } from './examples.ts';
 import { ClusterShape, TAG, type Account, type Login, type Shape } from './shapes.ts';
-import { until } from './until.ts';
+import { until } from '../harness/until.ts';
 
 /** `forwarded`: to the former primary, which forwards pipelined requests to the new one. */
 export type Route = 'direct' | 'forwarded' | 'proxy';

@@ -1,11 +1,11 @@
 /** Tenants at their quotas in the production shape: TLS, proxies and an ACL user. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { DumpWriter } from '../../src/base/rdb/index.ts';
-import { startCacheNode } from '../support/cache-node.ts';
-import { clientOf, collectionOf, itemsOf, send } from '../transfer/data.ts';
-import { run, urlOf } from '../transfer/run.ts';
+import { startCacheNode } from '../harness/cache-node.ts';
+import { clientOf, collectionOf, itemsOf, send } from '../processes/transfer/data.ts';
+import { run, urlOf } from '../processes/transfer/run.ts';
 import { startProduction, type ClusterShape } from './shapes.ts';
-import { until } from './until.ts';
+import { until } from '../harness/until.ts';
 
 const MIB = 1024 ** 2;
 

@@ -1,9 +1,9 @@
 /** Functions, and the commands whose effects are easy to replicate wrongly, in the production shape. */
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import type { WireClient } from '../support/wire-client.ts';
+import type { WireClient } from '../harness/wire-client.ts';
 import { send } from './deployment.ts';
 import { startProduction, TAG, type ClusterShape, type Login } from './shapes.ts';
-import { until } from './until.ts';
+import { until } from '../harness/until.ts';
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 

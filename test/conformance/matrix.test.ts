@@ -1,8 +1,8 @@
 /** The conformance matrix. Each shape is started once, and all checks run against it. */
 import assert from 'node:assert/strict';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { EFFORT } from '../support/effort.ts';
-import { redisServerIsMissing } from '../support/redis-server.ts';
+import { EFFORT } from '../harness/effort.ts';
+import { redisServerIsMissing } from '../harness/redis-server.ts';
 import { CHANGES, checkBlocked, NO_CHANGE } from './blocking.ts';
 import {
   checkOthers,

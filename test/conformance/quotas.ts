@@ -4,7 +4,7 @@ import { isError, send } from './deployment.ts';
 import { KEYS } from './examples.ts';
 import { clusterOf } from './guards.ts';
 import { sample } from './sample.ts';
-import { until } from './until.ts';
+import { until } from '../harness/until.ts';
 import { ask, canSend } from './ways.ts';
 
 const ELEMENT = 'x'.repeat(16 * 1024);

@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startCachectl } from '../support/cachectl.ts';
+import { startCachectl } from '../harness/cachectl.ts';
 
 const HOST = '127.0.0.1';
 

@@ -2,7 +2,7 @@
  * What a request does without any guard: its outcome on a separate standalone node, which the
  * differential tests compare with Redis. It decides which requests a guard has to stop.
  */
-import type { WireClient } from '../support/wire-client.ts';
+import type { WireClient } from '../harness/wire-client.ts';
 import { describeData, load } from './deployment.ts';
 import { KEYS, NO_PADDING, type Example } from './examples.ts';
 import { ask, type Form } from './ways.ts';

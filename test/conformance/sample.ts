@@ -1,6 +1,6 @@
 /** `npm test` runs a seeded sample of the matrix; with a higher `EFFORT`, all of it runs. */
 import { createHash } from 'node:crypto';
-import { EFFORT } from '../support/effort.ts';
+import { EFFORT } from '../harness/effort.ts';
 
 const SEED = process.env['CACHECTL_TEST_SEED'] ?? '1';
 export const IS_WHOLE = EFFORT > 1;

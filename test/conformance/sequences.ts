@@ -4,13 +4,13 @@
  */
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { EFFORT } from '../support/effort.ts';
-import { startRedisServer } from '../support/redis-server.ts';
-import { WireClient } from '../support/wire-client.ts';
+import { EFFORT } from '../harness/effort.ts';
+import { startRedisServer } from '../harness/redis-server.ts';
+import { WireClient } from '../harness/wire-client.ts';
 import type { Matrix } from './commands.ts';
 import { isError, send, type Deployment, type Route } from './deployment.ts';
 import { TAG, type Account } from './shapes.ts';
-import { until } from './until.ts';
+import { until } from '../harness/until.ts';
 
 const CONNECTIONS = 3;
 const RUNS = 6;

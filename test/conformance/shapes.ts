@@ -14,16 +14,16 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DEFAULT_TENANT, slotOfKey } from '../../src/model/index.ts';
 import type { OperationInput } from '../../src/meta/admin/index.ts';
-import { startCachectl, type Started } from '../support/cachectl.ts';
+import { startCachectl, type Started } from '../harness/cachectl.ts';
 import {
   ClusterProcesses,
   type ClusterShape as ProcessesShape,
   type Part,
-} from '../support/cluster-processes.ts';
-import { freeBasePort, freePort } from '../support/redis-server.ts';
-import { WireClient } from '../support/wire-client.ts';
+} from '../harness/cluster-processes.ts';
+import { freeBasePort, freePort } from '../harness/redis-server.ts';
+import { WireClient } from '../harness/wire-client.ts';
 import { initCluster } from './recipe.ts';
-import { until } from './until.ts';
+import { until } from '../harness/until.ts';
 
 /** Keys that contain this hash tag are in the shard that `switchShard` moves. */
 export const TAG = '{t}';

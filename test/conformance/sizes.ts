@@ -1,7 +1,7 @@
 /** Sizes on a logarithmic scale up to each limit: all of them work, and one more is refused. */
 import assert from 'node:assert/strict';
-import { patternBytes, sizeSweep } from '../support/size-sweep.ts';
-import type { Request, WireClient } from '../support/wire-client.ts';
+import { patternBytes, sizeSweep } from '../harness/size-sweep.ts';
+import type { Request, WireClient } from '../harness/wire-client.ts';
 import type { Matrix } from './commands.ts';
 import { IS_WHOLE, sample } from './sample.ts';
 import { TAG } from './shapes.ts';

@@ -1,5 +1,5 @@
 /** How a command is sent: a route to its shard, and a form. Together they give all the six ways. */
-import { elementsOf, type WireClient } from '../support/wire-client.ts';
+import { elementsOf, type WireClient } from '../harness/wire-client.ts';
 import { isError, send, type Route } from './deployment.ts';
 import type { Example } from './examples.ts';
 import { TAG } from './shapes.ts';

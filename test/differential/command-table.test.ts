@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { commandNames, COMMANDS } from '../../src/node/commands/index.ts';
 import { parseSyntax, type SyntaxArgument } from '../../src/node/commands/algorithms/syntax.ts';
-import { redisServerIsMissing } from '../support/redis-server.ts';
-import { elementsOf, WireClient } from '../support/wire-client.ts';
+import { redisServerIsMissing } from '../harness/redis-server.ts';
+import { elementsOf, WireClient } from '../harness/wire-client.ts';
 import { Pair } from './pair.ts';
 
 type Value = string | Value[];

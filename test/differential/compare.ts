@@ -1,5 +1,5 @@
 /** When two replies to the same request count as equal. */
-import { elementsOf } from '../support/wire-client.ts';
+import { elementsOf } from '../harness/wire-client.ts';
 import { meantDifference, withShortNumbers } from './differences.ts';
 
 /** Whether two replies that are no errors are alike, for what was asked. */

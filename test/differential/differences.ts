@@ -4,7 +4,7 @@
  * `docs/differences.md` is made of this table, the comparison tolerates what is in it and nothing
  * else, and each entry's example is run to show that the difference is there.
  */
-import { elementsOf } from '../support/wire-client.ts';
+import { elementsOf } from '../harness/wire-client.ts';
 
 export interface MeantDifference {
   /** The commands it concerns, in lower case. */

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { redisServerIsMissing } from '../support/redis-server.ts';
-import { WireClient } from '../support/wire-client.ts';
+import { redisServerIsMissing } from '../harness/redis-server.ts';
+import { WireClient } from '../harness/wire-client.ts';
 import { compareReplies } from './compare.ts';
 import { DIFFERENCES } from './differences.ts';
 import { EXAMPLES, exampleSequences } from './examples.ts';

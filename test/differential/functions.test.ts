@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { redisServerIsMissing } from '../support/redis-server.ts';
-import { WireClient } from '../support/wire-client.ts';
+import { redisServerIsMissing } from '../harness/redis-server.ts';
+import { WireClient } from '../harness/wire-client.ts';
 import { Pair } from './pair.ts';
 
 const library = (name: string, body: string): string => `#!lua name=${name}\n${body}`;

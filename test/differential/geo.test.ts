@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, test } from 'vitest';
-import { EFFORT } from '../support/effort.ts';
-import { redisServerIsMissing } from '../support/redis-server.ts';
+import { EFFORT } from '../harness/effort.ts';
+import { redisServerIsMissing } from '../harness/redis-server.ts';
 import { Pair } from './pair.ts';
 
 const LATITUDE_MAX = 85.05;

@@ -1,9 +1,9 @@
 /** A cache node and a real `redis-server`, asked the same. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startCacheNode, type RunningNode } from '../support/cache-node.ts';
-import { startProxiedCluster } from '../support/proxied-cluster.ts';
-import { startRedisServer, type RedisServer } from '../support/redis-server.ts';
-import { WireClient } from '../support/wire-client.ts';
+import { startCacheNode, type RunningNode } from '../harness/cache-node.ts';
+import { startProxiedCluster } from '../harness/proxied-cluster.ts';
+import { startRedisServer, type RedisServer } from '../harness/redis-server.ts';
+import { WireClient } from '../harness/wire-client.ts';
 import { compareReplies } from './compare.ts';
 import type { Sequence, Step, Token } from './requests.ts';
 

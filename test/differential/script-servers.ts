@@ -5,9 +5,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as fc from 'fast-check';
-import { startCachectl, type Started } from '../support/cachectl.ts';
-import { startRedisServer, type RedisServer } from '../support/redis-server.ts';
-import { WireClient } from '../support/wire-client.ts';
+import { startCachectl, type Started } from '../harness/cachectl.ts';
+import { startRedisServer, type RedisServer } from '../harness/redis-server.ts';
+import { WireClient } from '../harness/wire-client.ts';
 import type { ScriptOfCalls } from './script-calls.ts';
 
 const SCRIPT_MS_MAX = 200;

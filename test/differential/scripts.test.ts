@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { EFFORT } from '../support/effort.ts';
-import { redisServerIsMissing } from '../support/redis-server.ts';
+import { EFFORT } from '../harness/effort.ts';
+import { redisServerIsMissing } from '../harness/redis-server.ts';
 import { heavyScripts, scriptsOfCalls } from './script-calls.ts';
 import { checkScripts, ScriptServers } from './script-servers.ts';
 

@@ -3,8 +3,8 @@
  * node and to `redis-server`.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { redisServerIsMissing } from '../support/redis-server.ts';
-import { WireClient, type Request } from '../support/wire-client.ts';
+import { redisServerIsMissing } from '../harness/redis-server.ts';
+import { WireClient, type Request } from '../harness/wire-client.ts';
 import { Pair } from './pair.ts';
 
 /** An object as Java writes it: no text. */

@@ -10,12 +10,12 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import {
   type RedisServer,
   redisServerIsMissing,
   startRedisServer,
-} from '../../../test/support/redis-server.ts';
+} from '../../../test/harness/redis-server.ts';
 import { OutputBuffer } from '../runtime/index.ts';
 import { encodeRequest, REQUEST_LIMITS, writeError } from './index.ts';
 import { argument, latin1, multibulk, transcriptOf } from './test-support.ts';

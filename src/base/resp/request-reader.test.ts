@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { EFFORT } from '../../../test/support/effort.ts';
-import { patternBytes, sizeSweep } from '../../../test/support/size-sweep.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
+import { patternBytes, sizeSweep } from '../../../test/harness/size-sweep.ts';
 import {
   INCOMPLETE,
   OVERSIZED,

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { patternBytes, sizeSweep } from '../../../test/support/size-sweep.ts';
+import { patternBytes, sizeSweep } from '../../../test/harness/size-sweep.ts';
 import { createRuntime } from '../runtime/node/index.ts';
 import { type Connection, OutputBuffer, type Runtime } from '../runtime/index.ts';
 import { encodeRequest } from '../resp/index.ts';

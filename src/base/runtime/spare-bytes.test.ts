@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { sizeSweep } from '../../../test/support/size-sweep.ts';
+import { sizeSweep } from '../../../test/harness/size-sweep.ts';
 import { giveBytes, takeBytes } from './spare-bytes.ts';
 
 test.each([4096, 64 * 1024, 1024 * 1024, 8 * 1024 * 1024])(

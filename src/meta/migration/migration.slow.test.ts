@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import { put } from '../store/test-support.ts';
 import type { MetaPeer } from '../index.ts';
 import type { SimProcess } from '../../sim/index.ts';

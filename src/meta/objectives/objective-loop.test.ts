@@ -1,7 +1,7 @@
 import { deepEqual } from 'node:assert/strict';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import {
   LATENCY_BOUNDS_MS,
   METADATA_KEYS,

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import { asEpoch, type NodeId } from '../ids.ts';
 import { replicaSet, shardMapFault, type ShardMap } from '../shard-map.ts';
 import { topologyOf, type PlacementNode } from './ideal.ts';

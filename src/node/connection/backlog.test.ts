@@ -1,7 +1,7 @@
 /** Keys of requests that wait for another turn are looked up ahead, in memory that is then reused. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import { encodeRequest } from '../../base/resp/index.ts';
 import { OutputBuffer, type Connection } from '../../base/runtime/index.ts';
 import { NodeWorld } from '../test-support.ts';

@@ -1,7 +1,7 @@
 /** Full memory never cuts a command, a transaction or a script in half. */
 import { describe, expect, test } from 'vitest';
-import { startCacheNode } from '../../../test/support/cache-node.ts';
-import { WireClient } from '../../../test/support/wire-client.ts';
+import { startCacheNode } from '../../../test/harness/cache-node.ts';
+import { WireClient } from '../../../test/harness/wire-client.ts';
 import { COMMANDS } from '../commands/index.ts';
 import { NodeWorld } from '../test-support.ts';
 

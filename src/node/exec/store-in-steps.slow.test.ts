@@ -1,7 +1,7 @@
 /** A full standalone node does not evict a collection while it stores it in steps. */
 import { expect, test } from 'vitest';
-import { startCacheNode } from '../../../test/support/cache-node.ts';
-import { WireClient } from '../../../test/support/wire-client.ts';
+import { startCacheNode } from '../../../test/harness/cache-node.ts';
+import { WireClient } from '../../../test/harness/wire-client.ts';
 import { POLICY_NAMES, type PolicyName } from '../../engine/index.ts';
 import { DumpWriter } from '../../base/rdb/index.ts';
 

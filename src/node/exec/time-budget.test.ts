@@ -1,7 +1,7 @@
 /** Time limits stop a transaction or a script before its first write, and afterwards only the hard one does. */
 import { describe, expect, test } from 'vitest';
-import { startCacheNode } from '../../../test/support/cache-node.ts';
-import { WireClient } from '../../../test/support/wire-client.ts';
+import { startCacheNode } from '../../../test/harness/cache-node.ts';
+import { WireClient } from '../../../test/harness/wire-client.ts';
 import { SCRIPT_STEPS_A_MS } from '../../sim/kernel/script-time.ts';
 import { NodeWorld } from '../test-support.ts';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import { asShardId } from '../../model/index.ts';
 import { withView } from '../../base/runtime/index.ts';
 import { FIRST_EPOCH, NodeWorld } from '../test-support.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import { Backlog, BacklogPool } from './backlog.ts';
 
 /** More than a chunk of the largest kind, so that those that went are used again. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import { asEpoch, asShardId, SLOT_COUNT } from '../../model/index.ts';
 import { Engine } from '../../engine/index.ts';
 import { giveBytes, POOLED_BYTES_MIN, takeAtLeast, withView } from '../../base/runtime/index.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import { findViolation, TURNS, World, worldOf } from './world.ts';
 
 test('a cluster keeps all of its promises through crashes, cuts and changes of membership', () => {

@@ -1,8 +1,8 @@
 /** Reads of hot keys: what may answer them, and for how long; and servers that know of none. */
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { startCacheNode } from '../../../test/support/cache-node.ts';
-import { redisServerIsMissing, startRedisServer } from '../../../test/support/redis-server.ts';
+import { startCacheNode } from '../../../test/harness/cache-node.ts';
+import { redisServerIsMissing, startRedisServer } from '../../../test/harness/redis-server.ts';
 import { replyText } from '../../base/resp/index.ts';
 import { connect } from '../connect.ts';
 import { HotReads } from './hot-reads.ts';

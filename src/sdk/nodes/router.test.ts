@@ -1,7 +1,7 @@
 import { strictEqual } from 'node:assert/strict';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import { slotOfKey } from '../../model/index.ts';
 import type { CacheOptions } from '../options.ts';
 import {

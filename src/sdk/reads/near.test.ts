@@ -1,7 +1,7 @@
 /** The near cache, on a real node and behind a network that is cut. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startCachectl, type Started } from '../../../test/support/cachectl.ts';
-import { redisServerIsMissing, startRedisServer } from '../../../test/support/redis-server.ts';
+import { startCachectl, type Started } from '../../../test/harness/cachectl.ts';
+import { redisServerIsMissing, startRedisServer } from '../../../test/harness/redis-server.ts';
 import { clientRuntime } from '../../base/runtime/node/client.ts';
 import { connect } from '../connect.ts';
 import { CacheClient } from '../index.ts';

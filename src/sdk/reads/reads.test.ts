@@ -2,8 +2,8 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { getEventListeners } from 'node:events';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, test, vi } from 'vitest';
-import { startCachectl } from '../../../test/support/cachectl.ts';
-import { redisServerIsMissing, startRedisServer } from '../../../test/support/redis-server.ts';
+import { startCachectl } from '../../../test/harness/cachectl.ts';
+import { redisServerIsMissing, startRedisServer } from '../../../test/harness/redis-server.ts';
 import { connect } from '../connect.ts';
 import { type CacheClient, codecs } from '../index.ts';
 

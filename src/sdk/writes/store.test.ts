@@ -1,7 +1,7 @@
 /** Writes that a source has to see, on a node and on a Redis. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { startCachectl } from '../../../test/support/cachectl.ts';
-import { redisServerIsMissing, startRedisServer } from '../../../test/support/redis-server.ts';
+import { startCachectl } from '../../../test/harness/cachectl.ts';
+import { redisServerIsMissing, startRedisServer } from '../../../test/harness/redis-server.ts';
 import { connect } from '../connect.ts';
 import type { CacheClient, CacheStore, StoreOptions, Write } from '../index.ts';
 

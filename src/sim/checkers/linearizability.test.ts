@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import { checkLinearizable } from './linearizability.ts';
 import { explainViolation } from './linearizability-explain.ts';
 import {

@@ -1,7 +1,7 @@
 /** The share of the campaigns of the whole cluster that every run of the tests does. */
 import { availableParallelism } from 'node:os';
 import { expect, test } from 'vitest';
-import { IS_CAMPAIGN } from '../../../test/support/effort.ts';
+import { IS_CAMPAIGN } from '../../../test/harness/effort.ts';
 import { runCampaign } from './index.ts';
 
 const SEEDS = IS_CAMPAIGN ? 90 : 30;

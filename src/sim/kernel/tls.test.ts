@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import { clusterWorld } from '../worlds/cluster/index.ts';
 import { runScenario } from '../runner/run.ts';
 import { meet, type SimTls } from './tls.ts';

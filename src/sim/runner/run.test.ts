@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import { runScenario } from './run.ts';
 import { copyWorld } from '../test-support.ts';
 import { Divergence } from '../kernel/trace.ts';

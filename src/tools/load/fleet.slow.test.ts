@@ -7,7 +7,7 @@ import {
   freePort,
   redisServerIsMissing,
   startRedisServer,
-} from '../../../test/support/redis-server.ts';
+} from '../../../test/harness/redis-server.ts';
 import { Fleet, type FleetPlan, type LoadOrder, type Tally, type Workload } from './index.ts';
 
 const workload: Workload = {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { EFFORT } from '../../../test/support/effort.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
 import { evictionPolicySchema, GUARDRAIL_MODES, PRIORITIES } from '../../model/index.ts';
 import { ManifestWorld } from './test-support.ts';
 

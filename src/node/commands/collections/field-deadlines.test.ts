@@ -1,7 +1,7 @@
 /** Fields of hashes with deadlines, as a client sees them: beside a model, and in Redis' words. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../test/harness/effort.ts';
 import type { Connection } from '../../../base/runtime/index.ts';
 import { OutputBuffer } from '../../../base/runtime/index.ts';
 import { encodeRequest } from '../../../base/resp/index.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../test/harness/effort.ts';
 import { Engine, Journal } from '../../../engine/index.ts';
 import { DumpWriter } from '../../../base/rdb/index.ts';
 import { encodeRequest } from '../../../base/resp/index.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { startCacheNode } from '../../../../test/support/cache-node.ts';
-import { WireClient } from '../../../../test/support/wire-client.ts';
+import { startCacheNode } from '../../../../test/harness/cache-node.ts';
+import { WireClient } from '../../../../test/harness/wire-client.ts';
 
 const NAMES = Array.from({ length: 2000 }, (_, at) => `f${at}`);
 

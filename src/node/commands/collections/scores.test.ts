@@ -1,7 +1,7 @@
 import { strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { it } from 'vitest';
-import { EFFORT } from '../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../test/harness/effort.ts';
 import { Arguments, requestOf } from '../../exec/request.ts';
 import { parseDouble, parseScore } from './scores.ts';
 

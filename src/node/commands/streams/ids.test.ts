@@ -1,7 +1,7 @@
 import { strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { it } from 'vitest';
-import { EFFORT } from '../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../test/harness/effort.ts';
 import { newId } from '../../../engine/index.ts';
 import { OutputBuffer } from '../../../base/runtime/index.ts';
 import { Arguments, requestOf } from '../../exec/request.ts';

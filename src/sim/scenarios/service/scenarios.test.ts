@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { EFFORT, IS_CAMPAIGN } from '../../../../test/support/effort.ts';
+import { EFFORT, IS_CAMPAIGN } from '../../../../test/harness/effort.ts';
 import { runScenarioAsync } from '../../runner/run.ts';
 import { parseScenarioFile } from '../scenario-file.ts';
 import { WORLDS } from '../../worlds/index.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../test/harness/effort.ts';
 import { explainScenario } from '../../runner/explain.ts';
 import { parseScenarioFile } from '../scenario-file.ts';
 import { runScenarioAsync } from '../../runner/run.ts';

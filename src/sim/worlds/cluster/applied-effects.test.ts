@@ -1,6 +1,6 @@
 /** Effects that are large, refused or interrupted on their way to a replica. */
 import { expect, test } from 'vitest';
-import { patternBytes, sizeSweep } from '../../../../test/support/size-sweep.ts';
+import { patternBytes, sizeSweep } from '../../../../test/harness/size-sweep.ts';
 import { idOf, TestWorld } from './test-support.ts';
 
 test('values of any size reach a replica by the stream and by a full sync', () => {

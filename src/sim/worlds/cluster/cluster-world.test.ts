@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { EFFORT, IS_CAMPAIGN } from '../../../../test/support/effort.ts';
-import { findSeed } from '../../../../test/support/find-seed.ts';
+import { EFFORT, IS_CAMPAIGN } from '../../../../test/harness/effort.ts';
+import { findSeed } from '../../../../test/harness/find-seed.ts';
 import { runScenario } from '../../runner/run.ts';
 import { parseScenarioFile } from '../../scenarios/scenario-file.ts';
 import { scenarioSchema } from '../../runner/scenario.ts';

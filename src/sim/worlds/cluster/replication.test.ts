@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { EFFORT } from '../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../test/harness/effort.ts';
 import { asEpoch } from '../../../model/index.ts';
 import type { PolicyName } from '../../../engine/index.ts';
 import type { ReplicationRules } from '../../../node/replication/index.ts';

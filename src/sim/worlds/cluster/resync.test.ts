@@ -1,7 +1,7 @@
 /** A replica that needs a new full sync may be promoted at any point of it. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../test/harness/effort.ts';
 import { asEpoch, asShardId, slotOfKey } from '../../../model/index.ts';
 import { shardsBySlot } from '../../../node/replication/index.ts';
 import { idOf, TestWorld } from './test-support.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../test/harness/effort.ts';
 import type { LeaseTimes } from '../../../model/index.ts';
 import { asPeerId } from '../../../raft/index.ts';
 import { runScenario } from '../../runner/run.ts';

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../../test/support/effort.ts';
-import { findSeed } from '../../../../test/support/find-seed.ts';
+import { EFFORT } from '../../../../test/harness/effort.ts';
+import { findSeed } from '../../../../test/harness/find-seed.ts';
 import { MUTANTS } from '../../../raft/testing/mutants.ts';
 import { parseScenarioFile } from '../../scenarios/scenario-file.ts';
 import { runScenario } from '../../runner/run.ts';

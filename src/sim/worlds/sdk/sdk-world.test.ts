@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../test/harness/effort.ts';
 import { NEVER } from '../../kernel/keyed-random.ts';
 import { runScenarioAsync } from '../../runner/run.ts';
 import { scenarioSchema } from '../../runner/scenario.ts';

@@ -1,7 +1,7 @@
 /** `cluster stop`, and restarts of single nodes, with crashes, disk faults and old files. */
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
-import { EFFORT, IS_CAMPAIGN } from '../../../../test/support/effort.ts';
+import { EFFORT, IS_CAMPAIGN } from '../../../../test/harness/effort.ts';
 import { DATA_FILE, type WarmRestartRules } from '../../../node/index.ts';
 import { NODES } from '../cluster/scripted/test-support.ts';
 import type { DiskImage } from '../../kernel/disk-files.ts';

@@ -1,7 +1,7 @@
 /** A standalone node that restarts again and again, with the simulator's disk faults. */
 import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
-import { EFFORT, IS_CAMPAIGN } from '../../../../test/support/effort.ts';
+import { EFFORT, IS_CAMPAIGN } from '../../../../test/harness/effort.ts';
 import { DATA_FILE, type WarmRestartRules } from '../../../node/index.ts';
 import { chooseBy } from '../../kernel/crash-states.ts';
 import { Stream, type Draws } from '../../kernel/keyed-random.ts';

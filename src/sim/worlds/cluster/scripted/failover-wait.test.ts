@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { EFFORT } from '../../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../../test/harness/effort.ts';
 import { nodeIdOfName, type Ack } from '../../../../model/index.ts';
 import { ScriptedCluster, type ScriptedOptions } from './test-support.ts';
 

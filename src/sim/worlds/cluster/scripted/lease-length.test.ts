@@ -1,7 +1,7 @@
 /** An operator changes the length of the lease while the cluster runs. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { EFFORT } from '../../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../../test/harness/effort.ts';
 import { heldMs, LEASE_TIMES } from '../../../../model/index.ts';
 import { DUTY } from '../../../../node/index.ts';
 import { META_PEERS, NODES, ScriptedCluster } from './test-support.ts';

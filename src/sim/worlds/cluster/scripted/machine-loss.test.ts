@@ -1,7 +1,7 @@
 /** Failover times in the layout of `init`, where each machine runs a meta peer and a node. */
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
-import { EFFORT } from '../../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../../test/harness/effort.ts';
 import { heldMs, LEASE_TIMES } from '../../../../model/index.ts';
 import type { SimProcess } from '../../../kernel/process.ts';
 import { SHARED_MACHINE } from '../../../kernel/scheduler.ts';

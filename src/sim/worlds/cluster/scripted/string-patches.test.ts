@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../../test/harness/effort.ts';
 import { digestShards, shardsBySlot } from '../../../../node/replication/index.ts';
 import { ScriptedCluster } from './test-support.ts';
 

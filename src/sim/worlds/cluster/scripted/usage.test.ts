@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { EFFORT } from '../../../../../test/support/effort.ts';
+import { EFFORT } from '../../../../../test/harness/effort.ts';
 import { Stream } from '../../../kernel/keyed-random.ts';
 import { META_PEERS, ScriptedCluster } from './test-support.ts';
 

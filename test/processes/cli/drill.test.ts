@@ -1,0 +1,158 @@
+/** `sim capture` on real processes, and `sim drill` as a CI job runs it. */
+import { once } from 'node:events';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Cluster, Redis } from 'ioredis';
+import { afterAll, describe, expect, test } from 'vitest';
+import { SeededRandom } from '../../../src/tools/load/random.ts';
+import { Zipf } from '../../../src/tools/load/zipf.ts';
+import { Source } from '../../../src/sim/scenarios/scenario-source.ts';
+import { readServiceFile } from '../../../src/sim/scenarios/service/index.ts';
+import { startCachectl } from '../../harness/cachectl.ts';
+import { ClusterProcesses } from '../../harness/cluster-processes.ts';
+
+const SLOW = { timeout: 600_000 };
+const directory = mkdtempSync(join(tmpdir(), 'cachectl-drill-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+async function sim(args: readonly string[], environment: Record<string, string> = {}) {
+  await using started = startCachectl(['sim', ...args], environment);
+  return await started.ended();
+}
+
+/** 75% reads of 1,000 keys with a skew of 1, until the signal. */
+async function sendTraffic(client: Cluster | Redis, ttl: string[], signal: AbortSignal) {
+  const [zipf, random] = [new Zipf(1000, 1), new SeededRandom(1)];
+  const write = async (rank: number) =>
+    client.call('SET', `private-key:${rank}`, 'private-value'.padEnd(500, '.'), ...ttl);
+  const next = async (_: unknown, at: number) =>
+    at % 4 === 0 ? write(zipf.draw(random)) : client.get(`private-key:${zipf.draw(random)}`);
+  await Promise.allSettled(Array.from({ length: 1000 }, async (_, rank) => write(rank)));
+  while (!signal.aborted) {
+    await Promise.allSettled(Array.from({ length: 40 }, next));
+    await new Promise((resolve) => setTimeout(resolve, 50));
+  }
+  client.disconnect();
+}
+
+test("a viewer captures each tenant's workload, and no key, value or secret", SLOW, async () => {
+  const adminToken = 'private-admin-token';
+  const shape = { nodes: 2, replicas: 1, metaPeers: 1, adminToken };
+  await using cluster = await ClusterProcesses.start(shape);
+  const proxy = await cluster.startProxy();
+  const { port } = proxy;
+  const shop = await cluster.ask('tenant.create', { name: 'shop', policy: 'lfu' });
+  const blog = await cluster.ask('tenant.create', { name: '2nd_blog' });
+  const viewer = await cluster.ask('token.create', { name: 'ci', role: 'viewer' });
+  const direct = new Cluster(
+    cluster.nodes.map((node) => ({ host: cluster.host, port: node.port })),
+    { redisOptions: { username: 'shop', password: shop.secret } },
+  );
+  const proxied = new Redis(port, cluster.host, { username: '2nd_blog', password: blog.secret });
+  for (const client of [direct, proxied]) client.on('error', () => {});
+  const stop = new AbortController();
+  const traffic = Promise.all([
+    sendTraffic(direct, ['EX', '300'], stop.signal),
+    sendTraffic(proxied, [], stop.signal),
+  ]);
+  const capture = async () => {
+    const args = ['capture', '--for', '2s', '--meta', cluster.meta, '--timeout', '60s'];
+    const { exit, out, words } = await sim(args, { CACHECTL_ADMIN_TOKEN: viewer.secret });
+    expect(exit, words).toBe(0);
+    for (const text of ['private', shop.secret, blog.secret, viewer.secret]) {
+      expect(out).not.toContain(text);
+    }
+    return { words, service: readServiceFile(new Source(out, 'captured.yaml')).service };
+  };
+  const near = (wanted: number, within: number): unknown =>
+    expect.toSatisfy((value: number) => Math.abs(value - wanted) <= within, `about ${wanted}`);
+  const common = { reads: near(0.75, 0.05), skew: near(1, 0.15), size: { from: 500, to: 500 } };
+  try {
+    // The first reports of the nodes include the time in which the keys were written.
+    await expect
+      .poll(async () => (await capture()).service, { timeout: 300_000 })
+      .toMatchObject({
+        cluster: { peers: 1, nodes: 2, proxies: 1, replicas: 1 },
+        tenants: { shop: { policy: 'lfu' }, '2nd_blog': {} },
+        traffic: {
+          shop: { ...common, ttl: 300_000, keys: near(1000, 10) },
+          'n2nd-blog': { ...common, tenant: '2nd_blog', via: 'proxies', ttl: 0 },
+        },
+      });
+  } finally {
+    stop.abort();
+    await traffic;
+  }
+  await cluster.kill(proxy);
+  await expect
+    .poll(async () => (await cluster.ask('cluster.status', {})).proxies, { timeout: 120_000 })
+    .toBeUndefined();
+  await cluster.kill(cluster.nodes[1]);
+  await expect
+    .poll(async () => (await cluster.ask('cluster.status', {})).health, { timeout: 120_000 })
+    .not.toBe('healthy');
+  const { words, service } = await capture();
+  expect(words).toMatch(/Warning: The cluster is (degraded|down)/);
+  expect(words).toContain(`Warning: Proxies have stopped in the last hour: ${proxy.name}.`);
+  expect(service.cluster.nodes).toBe(2);
+});
+
+describe('the CI example', () => {
+  function copy(name: string, replicas: number) {
+    const project = join(directory, name);
+    cpSync(join(import.meta.dirname, '../../../examples/drill-in-ci'), project, {
+      recursive: true,
+    });
+    const read = (file: string): string => readFileSync(join(project, file), 'utf8');
+    const manifest = read('cluster.yaml').replace('replicas: 1', `replicas: ${replicas}`);
+    writeFileSync(join(project, 'cluster.yaml'), manifest);
+    const { scripts } = JSON.parse(read('package.json')) as { scripts: { test: string } };
+    const words = scripts.test.split(' ').slice('cachectl sim'.split(' ').length);
+    return { read, args: words.map((word) => (word.includes('.') ? join(project, word) : word)) };
+  }
+
+  test('passes all eight failures as it is', SLOW, async () => {
+    const { args, read } = copy('unchanged', 1);
+    const { exit, out, words } = await sim([...args, '--jobs', '2']);
+    expect(exit, out + words).toBe(0);
+    expect(words).toContain('100% 8 of 8 failures');
+    expect(out).toMatch(/^node-dies +shop +[0-2]\.\d s +[1-9]\d*00 +[01] +[1-9]\d*00\/s +ok$/m);
+    expect(read('drill.xml')).toContain('tests="8" failures="0"');
+    expect(read('drill.html')).toContain('All results are within the limits');
+  });
+
+  test("fails when the manifest lowers a tenant's replicas to 0", SLOW, async () => {
+    const { args, read } = copy('lowered', 0);
+    const saved = join(directory, 'saved');
+    const { exit, out, words } = await sim([...args, '--only', 'node-dies', '--save', saved]);
+    expect(exit, out + words).toBe(1);
+    expect(words).toContain('lowers the replicas of shop from 1 to 0');
+    expect(out).toMatch(/FAILED: .*\d+ acknowledged writes lost\. Passes with replicas: 1\./);
+    expect(read('drill.xml')).toContain('failures="1"');
+    const text = readFileSync(join(saved, 'node-dies.yaml'), 'utf8');
+    expect(readServiceFile(new Source(text, 'saved')).service).toMatchObject({
+      cluster: { replicas: 0 },
+      timeline: [{ do: 'tenant' }, { do: 'crash' }],
+    });
+  });
+
+  test('names the file and line of a mistake in the manifest, in sim run too', async () => {
+    const { args } = copy('mistaken', -1);
+    for (const command of ['drill', 'run']) {
+      const { exit, words } = await sim([command, args[1]]);
+      expect(words).toContain('cluster.yaml:6: tenants.shop.replicas');
+      expect(exit).toBe(2);
+    }
+  });
+
+  test('stops at Ctrl-C, in the middle of its runs', SLOW, async () => {
+    const { args } = copy('interrupted', 1);
+    await using started = startCachectl(['sim', 'drill', args[1], '--jobs', '1']);
+    if (started.process.stderr !== null) await once(started.process.stderr, 'data');
+    started.process.kill('SIGINT');
+    const { out, words } = await started.ended();
+    expect(out).toBe('');
+    expect(words).not.toContain('8 of 8');
+  });
+});

@@ -1,0 +1,123 @@
+/** The simulator as its users start it: campaigns, files, and what is wrong with them. */
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { afterAll, describe, expect, test } from 'vitest';
+import { startCachectl } from '../../harness/cachectl.ts';
+
+/** Bounded by what is to be done, however busy the machine is. */
+const TIMEOUT_MS = 900_000;
+/** A share of what `npm run campaign` does. */
+const SEEDS = 50;
+const SEEDS_TWICE = 10;
+
+const directory = mkdtempSync(join(tmpdir(), 'cachectl-sim-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+const regressions = join(import.meta.dirname, '../../../scenarios/regressions');
+const regression = join(regressions, 'greeting-altered-on-its-way.json');
+
+interface Campaign {
+  readonly seeds: number;
+  readonly failures: ReadonlyArray<{ readonly seed: number; readonly sentence: string }>;
+  readonly missed: readonly string[];
+  readonly traceHashes: Readonly<Record<string, string>>;
+}
+
+async function run(...args: string[]) {
+  await using started = startCachectl(['sim', ...args]);
+  return await started.ended();
+}
+
+async function campaign(...args: string[]): Promise<Campaign & { readonly exit: number | null }> {
+  const { exit, out, words } = await run('run', ...args, '--json', '--failures', directory);
+  expect(out, words).not.toBe('');
+  const { data } = JSON.parse(out) as { data: readonly [Campaign] };
+  return { ...data[0], exit };
+}
+
+test(
+  `Raft keeps its promises in ${SEEDS} seeds of all faults, and another process sees the same runs`,
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const all = ['raft', '--seeds', String(SEEDS), '--jobs', '2', '--require-points'];
+    const first = await campaign(...all);
+    expect(first.failures).toEqual([]);
+    expect(first.missed).toEqual([]);
+    expect([first.seeds, first.exit]).toEqual([SEEDS, 0]);
+    // On other threads, in another order.
+    const again = await campaign('raft', '--seeds', String(SEEDS_TWICE), '--jobs', '3');
+    expect(Object.keys(again.traceHashes)).toHaveLength(SEEDS_TWICE);
+    expect(first.traceHashes).toMatchObject(again.traceHashes);
+    expect(new Set(Object.values(first.traceHashes)).size).toBe(SEEDS);
+  },
+);
+
+test('a failure that was mended is not found again, and the replay says so', async () => {
+  const { exit, words, out } = await run('replay', regression);
+  expect(out).toContain('The run passes: no-exception is no longer violated');
+  expect(words).toContain('the run differs from the file');
+  expect(exit).toBe(1);
+});
+
+describe('a file that is not as it should be exits with 2, naming line and field', () => {
+  const text = readFileSync(regression, 'utf8');
+
+  test.each([
+    ['run', 'a.yaml', 'version: 9\nworld: raft\n', /a\.yaml:1:\d+: version: is '9'/],
+    ['run', 'b.yaml', 'version: 1\nworld: raft\npeers: many\n', /b\.yaml:3:\d+: peers: /],
+    ['run', 'c.yaml', 'version: 1\nworld: [\n', /c\.yaml:\d+:\d+: /],
+    ['replay', 'd.json', text.replace('"version": 1', '"version": 2'), /d\.json:3:\d+: version: /],
+    [
+      'replay',
+      'e.json',
+      text.replace('"seed": ', '"seed": -'),
+      /e\.json:\d+:\d+: scenario\.seed: /,
+    ],
+    ['shrink', 'f.json', text.slice(0, 200), /f\.json:\d+:\d+: /],
+    ['shrink', 'g.json', '[]', /g\.json/],
+  ])('sim %s %s', async (command, name, content, words) => {
+    const path = join(directory, name);
+    writeFileSync(path, content);
+    const ended = await run(command, path);
+    expect(ended.words).toMatch(words);
+    expect(ended.exit).toBe(2);
+    expect(ended.out).toBe('');
+  });
+
+  test.each([
+    ['run', 'raftt', 'no such world; expected one of raft'],
+    ['run', './missing.yaml', 'missing.yaml: cannot be read'],
+    ['replay', './missing.json', 'missing.json: cannot be read'],
+  ])('sim %s %s, which there is not', async (command, target, words) => {
+    const ended = await run(command, target);
+    expect(ended.words).toContain(words);
+    expect(ended.exit).toBe(2);
+  });
+});
+
+test('a campaign lasts as long as it is told to, and leaves a JUnit file', async () => {
+  const path = join(directory, 'sim.xml');
+  const { exit, out, words } = await run('run', 'raft', '--for', '1s', '--junit', path);
+  expect(exit, words).toBe(0);
+  expect(out).toContain('raft');
+  expect(readFileSync(path, 'utf8')).toMatch(/<testsuite name="sim raft" tests="\d+" failures="0"/);
+});
+
+test.each(['1', '2'])('Ctrl-C abandons the runs under way, with --jobs %s', async (jobs) => {
+  const [failing, long] = ['failing.yaml', 'long.yaml'].map((name) => join(directory, name));
+  const traffic = 'version: 2\ntitle: Shop\ntraffic: { shop: { rate: 400/s } }\n';
+  writeFileSync(failing, `${traffic}seed: 1\nlasts: 1s\nexpect: { all: [failureRate > 50%] }\n`);
+  writeFileSync(long, `${traffic}lasts: 10m\n`);
+  const flags = ['--seeds', '2', '--jobs', jobs, '--json', '--failures', directory];
+  await using started = startCachectl(['sim', 'run', failing, long, ...flags]);
+  // The report of the first file's failure shows that the second is about to begin.
+  await once(started.process.stderr ?? started.process, 'data');
+  await setTimeout(300);
+  started.process.kill('SIGINT');
+  const { exit, out, words } = await started.ended();
+  expect(exit, words).toBe(130);
+  const { data } = JSON.parse(out) as { data: readonly Campaign[] };
+  expect(data.map(({ seeds }) => seeds).filter((seeds) => seeds > 0)).toEqual([1]);
+});

@@ -1,0 +1,43 @@
+/** A cluster at IPv6 addresses: what it prints can be given to it, and all find each other. */
+import { once } from 'node:events';
+import { networkInterfaces } from 'node:os';
+import { Redis } from 'ioredis';
+import { expect, test } from 'vitest';
+import { ClusterProcesses } from '../../harness/cluster-processes.ts';
+import { run } from '../../harness/control-plane.ts';
+
+const HOST = '::1';
+const hasIpv6 = Object.values(networkInterfaces())
+  .flat()
+  .some((one) => one?.address === HOST);
+
+test.skipIf(!hasIpv6)('peers, a node and commands meet at [::1]', async () => {
+  const nodeFlags = ['--memory', '32mb'];
+  await using cluster = await ClusterProcesses.start({
+    nodes: 1,
+    replicas: 0,
+    host: HOST,
+    nodeFlags,
+  });
+  const status = await cluster.cachectl('status');
+  expect(status.output).toContain('3 of 3 peers');
+  const [{ port }] = cluster.nodes;
+  const at = ['--address', `[${HOST}]:${port}`];
+  expect((await run(['kv', 'set', 'here', 'six', ...at])).exit).toBe(0);
+  expect((await run(['kv', 'get', 'here', ...at])).out).toBe('six');
+  // Clients are listed, and ended, by such addresses, too.
+  const client = new Redis({ host: HOST, port, retryStrategy: () => null });
+  const other = new Redis({ host: HOST, port });
+  const closed = once(client, 'end');
+  const own = / addr=(\S+)/.exec(
+    String(await client.client('LIST', 'ID', await client.client('ID'))),
+  );
+  expect(own?.[1]).toMatch(/^\[::1\]:\d+$/);
+  expect(await other.client('KILL', 'ADDR', own?.[1] ?? '')).toBe(1);
+  await closed;
+  other.disconnect();
+  // As they are printed: each can be asked, also one that does not lead.
+  const peers = await cluster.cachectl('meta', 'peers');
+  const places = peers.data.match(/\[::1\]:\d+/g) ?? [];
+  expect(places.toSorted()).toEqual(cluster.meta.split(',').toSorted());
+});

@@ -1,0 +1,214 @@
+/** What Prometheus would read of real processes. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { request } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, describe, expect, test } from 'vitest';
+import { exchange, startCachectl } from '../../harness/cachectl.ts';
+import { freePort } from '../../harness/redis-server.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'cachectl-metrics-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+async function ask(port: number, path: string, headers: Readonly<Record<string, string>> = {}) {
+  return new Promise<{ status: number | undefined; type: string | undefined; body: string }>(
+    (resolve, reject) => {
+      const asked = request({ host: '127.0.0.1', port, path, headers }, (response) => {
+        const { statusCode: status, headers: given } = response;
+        text(response).then(
+          (body) => resolve({ status, type: given['content-type'], body }),
+          reject,
+        );
+      });
+      asked.on('error', reject).end();
+    },
+  );
+}
+
+const SAMPLE = /^([a-zA-Z_:][\w:]*)(?:\{((?:[a-zA-Z_]\w*="(?:[^"\\\n]|\\[\\n"])*",?)*)\})? (\S+)$/;
+
+/** Samples by their names with labels, as they stand there. Refuses what Prometheus would refuse. */
+function parse(page: string): ReadonlyMap<string, number> {
+  const samples = new Map<string, number>();
+  const families = new Set<string>();
+  let family = '';
+  for (const line of page.trimEnd().split('\n')) {
+    const [, name] = /^# TYPE (\S+) (?:counter|gauge|histogram|summary)$/.exec(line) ?? [];
+    if (name !== undefined) {
+      expect(families, line).not.toContain(name);
+      families.add((family = name));
+    }
+    if (line.startsWith('#')) continue;
+    const [, series = '', labels = '', value] = SAMPLE.exec(line) ?? [];
+    expect(series.startsWith(family) && series !== '', line).toBe(true);
+    const key = `${series}{${labels}}`;
+    expect(samples.has(key), line).toBe(false);
+    const number = Number(value.replace('Inf', 'Infinity'));
+    expect(Number.isNaN(number) && value !== 'NaN', line).toBe(false);
+    samples.set(key, number);
+  }
+  return samples;
+}
+
+async function scrape(port: number, headers: Readonly<Record<string, string>> = {}) {
+  const { status, body } = await ask(port, '/metrics', headers);
+  expect(status, body).toBe(200);
+  return parse(body);
+}
+
+/** Scrapes until it is so: pages are kept for a while. */
+async function scrapeUntil(port: number, isSo: (samples: ReadonlyMap<string, number>) => boolean) {
+  let samples = await scrape(port);
+  for (let attempt = 0; attempt < 300 && !isSo(samples); attempt++) {
+    await sleep(100);
+    samples = await scrape(port);
+  }
+  const seen = [...samples].filter(([name]) => /^cachectl_(?!command)/.test(name));
+  expect(isSo(samples), seen.join('\n')).toBe(true);
+  return samples;
+}
+
+describe('the metrics of a node that stands alone', () => {
+  test('count what clients did, in both formats', async () => {
+    const [port, http] = [await freePort(), await freePort()];
+    const at = ['--listen', `127.0.0.1:${port}`, '--http', `127.0.0.1:${http}`];
+    await using node = startCachectl(['node', 'start', ...at, '--memory', '32mb']);
+    await node.line(/serves/);
+    const commands =
+      'SET a 1\r\nGET a\r\nGET a\r\nGET b\r\nSET t x PX 1\r\nINCR t\r\nNOPE\r\nQUIT\r\n';
+    await exchange(port, commands, Infinity);
+    const samples = await scrapeUntil(http, (it) =>
+      it.has(`cachectl_error_replies_total{code="ERR"}`),
+    );
+    expect(samples.get('cachectl_hits_total{tenant="default"}')).toBeGreaterThanOrEqual(2);
+    expect(samples.get('cachectl_misses_total{tenant="default"}')).toBeGreaterThanOrEqual(1);
+    expect(samples.get('cachectl_commands_total{command="get",family="string"}')).toBe(3);
+    expect(samples.get('cachectl_operations_total{tenant="default",family="string"}')).toBe(6);
+    expect(samples.get('cachectl_connections_accepted_total{}')).toBe(1);
+    expect(samples.get('cachectl_memory_limit_bytes{}')).toBe(32 * 1024 ** 2);
+    expect(samples.get('process_resident_memory_bytes{}')).toBeGreaterThan(1e6);
+
+    const buckets = [...samples].filter(([name]) =>
+      name.startsWith('cachectl_command_duration_seconds_bucket{command="get"'),
+    );
+    const counts = buckets.map(([, count]) => count);
+    expect(counts).toEqual(counts.toSorted((one, other) => one - other));
+    const count = samples.get('cachectl_command_duration_seconds_count{command="get"}');
+    expect(count).toBeGreaterThan(0);
+    expect(counts.at(-1)).toBe(count);
+    // The client has sent all at once: one read, which is timed whole.
+    expect(samples.get('cachectl_request_duration_seconds_count{command="get"}')).toBe(3);
+    expect(samples.get('cachectl_request_duration_seconds_sum{command="set"}')).toBeGreaterThan(0);
+
+    const open = await ask(http, '/metrics', { accept: 'application/openmetrics-text' });
+    expect(open.type).toContain('application/openmetrics-text');
+    expect(open.body).toMatch(/^# TYPE cachectl_hits counter\ncachectl_hits_total\{/m);
+    expect(open.body.endsWith('\n# EOF\n')).toBe(true);
+    parse(open.body);
+    expect((await ask(http, '/healthz')).status).toBe(200);
+    expect((await ask(http, '/readyz')).status).toBe(200);
+    expect((await ask(http, '/readyz/copies')).status).toBe(200);
+    expect((await ask(http, '/other')).status).toBe(404);
+    // A web page that has its own name stand for this machine.
+    expect((await ask(http, '/metrics', { host: 'page.example' })).status).toBe(401);
+    node.process.kill('SIGTERM');
+    expect((await node.ended()).exit).toBe(0);
+  });
+
+  test('are for those with the token, where there is one', async () => {
+    const at = ['--listen', `127.0.0.1:${await freePort()}`, '--http', '127.0.0.1:0'];
+    await using node = startCachectl(['node', 'start', ...at, '--memory', '32mb'], {
+      CACHECTL_METRICS_TOKEN: 'scraper',
+    });
+    const http = Number((await node.line(/serves .* HTTP at 127\.0\.0\.1:(\d+)$/))[1]);
+    expect((await ask(http, '/metrics')).status).toBe(401);
+    expect((await ask(http, '/metrics', { authorization: 'Bearer wrong' })).status).toBe(401);
+    await scrape(http, { authorization: 'Bearer scraper' });
+    expect((await ask(http, '/healthz')).status).toBe(200);
+  });
+
+  test('are not begun where the port is taken: that is said', async () => {
+    const port = await freePort();
+    const at = ['--listen', `127.0.0.1:${port}`, '--http', `127.0.0.1:${port}`];
+    await using node = startCachectl(['node', 'start', ...at, '--memory', '32mb']);
+    const { exit, words } = await node.ended();
+    expect(exit).toBe(1);
+    expect(words).toContain(`cannot listen on 127.0.0.1:${port}`);
+    expect(words).toContain('--http');
+  });
+});
+
+test('a cluster shows its lease, its lag and its Raft, and a node that it is cut off', async () => {
+  const [meta, metaHttp] = [await freePort(), await freePort()];
+  const place = `127.0.0.1:${meta}`;
+  const own = ['--listen', place, '--peers', `m1=${place}`, '--http', `127.0.0.1:${metaHttp}`];
+  const more = ['--data-dir', join(root, 'm1'), '--initial-nodes', '2', '--shards', '4'];
+  await using peer = startCachectl(['meta', 'start', ...own, ...more]);
+  await peer.line(/serves/);
+  const ports = await Promise.all([freePort(), freePort(), freePort(), freePort()]);
+  const startNode = (index: number) =>
+    startCachectl([
+      ...['node', 'start', '--name', `n${index + 1}`, '--zone', `z${index + 1}`],
+      ...['--listen', `127.0.0.1:${ports[index]}`, '--http', `127.0.0.1:${ports[index + 2]}`],
+      ...['--meta', place, '--memory', '32mb'],
+    ]);
+  await using first = startNode(0);
+  await using second = startNode(1);
+  await Promise.all([first.line(/serves/), second.line(/serves/)]);
+  const http = ports[2];
+
+  const samples = await scrapeUntil(
+    http,
+    (it) =>
+      it.get('cachectl_lease_held{}') === 1 &&
+      it.get('cachectl_shards{role="primary"}') === 2 &&
+      it.get('cachectl_shards{role="replica"}') === 2,
+  );
+  const lags = [...samples].filter(([name]) => name.startsWith('cachectl_shard_lag_seconds{'));
+  expect(lags).toHaveLength(4);
+  expect(samples.get('cachectl_lease_remaining_seconds{}')).toBeGreaterThan(0);
+  expect((await ask(http, '/readyz')).status).toBe(200);
+
+  const ofPeer = await scrapeUntil(metaHttp, (it) => it.get('cachectl_nodes_alive{}') === 2);
+  expect(ofPeer.get('cachectl_raft_term{}')).toBeGreaterThan(0);
+  expect(ofPeer.get('cachectl_raft_leading{}')).toBe(1);
+  expect(ofPeer.get('cachectl_raft_elections_won_total{}')).toBe(1);
+  expect(ofPeer.get('cachectl_raft_syncs_total{}')).toBeGreaterThan(0);
+  expect(ofPeer.get('cachectl_map_epoch{}')).toBeGreaterThan(0);
+  expect(ofPeer.get('cachectl_nodes{state="up"}')).toBe(2);
+
+  // Each key is one node's, and a redirect is no operation.
+  const writes = Array.from({ length: 20 }, (_, key) => `SET ${key} v\r\n`).join('');
+  const write = async (index: number) => exchange(ports[index], `${writes}QUIT\r\n`, Infinity);
+  await Promise.all([write(0), write(1)]);
+  const done = 'cachectl_operations_total{tenant="default",family="string"}';
+  const [one, other] = await Promise.all(
+    [http, ports[3]].map(async (port) => scrapeUntil(port, (it) => it.has(done))),
+  );
+  expect((one.get(done) ?? 0) + (other.get(done) ?? 0)).toBe(20);
+
+  const limit = ['tenant', 'update', 'default', '--max-qps', '2', '--meta', place];
+  await using update = startCachectl(limit);
+  expect(await update.ended()).toMatchObject({ exit: 0 });
+  const refused = 'cachectl_quota_refusals_total{tenant="default",family="string"}';
+  for (let attempt = 0; attempt < 100 && !(await scrape(http)).has(refused); attempt++) {
+    await write(0);
+    await sleep(100);
+  }
+  expect((await scrape(http)).get(refused)).toBeGreaterThan(0);
+
+  await peer[Symbol.asyncDispose]();
+  await scrapeUntil(
+    http,
+    (it) => it.get('cachectl_leader_reachable{}') === 0 && it.get('cachectl_lease_held{}') === 1,
+  );
+  expect([first, second].map(({ process }) => process.exitCode)).toEqual([null, null]);
+  // Of two witnesses, both are needed.
+  await second[Symbol.asyncDispose]();
+  await scrapeUntil(http, (it) => it.get('cachectl_lease_held{}') === 0);
+  expect((await ask(http, '/readyz')).status).toBe(503);
+  expect((await ask(http, '/healthz')).status).toBe(200);
+  expect(first.process.exitCode).toBeNull();
+});

@@ -1,0 +1,45 @@
+/** A tenant that is half full keeps what it has while nodes are restarted, added and killed. */
+import { Cluster } from 'ioredis';
+import { expect, test } from 'vitest';
+import { ClusterProcesses } from '../../harness/cluster-processes.ts';
+
+const KEYS = 3000;
+const VALUE = 'x'.repeat(600);
+const keys = Array.from({ length: KEYS }, (_, key) => `key:${key}`);
+
+test('no key goes while its tenant is inside its quota, and each is counted once', async () => {
+  await using cluster = await ClusterProcesses.start({ nodes: 2, replicas: 1, metaPeers: 1 });
+  const maxMemoryBytes = 4 * 1024 ** 2;
+  await cluster.ask('tenant.update', { name: 'default', maxMemoryBytes });
+  const client = new Cluster(cluster.nodes.map(({ port }) => ({ host: '127.0.0.1', port })));
+  // It asks again where a node is gone; what comes of that is in the replies.
+  client.on('error', () => {});
+  try {
+    await Promise.all(keys.map(async (key) => client.set(key, VALUE)));
+    const [first, second] = cluster.nodes;
+    const expectAll = async (): Promise<void> => {
+      const found = await Promise.all(keys.map(async (key) => client.get(key)));
+      expect(found.filter((value) => value === VALUE)).toHaveLength(KEYS);
+      const shown = async () => cluster.ask('tenant.show', { name: 'default' });
+      await expect
+        .poll(shown, { timeout: 30_000 })
+        .toMatchObject({ usage: { keys: KEYS, evicted: 0 }, losses: [] });
+    };
+    await cluster.untilHealthy();
+    await cluster.stop(first);
+    // Its copies are missing.
+    await expectAll();
+    await cluster.start(first);
+    await cluster.untilHealthy();
+    await expectAll();
+
+    await cluster.addNode();
+    expect((await cluster.cachectl('rebalance', '--yes', '--wait')).code).toBe(0);
+    await expectAll();
+
+    await cluster.kill(second);
+    await expectAll();
+  } finally {
+    client.disconnect();
+  }
+});

@@ -1,0 +1,327 @@
+/**
+ * What is published works as it is installed: with its dependencies beside it, and the client alone
+ * with nothing beside it. `npm run try -- packages` has npm install them, on every Node.
+ */
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { startCachectl } from '../../harness/cachectl.ts';
+import { SDK_PROGRAMS } from '../../harness/sdk-pages.ts';
+
+const root = join(import.meta.dirname, '../../..');
+let app: string;
+/** An application that has the client's package and no other. */
+let service: string;
+
+beforeAll(() => {
+  app = mkdtempSync(join(tmpdir(), 'cachectl-package-'));
+  service = join(app, 'service');
+  const modules = join(app, 'node_modules');
+  mkdirSync(modules);
+  for (const name of readdirSync(join(root, 'node_modules'))) {
+    if (!name.startsWith('.')) symlinkSync(join(root, 'node_modules', name), join(modules, name));
+  }
+  execFileSync('npm', ['run', 'build'], { cwd: root, stdio: 'pipe' });
+  const command = join(root, 'build', 'cachectl');
+  execFileSync('npm', ['pack', command, '--pack-destination', app], { stdio: 'pipe' });
+  unpack(app, 'cachectl');
+  mkdirSync(join(service, 'node_modules', '@cachectl'), { recursive: true });
+  const client = join(root, 'build', 'client');
+  execFileSync('npm', ['pack', client, '--pack-destination', service], { stdio: 'pipe' });
+  unpack(service, '@cachectl/client');
+});
+
+function unpack(folder: string, name: string): void {
+  const archive = readdirSync(folder).find((file) => file.endsWith('.tgz')) ?? '';
+  execFileSync('tar', ['-xzf', archive], { cwd: folder });
+  execFileSync('mv', ['package', join('node_modules', name)], { cwd: folder });
+}
+
+afterAll(() => {
+  rmSync(app, { recursive: true });
+});
+
+function node(...args: readonly string[]): string {
+  return execFileSync(process.execPath, args, { cwd: app, encoding: 'utf8' });
+}
+
+test('the command runs, and knows all its commands', () => {
+  const bin = join('node_modules', 'cachectl', 'bin', 'cachectl.js');
+  expect(node(bin, 'version')).toMatch(/^cachectl \d+\.\d+\.\d+\+\S+ /);
+  expect(node(bin, '--help')).toMatch(/^ {2}dev {2,}/m);
+  expect(node(bin, 'node', 'start', '--help')).toContain('--memory=<size>');
+});
+
+test('npm installs the archive into an empty folder, where the command brings its own Node', () => {
+  const folder = join(app, 'empty');
+  mkdirSync(folder);
+  const archive = readdirSync(app).find((file) => file.endsWith('.tgz')) ?? '';
+  const options = ['--prefix', folder, '--prefer-offline', '--no-audit', '--no-fund'];
+  const installed = spawnSync('npm', ['install', ...options, join(app, archive)], {
+    encoding: 'utf8',
+  });
+  expect(installed.stderr).not.toMatch(/scripts|ERR!|npm error/);
+  const own = join(folder, 'node_modules', 'cachectl', 'bin', 'own-node.js');
+  const script = `console.log((await import(${JSON.stringify(own)})).findOwnNode())`;
+  const found = node('--input-type=module', '--eval', script).trim();
+  expect(found.startsWith(join(folder, 'node_modules'))).toBe(true);
+  const bin = join(folder, 'node_modules', '.bin', 'cachectl');
+  expect(execFileSync(found, [bin, 'version'], { encoding: 'utf8' })).toMatch(/^cachectl \d/);
+});
+
+test('its meta peers have the console', () => {
+  const own = join(app, 'node_modules', 'cachectl', 'program');
+  const page = readFileSync(join(own, 'console', 'bundle', 'index.html'), 'utf8');
+  expect(page).toMatch(/<script .*src="\.\/console\/.*\.js"/);
+});
+
+test.each([
+  ['cachectl', 'connect'],
+  ['cachectl/fastify', 'cachePlugin'],
+  ['cachectl/keyv', 'KeyvStorage'],
+  ['cachectl/memory', 'MemoryCache'],
+  ['cachectl/next', 'useCacheHandler'],
+  ['cachectl/otel', 'instrument'],
+  ['cachectl/sim', 'runScenario'],
+])('%s exports %s', (name, member) => {
+  const script = `console.log(typeof (await import('${name}'))['${member}'])`;
+  expect(node('--input-type=module', '--eval', script)).toBe('function\n');
+});
+
+/** The places of what the compiler finds wrong in `lines`. */
+function typeErrors(
+  folder: string,
+  lines: readonly string[],
+  { type = 'module', options }: { type?: 'module' | 'commonjs'; options: readonly string[] },
+): string[] {
+  writeFileSync(join(folder, 'package.json'), JSON.stringify({ type }));
+  writeFileSync(join(folder, 'service.ts'), lines.join('\n'));
+  const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
+  const strict = ['--strict', '--noEmit', '--module', 'nodenext', ...options, 'service.ts'];
+  const run = spawnSync(process.execPath, [tsc, ...strict], { cwd: folder, encoding: 'utf8' });
+  return run.stdout.match(/^\S+\(\d+,\d+\): error \w+/gm) ?? [];
+}
+
+test('its types are there for a service', () => {
+  const lines = [
+    "import { connect } from 'cachectl';",
+    "import { runScenario } from 'cachectl/sim';",
+    "const cache = await connect({ seeds: ['127.0.0.1:7400'] });",
+    "export const value: Uint8Array | undefined = await cache.get('key');",
+    'export const mistaken: number = value;',
+    'export const mistakenToo: number = runScenario;',
+  ];
+  const lib = ['--lib', 'es2024,esnext.disposable', '--types', 'node'];
+  const places = typeErrors(app, lines, { options: ['--target', 'es2024', ...lib] });
+  expect(places).toEqual(['service.ts(5,14): error TS2322', 'service.ts(6,14): error TS2322']);
+});
+
+test.each([
+  ['cachectl', () => app],
+  ['@cachectl/client', () => service],
+])('the types of %s need no others', (name, folder) => {
+  const lines = [
+    `import { connect } from '${name}';`,
+    "const cache = await connect({ seeds: ['127.0.0.1:7400'] });",
+    "export const mistaken: number = await cache.get('key');",
+  ];
+  const options = ['--target', 'es2022', '--types', ''];
+  expect(typeErrors(folder(), lines, { options })).toEqual(['service.ts(3,14): error TS2322']);
+});
+
+test('the client can be required, with its types, where there are no modules', () => {
+  const folder = join(service, 'required');
+  mkdirSync(folder);
+  const lines = [
+    "import { connect } from '@cachectl/client';",
+    "import { KeyvStorage } from '@cachectl/client/keyv';",
+    "export const mistaken: number = connect({ seeds: ['127.0.0.1:7400'] });",
+    'export const mistakenToo = new KeyvStorage(mistaken);',
+  ];
+  const options = ['--target', 'es2022', '--types', ''];
+  const places = typeErrors(folder, lines, { type: 'commonjs', options });
+  expect(places).toEqual(['service.ts(3,14): error TS2322', 'service.ts(4,44): error TS2345']);
+  const script = `
+    const { connect } = require('@cachectl/client');
+    const { KeyvStorage } = require('@cachectl/client/keyv');
+    const { instrument } = require('@cachectl/client/otel');
+    const { MemoryCache } = require('@cachectl/client/memory');
+    new MemoryCache().connect().then(async (cache) => {
+      await cache.set('key', 'stored');
+      console.log(typeof connect, typeof KeyvStorage, typeof instrument, String(await cache.get('key')));
+      await cache.close();
+    });`;
+  const args = ['--no-experimental-require-module', '--eval', script];
+  const run = spawnSync(process.execPath, args, { cwd: folder, encoding: 'utf8' });
+  expect(run.stdout, run.stderr).toBe('function function function stored\n');
+});
+
+test.each([
+  ['node16', 'module', ['--module', 'node16']],
+  ['a bundler', 'module', ['--module', 'esnext', '--moduleResolution', 'bundler']],
+  ['CommonJS', 'commonjs', ['--module', 'node16']],
+] as const)('the programs of its pages are sound for %s', (_name, type, options) => {
+  const folder = mkdtempSync(join(service, 'pages-'));
+  writeFileSync(join(folder, 'package.json'), JSON.stringify({ type }));
+  const files = SDK_PROGRAMS.map(([page, program]) => {
+    const imports = program.match(/^ *import .*;$/gm) ?? [];
+    const rest = program.replaceAll(/^ *import .*;$/gm, '');
+    // There is no `await` beside functions in CommonJS.
+    const lines =
+      type === 'module' ? [program] : [...imports, `export async function main() {${rest}}`];
+    const file = page.replace('.md', '.ts');
+    writeFileSync(join(folder, file), lines.join('\n'));
+    return file;
+  });
+  const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
+  const lib = ['--target', 'es2022', '--lib', 'es2022,esnext.disposable', '--types', 'node'];
+  const args = [tsc, '--strict', '--noEmit', '--skipLibCheck', ...lib, ...options, ...files];
+  const run = spawnSync(process.execPath, args, { cwd: folder, encoding: 'utf8' });
+  expect(run.stdout).toBe('');
+});
+
+test('the client alone has spans and metrics, too, for those who have OpenTelemetry', () => {
+  const script = "console.log(typeof (await import('@cachectl/client/otel')).instrument)";
+  const args = ['--input-type=module', '--eval', script];
+  const options = { cwd: service, encoding: 'utf8' } as const;
+  expect(execFileSync(process.execPath, args, options)).toBe('function\n');
+});
+
+test('the client works without anything beside it, and with access to the network alone', async () => {
+  await using started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
+  const [, port] = await started.line(/serves .*:(\d+)/);
+  const script = `
+    const { connect } = await import('@cachectl/client');
+    const cache = await connect({ seeds: ['127.0.0.1:${port}'], timeout: '10s' });
+    await cache.set('long', 'ü'.repeat(3000));
+    console.log((await cache.get('long')).length);
+    await cache.close();`;
+  const permissions = [
+    '--permission',
+    '--allow-net',
+    `--allow-fs-read=${service}`,
+    '--no-warnings',
+    // It may use only those of Node's own interfaces that are documented.
+    '--pending-deprecation',
+    '--throw-deprecation',
+  ];
+  const options = { cwd: service, encoding: 'utf8' } as const;
+  const args = [...permissions, '--input-type=module', '--eval', script];
+  expect(execFileSync(process.execPath, args, options)).toBe('6000\n');
+});
+
+test('the first example of docs/sdk.md runs as plain JavaScript after the install it describes', async () => {
+  await using started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
+  const [, port] = await started.line(/serves .*:(\d+)/);
+  const folder = mkdtempSync(join(tmpdir(), 'cachectl-sdk-page-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const page = readFileSync(join(root, 'docs', 'sdk.md'), 'utf8');
+  const [install, program] = Array.from(
+    page.matchAll(/^```.+\n([^]*?)^```$/gm),
+    ([, text]) => text,
+  );
+  writeFileSync(join(folder, 'package.json'), '{}');
+  const env = { ...process.env, npm_config_offline: 'true', npm_config_audit: 'false' };
+  execFileSync('sh', ['-ec', install.replace('PATH', root)], { cwd: folder, env, stdio: 'pipe' });
+  const slow = program.replace(":7400']", `:${port}'], timeout: '10s'`);
+  writeFileSync(join(folder, 'hello.mjs'), slow);
+  // Node 20, the oldest that the page names, has no `await using`.
+  expect(program).not.toMatch(/\busing \w+ =/);
+  const out = execFileSync(process.execPath, ['hello.mjs'], { cwd: folder, encoding: 'utf8' });
+  expect(out).toBe('hello\n');
+});
+
+test('the installed command runs the scenario of README.md outside a checkout', () => {
+  const readme = readFileSync(join(root, 'README.md'), 'utf8');
+  const [, path = ''] = /cachectl sim run (scenarios\/\S+)/.exec(readme) ?? [];
+  const bin = join('node_modules', 'cachectl', 'bin', 'cachectl.js');
+  expect(existsSync(join(app, path))).toBe(false);
+  expect(node(bin, 'sim', 'run', path)).toContain('unavailableMs');
+});
+
+test('the example serves from the cache, and without it', async () => {
+  await using started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
+  const [, port] = await started.line(/serves .*:(\d+)/);
+  cpSync(join(root, 'examples', 'service'), service, { recursive: true });
+  const example = spawn(process.execPath, ['server.js'], {
+    cwd: service,
+    env: { CACHE: `127.0.0.1:${port}`, PORT: '0' },
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
+  const [url] = (await once(createInterface(example.stdout), 'line')) as [string];
+  const ask = async (init?: RequestInit): Promise<unknown> => (await fetch(url, init)).json();
+  try {
+    for (let call = 0; call < 3; call++) {
+      expect(await ask()).toEqual({ article: { text: 'first', version: 1 }, queries: 1 });
+    }
+    const changed = { article: { text: 'second', version: 2 } };
+    expect(await ask({ method: 'PUT', body: 'second' })).toMatchObject(changed);
+    const load = ['load.js', new URL(url).origin, '1'];
+    const plot = execFileSync(process.execPath, load, { cwd: service, encoding: 'utf8' });
+    const [direct, cached] = Array.from(plot.matchAll(/ (\d+)$/gm), ([, count]) => Number(count));
+    expect(cached).toBeLessThan(direct);
+    await started[Symbol.asyncDispose]();
+    expect(await ask()).toMatchObject(changed);
+  } finally {
+    example.kill('SIGTERM');
+    await once(example, 'exit');
+  }
+  expect(example.exitCode).toBe(0);
+});
+
+test('a project with simulated tests passes as its users run it', { timeout: 300_000 }, () => {
+  const project = join(app, 'simulated-service');
+  cpSync(join(root, 'examples', 'simulated-service'), project, { recursive: true });
+  const run = spawnSync(process.execPath, ['--test'], { cwd: project, encoding: 'utf8' });
+  expect(run.status, run.stdout).toBe(0);
+});
+
+test('every link of its pages leads to a page', () => {
+  const dead: string[] = [];
+  // The sources are in the repository alone.
+  const check = (page: string): void => {
+    for (const [, link] of readFileSync(page, 'utf8').matchAll(
+      /\]\((?!https?:|\.\.\/src\/)([^)#\s]+)/g,
+    )) {
+      if (!existsSync(join(dirname(page), link))) dead.push(`${page}: ${link}`);
+    }
+  };
+  const own = join(app, 'node_modules', 'cachectl');
+  const client = join(service, 'node_modules', '@cachectl', 'client');
+  check(join(own, 'README.md'));
+  const pages = readdirSync(join(own, 'docs')).filter((name) => name.endsWith('.md'));
+  for (const page of pages) check(join(own, 'docs', page));
+  check(join(client, 'README.md'));
+  for (const page of readdirSync(join(client, 'docs'))) check(join(client, 'docs', page));
+  expect(dead).toEqual([]);
+});
+
+test('only what is of use is published, and no script that npm would ask about', () => {
+  const manifest = readFileSync(join(app, 'node_modules', 'cachectl', 'package.json'), 'utf8');
+  expect(JSON.parse(manifest)).not.toHaveProperty('scripts');
+  const folders = (...path: string[]) => readdirSync(join(...path)).toSorted();
+  expect(folders(app, 'node_modules', 'cachectl')).toEqual(
+    [
+      ...['ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'LICENSE', 'README.md'],
+      ...['bin', 'deploy', 'dist', 'docs', 'examples', 'package.json', 'program'],
+      'scenarios',
+    ].toSorted(),
+  );
+  expect(folders(service, 'node_modules', '@cachectl', 'client')).toEqual(
+    ['LICENSE', 'README.md', 'cjs', 'dist', 'docs', 'package.json'].toSorted(),
+  );
+});

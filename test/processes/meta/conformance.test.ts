@@ -1,0 +1,231 @@
+/**
+ * What metadata must be like, wherever they are: on the disks of the meta peers, and in a real etcd,
+ * ZooKeeper or Consul. The members of the store, and the peers, are killed, stopped and cut off.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { z } from 'zod';
+import { CachectlError } from '../../../src/model/index.ts';
+import { ControlPlane, run } from '../../harness/control-plane.ts';
+import { Gate } from '../../harness/gate.ts';
+import { MetadataStoreServers, storeIsMissing } from '../../harness/metadata-stores.ts';
+
+const TIMEOUT_MS = 120_000;
+/** Their first map is one commit of some 200 KB. */
+const SHARDS = 1024;
+const PEERS = ['m1', 'm2', 'm3'];
+const KINDS = (['etcd', 'zookeeper', 'consul'] as const).filter((kind) => !storeIsMissing(kind));
+const WRITERS = 8;
+
+/** Asks again where the one that was asked has fallen silent: what it did then is not known. */
+async function create(cluster: ControlPlane, name: string): Promise<void> {
+  for (;;) {
+    try {
+      await cluster.ask('tenant.create', { name });
+      return;
+    } catch (error) {
+      if (error instanceof CachectlError && error.code === 'ERR_CACHECTL_EXISTS') return;
+      if (!(error instanceof CachectlError)) throw error;
+      await sleep(50);
+    }
+  }
+}
+
+const namesIn = async (cluster: ControlPlane): Promise<readonly string[]> =>
+  (await cluster.ask('tenant.list', {})).tenants.map(({ name }) => name);
+
+describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
+  let store: MetadataStoreServers | undefined;
+  let cluster: ControlPlane;
+  /** Between the peer m1 and the store. */
+  const gate = new Gate();
+
+  beforeAll(async () => {
+    if (kind !== 'embedded') store = await MetadataStoreServers.start(kind);
+    const ports = await Promise.all((store?.ports ?? []).map(async (port) => gate.leadTo(port)));
+    cluster = new ControlPlane({ CACHECTL_SHARDS: `${SHARDS}` }, (name) =>
+      name === 'm1' ? store?.urlAt(ports) : store?.url,
+    );
+    await cluster.start(...PEERS);
+    await cluster.start('n1');
+    await cluster.untilAlive(1);
+  }, TIMEOUT_MS);
+
+  afterAll(async () => {
+    await cluster[Symbol.asyncDispose]();
+    await gate[Symbol.asyncDispose]();
+    await store?.[Symbol.asyncDispose]();
+  }, TIMEOUT_MS);
+
+  test('change by compare-and-set: of those who saw the same, one writes', async () => {
+    await create(cluster, 'contended');
+    for (let round = 1; round <= 5; round++) {
+      const { tenant } = await cluster.ask('tenant.show', { name: 'contended' });
+      const attempted = Array.from({ length: WRITERS }, (_, writer) => round * 100 + writer);
+      const attempts = attempted.map(async (maxQps) =>
+        cluster.ask('tenant.update', {
+          name: 'contended',
+          maxQps,
+          ifRevision: tenant.revision,
+        }),
+      );
+      const outcomes = await Promise.allSettled(attempts);
+      const winners = outcomes.flatMap(({ status }, at) => (status === 'fulfilled' ? [at] : []));
+      // Where a leader was lost meanwhile, the one that has written may not have heard of it.
+      expect(winners.length).toBeLessThanOrEqual(1);
+      const { tenant: after } = await cluster.ask('tenant.show', { name: 'contended' });
+      if (winners.length === 1) expect(after.maxQps).toBe(round * 100 + winners[0]);
+      else expect([tenant.maxQps, ...attempted]).toContain(after.maxQps);
+    }
+  });
+
+  test('have one order, which all see', async () => {
+    const all = Array.from({ length: WRITERS }, (_, writer) => `ordered-${writer}`);
+    const written = await Promise.all(
+      all.map(
+        async (name) => [name, (await cluster.ask('tenant.create', { name })).revision] as const,
+      ),
+    );
+    const { events } = await cluster.ask('event.list', { limit: 100 });
+    const told = events.flatMap(({ subject }) => all.filter((name) => subject.includes(name)));
+    expect(told.toSorted()).toEqual(all);
+    const revisions = told.map((name) => new Map(written).get(name) ?? 0);
+    expect(revisions).toEqual(revisions.toSorted((one, other) => other - one));
+  });
+
+  test('may be longer than a request', async () => {
+    const { shards } = await cluster.ask('cluster.status', {});
+    expect(shards.total).toBe(SHARDS);
+  });
+
+  test('outlive a leader that is killed', { timeout: TIMEOUT_MS }, async () => {
+    await create(cluster, 'before');
+    const leader = await cluster.leader();
+    await cluster.kill(leader);
+    await create(cluster, 'after');
+    expect(await namesIn(cluster)).toEqual(expect.arrayContaining(['before', 'after']));
+    await cluster.start(leader);
+    const { peers } = await cluster.ask('meta.peers', {});
+    expect(peers.map(({ name }) => name).toSorted()).toEqual(PEERS);
+  });
+
+  test('are not changed by a leader that was stopped', { timeout: TIMEOUT_MS }, async () => {
+    const leader = await cluster.leader();
+    cluster.signal(leader, 'SIGSTOP');
+    await create(cluster, 'meanwhile');
+    cluster.signal(leader, 'SIGCONT');
+    expect(await cluster.leader()).not.toBe(leader);
+    expect(await namesIn(cluster)).toContain('meanwhile');
+  });
+
+  test('outlive all meta peers', { timeout: TIMEOUT_MS }, async () => {
+    const before = await namesIn(cluster);
+    await cluster.kill(...PEERS);
+    await cluster.start(...PEERS);
+    await cluster.untilAlive(1);
+    expect(await namesIn(cluster)).toEqual(before);
+  });
+
+  describe.skipIf(kind === 'embedded')('in a store of others', () => {
+    const servers = (): MetadataStoreServers => {
+      if (store === undefined) throw new Error('the peers have them themselves');
+      return store;
+    };
+
+    test('are there while a member is stopped or killed', { timeout: TIMEOUT_MS }, async () => {
+      for (const member of [1, 2]) {
+        servers().signalMember(member, 'SIGSTOP');
+        await sleep(1500);
+        await create(cluster, `stopped-${member}`);
+        servers().signalMember(member, 'SIGCONT');
+      }
+      await servers().killMember(3);
+      await create(cluster, 'killed');
+      await servers().startMember(3);
+      expect(await namesIn(cluster)).toEqual(
+        expect.arrayContaining(['stopped-1', 'stopped-2', 'killed']),
+      );
+    });
+
+    test('are led by another where the leader is cut off', { timeout: TIMEOUT_MS }, async () => {
+      while ((await cluster.leader()) !== 'm1') {
+        await cluster.ask('meta.transfer-leader', { to: 'm1' }).catch(() => undefined);
+        await sleep(50);
+      }
+      gate.cut();
+      await create(cluster, 'without-the-leader');
+      expect(await cluster.leader()).not.toBe('m1');
+      gate.heal();
+      expect(await namesIn(cluster)).toContain('without-the-leader');
+    });
+
+    test('are not begun anew where the store was emptied', { timeout: TIMEOUT_MS }, async () => {
+      const before = await namesIn(cluster);
+      await servers().exchangeData();
+      const words = /has lost data|was emptied|old backup/;
+      await expect
+        .poll(
+          async () =>
+            (await run(['status', '--timeout', '1s'], { CACHECTL_META: cluster.meta })).words,
+          {
+            timeout: TIMEOUT_MS,
+          },
+        )
+        .toMatch(words);
+      await servers().exchangeData();
+      expect(await namesIn(cluster)).toEqual(before);
+    });
+
+    test('stay there where a peer has no directory for them', { timeout: TIMEOUT_MS }, async () => {
+      const { exit, words } = await cluster.command('meta', 'migrate', '--to', 'embedded', '--yes');
+      expect(words).toContain('both --data-dir and --store');
+      expect(exit).not.toBe(0);
+      await create(cluster, 'stayed');
+    });
+  });
+
+  describe.skipIf(kind !== 'etcd')('in an etcd', () => {
+    const ask = async (path: string, body: object, member = 0): Promise<unknown> => {
+      const url = `http://127.0.0.1:${store?.ports[member]}/v3/${path}`;
+      const answer = await fetch(url, { method: 'POST', body: JSON.stringify(body) });
+      return answer.json();
+    };
+    const revision = async (): Promise<string> =>
+      revisionSchema.parse(await ask('kv/range', { key: 'AA==' })).header.revision;
+
+    test('need none of its old revisions', { timeout: TIMEOUT_MS }, async () => {
+      for (let round = 0; round < 10; round++) {
+        await ask('kv/compaction', { revision: await revision() });
+        await create(cluster, `compacted-${round}`);
+      }
+      expect(await namesIn(cluster)).toContain('compacted-0');
+    });
+
+    test('stay as they are while it is full', { timeout: TIMEOUT_MS }, async () => {
+      const key = Buffer.from('of/others').toString('base64');
+      const value = Buffer.alloc(40_000, 'x').toString('base64');
+      for (let isFull = false; !isFull;) {
+        const puts = Array.from({ length: 16 }, async () => ask('kv/put', { key, value }));
+        isFull = JSON.stringify(await Promise.all(puts)).includes('space exceeded');
+      }
+      const before = await namesIn(cluster);
+      const { exit, words } = await cluster.command('tenant', 'create', 'late', '--timeout', '2s');
+      expect(exit, words).not.toBe(0);
+      const { problems } = await cluster.ask('cluster.status', {});
+      expect(problems.join()).toContain('etcdctl alarm disarm');
+      expect(await namesIn(cluster)).toEqual(before);
+      await ask('kv/compaction', { revision: await revision() });
+      for (const member of [0, 1, 2]) await ask('maintenance/defragment', {}, member);
+      const { alarms } = alarmsSchema.parse(await ask('maintenance/alarm', {}));
+      for (const alarm of alarms) {
+        await ask('maintenance/alarm', { action: 'DEACTIVATE', ...alarm });
+      }
+      await create(cluster, 'with-room');
+    });
+  });
+});
+
+const revisionSchema = z.object({ header: z.object({ revision: z.string() }) });
+const alarmsSchema = z.object({
+  alarms: z.array(z.object({ memberID: z.string(), alarm: z.string() })),
+});

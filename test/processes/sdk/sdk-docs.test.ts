@@ -1,0 +1,57 @@
+/**
+ * The programs of the pages on the SDK run, as they stand there: a line that ends in
+ * `console.log(…); // words` writes those words.
+ */
+import { spawn } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startCachectl, type Started } from '../../harness/cachectl.ts';
+import { freePort } from '../../harness/redis-server.ts';
+import { SDK_PROGRAMS } from '../../harness/sdk-pages.ts';
+
+const root = join(import.meta.dirname, '../../..');
+const sdk = join(root, 'src', 'sdk');
+
+let node: Started;
+let port: string;
+let directory: string;
+beforeAll(async () => {
+  // Below the repository, so that packages are found.
+  mkdirSync(join(root, '.cache'), { recursive: true });
+  directory = mkdtempSync(join(root, '.cache', 'docs-'));
+  node = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
+  [, port] = await node.line(/serves .*:(\d+)/);
+});
+afterAll(async () => {
+  await node[Symbol.asyncDispose]();
+  rmSync(directory, { recursive: true });
+});
+
+test.each(SDK_PROGRAMS)(
+  'the program of %s runs, and says what the page says',
+  async (page, own) => {
+    const program = own
+      .replaceAll("'@cachectl/client'", `'${join(sdk, 'connect.ts')}'`)
+      .replaceAll("'@cachectl/client/keyv'", `'${join(sdk, 'keyv.ts')}'`)
+      .replaceAll("'@cachectl/client/fastify'", `'${join(sdk, 'fastify.ts')}'`)
+      .replaceAll("'@cachectl/client/memory'", `'${join(root, 'src', 'memory', 'index.ts')}'`)
+      .replaceAll("'@cachectl/client/otel'", `'${join(sdk, 'otel.ts')}'`)
+      .replaceAll('127.0.0.1:7400', `127.0.0.1:${port}`)
+      .replaceAll('3000', String(await freePort()));
+    const expected = Array.from(
+      program.matchAll(/^console\.log.*; \/\/ (.*)$/gm),
+      ([, said]) => said,
+    );
+    const file = join(directory, `${page}.ts`);
+    writeFileSync(file, program);
+    const child = spawn(process.execPath, ['--no-warnings', file], {
+      cwd: directory,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
+    const [said, errors] = await Promise.all([text(child.stdout), text(child.stderr)]);
+    expect(errors).toBe('');
+    expect(said.split('\n').slice(0, -1)).toEqual(expected);
+  },
+);

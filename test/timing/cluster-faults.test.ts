@@ -1,0 +1,218 @@
+/**
+ * A cluster of real processes under the load of stock clients, while its nodes are killed, frozen,
+ * cut off, added and drained, and its leader killed: what the clients are told is judged.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { z } from 'zod';
+import type { NodeView } from '../../src/meta/admin/index.ts';
+import { ClientLoad, nowUs, type LoadClient, type LossWindow } from '../harness/client-load.ts';
+import { ClusterProcesses, type Part } from '../harness/cluster-processes.ts';
+import { ioredisClient, nodeRedisClient } from '../harness/stock-clients.ts';
+
+const COMMAND_MS = 4000;
+/** Each operation costs clients, proxy and nodes processor time: a thousand a second find what there is. */
+const LOAD = { workers: 4, keysAWorker: 8, gapMs: 12 };
+/** A primary acknowledges nothing once its lease is over, which began before the fault. */
+const LEASE_US = 900_000;
+/** Nothing is acknowledged long before replicas have it, unless the machine is very busy. */
+const LAG_US = 1_000_000;
+
+let cluster: ClusterProcesses;
+let quorum: { tenant: string; secret: string };
+
+beforeAll(async () => {
+  cluster = await ClusterProcesses.start({
+    nodes: 4,
+    replicas: 1,
+    nodeFlags: ['--memory', '64mb'],
+    isProxied: true,
+  });
+  const tenant = await cluster.data('tenant', 'create', 'safe', '--ack', 'quorum');
+  const { secret } = z.object({ secret: z.string() }).parse(tenant);
+  quorum = { tenant: 'safe', secret };
+});
+
+afterAll(async () => cluster?.[Symbol.asyncDispose]());
+
+/** Both clients, each in a tenant whose writes may be lost by a failover, and in one whose may not. */
+async function clients(): Promise<LoadClient[]> {
+  const { host } = cluster;
+  const ports = cluster.nodes
+    .filter(({ child }) => child !== undefined && child.exitCode === null)
+    .map(({ port }) => port);
+  const plain = { host, ports, commandMs: COMMAND_MS };
+  const safe = { ...plain, quorum };
+  return [
+    ioredisClient('io', plain),
+    ioredisClient('io-safe', safe),
+    await nodeRedisClient('nr', plain),
+    await nodeRedisClient('nr-safe', safe),
+  ];
+}
+
+/** Lets clients work before, during and after something, and gives what they have to tell. */
+async function underLoad(during: () => Promise<LossWindow[]>): Promise<ClientLoad> {
+  const load = new ClientLoad(await clients(), LOAD);
+  try {
+    await sleep(500);
+    const windows = await during();
+    await sleep(500);
+    await until(() => Promise.resolve(load.counts.writes > 100));
+    await load.stop();
+    expect(load.faults(windows)).toEqual([]);
+  } finally {
+    await load[Symbol.asyncDispose]();
+  }
+  return load;
+}
+
+/** Begins now. */
+function failover(): LossWindow {
+  const at = nowUs();
+  return { fromUs: at - LAG_US, toUs: at + LEASE_US };
+}
+
+async function nodeViews(): Promise<readonly NodeView[]> {
+  return (await cluster.ask('node.list', {})).nodes;
+}
+
+async function until(look: () => Promise<boolean>): Promise<void> {
+  while (!(await look())) await sleep(50);
+}
+
+async function untilLost({ name }: Part): Promise<void> {
+  await until(async () =>
+    (await nodeViews()).some((node) => node.name === name && node.primaries === 0),
+  );
+}
+
+/** No move is under way: a plan made now is one that can be applied. */
+async function untilStill(): Promise<void> {
+  await until(async () => {
+    const { moves } = await cluster.ask('move.list', {});
+    return moves.every(({ phase }) => phase === 'done' || phase === 'aborted');
+  });
+}
+
+async function rebalance(...flags: readonly string[]): Promise<void> {
+  await untilStill();
+  const { code, output } = await cluster.cachectl('rebalance', '--yes', ...flags);
+  expect(code, output).toBe(0);
+}
+
+/** Every node serves its part again. */
+async function restore(): Promise<void> {
+  await cluster.untilHealthy();
+  await rebalance('--wait');
+  await cluster.untilHealthy();
+}
+
+async function killLeader(): Promise<Part> {
+  const leader = await cluster.leader();
+  await cluster.kill(leader);
+  return leader;
+}
+
+describe('under the load of stock clients: nothing is lost', () => {
+  test('when a primary is killed', async () => {
+    const [victim] = cluster.nodes;
+    await underLoad(async () => {
+      const window = failover();
+      await cluster.kill(victim);
+      await untilLost(victim);
+      await cluster.start(victim);
+      return [window];
+    });
+    await restore();
+  });
+
+  test('when a primary is frozen for longer than its lease, and then goes on', async () => {
+    const [, victim] = cluster.nodes;
+    await underLoad(async () => {
+      const window = failover();
+      cluster.freeze(victim);
+      await untilLost(victim);
+      cluster.resume(victim);
+      return [window];
+    });
+    await restore();
+  });
+
+  test('when a primary is cut off from all but the clients', async () => {
+    const [, , victim] = cluster.nodes;
+    await underLoad(async () => {
+      const window = failover();
+      cluster.cutOff(victim, { mayClientsPass: true });
+      await untilLost(victim);
+      cluster.network?.heal();
+      return [window];
+    });
+    await restore();
+  });
+
+  test('when a primary is cut off from everybody', async () => {
+    const [, , , victim] = cluster.nodes;
+    await underLoad(async () => {
+      const window = failover();
+      cluster.cutOff(victim, { mayClientsPass: false });
+      await untilLost(victim);
+      cluster.network?.heal();
+      return [window];
+    });
+    await restore();
+  });
+
+  test('when a primary and the leader are killed together', async () => {
+    const [victim] = cluster.nodes;
+    await underLoad(async () => {
+      const window = failover();
+      const [leader] = await Promise.all([killLeader(), cluster.kill(victim)]);
+      await untilLost(victim);
+      await Promise.all([cluster.start(leader), cluster.start(victim)]);
+      return [window];
+    });
+    await restore();
+  });
+});
+
+describe('under the load of stock clients: nothing is noticed', () => {
+  const emptied: Part[] = [];
+
+  // A node that got no processor for as long as a lease lasts has none, and its clients hear of it.
+  // That is the machine's doing, and does not happen time and again.
+  test('when a node is added, and another drained', async () => {
+    const load = await underLoad(async () => {
+      await cluster.addNode();
+      await restore();
+      const drained = cluster.nodes[emptied.length];
+      emptied.push(drained);
+      await cluster.cachectl('node', 'drain', drained.name);
+      await until(async () =>
+        (await nodeViews()).some(
+          ({ name, primaries, replicas, learners }) =>
+            name === drained.name && primaries + replicas + learners === 0,
+        ),
+      );
+      await cluster.untilHealthy();
+      return [];
+    });
+    expect(load.errorWords).toEqual({});
+  });
+
+  test('but that it stops for a moment, when the leader is killed while shards move', async () => {
+    const load = await underLoad(async () => {
+      for (const { name } of emptied) await cluster.cachectl('node', 'undrain', name);
+      await rebalance('--throttle', '64kb');
+      const leader = await killLeader();
+      await cluster.start(leader);
+      await restore();
+      return [];
+    });
+    // On a machine that has no time for an election, leases may run out before there is a leader.
+    const words = Object.keys(load.errorWords);
+    expect(words.filter((text) => !text.includes('CLUSTERDOWN'))).toEqual([]);
+    const views = await nodeViews();
+    expect(views.every(({ isAlive, primaries }) => isAlive && primaries > 0)).toBe(true);
+  });
+});

@@ -1,0 +1,105 @@
+/** What `status`, `doctor`, `/readyz` and the metrics say as a cluster of real processes loses its parts. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { EXIT } from '../../src/model/index.ts';
+import { ClusterProcesses } from '../harness/cluster-processes.ts';
+import { run } from '../harness/control-plane.ts';
+import { freePort } from '../harness/redis-server.ts';
+
+const SOON = { timeout: 60_000, interval: 100 };
+const caches = mkdtempSync(join(tmpdir(), 'cachectl-cache-'));
+let cluster: ClusterProcesses;
+let proxyHttp: number;
+
+beforeAll(async () => {
+  const flags = { nodeFlags: ['--memory', '32mb'], metaFlags: ['--shards', '8'] };
+  // From four witnesses on, one may fail during an outage.
+  cluster = await ClusterProcesses.start({ nodes: 4, replicas: 0, metaPeers: 2, ...flags });
+  proxyHttp = await freePort();
+  await cluster.startProxy('--http', `127.0.0.1:${proxyHttp}`);
+}, 120_000);
+
+afterAll(async () => {
+  await cluster?.[Symbol.asyncDispose]();
+  rmSync(caches, { recursive: true });
+});
+
+async function get(path: string): Promise<string> {
+  const response = await fetch(`http://127.0.0.1:${proxyHttp}${path}`);
+  return `${response.status} ${await response.text()}`;
+}
+
+/** @param user each has a cache of its own */
+async function command(user: string, ...args: readonly string[]) {
+  return run([...args, '--meta', cluster.meta], { XDG_CACHE_HOME: join(caches, user) });
+}
+
+async function cacheState(user: string, ...args: readonly string[]): Promise<unknown> {
+  const { exit, out } = await command(user, ...args, '--json', '--timeout', '2s');
+  expect(exit).toBe(EXIT.unreachable);
+  const { error } = JSON.parse(out) as { error: { details: { health: string; cache?: object } } };
+  return { health: error.details.health, ...error.details.cache };
+}
+
+const SERVING = { health: 'degraded', state: 'serving', shardsServed: 8, shardsTotal: 8 };
+
+test('with a leader, all is well', async () => {
+  await expect.poll(async () => (await command('regular', 'status')).exit, SOON).toBe(EXIT.ok);
+  await expect.poll(async () => get('/readyz'), SOON).toBe('200 ok\n');
+});
+
+test('without a quorum the cache is serving, and the remaining peer knows the nodes', async () => {
+  await cluster.kill(cluster.metas[0]);
+  await expect
+    .poll(async () => get('/readyz'), SOON)
+    .toBe('200 ok: serving, but the control plane is down\n');
+  await expect.poll(async () => cacheState('newcomer', 'status'), SOON).toMatchObject(SERVING);
+  await expect.poll(async () => get('/metrics'), SOON).toMatch(/^cachectl_leader_reachable 0$/m);
+}, 120_000);
+
+test('without any peer, the nodes are remembered or given', async () => {
+  await cluster.kill(cluster.metas[1]);
+  await expect.poll(async () => cacheState('regular', 'doctor'), SOON).toMatchObject(SERVING);
+  const { out, words } = await command('newcomer', 'status', '--json', '--timeout', '500ms');
+  expect(JSON.parse(out)).toMatchObject({ data: null, error: { details: { health: 'unknown' } } });
+  expect(words).toContain('--nodes');
+  const nodes = cluster.nodes.map(({ port }) => `127.0.0.1:${port}`).join(',');
+  await expect
+    .poll(async () => cacheState('newcomer', 'status', '--nodes', nodes), SOON)
+    .toMatchObject(SERVING);
+}, 120_000);
+
+test('when a node dies as well, its shards are missed', async () => {
+  await cluster.kill(cluster.node('n1'));
+  await expect.poll(async () => get('/readyz'), SOON).toMatch(/^200 degraded: 2 of 8/);
+  await expect
+    .poll(async () => cacheState('regular', 'status'), SOON)
+    .toMatchObject({ health: 'down', state: 'partial', shardsServed: 6 });
+}, 120_000);
+
+test('when the other nodes lose their leases, nothing is served', async () => {
+  await cluster.kill(cluster.node('n2'));
+  await expect.poll(async () => get('/readyz'), SOON).toMatch(/^503 8 of 8 shards/);
+  await expect.poll(async () => get('/metrics'), SOON).toMatch(/^cachectl_shards_unserved 8$/m);
+  const { words } = await command('regular', 'status', '--timeout', '2s');
+  expect(words).toContain('The cache is not serving.');
+  expect(words).toContain('n3, n4: the node has no lease');
+}, 120_000);
+
+test('a leader that cannot fence the dead nodes says what to do, and that works', async () => {
+  await cluster.kill(cluster.node('n3'));
+  await Promise.all(cluster.metas.map(async (part) => cluster.start(part)));
+  const remedy = 'cachectl node remove n1 --force';
+  for (const name of ['status', 'doctor']) {
+    await expect
+      .poll(async () => (await command('regular', name)).out, SOON)
+      .toMatch(new RegExp(`shards of n1, n2, n3 cannot fail over.*${remedy}`));
+  }
+  const { words } = await command('regular', 'rebalance', '--dry-run');
+  expect(words).toContain('the plan ignores nodes that are down: n1, n2, n3');
+  for (const node of ['n1', 'n2', 'n3']) await cluster.ask('node.remove', { node, force: true });
+  await cluster.untilHealthy();
+  await expect.poll(async () => get('/readyz'), SOON).toBe('200 ok\n');
+}, 180_000);
