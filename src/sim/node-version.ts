@@ -1,4 +1,4 @@
-/** Loaded before all else: on an older Node runs would end in errors that look like findings. */
+/** Imported first: on an older Node.js, runs would fail with errors that look like violations. */
 import { needNode } from '../base/runtime/node/needed-version.ts';
 
 needNode(24, "'cachectl/sim'");

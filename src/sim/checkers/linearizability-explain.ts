@@ -36,20 +36,20 @@ export function explainViolation<State, Input, Output>(
     `(the fewest that show it, of ${violation.operations.length} on the key):`,
     ...table(operations, model),
     placing(operations, culprit, longest.order, longest.state, model),
-    RIGHT_TIME_WORDS[rightTime],
+    RIGHT_TIME_MESSAGES[rightTime],
   ].join('\n');
   return { operations, culprit, rightTime, words };
 }
 
-const RIGHT_TIME_WORDS: Readonly<Record<RightTime, string>> = {
+const RIGHT_TIME_MESSAGES: Readonly<Record<RightTime, string>> = {
   'before its call': 'The answer was right only before its call: it is stale.',
   'after its return': 'The answer became right only after its return: it came too early.',
   'at another time': 'The answer was right before its call and after its return, but not between.',
   never: 'The answer was right at no time, before or after.',
 };
 
-/** A history that is wrong, and about which operation. */
-interface Wrong<Input, Output> {
+/** A non-linearizable history and the operation at fault. */
+interface Counterexample<Input, Output> {
   readonly operations: ReadonlyArray<Operation<Input, Output>>;
   readonly culprit: Operation<Input, Output>;
   readonly rightTime: RightTime;
@@ -64,7 +64,7 @@ class Shrinker<State, Input, Output> {
     this.#stepsMax = stepsMax;
   }
 
-  shrink(all: ReadonlyArray<Operation<Input, Output>>): Wrong<Input, Output> {
+  shrink(all: ReadonlyArray<Operation<Input, Output>>): Counterexample<Input, Output> {
     const { operations: prefix, culprit } = this.#shortestPrefix(all);
     let operations = prefix;
     const rightTime = this.#rightTime(operations, culprit);
@@ -74,27 +74,27 @@ class Shrinker<State, Input, Output> {
         const smaller = operations.filter(
           (each, index) => index < start || index >= start + size || each === culprit,
         );
-        const isWrongAlike =
+        const isSameViolation =
           smaller.length < operations.length &&
           this.#verdict(smaller) === 'violation' &&
           this.#verdict(replaced(smaller, culprit, withoutOutcome(culprit))) === 'linearizable' &&
           this.#rightTime(smaller, culprit) === rightTime;
-        if (isWrongAlike) operations = smaller;
+        if (isSameViolation) operations = smaller;
         else start += size;
       }
-      // One by one again and again, since each that goes may have been what kept another.
+      // Repeat at size 1 until nothing changes: one removal may allow another.
       if (size > 1 || operations.length === before) size >>= 1;
     }
     return { operations, culprit, rightTime };
   }
 
   /**
-   * What had happened when the history first went wrong. Any moment of a linearizable history is
-   * one, so the first moment that is not can be found by halving.
+   * The shortest non-linearizable prefix. Every prefix of a linearizable history is linearizable,
+   * so a binary search finds it.
    */
   #shortestPrefix(
     all: ReadonlyArray<Operation<Input, Output>>,
-  ): Pick<Wrong<Input, Output>, 'operations' | 'culprit'> {
+  ): Pick<Counterexample<Input, Output>, 'operations' | 'culprit'> {
     const times = [...new Set(all.flatMap(({ returned }) => (returned ? [returned.at] : [])))];
     times.sort((a, b) => a - b);
     let low = 0;
@@ -107,7 +107,7 @@ class Shrinker<State, Input, Output> {
     let operations = cutAt(all, times[high]);
     const last = operations.filter(({ returned }) => returned?.at === times[high]);
     let culprit = last[last.length - 1];
-    // Several returned at that moment: these are the answers that are needed for it to be wrong.
+    // Of the operations that returned at that time, keep only the outputs that the violation needs.
     for (const each of last) {
       const weaker = replaced(operations, each, withoutOutcome(each));
       if (this.#verdict(weaker) === 'violation') operations = weaker;
@@ -181,7 +181,7 @@ function table<State, Input, Output>(
   );
 }
 
-/** How far an order can be made, and what does not fit there. */
+/** Describes the longest valid order, and the operation that cannot follow it. */
 function placing<State, Input, Output>(
   operations: ReadonlyArray<Operation<Input, Output>>,
   culprit: Operation<Input, Output>,

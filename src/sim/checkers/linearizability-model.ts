@@ -37,5 +37,5 @@ export interface Model<State, Input, Output> {
   describeState(state: State): string;
 }
 
-/** Calls of `Model.step`, for each key: a few seconds at most. */
+/** The limit on `Model.step` calls per key; a few seconds of work. */
 export const STEPS_MAX_DEFAULT = 5_000_000;

@@ -1,7 +1,6 @@
 /**
- * The known operations of a history that an order does not hold yet, as a list of their calls and
- * returns by time. Taking one out and putting it back are O(1), in the manner of dancing links:
- * what is taken out last must be put back first.
+ * The completed operations that are not yet linearized, as a time-ordered list of their calls and
+ * returns. Removal and reinsertion are O(1), as in dancing links, and must be in LIFO order.
  */
 import { invariant } from '../../base/runtime/index.ts';
 import type { Operation } from './linearizability-model.ts';
@@ -15,7 +14,7 @@ export class OpenOperations<Input, Output> {
   readonly known: ReadonlyArray<Known<Input, Output>>;
   /** Calls whose outcome is unknown. They are never in the list. */
   readonly unknown: ReadonlyArray<Operation<Input, Output>>;
-  /** The place of each call and return in the order of all: less is earlier. */
+  /** The rank of each call and return among all events; lower is earlier. */
   readonly callRank: Int32Array;
   readonly returnRank: Int32Array;
   readonly unknownCallRank: Int32Array;
@@ -52,12 +51,12 @@ export class OpenOperations<Input, Output> {
     return this.#openCount;
   }
 
-  /** Operations called before the first return that is open; `first` is the one that returns. */
+  /** The operations called before the earliest open return, and `first`, which has that return. */
   candidates(): { readonly indexes: number[]; readonly first: number } {
     const indexes: number[] = [];
     let node = this.#next[this.#head];
     for (; node % 2 === 0 && node !== this.#head; node = this.#next[node]) indexes.push(node / 2);
-    invariant(node !== this.#head, 'there is an open operation');
+    invariant(node !== this.#head, 'no operation is open');
     return { indexes, first: (node - 1) / 2 };
   }
 
@@ -79,7 +78,9 @@ export class OpenOperations<Input, Output> {
     while (this.#high >= 0 && this.#isTaken[this.#high] === 0) this.#high--;
   }
 
-  /** Which operations are taken, exactly: a bit for each that is not on one side of all others. */
+  /**
+   * An exact key for the set of taken operations: `#low`, `#high` and a bitmap of those between.
+   */
   key(): string {
     let key = `${this.#low} ${this.#high} `;
     for (let start = this.#low; start <= this.#high; start += 15) {
@@ -100,7 +101,7 @@ export class OpenOperations<Input, Output> {
     this.unknown.forEach(({ calledAt }, index) => {
       events.push({ at: calledAt, isReturn: false, node: ~index });
     });
-    // A call goes before a return of the same time, which makes the two concurrent.
+    // At equal times a call sorts before a return, which makes the two concurrent.
     events.sort((a, b) => a.at - b.at || Number(a.isReturn) - Number(b.isReturn));
     let last = this.#head;
     events.forEach(({ node, isReturn }, rank) => {

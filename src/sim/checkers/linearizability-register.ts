@@ -1,8 +1,8 @@
-/** One key of a key-value store: read, write, compare and set, delete. */
+/** The model of one key of a key-value store: read, write, compare-and-set and delete. */
 import { invariant } from '../../base/runtime/index.ts';
 import type { Model, Operation } from './linearizability-model.ts';
 
-/** What the key holds; undefined where it is absent. */
+/** The key's value; `undefined` if it is absent. */
 export type RegisterState = string | undefined;
 
 export type RegisterInput =
@@ -25,7 +25,7 @@ export const registerModel: Model<RegisterState, RegisterInput, RegisterOutput> 
   initial: undefined,
 
   step(state, input, output) {
-    invariant(output === undefined || output.kind === input.kind, 'the answer is to the question');
+    invariant(output === undefined || output.kind === input.kind, 'output and input kinds differ');
     switch (input.kind) {
       case 'read':
         return output?.kind !== 'read' || output.value === state ? [state] : REFUSED;

@@ -1,18 +1,18 @@
 /**
- * Finds an order for the operations on one object, or proves that there is none.
+ * Finds a linearization of the operations on one object, or proves that there is none.
  *
- * A depth-first search over configurations (the operations placed so far, and the state after
- * them) that visits none twice, after Wing and Gong, and Lowe. Three rules keep it short. Each
- * leaves out only orders that have a twin which is not left out:
+ * This is a memoized depth-first search over configurations (the operations placed so far, and the
+ * resulting state), after Wing and Gong, and Lowe. Three rules prune it. Each drops only orders for
+ * which an equivalent order is kept:
  *
- * 1. What changes no state is placed as soon as its answer fits, with no way back: whatever could
- *    come before it could come after it.
- * 2. An operation of unknown outcome is placed only where the next one needs its effect. Otherwise
- *    it might as well never have taken effect.
- * 3. Of two configurations that are alike but for the unknown operations that they have used, the
- *    one that has used fewer is enough.
+ * 1. A read-only operation is placed as soon as its output fits, without backtracking: anything
+ *    that could precede it could also follow it.
+ * 2. An operation with an unknown outcome is placed only if the next one needs its effect.
+ *    Otherwise it can be assumed never to have taken effect.
+ * 3. Of two configurations that differ only in their unknown operations, the one that has used a
+ *    subset is enough.
  *
- * There is no recursion and no bit mask of fixed width. Checked against brute force.
+ * The search uses no recursion and no fixed-width bit mask. It is tested against brute force.
  *
  * References: Wing and Gong, "Testing and verifying concurrent objects" (1993); Lowe, "Testing for
  * linearizability" (2017).
@@ -24,7 +24,7 @@ import { type Known, OpenOperations } from './linearizability-open.ts';
 export interface Search<State, Input, Output> {
   readonly verdict: 'linearizable' | 'violation' | 'unknown';
   readonly steps: number;
-  /** The longest order found; of a linearizable history it holds all whose outcome is known. */
+  /** The longest order found. For a linearizable history it includes every completed operation. */
   readonly order: ReadonlyArray<Operation<Input, Output>>;
   /** The state after that order. */
   readonly state: State;
@@ -38,16 +38,16 @@ export function searchOrder<State, Input, Output>(
   return new OrderSearch(operations, model, stepsMax).run();
 }
 
-/** A step that the search may take: place an operation, and so come to a state. */
+/** A step of the search: the operation to place, and the resulting state. */
 interface Move<State> {
   /** An index into the known operations, `~index` into the unknown ones, or `START`. */
   readonly place: number;
   readonly state: State;
-  /** Moves are tried from the least. */
+  /** Lower values are tried first. */
   readonly urgency: number;
 }
 
-/** A configuration on the path, with what is still to be tried from it. */
+/** A configuration on the search path, with its remaining moves. */
 interface Frame<State> {
   /** The move that led here. */
   readonly via: Move<State>;
@@ -57,10 +57,10 @@ interface Frame<State> {
 
 const START = Number.POSITIVE_INFINITY;
 
-/** What the first open return waits for goes first; then by the order of returns. */
-const URGENCY = { first: -2, opensWay: -1, unknown: Number.MAX_SAFE_INTEGER } as const;
+/** Try the earliest open return first, then moves that enable it, then the rest by return time. */
+const URGENCY = { first: -2, enablesFirst: -1, unknown: Number.MAX_SAFE_INTEGER } as const;
 
-/** Shared by all configurations of a history without unknown outcomes. Never added to. */
+/** Shared by all configurations of a history without unknown outcomes. Never modified. */
 const NO_UNKNOWN = [new Uint8Array(0)];
 
 class OrderSearch<State, Input, Output> {
@@ -68,7 +68,7 @@ class OrderSearch<State, Input, Output> {
   readonly #stepsMax: number;
   readonly #open: OpenOperations<Input, Output>;
   readonly #isUnknownPlaced: Uint8Array;
-  /** For what was visited: which unknown operations had been placed, in the smallest sets. */
+  /** For each visited configuration, the sets of unknown operations that it was reached with. */
   readonly #visited = new Map<string, Uint8Array[]>();
   readonly #path: Array<Frame<State>> = [];
   #longest: ReadonlyArray<Move<State>> = [];
@@ -85,10 +85,7 @@ class OrderSearch<State, Input, Output> {
     const unknown: Array<Operation<Input, Output>> = [];
     for (const operation of [...operations].sort((a, b) => a.calledAt - b.calledAt)) {
       const { returned, calledAt, input } = operation;
-      invariant(
-        returned === undefined || returned.at >= calledAt,
-        'returns come after their calls',
-      );
+      invariant(returned === undefined || returned.at >= calledAt, 'a return precedes its call');
       if (returned !== undefined) known.push({ operation, returned });
       else if (!model.isReadOnly(input, undefined)) unknown.push(operation);
     }
@@ -106,14 +103,14 @@ class OrderSearch<State, Input, Output> {
       if (frame.nextMove === frame.moves.length) {
         if (this.#path.length > this.#longest.length) this.#longest = this.#moves();
         this.#path.pop();
-        this.#takeBack(frame.via.place);
+        this.#unplace(frame.via.place);
         continue;
       }
       const move = frame.moves[frame.nextMove++];
       this.#place(move.place);
       if (this.#open.openCount === 0) return this.#result('linearizable', [...this.#moves(), move]);
       if (this.#isNew(move.state)) this.#enter(move);
-      else this.#takeBack(move.place);
+      else this.#unplace(move.place);
     }
   }
 
@@ -122,7 +119,7 @@ class OrderSearch<State, Input, Output> {
     this.#path.push({ via, moves, nextMove: 0 });
   }
 
-  /** What may come next: operations called before the first open return. */
+  /** The possible next moves: operations called before the earliest open return. */
   #movesAfter(via: Move<State>, before: Move<State> | undefined): Array<Move<State>> {
     const { state } = via;
     const without = via.place < 0 ? before : undefined;
@@ -137,7 +134,9 @@ class OrderSearch<State, Input, Output> {
       if (this.#model.isReadOnly(input, output)) return [{ place, state, urgency: URGENCY.first }];
       for (const next of states) {
         if (without !== undefined && this.#leadsTo(without.state, input, output, next)) continue;
-        const late = this.#opensWay(next, first) ? URGENCY.opensWay : this.#open.returnRank[place];
+        const late = this.#enablesFirst(next, first)
+          ? URGENCY.enablesFirst
+          : this.#open.returnRank[place];
         moves.push({ place, state: next, urgency: place === first ? URGENCY.first : late });
       }
     }
@@ -147,20 +146,20 @@ class OrderSearch<State, Input, Output> {
         if (this.#isSame(state, next)) continue;
         if (without !== undefined && this.#leadsTo(without.state, input, undefined, next)) continue;
         if (!this.#isNeeded(state, next, indexes, index, first)) continue;
-        const urgency = this.#opensWay(next, first) ? URGENCY.opensWay : URGENCY.unknown;
+        const urgency = this.#enablesFirst(next, first) ? URGENCY.enablesFirst : URGENCY.unknown;
         moves.push({ place: ~index, state: next, urgency });
       }
     }
     return moves.sort((a, b) => a.urgency - b.urgency);
   }
 
-  /** Whether the operation that all others wait for fits this state. */
-  #opensWay(state: State, first: number): boolean {
+  /** Whether the operation with the earliest open return is valid in `state`. */
+  #enablesFirst(state: State, first: number): boolean {
     const { operation, returned } = this.#open.known[first];
     return this.#step(state, operation.input, returned.output).length > 0;
   }
 
-  /** Whether anything that may come next needs a change that an unknown operation makes. */
+  /** Whether any possible next operation needs the state change of an unknown operation. */
   #isNeeded(
     state: State,
     changed: State,
@@ -193,7 +192,7 @@ class OrderSearch<State, Input, Output> {
     const indexes: number[] = [];
     const firstReturn = this.#open.returnRank[first];
     for (let index = 0; index < this.#isUnknownPlaced.length; index++) {
-      // They are sorted by their calls.
+      // Sorted by call time.
       if (this.#open.unknownCallRank[index] > firstReturn) break;
       if (this.#isUnknownPlaced[index] === 0) indexes.push(index);
     }
@@ -218,13 +217,13 @@ class OrderSearch<State, Input, Output> {
     else this.#open.take(place);
   }
 
-  /** Undoes the last `#place` that was not undone. */
-  #takeBack(place: number): void {
+  /** Undoes the most recent `#place`. */
+  #unplace(place: number): void {
     if (place < 0) this.#isUnknownPlaced[~place] = 0;
     else if (place !== START) this.#open.putBack(place);
   }
 
-  /** Notes the configuration. False where it, or one that had used less, was there before. */
+  /** Marks the configuration visited. False if it was, with a subset of the unknown operations. */
   #isNew(state: State): boolean {
     const key = `${this.#open.key()} ${this.#model.stateKey(state)}`;
     const sets = this.#visited.get(key);

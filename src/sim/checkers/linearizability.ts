@@ -1,14 +1,13 @@
 /**
- * Decides whether a history of concurrent operations could have come from one object that executes
- * each of them in a single instant between its call and its return.
+ * Decides whether a history of concurrent operations is linearizable: whether one object could have
+ * produced it by executing each operation atomically between its call and its return.
  *
- * Any number of operations on a key, any of them with an unknown outcome: such a one may take
- * effect at any time after its call, or never. The search ends after a number of steps, not after
- * a time, and so gives the same verdict on every machine.
+ * A key may have any number of operations. One with an unknown outcome may take effect at any time
+ * after its call, or never. The search is limited in steps, not in time, so it gives the same
+ * verdict on every machine.
  *
- * Read `linearizability-model.ts` for what a history and a model are (`linearizability-register.ts`
- * has one), `linearizability-search.ts` for how an order is found, and
- * `linearizability-explain.ts` for how a violation is explained.
+ * `linearizability-model.ts` defines histories and models, and `linearizability-search.ts` has the
+ * algorithm.
  */
 import { type Model, type Operation, STEPS_MAX_DEFAULT } from './linearizability-model.ts';
 import { searchOrder } from './linearizability-search.ts';

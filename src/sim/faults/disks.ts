@@ -1,4 +1,4 @@
-/** Faults of disks. What a disk has lost is seen when it is read: at the next start. */
+/** Disk faults. Corruption is detected only when the data is read, at the next start. */
 import { z } from 'zod';
 import type { SectorAddress } from '../kernel/disk.ts';
 import type { SimProcess } from '../kernel/process.ts';
@@ -12,7 +12,7 @@ export const diskError = faultKind({
   fields: {
     peer: selector,
     call: z.enum(['append', 'sync', 'read', 'rename', 'syncDirectory', 'openAppend', 'any']),
-    /** How many calls fail, one after another. */
+    /** The number of consecutive calls that fail. */
     times: count.min(1).max(1000),
   },
   draw: [
@@ -131,13 +131,13 @@ export const misdirectedWrite = faultKind({
   },
 });
 
-/** Whose disk is damaged, and its death just after, so that the disk is read. */
+/** Picks the peer to corrupt, and crashes it right afterwards so that it reads its disk again. */
 function drawReader({ draws, names, atMs }: Drawing) {
   const peer = draws.pick(names);
   return { peer, death: crash.beside({ atMs: atMs + 1, peers: [peer], ...drawDeath(draws) }) };
 }
 
-/** One of the sectors whose loss can be noticed. */
+/** Picks a sector whose loss is detectable. */
 function settledSector({ disk }: SimProcess, atMillionths: number): SectorAddress | undefined {
   const sectors = disk.settledSectors;
   return sectors[Math.floor((sectors.length * atMillionths) / 1_000_000)];

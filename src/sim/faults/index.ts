@@ -1,12 +1,10 @@
 /**
- * All kinds of faults, in one table. What scenario files may say, what is drawn, what is done and
- * undone, and the table in docs/simulator.md come from its rows.
+ * The table of fault kinds. The scenario schema, fault generation, injection and healing, and the
+ * table in docs/simulator.md are all derived from its rows.
  *
- * To add one: write its row (`kind.ts` says what that is) in `links.ts`, `processes.ts` or `disks.ts`,
- * list it here, and name it in the `kinds` of each world that promises to survive it. The tests beside
- * this file try each kind, and say which line the docs lack.
- *
- * Beside them: `fields.ts` and `disk-trouble.ts`.
+ * To add a kind, write its row (see `kind.ts`) in `links.ts`, `processes.ts` or `disks.ts`, list it
+ * here, and add it to the `kinds` of each world that must tolerate it. The tests in this folder run
+ * each kind, and report any line that the docs lack.
  */
 import { z } from 'zod';
 import { invariant } from '../../base/runtime/index.ts';

@@ -1,6 +1,6 @@
 /**
- * A kind of fault is one row: what it is, its fields, how it is drawn, and how it is done and undone.
- * The files beside this one have the rows, by what they hit; `index.ts` is the table of them all.
+ * The definition of a fault kind, one row of the table in `index.ts`: its description, its fields,
+ * and how it is generated, injected and healed.
  */
 import { z } from 'zod';
 import type { Draws } from '../kernel/keyed-random.ts';
@@ -9,15 +9,15 @@ import type { SimProcess } from '../kernel/process.ts';
 import type { DiskTrouble } from './disk-trouble.ts';
 import { when } from './fields.ts';
 
-/** How many faults one shape becomes at most. */
+/** The maximum number of faults that one shape expands to. */
 export const FAULTS_A_SHAPE_MAX = 32;
 
-/** What is drawn for a fault of any kind, and whom there is to hit. */
+/** The values that are drawn for every kind of fault, and the possible targets. */
 export interface Drawing {
   readonly draws: Draws;
   readonly peers: ReadonlyArray<{ readonly name: string; readonly zone: string }>;
   readonly names: readonly string[];
-  /** How long a fault lasts at most. */
+  /** The maximum duration of a fault. */
   readonly lengthMsMax: number;
   readonly atMs: number;
   readonly forMs: number;
@@ -25,34 +25,36 @@ export interface Drawing {
   readonly peer: string;
 }
 
-/** The fields of a fault of the row's kind, with a time where that is not the one that was drawn. */
+/** The fields of a fault of the row's kind. `atMs` overrides the drawn time. */
 type Own<Fields extends z.ZodRawShape> = z.infer<z.ZodObject<Fields>> & { readonly atMs?: number };
 
-/** A fault of another kind, as `beside` of that one makes it. */
+/** A fault of another kind, as made by that kind's `beside`. */
 export interface Beside {
   readonly kind: string;
 }
 
-/** Whom a fault hits, looked up by its `links`, `peers` or `peer`. */
+/** The resolved targets of a fault's `links`, `peers` or `peer`. */
 type Hit<Fields> = Fields extends { links: unknown }
   ? readonly Link[]
   : Fields extends { peers: unknown }
     ? readonly SimProcess[]
     : SimProcess;
 
-/** What a fault is done with. What it lets happen later does not once the world is healed. */
+/**
+ * The operations available to `inject`. Delayed ones are skipped once the fault phase has ended.
+ */
 export interface Means {
   readonly network: SimNetwork;
-  /** Has the row's `heal` undo the fault. */
+  /** Schedules the row's `heal`. */
   readonly healAfter: (delayMs: number) => void;
   readonly cut: (links: readonly Link[], forMs: number) => void;
-  /** Cuts all links of a process, or those that lead to it or away from it. */
+  /** Cuts the incoming links of a process, its outgoing links, or both. */
   readonly isolate: (process: SimProcess, direction: Direction, forMs: number) => void;
   readonly restartAfter: (process: SimProcess, delayMs: number) => void;
   readonly diskOf: (process: SimProcess) => DiskTrouble;
 }
 
-/** Whether a process hears nothing, is heard by nobody, or both. */
+/** The traffic that an isolation blocks. */
 export type Direction = 'both' | 'in' | 'out';
 
 export interface Row<Kind extends string, Fields extends z.ZodRawShape> {
@@ -60,25 +62,27 @@ export interface Row<Kind extends string, Fields extends z.ZodRawShape> {
   /** One sentence, for the docs. */
   readonly about: string;
   readonly fields: Fields;
-  /** Shapes that seeds draw alike often: each becomes one fault, or some that belong together. */
+  /** Equally likely shapes. Each generates one fault, or a group of related faults. */
   readonly draw: ReadonlyArray<(drawing: Drawing) => ReadonlyArray<Own<Fields> | Beside>>;
   /**
-   * Its faults are drawn apart from all others, and have ids from this one on. So seeds keep the
-   * faults that they had before there was this kind: a new one has the next thousand that is free.
+   * If set, faults of this kind are drawn from their own stream, with ids from this one, so that
+   * existing seeds keep their other faults. A new kind takes the next free thousand.
    */
   readonly firstId?: number;
-  /** What fast-check draws, where not all that a field may hold is of use. */
+  /** Narrower ranges for fast-check, for fields whose full range is not useful. */
   readonly usual?: { readonly [Name in keyof Fields]?: z.ZodType<z.infer<Fields[Name]>> };
-  /** @returns what was done, in words; undefined where there was nothing to do it to */
+  /** @returns a description of what was done; `undefined` if the fault did not apply */
   inject(fault: z.infer<z.ZodObject<Fields>>, hit: Hit<Fields>, means: Means): string | undefined;
-  /** Undoes it on one process or link that it has hit; when the world heals, on any. */
+  /**
+   * Undoes the fault on one process or link. At the final heal it is also called on healthy ones.
+   */
   heal?(
     hit: Hit<Fields> extends ReadonlyArray<infer One> ? One : Hit<Fields>,
     means: Pick<Means, 'diskOf'>,
   ): void;
 }
 
-/** A row as those see it who do the same for each kind. */
+/** A row with its field types erased, for code that handles all kinds alike. */
 export interface AnyRow extends Omit<Row<string, z.ZodRawShape>, 'draw' | 'inject' | 'heal'> {
   readonly draw: ReadonlyArray<(drawing: Drawing) => ReadonlyArray<object>>;
   inject(
@@ -95,12 +99,12 @@ export function faultKind<const Kind extends string, Fields extends z.ZodRawShap
   return {
     ...row,
     schema: z.strictObject({ ...when, kind: z.literal(row.kind), ...row.fields }),
-    /** For the draws of another kind. */
+    /** Makes a fault of this kind within a shape of another kind. */
     beside: (own: Own<Fields>): Beside => ({ kind: row.kind, ...own }),
   };
 }
 
-/** Two groups that are not empty. */
+/** Splits the names into two groups, both non-empty if there are at least two names. */
 export function drawGroups(draws: Draws, names: readonly string[]): [string[], string[]] {
   if (names.length < 2) return [[...names], []];
   const one = draws.below(names.length);

@@ -14,14 +14,14 @@ export const cut = faultKind({
   draw: [
     ({ draws, names, forMs }) => [{ links: linksBetween(...drawGroups(draws, names), '~'), forMs }],
     ({ draws, names, forMs }) => [{ links: linksBetween(...drawGroups(draws, names), '>'), forMs }],
-    // One peer sees everyone, and the two halves of the others do not see each other.
+    // A bridge: one peer reaches all others, which are partitioned into two groups.
     ({ draws, names, forMs }) => {
       const bridge = draws.pick(names);
       const others = names.filter((name) => name !== bridge);
       if (others.length < 2) return [];
       return [{ links: linksBetween(...drawGroups(draws, others), '~'), forMs }];
     },
-    // Again and again.
+    // A flapping partition.
     ({ draws, names, atMs, forMs }) => {
       const cutLinks = linksBetween(...drawGroups(draws, names), draws.pick(['~', '>'] as const));
       const periodMs = draws.between(50, 1500);
@@ -32,7 +32,7 @@ export const cut = faultKind({
         forMs: Math.ceil(periodMs / 2),
       }));
     },
-    // One after another is cut off, and they come back in an order of their own.
+    // Peers are isolated at different times, and return in a different order.
     ({ draws, names, atMs, forMs }) =>
       draws.some(names, [2, 3]).map((peer) =>
         isolate.beside({
@@ -56,12 +56,12 @@ export const isolate = faultKind({
   draw: [
     drawIsolation,
     drawIsolation,
-    // Its disk stalls as well.
+    // An isolation with a disk stall.
     ({ draws, peer, forMs }) => [
       { peer, direction: 'both' as const, forMs },
       diskStall.beside({ peer, forMs: draws.between(1, forMs) }),
     ],
-    // Comes back with what nobody else has, to a group that has lost its leader again.
+    // A leader returns with entries that only it has, just as its successor crashes.
     ({ draws, atMs, lengthMsMax }) => {
       const forMs = draws.between(Math.ceil(lengthMsMax / 6), lengthMsMax);
       const crashMs = Math.max(0, atMs + forMs - draws.between(0, 50));

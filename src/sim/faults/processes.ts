@@ -12,9 +12,9 @@ export const crash = faultKind({
     peers: z.array(selector).min(1),
     /** The process dies, or its machine loses power. */
     how: z.enum(['kill', 'power']),
-    /** What a loss of power leaves of what was not synced. */
+    /** How a power failure treats unsynced data. */
     unsynced: z.enum(['keep', 'drop', 'mix']),
-    /** Dies just before its so-manieth effect from then on; 0: at once. */
+    /** Dies just before its nth side effect from then on; 0: immediately. */
     effects: count.max(10_000),
     restartMs: milliseconds,
   },
@@ -27,7 +27,7 @@ export const crash = faultKind({
       const hit = peers.filter((each) => each.zone === zone).map(({ name }) => name);
       return [{ peers: hit, ...drawDeath(draws) }];
     },
-    // One after another.
+    // Rolling crashes.
     ({ draws, names, atMs }) => {
       const gapMs = draws.between(1, 500);
       return names.map((name, i) => ({
@@ -132,10 +132,10 @@ export const slow = faultKind({
   },
 });
 
-/** How long a busy machine keeps its processes waiting, and how long it lets them run between. */
+/** How long an overloaded machine starves its processes, and how long they run in between. */
 const STARVED_MS = { min: 200, max: 1500 } as const;
 const FED_MS = { min: 20, max: 400 } as const;
-/** So often, one after another. */
+/** The maximum number of consecutive starvation periods. */
 const STARVED_MAX = 8;
 
 export const starve = faultKind({
@@ -155,9 +155,9 @@ export const starve = faultKind({
       );
       return drawStarving(draws, peers.length === 0 ? [draws.pick(names)] : peers, atMs);
     },
-    // Whoever leads by then.
+    // The leader at that time.
     ({ draws, atMs }) => drawStarving(draws, ['@leader'], atMs),
-    // Also while they run, each turn takes long.
+    // Callbacks are also slow between the starvation periods.
     ({ draws, names, atMs }) => [
       ...names.map((peer) =>
         slow.beside({ atMs, peer, callbackUs: draws.between(100, 2000), forMs: 2000 }),

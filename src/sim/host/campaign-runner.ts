@@ -1,7 +1,7 @@
 /**
- * Runs campaigns in the real process: seed by seed, on as many threads as asked for.
+ * Runs the seeds of a campaign on the requested number of threads.
  *
- * A run is a function of its seed, so which thread runs it when makes no difference to its result.
+ * A run depends only on its seed, so the assignment of seeds to threads does not affect results.
  */
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
@@ -16,14 +16,16 @@ export interface CampaignOptions {
   /** The target, for runs on this thread, if the caller has opened it. */
   readonly runnable?: Runnable;
   readonly seedFirst: number;
-  /** At most so many seeds. */
+  /** The maximum number of seeds. */
   readonly seeds: number;
-  /** No seed is begun after this long. */
+  /** No seed is started after this long. */
   readonly milliseconds: number;
   readonly jobs: number;
-  /** Called with each result, in no particular order; a thread goes on when it is done with it. */
+  /**
+   * Called with each result, in no particular order. The thread waits for it before its next seed.
+   */
   readonly onResult: (result: SeedResult, campaign: Campaign) => Promise<void> | void;
-  /** Ends the campaign at once. Runs under way are abandoned, and not counted. */
+  /** Ends the campaign at once. Runs in progress are abandoned, and not counted. */
   readonly signal?: AbortSignal;
 }
 
@@ -86,7 +88,7 @@ async function workThrough(
   try {
     // All threads share the generator, so an error in one ends the others, too.
     for (const seed of seeds) {
-      // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread has none
+      // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker has no origin
       worker.postMessage(seed);
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- sent by `worker.ts`
       const [result] = (await once(worker, 'message', { signal })) as [SeedResult];

@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads';
 import type { Impacts, Trial } from '../scenarios/drill/index.ts';
 
 export class DrillPool implements AsyncDisposable {
-  /** Trials that have ended. */
+  /** The number of completed trials. */
   finished = 0;
   readonly #threadsMax: number;
   readonly #workers: Worker[] = [];
@@ -17,7 +17,7 @@ export class DrillPool implements AsyncDisposable {
 
   async run(trial: Trial): Promise<Impacts> {
     const worker = await this.#take();
-    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread has none
+    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker has no origin
     worker.postMessage(trial);
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- sent by `drill-worker.ts`
     const [impacts] = (await once(worker, 'message')) as [Impacts];

@@ -1,4 +1,4 @@
-/** Failures on disk: written where they were found, read when they are replayed or shrunk. */
+/** Writes failure files, and reads them for replay or shrinking. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { findPackageJSON } from 'node:module';
@@ -64,7 +64,7 @@ function shippedPath(path: string): string | undefined {
   return existsSync(shipped) ? shipped : undefined;
 }
 
-/** The commit of the sources that run, where they are a checkout. */
+/** The commit of the running sources, if they are a Git checkout. */
 function commit(): string {
   if (!import.meta.filename.endsWith('.ts')) return 'unknown';
   const run = spawnSync('git', ['rev-parse', 'HEAD'], { cwd: import.meta.dirname });

@@ -1,9 +1,8 @@
 /**
- * The simulator's real process: threads to run campaigns on, and the files that failures are kept
- * in. Nothing here runs inside a simulation.
+ * The part of the simulator that runs in the real process: worker threads for campaigns and drills,
+ * and failure files. Nothing here runs inside a simulation.
  *
- * Reading order: `campaign-runner.ts`, `worker.ts`, `failure-files.ts`, `failure-text.ts`; for
- * drills, `drill-pool.ts` and `drill-worker.ts`.
+ * Start with `campaign-runner.ts`.
  */
 export { runCampaign, runSeed } from './campaign-runner.ts';
 export { DrillPool } from './drill-pool.ts';

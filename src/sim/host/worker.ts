@@ -1,4 +1,4 @@
-/** A worker thread that runs the seeds it is told to, one after another. */
+/** A worker thread that runs the seeds that it is sent, one at a time. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { seedResult } from '../runner/campaign.ts';
 import { openTarget, type Target } from '../scenarios/target.ts';
@@ -8,7 +8,7 @@ import { WORLDS } from '../worlds/index.ts';
 const { runAsync } = openTarget(workerData as Target, WORLDS);
 
 async function run(seed: number): Promise<void> {
-  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread has none
+  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker has no origin
   parentPort?.postMessage(seedResult(await runAsync(seed)));
 }
 

@@ -1,7 +1,7 @@
 /**
- * A process' own clock: it runs at its own rate from its own zero, and its wall time may step. While
- * the machine sleeps it stands still, and its wall time runs on or not.
- * Rates are whole parts per million, so that local times are exact on every machine.
+ * The clock of one process. It has its own origin and rate, and its wall time may jump. While the
+ * machine is suspended the monotonic clock stops, and the wall clock may or may not keep running.
+ * Rates are integer parts per million, so that local times are exact on every machine.
  */
 import { invariant } from '../../base/runtime/index.ts';
 import type { Clock } from '../../base/runtime/index.ts';
@@ -12,39 +12,41 @@ const MILLION = 1_000_000;
 export interface ClockSettings {
   /** Local time when virtual time begins. */
   readonly offsetUs: number;
-  /** How much faster than virtual time it runs, in parts per million; negative: slower. */
+  /** Rate relative to virtual time, in parts per million; negative is slower. */
   readonly driftPpm: number;
-  /** Wall time when virtual time begins, since 1970. */
+  /** Unix time when virtual time begins. */
   readonly wallUs: number;
 }
 
-/** A time in which a machine's clocks both stood still, so that it does not know of it. */
+/** A suspension that the machine cannot detect, because its wall clock does not show it either. */
 export interface Lapse {
   readonly fromUs: number;
   readonly untilUs: number;
 }
 
 export class SimClock implements Clock {
-  /** All that are over. */
+  /** Completed lapses. */
   readonly lapses: Lapse[] = [];
-  /** What the callback under way has taken so far: its process is so far ahead of all others. */
+  /** Time spent so far in the current callback; the process is this far ahead of virtual time. */
   aheadUs = 0;
-  /** Virtual time in which it has stood still. */
+  /** Total virtual time of completed suspensions. */
   stoodStillUs = 0;
   readonly #queue: EventQueue;
-  /** Until when a callback has been told the time: no sleep and no new rate takes that back. */
-  #toldUntilUs = 0;
+  /**
+   * The latest virtual time that a callback has seen. Suspensions and rate changes begin after it.
+   */
+  #observedUntilUs = 0;
   #sinceUs = 0;
   #baseUs: number;
   #driftPpm: number;
   #wallAheadUs: number;
-  /** Of the sleeps that are over, those that the machine knows of. */
+  /** Total length of the completed suspensions that the machine can detect. */
   #sleptUs = 0;
   readonly #sleeps: Array<{ readonly fromUs: number; readonly untilUs: number }> = [];
-  /** While the machine sleeps. */
+  /** Set while the machine is suspended. */
   #sleep: { readonly sinceUs: number; readonly wallRuns: boolean } | undefined;
 
-  /** Whether the wall clock was set back while the machine slept: then it does not show the sleep. */
+  /** Whether the wall clock was set back during the current suspension, which hides it. */
   #wasSetBack = false;
 
   constructor(queue: EventQueue, settings: ClockSettings) {
@@ -66,26 +68,26 @@ export class SimClock implements Clock {
     return this.#sleptUs + this.#sleptWallUs();
   }
 
-  /** The callback under way is over: says what it has taken. */
+  /** Ends the current callback, and returns the time that it took. */
   endWork(): number {
     const { aheadUs } = this;
     this.aheadUs = 0;
-    if (aheadUs > 0) this.#toldUntilUs = this.#queue.nowUs + aheadUs;
+    if (aheadUs > 0) this.#observedUntilUs = this.#queue.nowUs + aheadUs;
     return aheadUs;
   }
 
-  /** The machine falls asleep: once a callback that takes its time is over. */
+  /** Suspends the machine, after any long callback in progress has ended. */
   stop(wallRuns: boolean): void {
-    invariant(this.#sleep === undefined, 'a clock that stands still is not stopped');
-    this.#sleep = { sinceUs: Math.max(this.#queue.nowUs, this.#toldUntilUs), wallRuns };
+    invariant(this.#sleep === undefined, 'the clock is already stopped');
+    this.#sleep = { sinceUs: Math.max(this.#queue.nowUs, this.#observedUntilUs), wallRuns };
   }
 
-  /** It wakes; harmless where it has not slept. */
+  /** Resumes the machine. Does nothing if it is not suspended. */
   goOn(): void {
     if (this.#sleep === undefined) return;
     const { sinceUs, wallRuns } = this.#sleep;
     const untilUs = this.#queue.nowUs;
-    // All of the sleep was within a long callback.
+    // The whole suspension fell within a long callback.
     if (sinceUs > untilUs) {
       this.#sleep = undefined;
       this.#wasSetBack = false;
@@ -104,19 +106,19 @@ export class SimClock implements Clock {
   }
 
   /**
-   * Whether it has missed a time that ended less than `forUs` before `atUs`: what was to last for
-   * `forUs` by this clock may have been over in truth.
+   * Whether a lapse ended less than `forUs` before `atUs`. If so, an interval of `forUs` measured
+   * on this clock may already have ended in real time.
    */
   wasMisled(atUs: number, forUs: number): boolean {
     return this.lapses.some(({ untilUs }) => atUs >= untilUs && atUs < untilUs + forUs);
   }
 
-  /** Whether it has stood still at any time between the two. */
+  /** Whether a lapse overlaps the interval. */
   hasMissed(fromUs: number, toUs: number): boolean {
     return this.lapses.some((lapse) => lapse.fromUs < toUs && lapse.untilUs > fromUs);
   }
 
-  /** The virtual time at which it showed about so much less: longer ago by what it has slept since. */
+  /** The approximate virtual time at which this clock read `localUs` less, allowing for sleeps. */
   timeBefore(localUs: number): number {
     let atUs = this.#queue.nowUs - localUs;
     for (const { fromUs, untilUs } of this.#sleeps.toReversed()) {
@@ -125,7 +127,7 @@ export class SimClock implements Clock {
     return atUs;
   }
 
-  /** For how long it has stood still in the sleep under way. */
+  /** The length of the current suspension so far. */
   #asleepUs(): number {
     return this.#sleep === undefined ? 0 : Math.max(0, this.#queue.nowUs - this.#sleep.sinceUs);
   }
@@ -135,7 +137,7 @@ export class SimClock implements Clock {
   }
 
   setDrift(driftPpm: number): void {
-    const sinceUs = this.#sleep?.sinceUs ?? Math.max(this.#queue.nowUs, this.#toldUntilUs);
+    const sinceUs = this.#sleep?.sinceUs ?? Math.max(this.#queue.nowUs, this.#observedUntilUs);
     this.#baseUs = this.#localAt(sinceUs);
     this.#sinceUs = sinceUs;
     this.#driftPpm = driftPpm;
@@ -148,7 +150,10 @@ export class SimClock implements Clock {
 
   /** Virtual time until this clock has advanced by at least `localUs`. */
   virtualDelayUs(localUs: number): number {
-    invariant(Number.isSafeInteger(localUs) && localUs >= 0, 'a delay is a whole number of µs');
+    invariant(
+      Number.isSafeInteger(localUs) && localUs >= 0,
+      'the delay is not a non-negative integer',
+    );
     if (this.#driftPpm === 0) return localUs;
     const now = this.#queue.nowUs;
     const goal = this.#localAt(now) + localUs;

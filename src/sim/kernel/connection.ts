@@ -11,22 +11,22 @@ import {
 import type { Link, SimNetwork } from './network.ts';
 import type { SimProcess } from './process.ts';
 
-/** Bytes under way or unread, beyond which the sender's network takes no more. */
+/** The flow-control window: the limit on bytes in flight or unread. */
 const WINDOW_BYTES = 256 * 1024;
-/** After our side has finished, how long to wait for the peer to finish too. */
+/** How long a closing endpoint waits for the peer to close too. */
 const LINGER_US = 1_000_000;
-/** The second piece of what was split comes at most this much later. */
+/** The maximum delay of the second part of a split delivery. */
 const SPLIT_US_MAX = 2000;
 
-/** What a spent array is filled with. */
+/** Poisons a buffer after use. */
 const SPENT_BYTE = 0xdb;
 
-/** Bytes, or how the sender's side ends: in order, or broken. */
+/** Data, or the end of the stream: an orderly close or a reset. */
 type Piece =
   | { readonly bytes: Bytes; readonly sentUs: number; dueUs: number }
   | { readonly end: 'end' | 'reset'; dueUs: number };
 
-/** The first `length` of a spare array. */
+/** The first `length` bytes of a pooled array. */
 interface Bytes {
   array: Uint8Array;
   length: number;
@@ -36,25 +36,25 @@ interface Bytes {
 export class Pipe {
   readonly link: Link;
   readonly key: number;
-  /** Count what was sent and what arrived, for draws. */
+  /** Counters of sends and deliveries, which key the random draws. */
   pieces = 0;
   arrivals = 0;
-  /** What is sent from now on goes nowhere. */
+  /** Whether data sent from now on is silently dropped. */
   isLost = false;
-  /** Is shown all that is sent. */
+  /** Observes all data sent. */
   tap: ((bytes: Uint8Array) => void) | undefined;
   readonly #network: SimNetwork;
   readonly #from: Endpoint;
   readonly to: Endpoint;
-  /** Under way; the first one's arrival is scheduled unless the pipe is held. */
-  readonly #underWay: Piece[] = [];
+  /** The first piece's arrival is scheduled, unless the pipe is held by a partition. */
+  readonly #inFlight: Piece[] = [];
   #unreadBytes = 0;
-  /** Waits for room in the window. */
+  /** Data that does not fit in the window yet. */
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #endAfterWaiting = false;
   #isHeld = false;
-  /** Whether it is among its link's `pipes`. */
+  /** Whether it is in `link.pipes`. */
   #isListed = false;
   #lastSentUs = -1;
   #holds = 0;
@@ -83,7 +83,7 @@ export class Pipe {
     }
   }
 
-  /** After what was sent, the stream ends. */
+  /** Ends the stream after the data already sent. */
   end(how: 'end' | 'reset'): void {
     if (how === 'end' && this.#waitingBytes > 0) {
       this.#endAfterWaiting = true;
@@ -93,7 +93,7 @@ export class Pipe {
     this.#push({ end: how, dueUs });
   }
 
-  /** What would have to be sent again never arrives. Nor does the reset, where the link is cut. */
+  /** Data that awaits retransmission is lost. So is the reset itself, if the link is cut. */
   reset(): void {
     const { link } = this;
     if (this.#isHeld || link.cuts > 0) {
@@ -101,30 +101,30 @@ export class Pipe {
       return;
     }
     const nowUs = this.#network.simulation.queue.nowUs + link.from.clock.aheadUs;
-    const first = this.#underWay.findIndex((piece) => 'bytes' in piece && piece.sentUs > nowUs);
-    if (first >= 0) this.#underWay.length = first;
+    const first = this.#inFlight.findIndex((piece) => 'bytes' in piece && piece.sentUs > nowUs);
+    if (first >= 0) this.#inFlight.length = first;
     this.#waiting.length = 0;
     this.#waitingBytes = 0;
     this.end('reset');
   }
 
-  /** The receiver has taken so many bytes. */
+  /** The receiver has read `bytes`, which opens the window. */
   consumed(bytes: number): void {
     this.#unreadBytes -= bytes;
     if (this.#waitingBytes > 0) this.#fill();
   }
 
-  /** Goes on after a cut has healed or a machine is back. */
+  /** Resumes delivery after a partition has healed or a machine has restarted. */
   release(): void {
     if (!this.#isHeld) return;
     this.#isHeld = false;
-    this.#underWay[0].dueUs = this.#network.schedulePiece(this, 0).dueUs;
+    this.#inFlight[0].dueUs = this.#network.schedulePiece(this, 0).dueUs;
     this.#scheduleFirst();
   }
 
-  /** Nothing of what is under way arrives any more. */
+  /** Drops all data in flight or queued. */
   discard(): void {
-    this.#underWay.length = 0;
+    this.#inFlight.length = 0;
     this.#waiting.length = 0;
     this.#waitingBytes = 0;
     this.#isHeld = false;
@@ -138,11 +138,11 @@ export class Pipe {
 
   #fill(): void {
     while (this.#waiting.length > 0 && this.#unreadBytes < WINDOW_BYTES) {
-      const room = WINDOW_BYTES - this.#unreadBytes;
+      const freeBytes = WINDOW_BYTES - this.#unreadBytes;
       const first = this.#waiting[0];
-      if (first.length <= room) this.#waiting.shift();
-      else this.#waiting[0] = first.subarray(room);
-      const taken = first.subarray(0, room);
+      if (first.length <= freeBytes) this.#waiting.shift();
+      else this.#waiting[0] = first.subarray(freeBytes);
+      const taken = first.subarray(0, freeBytes);
       this.#waitingBytes -= taken.length;
       this.#transmit(taken, taken.length);
       if (this.#waitingBytes > 0) continue;
@@ -156,8 +156,8 @@ export class Pipe {
     if (from.clock.aheadUs > 0) from.show();
     const now = this.#network.simulation.queue.nowUs + from.clock.aheadUs;
     this.#unreadBytes += length;
-    const last = this.#underWay.at(-1);
-    // Where the pipe is lost, the last piece under way is not the last that was sent.
+    const last = this.#inFlight.at(-1);
+    // On a lost pipe the last piece in flight is not the last one sent, so do not merge with it.
     if (!this.isLost && last !== undefined && 'bytes' in last && this.#lastSentUs === now) {
       this.#append(last.bytes, bytes, length);
       return;
@@ -193,19 +193,19 @@ export class Pipe {
       this.#giveUpLater(() => this.isLost);
       return;
     }
-    const last = this.#underWay.at(-1);
+    const last = this.#inFlight.at(-1);
     if (last !== undefined && last.dueUs > piece.dueUs) piece.dueUs = last.dueUs;
     if (!this.#isListed) this.link.pipes.add(this);
     this.#isListed = true;
-    this.#underWay.push(piece);
-    if (this.#underWay.length === 1) this.#scheduleFirst();
+    this.#inFlight.push(piece);
+    if (this.#inFlight.length === 1) this.#scheduleFirst();
   }
 
   #scheduleFirst(): void {
     const { queue } = this.#network.simulation;
-    const first = this.#underWay[0];
+    const first = this.#inFlight[0];
     queue.schedule(Math.max(0, first.dueUs - queue.nowUs), () => {
-      if (this.#underWay[0] === first && !this.#isHeld) this.#arrive(first);
+      if (this.#inFlight[0] === first && !this.#isHeld) this.#arrive(first);
     });
   }
 
@@ -218,13 +218,13 @@ export class Pipe {
       return;
     }
     if ('end' in piece) {
-      this.#underWay.shift();
+      this.#inFlight.shift();
       this.to.arrive(piece.end);
       this.#unlist();
     } else {
       this.#deliver(piece);
     }
-    if (this.#underWay.length > 0) this.#scheduleFirst();
+    if (this.#inFlight.length > 0) this.#scheduleFirst();
   }
 
   #deliver(piece: { readonly bytes: Bytes; dueUs: number }): void {
@@ -233,7 +233,7 @@ export class Pipe {
     const at = this.#network.splitAt(this, bytes.length);
     let now = bytes;
     if (at === 0) {
-      this.#underWay.shift();
+      this.#inFlight.shift();
     } else {
       now = { array: bytes.array.slice(0, at), length: at };
       bytes.array.copyWithin(0, at, bytes.length);
@@ -244,7 +244,7 @@ export class Pipe {
     this.to.arrive(now);
   }
 
-  /** The sender is told that nothing gets through, if `isStuck` still holds after a long time. */
+  /** Fails the sender with `ETIMEDOUT` if `isStuck` still holds after `giveUpUs`. */
   #giveUpLater(isStuck: () => boolean): void {
     const { simulation, settings } = this.#network;
     simulation.queue.schedule(settings.giveUpUs, () => {
@@ -260,7 +260,7 @@ const noHandler: ConnectionHandler = {
   onClose() {},
 };
 
-/** Lays the pipes between two endpoints. `link` goes from `client` to `server`, `back` returns. */
+/** Connects two endpoints with pipes. `link` goes from `client` to `server`, `back` returns. */
 export function joinEndpoints(
   network: SimNetwork,
   [link, back]: readonly [Link, Link],
@@ -274,13 +274,13 @@ export function joinEndpoints(
   client.incoming = server.out;
 }
 
-/** A connection as one of its two processes has it. */
+/** One process's end of a connection. */
 export class Endpoint implements Connection {
   readonly local: Address;
   readonly remote: Address;
   readonly secured: Secured | undefined;
   readonly process: SimProcess;
-  /** Set by `joinEndpoints`, before anything else happens. */
+  /** Set by `joinEndpoints` before any use. */
   declare out: Pipe;
   declare incoming: Pipe;
   readonly #network: SimNetwork;
@@ -292,7 +292,7 @@ export class Endpoint implements Connection {
   #isClosing = false;
   #isClosed = false;
   #error: SystemError | undefined;
-  /** Arrived and not yet read. */
+  /** Received but not yet read. */
   #inbox: Array<Bytes | 'end'> = [];
 
   constructor(
@@ -319,7 +319,7 @@ export class Endpoint implements Connection {
     this.#handler = handler;
     this.#isStarted = true;
     this.#readSoon();
-    if (isFirst && this.#isClosed) this.#tellClosed();
+    if (isFirst && this.#isClosed) this.#notifyClosed();
   }
 
   send(output: OutputBuffer): void {
@@ -362,39 +362,39 @@ export class Endpoint implements Connection {
     this.#close(undefined);
   }
 
-  /** Reads nothing and says nothing: the sender of bytes that arrive a second time. */
+  /** Makes this the sender of a replayed connection, which ignores all replies. */
   beGhost(): void {
     this.#isClosing = true;
   }
 
-  /** Something has come out of the pipe. */
+  /** Receives a piece from the incoming pipe. */
   arrive(piece: Bytes | 'end' | 'reset'): void {
     if (this.#isClosed || this.process.life !== this.#life) {
-      // The machine is there, the connection is not: whoever sent this is told.
+      // The machine is up but the connection is gone, so the sender gets a reset.
       if (typeof piece !== 'string' && this.process.hasPower) this.out.end('reset');
       return;
     }
     this.process.enter(this.#life, 'arrival', () => this.#take(piece));
   }
 
-  /** All that was waiting has been handed to the network. */
+  /** The send queue has drained into the network. */
   drained(): void {
     this.process.schedule(0, 'drain', () => {
       if (!this.#isClosed && !this.#isClosing && this.bytesQueued === 0) this.#handler.onDrain();
     });
   }
 
-  /** Breaks this side; the other one is not told. */
+  /** Fails this side without notifying the peer. */
   fail(code: string): void {
     if (this.#isClosed || this.process.life !== this.#life) return;
     this.out.discard();
     this.#close(new SystemError(code, `connection to ${this.remote.host}: ${code}`));
   }
 
-  /** The process is gone. Its machine says so where it still can. */
-  abandon(isTold: boolean): void {
+  /** The process has died. If its machine is still up, the peer gets a close or a reset. */
+  abandon(notifiesPeer: boolean): void {
     this.#isClosed = true;
-    if (!isTold) this.out.discard();
+    if (!notifiesPeer) this.out.discard();
     else if (!this.#isClosing)
       this.out.end(this.#network.endsWithReset(this.out) ? 'reset' : 'end');
   }
@@ -409,11 +409,11 @@ export class Endpoint implements Connection {
     } else if (!this.#isStarted || this.#isPaused || this.#inbox.length > 0) {
       this.#inbox.push(piece);
     } else {
-      this.#hand(piece);
+      this.#dispatch(piece);
     }
   }
 
-  #hand(piece: Bytes | 'end'): void {
+  #dispatch(piece: Bytes | 'end'): void {
     if (piece === 'end') {
       this.#hasEnded = true;
       this.#handler.onEnd();
@@ -421,7 +421,7 @@ export class Endpoint implements Connection {
     }
     const { array, length } = piece;
     this.#handler.onData(array, 0, length);
-    // The array was the handler's only during that call: what it kept without a copy is lost.
+    // The buffer is valid only during `onData`. Poisoning it exposes handlers that do not copy.
     array.fill(SPENT_BYTE, 0, length);
     this.#network.spares.giveBack(array);
     this.incoming.consumed(length);
@@ -432,7 +432,7 @@ export class Endpoint implements Connection {
     this.process.schedule(0, 'read', () => {
       while (this.#inbox.length > 0 && this.#isStarted && !this.#isPaused && !this.#isClosed) {
         const piece = this.#inbox.shift();
-        if (piece !== undefined) this.#hand(piece);
+        if (piece !== undefined) this.#dispatch(piece);
       }
     });
   }
@@ -450,10 +450,10 @@ export class Endpoint implements Connection {
     this.#isClosed = true;
     this.#error = error;
     this.#network.forget(this);
-    if (this.#isStarted) this.#tellClosed();
+    if (this.#isStarted) this.#notifyClosed();
   }
 
-  #tellClosed(): void {
+  #notifyClosed(): void {
     this.process.schedule(0, 'closed', () => this.#handler.onClose(this.#error));
   }
 }

@@ -1,12 +1,12 @@
-/** All states that a power failure may leave, one after another, or one drawn. */
+/** Enumerates or samples the disk states that a power failure can leave. */
 import type { Choose } from './disk-files.ts';
 import type { Draws } from './keyed-random.ts';
 
 /**
- * Every outcome of a procedure that makes choices, each once, until `limit`.
+ * Yields each outcome of a procedure that makes choices once, up to `limit`.
  *
- * The first has taken option 0 everywhere. Choices may depend on earlier ones: the walk follows
- * the procedure, it knows nothing of it.
+ * The first outcome takes option 0 everywhere. Choices may depend on earlier ones: the decision
+ * tree is discovered by rerunning the procedure.
  */
 export function* everyChoice<T>(make: (choose: Choose) => T, limit = Infinity): Generator<T> {
   const path: Array<{ taken: number; options: number }> = [];

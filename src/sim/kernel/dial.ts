@@ -1,4 +1,4 @@
-/** An attempt to connect: both directions of the link must pass, or it is tried again. */
+/** A connection attempt. It is retried until both directions of the link are up. */
 import { SystemError } from '../../base/runtime/index.ts';
 import type {
   Address,
@@ -12,7 +12,7 @@ import type { Link, SimNetwork } from './network.ts';
 import type { SimProcess } from './process.ts';
 import { meet } from './tls.ts';
 
-/** How long until the first second try; doubles each time. */
+/** The delay before the first retry; doubles each time. */
 const RETRY_US = 1_000_000;
 const UNKNOWN_HOST_US = 1000;
 
@@ -25,7 +25,7 @@ export class Dial implements ConnectAttempt {
   readonly #handler: ConnectHandler;
   readonly #security: Security;
   #pending: SimEvent | undefined;
-  /** There already, while the dialling process has not been told yet. */
+  /** Set while the connection is established but the caller has not been notified. */
   #connected: Endpoint | undefined;
   /** The outcome may already be waiting for a process that is paused or busy. */
   #isCancelled = false;
@@ -54,7 +54,7 @@ export class Dial implements ConnectAttempt {
     const link = network.link(process, target);
     const connection = (link.connections += 1);
     const delayUs = network.handshakeUs(link, connection, 0);
-    this.#later(delayUs, () => this.#knock(link, connection, RETRY_US));
+    this.#later(delayUs, () => this.#attempt(link, connection, RETRY_US));
   }
 
   cancel(): void {
@@ -64,12 +64,12 @@ export class Dial implements ConnectAttempt {
     this.#connected = undefined;
   }
 
-  #knock(link: Link, connection: number, waitUs: number): void {
+  #attempt(link: Link, connection: number, waitUs: number): void {
     const back = this.#network.link(link.to, link.from);
     if (link.cuts > 0 || back.cuts > 0 || !link.to.hasPower) {
       const spentUs = waitUs - RETRY_US;
       if (spentUs >= this.#network.settings.giveUpUs) this.#fail(0, 'ETIMEDOUT');
-      else this.#later(waitUs, () => this.#knock(link, connection, waitUs * 2));
+      else this.#later(waitUs, () => this.#attempt(link, connection, waitUs * 2));
       return;
     }
     let answerUs = this.#network.handshakeUs(back, connection, 1);
@@ -86,7 +86,7 @@ export class Dial implements ConnectAttempt {
       this.#fail(answerUs, 'EPROTO');
       return;
     }
-    // Once to hear that the other does not speak it, and once more to connect.
+    // The failed TLS handshake and the plain-text retry each cost another round trip.
     if (meeting === 'late') answerUs *= 3;
     const secured = meeting === 'tls' ? { isMember: true } : undefined;
     const connected = this.#network.join(
@@ -112,7 +112,7 @@ export class Dial implements ConnectAttempt {
     });
   }
 
-  /** In the network's time: a process that is paused does not hold it up. */
+  /** Schedules on the global queue, so that a paused process does not delay the handshake. */
   #later(delayUs: number, run: () => void): void {
     const { queue } = this.#network.simulation;
     this.#pending = queue.schedule(delayUs, () => {

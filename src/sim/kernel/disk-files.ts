@@ -1,17 +1,16 @@
 /**
- * The files of a simulated disk, and what a power failure may leave of them.
+ * The files of a simulated disk, and the states that a power failure can leave them in.
  *
- * What was synced stays. Of the rest, each piece fares on its own, since a disk may write back in
- * any order and at any time:
- * - each 512-byte sector written since the last sync holds any content that it has held since
- *   then (at first what was synced, or zeros);
- * - the file's length is any that it has had since then, or ends at a sector between them;
- * - a truncation has happened or not; if not, nothing that came after it has either (file systems
- *   log it, and what is written later goes to newly allocated blocks);
- * - each change of a directory (creation, removal, rename; a rename is one change) has happened
- *   or not.
+ * Synced data survives. A disk may write back in any order and at any time, so each unsynced change
+ * survives or is lost independently:
+ * - each 512-byte sector written since the last sync holds any content that it has held since then
+ *   (initially the synced content, or zeros);
+ * - the file's length is any that it has had since then, or a sector boundary between those;
+ * - if a truncation is lost, so is everything after it (file systems journal it, and later writes
+ *   go to newly allocated blocks);
+ * - each directory change (create, remove, rename) is atomic, and survives or is lost.
  *
- * A file whose directory entry was not synced can be lost although the file was.
+ * A synced file can still be lost if its directory entry was not synced.
  */
 import { invariant, SystemError } from '../../base/runtime/index.ts';
 
@@ -24,17 +23,17 @@ export type Choose = (options: number) => number;
 
 /** A sector written since the last sync. */
 interface DirtySector {
-  /** What it held since the last sync, oldest first, without its content of now. */
+  /** Its earlier contents since the last sync, oldest first. */
   readonly older: Uint8Array[];
-  /** A sync has failed since it was written: a later sync does not make it durable. */
+  /** A sync failed after it was written, so a later sync does not make it durable. */
   abandoned: boolean;
 }
 
-/** A file since its last sync, or since a truncation that followed it. */
-class Stretch {
+/** The history of a file since its last sync, or since a later truncation. */
+class Generation {
   bytes: Uint8Array;
   length: number;
-  /** Lengths that a crash may leave, oldest first, without the present one. */
+  /** Earlier lengths that a crash may leave, oldest first. */
   olderLengths: number[] = [];
   dirty = new Map<number, DirtySector>();
 
@@ -52,9 +51,9 @@ class Stretch {
     this.length = end;
   }
 
-  /** The stretch that begins when this one is cut to `length`. */
-  cut(length: number): Stretch {
-    const next = new Stretch(this.bytes.slice(), length);
+  /** The generation that begins when the file is truncated to `length`. */
+  cut(length: number): Generation {
+    const next = new Generation(this.bytes.slice(), length);
     next.bytes.fill(0, length);
     const lengths = this.olderLengths.map((older) => Math.min(older, length));
     next.olderLengths = [...new Set(lengths)].filter((older) => older !== length);
@@ -84,7 +83,9 @@ class Stretch {
     return content;
   }
 
-  /** The synced length first, the present one last, and sectors' ends between. */
+  /**
+   * The possible lengths: the synced one first, the current one last, sector boundaries between.
+   */
   #lengths(): number[] {
     if (this.olderLengths.length === 0) return [this.length];
     const first = this.olderLengths[0];
@@ -97,7 +98,7 @@ class Stretch {
     return [first, ...[...between].sort((a, b) => a - b), this.length];
   }
 
-  /** Keeps the present content of the sectors that `[start, end)` is about to change. */
+  /** Saves the current content of the sectors that a write to `[start, end)` will change. */
   #touch(start: number, end: number): void {
     const last = Math.floor((end - 1) / SECTOR_BYTES);
     for (let sector = Math.floor(start / SECTOR_BYTES); sector <= last; sector += 1) {
@@ -130,14 +131,14 @@ class Stretch {
 
 export class SimFile {
   readonly kind = 'file';
-  /** Before the truncations since the last sync, oldest first. */
-  #earlier: Stretch[] = [];
-  #present: Stretch;
-  /** Where the last append in this life of the machine began. */
+  /** The generations ended by unsynced truncations, oldest first. */
+  #earlier: Generation[] = [];
+  #present: Generation;
+  /** The offset of the last append since the machine started. */
   #lastAppendAt = 0;
 
   constructor(content: Uint8Array = new Uint8Array(0)) {
-    this.#present = new Stretch(content.slice(), content.length);
+    this.#present = new Generation(content.slice(), content.length);
   }
 
   get length(): number {
@@ -155,7 +156,7 @@ export class SimFile {
     this.#present.append(bytes);
   }
 
-  /** @throws {SystemError} `EINVAL` when the file is shorter: a log is cut, never stretched. */
+  /** @throws {SystemError} `EINVAL` if `length` would extend the file */
   truncate(length: number): void {
     if (length === this.length) return;
     if (length > this.length)
@@ -173,43 +174,43 @@ export class SimFile {
     }
   }
 
-  /** The kernel takes the pages for clean now, though nobody knows what reached the platter. */
+  /** After a failed sync the kernel marks the pages clean, whether or not they reached the disk. */
   failSync(): void {
     for (const dirty of this.#present.dirty.values()) dirty.abandoned = true;
   }
 
-  /** Decay of what is on the platter: synced or not, the bit is another one from now on. */
+  /** Bit rot: flips a bit on the medium, whether or not it was synced. */
   flipBit(offset: number, bit: number): void {
-    invariant(offset < this.length, 'the byte to flip lies in the file');
+    invariant(offset < this.length, 'the byte to flip is beyond the end of the file');
     this.#present.bytes[offset] ^= 1 << (bit & 7);
   }
 
   /**
-   * Whole sectors before the last append, where all is synced. To lose one of them shows, since
-   * what was written after it is there; that the last append is missing, no file can tell.
+   * The number of whole sectors before the last append; 0 unless the file is fully synced. Their
+   * loss is detectable because later data exists. The loss of the last append is not.
    */
   get settledSectors(): number {
     const isSynced = this.#earlier.length === 0 && this.#present.dirty.size === 0;
     return isSynced ? Math.floor(this.#lastAppendAt / SECTOR_BYTES) : 0;
   }
 
-  /** What was in the sector is gone, synced or not: it holds `content`, or zeros. */
+  /** Overwrites a settled sector with `content`, by default zeros. */
   setSector(sector: number, content: Uint8Array = ZERO_SECTOR): void {
-    invariant(sector < this.settledSectors, 'the sector is a settled one');
+    invariant(sector < this.settledSectors, 'the sector is not settled');
     this.#present.bytes.set(content, sector * SECTOR_BYTES);
   }
 
   /** The content after a power failure. */
   afterCrash(choose: Choose): Uint8Array {
-    const stretches = [...this.#earlier, this.#present];
-    const taken = stretches.length === 1 ? 0 : choose(stretches.length);
-    return stretches[taken].afterCrash(choose);
+    const generations = [...this.#earlier, this.#present];
+    const taken = generations.length === 1 ? 0 : choose(generations.length);
+    return generations[taken].afterCrash(choose);
   }
 }
 
 export type Entry = SimFile | SimDirectory;
 
-/** Names that get another entry, or none, in one step. */
+/** An atomic change that sets or removes directory entries. */
 interface DirectoryChange {
   readonly sequence: number;
   readonly sets: ReadonlyArray<readonly [SimDirectory, string, Entry | undefined]>;
@@ -294,7 +295,7 @@ export class FileTree {
     return [...this.#directory(path).entries.keys()].sort(byCodeUnit);
   }
 
-  /** Durable at once, like that of the real disk, which syncs each parent before it answers. */
+  /** Durable at once, like the real implementation, which syncs each parent before it returns. */
   makeDirectory(path: string): void {
     let at = this.#root;
     for (const part of partsOf(path)) {
@@ -314,7 +315,7 @@ export class FileTree {
     for (const change of this.#directory(path).pending) this.#settle(change);
   }
 
-  /** All that a reader sees now. */
+  /** The current content, synced or not. */
   image(): DiskImage {
     return imageOf(
       this.#root,
@@ -323,7 +324,7 @@ export class FileTree {
     );
   }
 
-  /** What a power failure leaves, one choice at a time. Changes nothing here. */
+  /** The state after a power failure, as decided by `choose`. Does not modify this tree. */
   afterCrash(choose: Choose): DiskImage {
     const pending = new Set<DirectoryChange>();
     const tops = new Map<SimDirectory, Map<string, Entry>>();

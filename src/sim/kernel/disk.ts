@@ -1,10 +1,9 @@
 /**
- * A disk that forgets: the seam's `Disk` over memory, with a page cache that a power failure
- * empties as `disk-files.ts` says.
+ * An in-memory `Disk` with a page cache that a power failure discards (see `disk-files.ts`).
  *
- * A call changes what readers see when it is carried out, and is answered later; a sync becomes
- * durable just before its answer. Calls on one file are carried out one at a time, in order. Who
- * decides how long a call takes, and whether it fails, is passed in.
+ * A call takes effect when it is executed and completes later; a sync becomes durable just before
+ * it completes. Calls on one open file run one at a time, in order. The `decide` option sets the
+ * latency of each call and injects errors.
  */
 import { invariant, SystemError } from '../../base/runtime/index.ts';
 import type { AppendFile, Disk, Done, FileLock } from '../../base/runtime/index.ts';
@@ -31,7 +30,7 @@ export type DiskCallKind =
 export interface DiskCall {
   readonly kind: DiskCallKind;
   readonly path: string;
-  /** Bytes to be written or read; 0 where there are none. */
+  /** Bytes to write or read; 0 for other calls. */
   readonly bytes: number;
   /** The sequence number of the call on this disk, from 1. */
   readonly sequence: number;
@@ -61,14 +60,14 @@ export interface SimDiskOptions {
 
 export interface SectorAddress {
   readonly path: string;
-  /** From the file's beginning, of `SECTOR_BYTES` each. */
+  /** The index in the file, in units of `SECTOR_BYTES`. */
   readonly sector: number;
 }
 
 const OUTCOME_DEFAULT: DiskOutcome = { delayUs: 100 };
 
-/** What a call on an open file does when its turn comes, or just before it is answered. */
-interface Steps {
+/** The effect of a call on an open file: when it starts, or just before it completes. */
+interface Effects {
   begin?(outcome: DiskOutcome): void;
   end?(outcome: DiskOutcome): void;
 }
@@ -78,7 +77,7 @@ export class SimDisk implements Disk {
   readonly #options: SimDiskOptions;
   #tree: FileTree;
   #sequence = 0;
-  /** One higher after each crash: what was under way before it is not answered. */
+  /** Incremented by each crash; calls from an earlier mount never complete. */
   #mount = 0;
   readonly #queues = new Map<SimFile, Array<() => void>>();
   readonly #locked = new Set<SimFile>();
@@ -94,7 +93,7 @@ export class SimDisk implements Disk {
   }
 
   read(path: string, offset: number, length: number, done: Done<Uint8Array>): void {
-    invariant(isCount(offset) && isCount(length), 'offset and length are counts of bytes');
+    invariant(isCount(offset) && isCount(length), 'offset or length is not a byte count');
     this.#call('read', path, length, done, () => this.#tree.file(path).read(offset, length));
   }
 
@@ -139,14 +138,14 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * Every state that a power failure now may leave, each combination of choices once, until
-   * `limit`; the first is what was synced. Their number doubles with each unsynced sector.
+   * Enumerates up to `limit` states that a power failure could leave now. The first holds only the
+   * synced data. Their number doubles with each unsynced sector.
    */
   crashStates(limit?: number): Generator<DiskImage> {
     return everyChoice((choose) => this.#tree.afterCrash(choose), limit);
   }
 
-  /** One such state. */
+  /** One of `crashStates`, selected by `choose`. */
   crashState(choose: Choose): DiskImage {
     return this.#tree.afterCrash(choose);
   }
@@ -172,7 +171,7 @@ export class SimDisk implements Disk {
     this.#tree = new FileTree(image);
   }
 
-  /** Flips one bit of a file in place, durable or not. False where there is no such byte. */
+  /** Flips one bit of a file in place, durable or not. Returns false if the byte does not exist. */
   rot(path: string, offset: number, bit: number): boolean {
     const content = this.#tree.image().files.get(path);
     if (content === undefined || offset >= content.length) return false;
@@ -198,9 +197,11 @@ export class SimDisk implements Disk {
   /**
    * A misdirected write: `to` holds the data, and the intended sector keeps its previous content.
    */
-  misdirectWrite(meant: SectorAddress, to: SectorAddress): void {
-    const content = this.#tree.file(meant.path).read(meant.sector * SECTOR_BYTES, SECTOR_BYTES);
-    this.#tree.file(meant.path).setSector(meant.sector);
+  misdirectWrite(intended: SectorAddress, to: SectorAddress): void {
+    const content = this.#tree
+      .file(intended.path)
+      .read(intended.sector * SECTOR_BYTES, SECTOR_BYTES);
+    this.#tree.file(intended.path).setSector(intended.sector);
     this.#tree.file(to.path).setSector(to.sector, content);
   }
 
@@ -210,10 +211,10 @@ export class SimDisk implements Disk {
 
   #open(path: string, file: SimFile): AppendFile {
     let isClosed = false;
-    const submit = (kind: DiskCallKind, bytes: number, steps: Steps, done: Done): void => {
+    const submit = (kind: DiskCallKind, bytes: number, effects: Effects, done: Done): void => {
       const error = isClosed ? 'EBADF' : undefined;
       if (kind === 'close') isClosed = true;
-      this.#submit(file, { kind, path, bytes }, error, steps, done);
+      this.#submit(file, { kind, path, bytes }, error, effects, done);
     };
     return {
       append: (bytes, done) => {
@@ -231,7 +232,7 @@ export class SimDisk implements Disk {
         submit('sync', 0, { end }, done);
       },
       truncate: (length, done) => {
-        invariant(isCount(length), 'the length is a count of bytes');
+        invariant(isCount(length), 'the length is not a byte count');
         const begin = (outcome: DiskOutcome): void => {
           if (outcome.error === undefined) file.truncate(length);
         };
@@ -241,12 +242,12 @@ export class SimDisk implements Disk {
     };
   }
 
-  /** A call on an open file: carried out once those made before it have been answered. */
+  /** Queues a call on an open file behind the earlier calls on that file. */
   #submit(
     file: SimFile,
     about: Omit<DiskCall, 'sequence'>,
     refusal: string | undefined,
-    steps: Steps,
+    effects: Effects,
     done: Done,
   ): void {
     const call = this.#admit(about);
@@ -254,7 +255,7 @@ export class SimDisk implements Disk {
     this.#enqueue(file, (finished) => {
       const outcome = refusal === undefined ? this.#decide(call) : refused(refusal);
       let error = outcome.error === undefined ? undefined : failure(outcome.error, call);
-      const carryOut = (step: ((outcome: DiskOutcome) => void) | undefined): void => {
+      const execute = (step: ((outcome: DiskOutcome) => void) | undefined): void => {
         if (refusal !== undefined) return;
         try {
           step?.(outcome);
@@ -264,9 +265,9 @@ export class SimDisk implements Disk {
         }
         this.#options.onCall?.(call);
       };
-      if (steps.end === undefined) carryOut(steps.begin);
-      this.#answer(outcome.delayUs, () => {
-        if (steps.end !== undefined) carryOut(steps.end);
+      if (effects.end === undefined) execute(effects.begin);
+      this.#complete(outcome.delayUs, () => {
+        if (effects.end !== undefined) execute(effects.end);
         finished();
         done(error);
       });
@@ -297,7 +298,7 @@ export class SimDisk implements Disk {
     this.#call('unlock', path, 0, done, () => void this.#locked.delete(file));
   }
 
-  /** A call on the tree: carried out at once. */
+  /** Executes a call by path at once, and completes it later. */
   #call<T>(kind: DiskCallKind, path: string, bytes: number, done: Done<T>, perform: () => T): void {
     const call = this.#admit({ kind, path, bytes });
     if (call === undefined) return;
@@ -312,10 +313,10 @@ export class SimDisk implements Disk {
       answer = () => refuse(done, error);
     }
     this.#options.onCall?.(call);
-    this.#answer(outcome.delayUs, answer);
+    this.#complete(outcome.delayUs, answer);
   }
 
-  /** Announces a call; undefined when the caller is dead. */
+  /** Numbers a call. Returns `undefined` if the caller is dead. */
   #admit(about: Omit<DiskCall, 'sequence'>): DiskCall | undefined {
     const call: DiskCall = { ...about, sequence: (this.#sequence += 1) };
     return this.#options.admit?.(call) === false ? undefined : call;
@@ -330,8 +331,8 @@ export class SimDisk implements Disk {
     return { delayUs: outcome.delayUs, error: 'ENOSPC', bytesWritten: free };
   }
 
-  /** Answers later, unless the machine or the process dies before. */
-  #answer(delayUs: number, run: () => void): void {
+  /** Completes a call later, unless the process or the machine dies first. */
+  #complete(delayUs: number, run: () => void): void {
     const mount = this.#mount;
     this.#options.schedule(delayUs, () => {
       if (mount === this.#mount) run();
@@ -340,7 +341,7 @@ export class SimDisk implements Disk {
 }
 
 function refuse<T>(done: Done<T>, error: SystemError): void {
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- `Done` promises no value beside an error
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- `Done` has no value with an error
   (done as (error: SystemError) => void)(error);
 }
 

@@ -1,13 +1,12 @@
 /**
- * What will happen, in order: by time in whole µs, and at one time in the order in which it was
- * scheduled.
+ * Events ordered by time in whole µs, and then by the order in which they were scheduled.
  *
- * What is due at once, as half of all events are, waits in a row of its own. All others, and with
- * them what was scheduled earlier for the same time, are in a four-way heap, which comes first.
+ * Events with no delay, about half of all, go in a FIFO. The others go in a 4-ary heap. At equal
+ * times the heap goes first, since its events were scheduled earlier.
  */
 import { invariant } from '../../base/runtime/index.ts';
 
-/** What decides when the callback of a due event runs, and whether at all: a process. */
+/** The process that decides when, and whether, the callback of a due event runs. */
 export interface EventOwner {
   readonly life: number;
   enter(life: number, what: string, run: () => void): void;
@@ -16,10 +15,10 @@ export interface EventOwner {
 export interface SimEvent {
   readonly timeUs: number;
   readonly sequence: number;
-  /** Undefined once cancelled; the heap drops it when its time comes. */
+  /** `undefined` once cancelled; the event is removed lazily. */
   run: (() => void) | undefined;
   readonly owner: EventOwner | undefined;
-  /** The owner's, when the event was scheduled. */
+  /** The owner's incarnation when the event was scheduled. */
   readonly life: number;
   readonly what: string;
 }
@@ -28,20 +27,23 @@ const CHILDREN = 4;
 
 /** The queue of scheduled events. Only running them advances virtual time. */
 export class EventQueue {
-  /** The time of the event that runs now, or ran last. */
+  /** The time of the current or most recent event. */
   nowUs = 0;
   #sequence = 0;
   readonly #heap: SimEvent[] = [];
-  /** The times of the heap's events, side by side: most events are no longer in the CPU's cache. */
+  /** The times of the heap's events in a flat array, to avoid a cache miss per comparison. */
   #times = new Float64Array(1024);
   /** Due at `nowUs`; those before `#dueAt` have run. */
   readonly #due: SimEvent[] = [];
   #dueAt = 0;
   #dueEnd = 0;
 
-  /** Runs `run` after all that is already due at that time. */
+  /** Schedules `run` after the events already queued for the same time. */
   schedule(delayUs: number, run: () => void, owner?: EventOwner, what = ''): SimEvent {
-    invariant(Number.isSafeInteger(delayUs) && delayUs >= 0, 'a delay is a whole number of µs');
+    invariant(
+      Number.isSafeInteger(delayUs) && delayUs >= 0,
+      'the delay is not a non-negative integer',
+    );
     const timeUs = this.nowUs + delayUs;
     const sequence = (this.#sequence += 1);
     const event: SimEvent = { timeUs, sequence, run, owner, life: owner?.life ?? 0, what };
@@ -56,7 +58,7 @@ export class EventQueue {
     return this.#hasLater() ? this.#heap[0].timeUs : undefined;
   }
 
-  /** Runs the next event; false when there was none. */
+  /** Runs the next event. Returns false if there is none. */
   runNext(): boolean {
     const isDue = this.#hasDue();
     const isFromHeap = this.#hasLater() && (!isDue || this.#times[0] === this.nowUs);
@@ -80,7 +82,7 @@ export class EventQueue {
     this.nowUs = Math.max(this.nowUs, untilUs);
   }
 
-  /** Drops cancelled events first, as does `#hasLater`. */
+  /** Drops leading cancelled events, as does `#hasLater`. */
   #hasDue(): boolean {
     for (; this.#dueAt < this.#dueEnd; this.#dueAt += 1) {
       if (this.#due[this.#dueAt].run !== undefined) return true;
@@ -98,7 +100,7 @@ export class EventQueue {
     return false;
   }
 
-  /** The event is the newest, so it comes after all others of its time. */
+  /** The new event has the highest sequence number, so comparing times is enough. */
   #insert(event: SimEvent): void {
     const heap = this.#heap;
     if (heap.length === this.#times.length) {

@@ -1,7 +1,7 @@
 /**
- * While a simulation runs, what would let the world in throws: clocks, timers, randomness, and
- * what depends on the garbage collector. A run that could use them would not be a function of its
- * seed, and the failure would be a run that cannot be replayed, weeks later.
+ * Makes nondeterministic globals throw during a simulation: clocks, timers, randomness, the
+ * network, and anything that depends on the garbage collector. Otherwise their use would show only
+ * much later, as a run that cannot be replayed from its seed.
  */
 import nodeCrypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
@@ -54,13 +54,13 @@ export function withBannedGlobals<T>(body: () => T): T {
   }
 }
 
-/** Bodies that are awaited come one after another. */
+/** Serializes the asynchronous bodies. */
 let last: Promise<unknown> = Promise.resolve();
 
 /** Lifts the ban while it awaits `wait`, which may let the event loop turn. */
 type Unbanned = (wait: () => Promise<void>) => Promise<void>;
 
-/** Like `withBannedGlobals`, for a body that awaits only microtasks, and its argument. */
+/** Like `withBannedGlobals`, for an async body. It may await only microtasks and `unbanned`. */
 export function withBannedGlobalsAsync<T>(body: (unbanned: Unbanned) => Promise<T>): Promise<T> {
   const run = async (): Promise<T> => {
     let restore = ban();
@@ -78,7 +78,7 @@ export function withBannedGlobalsAsync<T>(body: (unbanned: Unbanned) => Promise<
   return result;
 }
 
-/** @returns puts them back */
+/** @returns a function that restores the globals */
 function ban(): () => void {
   const restores: Array<() => void> = [];
   isBanned = true;
@@ -93,7 +93,7 @@ function ban(): () => void {
   };
 }
 
-/** Callable and constructible, and so are its properties (`Date.now`, `process.hrtime.bigint`). */
+/** Throws on a call, on construction and on property access (`Date.now`). */
 function thrower(what: string, instead: string): unknown {
   const refuse = (): never => {
     throw new SeamViolation(what, instead);

@@ -1,10 +1,10 @@
 /**
- * Keyed randomness: a draw is a hash of (seed, stream, what it is about), never the next number of
- * a sequence. So a scenario that loses one operation or one fault draws the same numbers for all
- * that is left, which is what makes shrinking possible.
+ * Keyed randomness: a draw is a hash of (seed, stream, key), never the next number of a sequence.
+ * Removing an operation or a fault from a scenario therefore leaves the other draws unchanged,
+ * which makes shrinking possible.
  *
- * Whole numbers only. Chances are ratios, since a rounding that differs between machines would
- * make two runs of one seed differ.
+ * All arithmetic is on integers, and probabilities are ratios, so that rounding cannot differ
+ * between machines.
  */
 import { invariant } from '../../base/runtime/index.ts';
 
@@ -30,7 +30,7 @@ function finish(hash: number): number {
   return (h ^ (h >>> 16)) >>> 0;
 }
 
-/** A 32-bit hash of a text, by its code units. */
+/** A 32-bit hash of a string's UTF-16 code units. */
 function hashText(text: string): number {
   let hash = text.length;
   for (let i = 0; i < text.length; i += 1) hash = mix(hash, text.charCodeAt(i));
@@ -54,8 +54,8 @@ export type DrawObserver = (stream: Stream, value: number) => void;
 /**
  * Keyed random numbers for one purpose. The same arguments always give the same number.
  *
- * `a`, `b` and `c` say what the draw is about (ids, counters, times); only their low 32 bits and
- * the 21 bits above count.
+ * `a`, `b` and `c` are the key (ids, counters, times). All 53 bits of `a` count, but only the low
+ * 32 bits of `b` and `c`.
  */
 export class Stream {
   readonly name: string;
@@ -63,13 +63,13 @@ export class Stream {
   readonly #observe: DrawObserver | undefined;
 
   constructor(seed: number, name: string, observe?: DrawObserver) {
-    invariant(Number.isSafeInteger(seed) && seed >= 0, 'a seed is a whole number of 0 to 2^53-1');
+    invariant(Number.isSafeInteger(seed) && seed >= 0, 'the seed is not an integer in [0, 2^53)');
     this.name = name;
     this.#base = mix(mix(mix(hashText(name), seed | 0), Math.floor(seed / 0x1_0000_0000)), 0x9e37);
     this.#observe = observe;
   }
 
-  /** A whole number in [0, 2^32). */
+  /** An integer in [0, 2^32). */
   uint32(a: number, b = 0, c = 0): number {
     let hash = mix(this.#base, a | 0);
     if (a > 0xffffffff) hash = mix(hash, Math.floor(a / 0x1_0000_0000));
@@ -80,14 +80,14 @@ export class Stream {
     return value;
   }
 
-  /** A whole number in [0, bound). */
+  /** An integer in [0, bound). */
   below(bound: number, a: number, b = 0, c = 0): number {
-    // Both factors are whole and the product stays under 2^53, so this rounds nowhere.
-    invariant(bound > 0 && bound <= 0x20_0000, 'a bound of 1 to 2^21');
+    // The product of the two integers stays below 2^53, so it is exact.
+    invariant(bound > 0 && bound <= 0x20_0000, 'the bound is not in [1, 2^21]');
     return Math.floor((this.uint32(a, b, c) * bound) / 0x1_0000_0000);
   }
 
-  /** A whole number in [low, high], at most 2^32 apart. */
+  /** An integer in [low, high], which must be at most 2^32 apart. */
   between(low: number, high: number, a: number, b = 0, c = 0): number {
     const span = high - low + 1;
     if (span <= 0x20_0000) return low + this.below(span, a, b, c);

@@ -1,4 +1,4 @@
-/** How long bytes are under way. Whole numbers only: the exponential comes from a table. */
+/** Latency distributions, in integer arithmetic: the exponential one comes from a table. */
 
 export interface Latency {
   readonly shape: 'uniform' | 'exponential' | 'bimodal';
@@ -7,7 +7,7 @@ export interface Latency {
   readonly spreadUs: number;
 }
 
-/** −1000 · ln(1 − i/64), rounded, for i of 0 to 63; the last stands for all beyond. */
+/** −1000 · ln(1 − i/64), rounded, for i from 0 to 63; the last entry caps the tail. */
 const EXPONENTIAL_MILLI = [
   0, 16, 32, 48, 65, 81, 98, 116, 134, 152, 170, 189, 208, 227, 247, 267, 288, 309, 330, 352, 375,
   398, 421, 445, 470, 495, 521, 548, 575, 604, 633, 662, 693, 725, 758, 792, 827, 863, 901, 940,
@@ -15,7 +15,7 @@ const EXPONENTIAL_MILLI = [
   2079, 2213, 2367, 2549, 2773, 3060, 3466, 4159, 6000,
 ];
 
-/** A bimodal link is this much slower, once in 1024 times. */
+/** The slowdown of a bimodal link, in one draw out of 1024. */
 const SLOW_FACTOR = 40;
 
 /** @param draw uniform in [0, 2^32) */

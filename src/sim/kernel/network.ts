@@ -1,12 +1,12 @@
 /**
- * A network of byte streams between simulated processes, with the faults of real ones.
+ * A TCP-like network of byte streams between simulated processes, with realistic faults.
  *
  * - Each direction of a connection is a pipe: its bytes arrive complete and in order, or not at
- *   all. Bytes of different connections overtake each other freely.
- * - A link is all that goes from one process to another. It may be cut (nothing passes, for long
- *   enough the sender gives up with `ETIMEDOUT`, and the receiver never hears of it), or be slow.
- *   To connect, both directions must pass.
- * - A cut does not lose bytes: they wait, as TCP's retransmission makes them.
+ *   all. There is no ordering between connections.
+ * - A link carries all traffic from one process to another, and may be slow or cut. If a cut lasts
+ *   long enough, the sender fails with `ETIMEDOUT` and the receiver is not notified. Connecting
+ *   needs both directions.
+ * - A cut delays bytes instead of losing them, as TCP retransmission does.
  */
 import { OutputBuffer, SystemError } from '../../base/runtime/index.ts';
 import type {
@@ -51,18 +51,18 @@ export const CALM_NETWORK = Object.freeze<NetworkSettings>({
   giveUpUs: 5_000_000,
 });
 
-/** How long a first packet waits for its second sending; doubles each time. */
+/** The initial retransmission timeout; doubles each time. */
 const RETRANSMIT_US = 200_000;
 const RETRANSMIT_DOUBLINGS_MAX = 4;
 const EPHEMERAL_PORT_FIRST = 49_152;
-/** How much of a connection is kept to be replayed. */
+/** How many bytes of a connection are recorded for replay. */
 const REPLAY_BYTES_MAX = 16 * 1024;
 
-/** All that goes from one process to another. */
+/** The one-way path from one process to another, shared by their connections. */
 export class Link {
   readonly from: SimProcess;
   readonly to: SimProcess;
-  /** How many faults cut it now. */
+  /** The number of faults that currently cut it. */
   cuts = 0;
   /** Bytes per millisecond; 0: unlimited. */
   bytesPerMs = 0;
@@ -70,7 +70,7 @@ export class Link {
   /** Latency that no fault causes or heals, such as that between zones. */
   distanceUs = 0;
   freeAtUs = 0;
-  /** That were sent so far. */
+  /** Total bytes sent. */
   bytes = 0;
   connections = 0;
   readonly pipes = new Set<Pipe>();
@@ -80,7 +80,7 @@ export class Link {
     this.to = to;
   }
 
-  /** A number for this pair of processes in draws. Among more than 64 of them pairs may share one. */
+  /** Keys the random draws of this link. With more than 64 processes, keys may collide. */
   get key(): number {
     return this.from.id * 64 + this.to.id;
   }
@@ -123,7 +123,7 @@ export class SimNetwork {
     link.cuts += 1;
   }
 
-  /** Undoes one `cut`; what waited is sent on once nothing else cuts the link. */
+  /** Undoes one `cut`. Delivery resumes when no cut remains. */
   heal(link: Link): void {
     link.cuts -= 1;
     if (link.cuts === 0) this.#release(link);
@@ -145,7 +145,7 @@ export class SimNetwork {
     for (const endpoint of this.#between(a, b)) endpoint.out.isLost = true;
   }
 
-  /** A process has started: what waited for its machine gets an answer now. */
+  /** A process has started, so data held for its machine is now delivered. */
   hostChanged(process: SimProcess): void {
     for (const link of this.#links.values()) if (link.to === process) this.#release(link);
   }
@@ -160,7 +160,7 @@ export class SimNetwork {
     for (const endpoint of this.#take(process)) endpoint.abandon(false);
   }
 
-  /** The seam's network, as one life of a process has it. */
+  /** The `Network` of one incarnation of a process. */
   portOf(process: SimProcess): Network {
     return {
       listen: (address, handler, security = 'plain') =>
@@ -172,7 +172,10 @@ export class SimNetwork {
     };
   }
 
-  /** When bytes sent now on `pipe` arrive, when they are sent for the last time, and whether they break it. */
+  /**
+   * For bytes sent now on `pipe`: their arrival time, the time of their last retransmission, and
+   * whether they trigger a reset.
+   */
   schedulePiece(pipe: Pipe, bytes: number): { dueUs: number; sentUs: number; isReset: boolean } {
     const { settings } = this;
     const { link, key, pieces } = pipe;
@@ -193,7 +196,7 @@ export class SimNetwork {
     return { dueUs, sentUs, isReset };
   }
 
-  /** Where to cut what arrives, 0: nowhere. */
+  /** The offset at which to split a delivery; 0 for no split. */
   splitAt(pipe: Pipe, bytes: number): number {
     const { split } = this.settings;
     if (split[0] === 0 || bytes < 2) return 0;
@@ -201,7 +204,7 @@ export class SimNetwork {
     return 1 + this.#stream.below(Math.min(bytes - 1, 0x10_0000), pipe.key, pipe.arrivals, 4);
   }
 
-  /** Flips a bit where the settings say so. */
+  /** Flips one bit, with the configured probability. */
   corrupt(pipe: Pipe, bytes: Uint8Array, length: number): void {
     const { bitFlip } = this.settings;
     if (bitFlip[0] === 0 || !this.#stream.chance(bitFlip, pipe.key, pipe.arrivals, 5)) return;
@@ -210,7 +213,7 @@ export class SimNetwork {
     this.simulation.reachable('network: a bit flipped');
   }
 
-  /** How a broken-off connection ends at the other side: in order, or with a reset. */
+  /** Whether the peer of an aborted connection sees a reset instead of an orderly close. */
   endsWithReset(pipe: Pipe): boolean {
     return this.#stream.chance([1, 2], pipe.key, pipe.pieces, 7);
   }
@@ -244,18 +247,17 @@ export class SimNetwork {
     process.schedule(0, 'listen', () => handler.onListening(listener));
   }
 
-  /** How long a piece of a handshake takes; `step` tells those of one connection apart. */
+  /** The latency of one handshake packet; `step` identifies it within the connection. */
   handshakeUs(link: Link, connection: number, step: number): number {
     const draw = this.#stream.uint32(link.key * 0x10000 + connection, step, 8);
     return link.distanceUs + link.extraUs + latencyUs(this.settings.latency, draw);
   }
 
-  /** Who listens at an address. */
   listeningAt(process: SimProcess, port: number): Listening | undefined {
     return this.#listening.get(`${process.name}:${port}`);
   }
 
-  /** Makes the two ends of a connection, and hands the listener's to it. */
+  /** Creates both endpoints, passes the server's to the listener, and returns the client's. */
   join(
     listening: Listening,
     link: Link,

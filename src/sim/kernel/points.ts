@@ -1,15 +1,15 @@
 /**
- * Situations that a campaign must have been in, counted. A simulator that never reaches the rare
- * situation proves nothing about it, so a campaign in which a declared point was never hit fails.
+ * Counts coverage points: rare situations that a campaign must reach. A simulation proves nothing
+ * about a situation that it never reaches, so a campaign fails if it misses a declared point.
  */
 
 export interface PointHits {
   hits: number;
-  /** The first seed that reached it; undefined when none has. */
+  /** The lowest seed that reached it, if any. */
   firstSeed: number | undefined;
 }
 
-/** Counts of one run, or of a campaign. */
+/** The hit counts of one run or one campaign. */
 export class Points {
   readonly #hits = new Map<string, PointHits>();
 
@@ -18,7 +18,7 @@ export class Points {
     for (const name of declared) this.#hits.set(name, { hits: 0, firstSeed: undefined });
   }
 
-  /** @param seed the run that was in the situation `hits` times */
+  /** @param seed the run that hit the point `hits` times */
   add(name: string, hits: number, seed: number): void {
     const entry = this.#hits.get(name);
     if (entry === undefined) {

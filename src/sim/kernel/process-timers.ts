@@ -1,4 +1,4 @@
-/** The timers of one life of a simulated process. They go by its clock, and may fire late. */
+/** The timers of one incarnation of a simulated process. They use its clock, and may fire late. */
 import { Lag, type Timer, type Timers } from '../../base/runtime/index.ts';
 import type { SimClock } from './clock.ts';
 import type { EventQueue, SimEvent } from './event-queue.ts';
@@ -28,9 +28,9 @@ export function processTimers(host: TimersHost, queue: EventQueue): Timers {
 
 class SimTimer implements Timer {
   readonly #shared: Shared;
-  /** By the process' clock. */
+  /** On the process's clock. */
   readonly #dueAtUs: number;
-  /** In virtual time without the machine's sleeps, which come on top. */
+  /** In virtual time, excluding the time for which the machine was suspended. */
   readonly #firesAtUs: number;
   #callback: (() => void) | undefined;
   #event: SimEvent;
@@ -57,7 +57,7 @@ class SimTimer implements Timer {
 
   #fire(): void {
     const callback = this.#callback;
-    // It may have been due while the process was paused, and cancelled before its turn came.
+    // The timer may have become due during a pause, and been cancelled while in the backlog.
     if (callback === undefined) return;
     const { host, queue, lag } = this.#shared;
     const leftUs = this.#firesAtUs + host.clock.stoodStillUs - queue.nowUs;

@@ -1,9 +1,9 @@
 /**
- * A simulated process on a machine of its own: it is started, and then it can be killed (the
- * machine lives on), lose power, be paused, sleep with its machine, be slow, and be started again.
+ * A simulated process on its own machine. It can be started, killed (the machine stays up), paused,
+ * slowed down and restarted, and its machine can lose power or be suspended.
  *
- * Death may come at any effect: once dead, the code that still runs in the callback under way has
- * no effect on the world any more, and no callback of that life is called again.
+ * A process can die at any side effect. The rest of the current callback then has no effect, and no
+ * other callback of that incarnation runs.
  */
 import { scryptSync } from 'node:crypto';
 import { invariant, SystemError } from '../../base/runtime/index.ts';
@@ -18,7 +18,7 @@ import { Scheduler, type SchedulingDelays } from './scheduler.ts';
 import type { Simulation } from './simulation.ts';
 import type { SimTls } from './tls.ts';
 
-/** What scrypt takes for each unit of its cost: about 30 ms at N = 16,384, r = 8. */
+/** The time of scrypt per unit of cost: about 30 ms at N = 16,384, r = 8. */
 const SCRYPT_US = 0.25;
 
 /**
@@ -45,7 +45,7 @@ interface Waiting {
   readonly run: () => void;
 }
 
-/** Some come first, and all else stays in order. */
+/** A stable partition: the callbacks that match `isFirst` move to the front. */
 function sorted(backlog: readonly Waiting[], isFirst: (one: Waiting) => boolean): Waiting[] {
   return [...backlog.filter(isFirst), ...backlog.filter((one) => !isFirst(one))];
 }
@@ -69,21 +69,21 @@ export class SimProcess {
   #status: 'running' | 'paused' | 'down' = 'down';
   #hasPower = true;
   #life = 0;
-  /** By its own clock. */
+  /** On its own clock. */
   #pausedAtUs = 0;
   #isAsleep = false;
   #isStarved = false;
-  /** Somebody else looks at it: what it is asked takes no time. */
-  #isSeen = false;
+  /** True while the observer inspects the process; its calls take no virtual time. */
+  #isObserved = false;
   #usesPromises = false;
   #busyUntilUs = 0;
-  /** In all its lives. */
+  /** Summed over all incarnations. */
   #workedUs = 0;
   #effectsUntilDeath = 0;
   #deathByEffect: (() => void) | undefined;
   #draws = 0;
   #timers = 0;
-  /** What waits for `resume`, or for the callback that takes its time. */
+  /** Callbacks that wait for `resume`, or for a long callback to end. */
   #backlog: Waiting[] = [];
 
   constructor(simulation: Simulation, id: number, settings: ProcessSettings) {
@@ -114,7 +114,7 @@ export class SimProcess {
     return this.#hasPower;
   }
 
-  /** Counts the starts. */
+  /** The incarnation number, incremented by each start. */
   get life(): number {
     return this.#life;
   }
@@ -124,7 +124,7 @@ export class SimProcess {
   }
 
   start(): void {
-    invariant(this.#status === 'down', 'a process is started only when it is down');
+    invariant(this.#status === 'down', 'the process is already started');
     this.#status = 'running';
     this.#hasPower = true;
     this.#life += 1;
@@ -230,7 +230,7 @@ export class SimProcess {
    * incoming events wait.
    */
   work(forUs: number): void {
-    if (this.#status === 'down' || this.#isSeen) return;
+    if (this.#status === 'down' || this.#isObserved) return;
     if (this.clock.aheadUs === 0) this.show();
     this.clock.aheadUs += forUs;
     this.#workedUs += forUs;
@@ -241,10 +241,10 @@ export class SimProcess {
    * effects.
    */
   show(): void {
-    if (this.#isSeen) return;
-    this.#isSeen = true;
+    if (this.#isObserved) return;
+    this.#isObserved = true;
     this.#simulation.lookWithin(this);
-    this.#isSeen = false;
+    this.#isObserved = false;
   }
 
   /** Schedules a callback in this incarnation of the process, after `delayUs` of virtual time. */
@@ -291,7 +291,7 @@ export class SimProcess {
     const { queue } = this.#simulation;
     queue.schedule(Math.max(0, this.#busyUntilUs - queue.nowUs), () => {
       if (life !== this.#life || this.#status !== 'running') return;
-      // A pause has made two such events, and the other goes on once its callback is over.
+      // A pause can leave two drain events. The other one continues once its callback has ended.
       if (this.#busyUntilUs > queue.nowUs) return;
       const next = this.#backlog.shift();
       if (next !== undefined) this.#call(next.what, next.run);
@@ -301,7 +301,7 @@ export class SimProcess {
     });
   }
 
-  /** Requests come over connections of their own: some of the time they are seen before all else. */
+  /** Client requests have their own connections, so half of the time they are handled first. */
   #shuffleBacklog(): void {
     const stream = this.#simulation.stream('resume');
     if (!stream.chance([1, 2], this.id, this.#simulation.queue.nowUs)) return;
@@ -346,7 +346,7 @@ export class SimProcess {
     };
   }
 
-  /** The real function, in the time that it would take about. */
+  /** Real scrypt, which completes after a realistic virtual delay. */
   #makeCrypto(): Crypto {
     return {
       scrypt: (secret, salt, length, cost, done) => {

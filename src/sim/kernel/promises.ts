@@ -1,11 +1,10 @@
 /**
- * Lets promises come to rest between two events of a simulation, though the event loop does not
- * turn: whatever they have to do is done at the virtual time at which it became possible.
+ * Drains the microtask queue between two simulated events, without a turn of the event loop. Each
+ * promise reaction therefore runs at the virtual time at which it became ready.
  *
- * While a run waits in this way nothing else happens in the real process, since all that goes on are
- * promises. So such a run is a function of its seed as well.
+ * Only microtasks run during the wait, so the run stays deterministic.
  *
- * Made before the first promise that it is to wait for: of earlier ones it sees nothing.
+ * Create it before the first promise that it must wait for; it does not see earlier ones.
  */
 import { promiseHooks } from 'node:v8';
 
@@ -15,12 +14,12 @@ export class PromiseQueue {
     this.#reactions += 1;
   });
 
-  /** Resolves when no promise has anything to do but what waits for events to come. */
+  /** Resolves when no promise reaction is ready to run. */
   async settled(): Promise<void> {
     let before: number;
     do {
       before = this.#reactions;
-      // Comes after all that waits now; alone, where nothing did.
+      // Runs after all queued reactions. If there were none, it is the only one counted.
       await Promise.resolve();
     } while (this.#reactions > before + 1);
   }

@@ -1,15 +1,15 @@
 /**
- * Scripts take time in some worlds, and keep their node from all else meanwhile: as much for each of
- * their steps as on a slow machine. A node looks at its clock every so many steps, and there time goes by.
+ * In some worlds scripts take virtual time and block their node, at the speed of a slow machine. A
+ * running script reads the clock every so many steps, and each read advances it.
  */
 import type { Runtime } from '../../base/runtime/index.ts';
 import type { SimProcess } from './process.ts';
 
 export const SCRIPT_STEPS_A_MS = 1000;
-/** Between two looks of a node at its clock. */
-const LOOK_US = 10_000;
+/** The time that passes between two clock reads. */
+const CLOCK_READ_US = 10_000;
 
-/** @param isInScript whether the process carries a script out now */
+/** @param isInScript whether the process is executing a script now */
 export function withScriptTime(
   runtime: Runtime,
   process: SimProcess,
@@ -21,7 +21,7 @@ export function withScriptTime(
     clock: {
       wallUs: () => clock.wallUs(),
       monotonicUs: () => {
-        if (isInScript()) process.work(LOOK_US);
+        if (isInScript()) process.work(CLOCK_READ_US);
         return clock.monotonicUs();
       },
     },

@@ -73,11 +73,11 @@ export class Simulation {
   readonly #byName = new Map<string, SimProcess>();
   readonly #transitionsMax: number;
   #transitions: Transition[] = [];
-  /** Processes, each with the life that it was in. */
+  /** The processes with unsettled promises, and their incarnations. */
   readonly #unsettled = new Map<SimProcess, number>();
-  /** What the observer has found within a callback. */
-  /** How far the process that is shown has got in its callback. */
+  /** Time that the observed process has spent in its current callback. */
   #aheadUs = 0;
+  /** An error that the observer raised during a callback; thrown after it returns. */
   #violation: { readonly error: unknown } | undefined;
   #rejection: { readonly process: SimProcess; readonly error: unknown } | undefined;
 

@@ -1,19 +1,19 @@
 /**
- * Arrays for bytes under way, which are used again: to make one for each message, and to throw it
- * away, takes longer than the message does.
+ * A pool of buffers for data in flight. Allocating and collecting one per message would cost more
+ * than delivering the message.
  */
 import { withView } from '../../base/runtime/index.ts';
 
-/** They have powers of 2 as lengths, from this one on. */
+/** Lengths are powers of 2, starting here. */
 const LENGTH_MIN = 256;
-/** Longer ones are rare, and are not kept. */
+/** Longer buffers are rare, and are not pooled. */
 const LENGTH_MAX = 64 * 1024;
 
 export class SpareArrays {
-  /** By the leading zeros of their length. */
+  /** Indexed by the number of leading zeros in the length. */
   readonly #spare = Array.from({ length: 32 }, (): Uint8Array[] => []);
 
-  /** At least so long; what is in it is anybody's. */
+  /** Returns a buffer of at least `length` bytes, with arbitrary content. */
   take(length: number): Uint8Array {
     let size = LENGTH_MIN;
     while (size < length) size *= 2;

@@ -1,7 +1,7 @@
 /**
- * What the worlds with Raft peers share: who leads, and a supervisor such as a machine has. A peer
- * that gives up is started again, unless its disk is past repair; once the world is healed, only
- * what is in the core that has to come right runs.
+ * Shared by the worlds with Raft peers: finding the leader, and a process supervisor. A peer that
+ * stops on an error is restarted, unless its disk is unrecoverable. After healing, only peers in
+ * the core are restarted.
  */
 import type { RaftCore } from '../../raft/core.ts';
 import { StorageError } from '../../raft/index.ts';
@@ -9,24 +9,24 @@ import { InvariantError } from '../../base/runtime/index.ts';
 import type { SimProcess } from './process.ts';
 import { OracleViolation, type Simulation } from './simulation.ts';
 
-/** What it waits before it starts a peer again. */
+/** The restart delay. */
 const SUPERVISOR_US = 200_000;
 
 export class Supervisor {
   isHealed = false;
-  /** What has to come right. */
+  /** The processes that must converge. */
   core: readonly SimProcess[] = [];
   readonly #simulation: Simulation;
   readonly #world: string;
   readonly #lost = new Set<SimProcess>();
 
-  /** @param world as its points are named */
+  /** @param world the prefix of its coverage points */
   constructor(simulation: Simulation, world: string) {
     this.#simulation = simulation;
     this.#world = world;
   }
 
-  /** All but those whose disk is past repair. */
+  /** The processes whose disk is not lost. */
   get usable(): SimProcess[] {
     return this.#simulation.processes.filter((process) => !this.isLost(process));
   }
@@ -45,9 +45,9 @@ export class Supervisor {
   }
 
   /**
-   * A peer has given up.
+   * Handles a peer that stopped on a fatal error.
    *
-   * @throws {OracleViolation} where it did by a mistake of its own
+   * @throws {OracleViolation} if the error is a failed assertion
    */
   gaveUp(process: SimProcess, error: Error): void {
     if (error instanceof InvariantError) {
@@ -66,7 +66,7 @@ export class Supervisor {
   }
 }
 
-/** The one of the highest term among those that take themselves for the leader. */
+/** Of the peers that consider themselves leader, the one with the highest term. */
 export function leaderAmong(
   running: ReadonlyMap<SimProcess, { readonly core: Pick<RaftCore, 'role' | 'term'> | undefined }>,
 ): SimProcess | undefined {

@@ -1,12 +1,10 @@
 /**
- * TLS between simulated processes: who speaks it with whom, and what it costs to find out. The bytes
- * themselves are as they are.
+ * Models TLS negotiation between simulated processes: its outcome and its cost. Data is not
+ * encrypted.
  */
 import type { Security } from '../../base/runtime/index.ts';
 
-/**
- * What a process has of TLS: no certificate; one, while others may be plain; one, and nothing is plain.
- */
+/** The TLS mode: no certificate; a certificate, with plain text allowed; or TLS only. */
 export type SimTls = 'none' | 'prefer' | 'require';
 
 export interface TlsSide {
@@ -14,10 +12,10 @@ export interface TlsSide {
   readonly security: Security;
 }
 
-/** How a connection comes about. `late`: in plain text, after TLS was tried in vain. */
+/** The outcome of the negotiation. `late`: plain text, after a failed TLS attempt. */
 export type Meeting = 'plain' | 'late' | 'tls' | 'refused';
 
-/** For clients a port is of one kind; one for members takes both, until nothing may be plain. */
+/** A client port is either plain or TLS. A member port accepts both, unless TLS is required. */
 export function meet(caller: TlsSide, listener: TlsSide): Meeting {
   const isForMembers = listener.security === 'members' || listener.security === 'everybody';
   const takesTls = listener.security === 'clients' || (isForMembers && listener.tls !== 'none');

@@ -1,9 +1,9 @@
 /**
- * The fingerprint of a run: a hash over every event and every draw, in order. Two runs of one
- * scenario must have equal ones, in any process on any machine.
+ * The fingerprint of a run: a hash of every event and every draw, in order. Two runs of one
+ * scenario must have the same hash, in any process on any machine.
  *
- * To find where two runs part, the first keeps the hash after each step (`record`), and the second
- * compares as it goes (`against`): it stops at the first step that differs, which it can name.
+ * To find where two runs diverge, the first records the hash after each step (`record`), and the
+ * second compares with it (`against`) and stops at the first step that differs.
  */
 import { mix } from './keyed-random.ts';
 
@@ -51,7 +51,7 @@ export class Trace {
     return (this.#log ?? new Uint32Array(0)).slice(0, this.#steps);
   }
 
-  /** `what` names the step, should it be the first that differs. */
+  /** `what` names the step in a `Divergence`. */
   event(timeUs: number, subject: number, what: string): void {
     this.#timeUs = timeUs;
     this.#low = mix(mix(this.#low, timeUs), subject);

@@ -13,7 +13,7 @@ import type { World } from './world.ts';
 
 type Arbitrary<T> = FastCheck.Arbitrary<T>;
 
-/** A fault without its id, of one of the kinds. */
+/** A fault of any kind, without its id. */
 type FaultBody = Omit<Fault, 'id'>;
 
 /**
@@ -52,7 +52,7 @@ function faultArbitrary(fc: typeof FastCheck, profile: FaultProfile): Arbitrary<
 }
 
 function withId(body: FaultBody, id: number): Fault {
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- a body is a fault but for its id
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- a body plus an id is a fault
   return { ...body, id } as Fault;
 }
 
@@ -79,9 +79,9 @@ function bodyArbitrary(
   return fc.record({ kind: fc.constant(kind), atMs, ...Object.fromEntries(own) });
 }
 
-/** All that a number or a choice may be. */
+/** Any value that a number or enum schema allows. */
 function valueArbitrary(fc: typeof FastCheck, schema: unknown): Arbitrary<unknown> {
   if (schema instanceof z.ZodEnum) return fc.constantFrom(...schema.options);
-  invariant(schema instanceof z.ZodNumber, 'a fault has whom it hits, numbers and choices');
+  invariant(schema instanceof z.ZodNumber, 'a fault field is not a target, a number or an enum');
   return fc.integer({ min: schema.minValue ?? 0, max: schema.maxValue ?? 0 });
 }

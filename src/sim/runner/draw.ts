@@ -1,9 +1,9 @@
 /**
- * Draws the worlds that scenarios take place in: peers and their clocks, network, disk, faults.
+ * Generates the environment of a scenario: peers and their clocks, network, disk and faults.
  *
- * Swarm: each kind of trouble is switched on or off by the seed, and its strength drawn anew, since
- * a run with everything on hides what a run with one thing on finds. Each draw is keyed by what it
- * is for, so adding a kind of fault does not change the others.
+ * This is swarm testing: the seed enables each kind of fault and picks its intensity, because a run
+ * with every fault enabled hides bugs that a run with few finds. Each draw is keyed by its purpose,
+ * so adding a kind of fault does not change the others.
  */
 import { FAULTS_A_SHAPE_MAX, type AnyRow } from '../faults/kind.ts';
 import { fault, rowOf, type Fault, type FaultKind } from '../faults/index.ts';
@@ -11,21 +11,21 @@ import { NEVER, type Draws, type Ratio, Stream } from '../kernel/keyed-random.ts
 import type { Latency } from '../kernel/latency.ts';
 import type { DiskSettings, PeerSettings, Scenario } from './scenario.ts';
 
-/** What a world allows to happen to it. */
+/** The faults that may be generated for a world. */
 export interface FaultProfile {
   readonly peers: readonly PeerSettings[];
   readonly faultsMs: number;
   readonly faultsMax: number;
   /** Kinds that the system promises to survive. */
   readonly kinds: readonly FaultKind[];
-  /** Signals of the world that faults may be triggered by. */
+  /** The world's signals that can trigger faults. */
   readonly signals: readonly string[];
-  /** How long a fault lasts at most. */
+  /** The maximum duration of a fault. */
   readonly lengthMsMax: number;
 }
 
-/** How many faults of one kind are drawn apart, at most. */
-const APART_MAX = 2;
+/** The maximum number of draws for a kind that has its own stream (`firstId`). */
+const SEPARATE_DRAWS_MAX = 2;
 
 export function drawPeers(seed: number, names: readonly string[], zones: number): PeerSettings[] {
   const stream = new Stream(seed, 'swarm: peers');
@@ -48,7 +48,7 @@ function drawLatency(draws: Draws, minUsMax: number, spreadUsMax: number): Laten
   };
 }
 
-/** Off in half of all runs; else up to `max[0]` in `max[1]`. */
+/** Zero in half of all runs; otherwise up to `max[0]` in `max[1]`. */
 function drawChance(draws: Draws, max: Ratio): Ratio {
   const isOn = draws.chance([1, 2]);
   const of = draws.between(1, max[0]);
@@ -79,7 +79,7 @@ export function drawDisk(seed: number): DiskSettings {
   };
 }
 
-/** Faults for a run: `profile.faultsMax` draws at most, of the kinds that this seed has on. */
+/** Up to `profile.faultsMax` draws of the kinds that the seed enables, plus the separate kinds. */
 export function drawFaults(seed: number, profile: FaultProfile): Fault[] {
   const rows = profile.kinds.map(rowOf);
   return [
@@ -88,15 +88,15 @@ export function drawFaults(seed: number, profile: FaultProfile): Fault[] {
       rows.filter(({ firstId }) => firstId === undefined),
       profile,
     ),
-    ...rows.flatMap((row) => drawApart(seed, row, profile)),
+    ...rows.flatMap((row) => drawSeparately(seed, row, profile)),
   ];
 }
 
-function drawApart(seed: number, row: AnyRow, profile: FaultProfile): Fault[] {
+function drawSeparately(seed: number, row: AnyRow, profile: FaultProfile): Fault[] {
   const { kind, firstId, draw } = row;
   const stream = new Stream(seed, `faults: ${kind}`);
   if (firstId === undefined || stream.chance([2, 3], 0)) return [];
-  return Array.from({ length: stream.between(1, APART_MAX, 1) }, (_, i) =>
+  return Array.from({ length: stream.between(1, SEPARATE_DRAWS_MAX, 1) }, (_, i) =>
     drawShape(row, stream.pick(draw, 3, i), stream.sequence(2, i), profile),
   )
     .flat()
@@ -127,7 +127,7 @@ function drawShape(
   { peers, faultsMs, signals, lengthMsMax }: FaultProfile,
 ): Fault[] {
   const names = peers.map(({ name }) => name);
-  // Mostly short, sometimes as long as may be.
+  // Usually short, sometimes up to the maximum.
   const forMs = draws.between(1, draws.chance([2, 3]) ? Math.ceil(lengthMsMax / 4) : lengthMsMax);
   const isTriggered = signals.length > 0 && draws.chance([1, 4]);
   const atMs = draws.between(0, faultsMs);

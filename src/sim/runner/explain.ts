@@ -17,10 +17,10 @@ export interface Explained {
   readonly consequences: readonly Transition[];
 }
 
-/** How much is shown of what followed: the first and the last of it. */
+/** The number of consequences shown: half from the start, half from the end. */
 const CONSEQUENCES_MAX = 8;
-/** Each costs a run. */
-const DEEDS_MAX = 100;
+/** The number of faults tested; each costs a run. */
+const FAULTS_TESTED_MAX = 100;
 
 /** @returns `undefined` if the scenario passes */
 export async function explainScenario(
@@ -32,7 +32,7 @@ export async function explainScenario(
   if (failure === undefined) return undefined;
   const causes: Transition[] = [];
   let harmless = 0;
-  for (const fault of scenario.faults.slice(0, DEEDS_MAX)) {
+  for (const fault of scenario.faults.slice(0, FAULTS_TESTED_MAX)) {
     const faults = scenario.faults.filter((other) => other !== fault);
     const without = await runScenarioAsync(world, { ...scenario, faults });
     if (isSame(without, failure)) harmless += 1;
@@ -51,7 +51,7 @@ export async function explainScenario(
 const isSame = (result: RunResult, failure: Failure): boolean =>
   result.failure?.oracle === failure.oracle;
 
-/** Things that others go by: who leads, who is dead, who has what. */
+/** Whether a transition affects other processes: leadership, liveness or shard ownership. */
 const isDecision = (words: string): boolean =>
   /^(?:leads|leader of|shard \d+: |\S+ is (?:up|down)$|stops: )/.test(words);
 

@@ -1,4 +1,4 @@
-/** Carries out the faults of a scenario, and takes them all back when the world is to heal. */
+/** Injects the faults of a scenario, and undoes them when the fault phase ends. */
 import { invariant } from '../../base/runtime/index.ts';
 import type { DiskCall, DiskOutcome } from '../kernel/disk.ts';
 import { DiskTrouble } from '../faults/disk-trouble.ts';
@@ -16,12 +16,12 @@ export interface InjectorOptions {
   readonly faults: readonly Fault[];
   readonly disk: DiskSettings;
   readonly leader: () => SimProcess | undefined;
-  /** Told of each process that is cut off, just before. */
+  /** Called just before a process is isolated. */
   readonly onCutOff: (process: SimProcess) => void;
 }
 
 export class Injector {
-  /** How many faults of each kind were carried out. */
+  /** The number of faults injected, by kind. */
   readonly injected = new Map<FaultKind, number>();
   readonly #simulation: Simulation;
   readonly #options: InjectorOptions;
@@ -47,7 +47,7 @@ export class Injector {
     simulation.onSignal = (name, process) => this.#onSignal(name, process);
   }
 
-  /** Times of faults count from now. */
+  /** Starts the fault phase. Fault times are relative to this call. */
   begin(): void {
     for (const fault of this.#options.faults) {
       if (fault.on === undefined) this.#later(fault, undefined);
@@ -55,8 +55,8 @@ export class Injector {
   }
 
   /**
-   * No fault begins any more, and in `core` nothing is wrong from now on: all its processes run,
-   * and reach each other. With the rest of the world it is cut off from, if anything.
+   * Ends the fault phase. The processes in `core` are healed, running and connected to each other.
+   * Their links to all other processes are cut for good, in one direction or both.
    */
   heal(core: readonly SimProcess[]): void {
     this.#isOver = true;
@@ -66,7 +66,7 @@ export class Injector {
         if (core.includes(other)) this.#repair(network.link(process, other));
         else this.#cutOff(process, other);
       }
-      // What came over a machine last is undone first.
+      // Undo in reverse table order.
       for (const row of FAULTS.toReversed()) {
         if (!('links' in row.fields)) row.heal?.(process, this.#means);
       }
@@ -95,7 +95,7 @@ export class Injector {
     return { delayUs, error: 'EIO', bytesWritten };
   }
 
-  /** For ever: both ways, or so that `outsider` is heard and does not hear, or the other way. */
+  /** Cuts the link permanently: in both directions, or in one chosen at random. */
   #cutOff(insider: SimProcess, outsider: SimProcess): void {
     const { network } = this.#simulation;
     const direction = this.#simulation.stream('core').below(3, 1, outsider.id);
@@ -133,7 +133,7 @@ export class Injector {
     this.#simulation.note(undefined, `fault ${fault.id}: ${did}`);
   }
 
-  /** Whom a fault hits; undefined where there is nobody. */
+  /** The targets of a fault; `undefined` if its selectors match nothing. */
   #hitBy(
     fault: Fault,
     subject: SimProcess | undefined,
@@ -171,7 +171,7 @@ export class Injector {
     });
   }
 
-  /** Nothing is wrong with a link any more. */
+  /** Removes all faults from a link. */
   #repair(link: Link): void {
     for (const row of FAULTS) if ('links' in row.fields) row.heal?.(link, this.#means);
     this.#simulation.network.repair(link);

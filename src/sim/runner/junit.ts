@@ -27,8 +27,8 @@ interface Suite {
   readonly cases: readonly JunitCase[];
 }
 
-/** XML has no way to write them. */
-// oxlint-disable-next-line eslint/no-control-regex -- they are what is meant
+/** Control characters and noncharacters, which XML cannot represent. */
+// oxlint-disable-next-line eslint/no-control-regex -- matching them is the purpose
 const UNPRINTABLE = /[\u0000-\u001F\uFFFE\uFFFF]/g;
 
 export function junit(suites: readonly JunitSuite[], requiresPoints: boolean): string {

@@ -1,7 +1,6 @@
 /**
- * One run of a scenario, in phases: warm up; faults, with the safety oracles after every event;
- * heal what suffices to make progress; from then on the system must converge within its virtual
- * budget; final checks.
+ * Runs one scenario in phases: warm-up; faults, with safety checks after every event; healing of
+ * enough processes to make progress; convergence within a virtual time limit; final checks.
  */
 import { withBannedGlobals, withBannedGlobalsAsync } from '../kernel/globals.ts';
 import { Injector } from './injector.ts';
@@ -26,7 +25,7 @@ export const KERNEL_ORACLES = [
   { name: 'bounded-work', promise: 'the system becomes idle: there is no livelock' },
 ] as const;
 
-/** A run that needs more events than this keeps itself busy. */
+/** A run with more events than this is considered a livelock. */
 const STEPS_MAX = 3_000_000;
 
 /** Events in a slice of a run: about a tenth of a second. */
@@ -45,7 +44,7 @@ export interface Failure {
   /** One sentence: what was violated. */
   readonly sentence: string;
   readonly timeUs: number;
-  /** Where the code under test threw, when it did. */
+  /** The stack trace, if the code under test threw. */
   readonly stack?: string;
 }
 
@@ -113,8 +112,8 @@ export function runScenarioAsync<Options, Op extends ScenarioOperation>(
   });
 }
 
-/** Pauses where promises have to settle, and at the end of each slice. */
-type Steps<Result> = Generator<'promises' | 'slice', Result, undefined>;
+/** Yields whenever promises must settle, and at the end of each slice. */
+type Resumable<Result> = Generator<'promises' | 'slice', Result, undefined>;
 
 class Run<Options, Op extends ScenarioOperation> {
   readonly #scenario: Scenario<Options, Op>;
@@ -142,7 +141,7 @@ class Run<Options, Op extends ScenarioOperation> {
     this.#stepsMax = STEPS_MAX + (this.#subject.extraStepsMax ?? 0);
   }
 
-  *steps(): Steps<RunResult> {
+  *steps(): Resumable<RunResult> {
     let failure: Failure | undefined;
     const simulation = this.#simulation;
     try {
@@ -171,7 +170,7 @@ class Run<Options, Op extends ScenarioOperation> {
     };
   }
 
-  *#phases(): Steps<void> {
+  *#phases(): Resumable<void> {
     const subject = this.#subject;
     const { warmUpMs, faultsMs, convergeMs } = this.#scenario.timing;
     subject.start();
@@ -190,13 +189,13 @@ class Run<Options, Op extends ScenarioOperation> {
       throw new OracleViolation('convergence', message);
     }
     const settleMs = subject.settle();
-    // Without a wait, the checks see the state that had converged, and no later event of the same instant.
+    // With no settle phase, check the converged state, before any other event of the same instant.
     if (settleMs > 0) yield* this.#runFor(settleMs, () => false);
     subject.finalChecks();
   }
 
-  /** Until `isDone`, which is asked after each event, or until the time is over. */
-  *#runFor(milliseconds: number, isDone: () => boolean): Steps<void> {
+  /** Runs until `isDone`, which is checked after each event, or until the time is up. */
+  *#runFor(milliseconds: number, isDone: () => boolean): Resumable<void> {
     const { queue } = this.#simulation;
     const end = queue.nowUs + milliseconds * 1000;
     while (!isDone()) {

@@ -11,7 +11,7 @@ import { fault, type Fault } from '../faults/index.ts';
 
 export const SCENARIO_VERSION = 1;
 
-/** A chance of the first in the second, such as `[1, 100]`. */
+/** A probability, such as `[1, 100]` for 1 in 100. */
 const ratio = z
   .tuple([count, count.min(1).max(0x20_0000)])
   .refine(([of, outOf]) => of <= outOf, 'a chance is at most 1: [of, outOf] with of <= outOf')
@@ -36,9 +36,9 @@ const network = z.strictObject({
 
 const disk = z.strictObject({
   latency,
-  /** What a sync takes, beyond what any call does. */
+  /** Added to `latency` for a sync. */
   syncLatency: latency,
-  /** A call takes a hundred times as long. */
+  /** The probability that a call takes 100 times as long. */
   slow: ratio,
 });
 

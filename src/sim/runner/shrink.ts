@@ -1,10 +1,10 @@
 /**
- * Makes a failing scenario small: drops faults, calms the world, drops operations, narrows windows,
- * drops peers, again and again until nothing more can go.
+ * Minimizes a failing scenario: removes faults, background noise, operations and peers, and
+ * shortens faults, until no further reduction fails.
  *
  * Only a failure of the same oracle counts, since a smaller scenario may fail for another reason.
- * Chance is keyed by ids, so what stays is hit by the same troubles as before. The time after the
- * last fault is cut last of all: a failure often needs time in which nothing happens.
+ * Draws are keyed by ids, so the remaining parts behave as before. The fault phase is shortened
+ * last, because a failure often needs idle time after the last fault.
  */
 import { NEVER } from '../kernel/keyed-random.ts';
 import { runScenario, runScenarioAsync, type RunResult } from './run.ts';
@@ -19,7 +19,7 @@ export interface Shrunk {
   readonly runs: number;
 }
 
-/** The scenario does not fail as it was said to: there is nothing to make smaller. */
+/** Thrown if the scenario to shrink does not fail with the expected oracle. */
 class ShrinkError extends Error {
   override readonly name = 'ShrinkError';
 }
@@ -68,8 +68,8 @@ interface ShrinkSettings extends ShrinkOptions {
   readonly oracle: string;
 }
 
-/** Asks for runs. */
-type Steps<Result> = Generator<Scenario, Result, RunResult>;
+/** Yields the scenarios to run, and receives their results. */
+type Trials<Result> = Generator<Scenario, Result, RunResult>;
 
 class Shrinker {
   readonly #settings: ShrinkSettings;
@@ -77,7 +77,7 @@ class Shrinker {
   #result: RunResult;
   #runs = 0;
 
-  /** @param result of `failing` */
+  /** @param result the result of running `failing` */
   constructor(failing: Scenario, result: RunResult, settings: ShrinkSettings) {
     const { oracle } = settings;
     const found = result.failure?.oracle;
@@ -90,7 +90,7 @@ class Shrinker {
     this.#result = result;
   }
 
-  *shrink(): Steps<Shrunk> {
+  *shrink(): Trials<Shrunk> {
     let before: Scenario | undefined;
     while (before !== this.#best && this.#hasBudget) {
       before = this.#best;
@@ -115,7 +115,7 @@ class Shrinker {
   }
 
   /** Takes the candidate if it fails in the same way. */
-  *#accepts(candidate: Scenario): Steps<boolean> {
+  *#accepts(candidate: Scenario): Trials<boolean> {
     if (!this.#hasBudget) return false;
     this.#runs += 1;
     const result = yield candidate;
@@ -126,11 +126,11 @@ class Shrinker {
     return true;
   }
 
-  /** Leaves out runs of items, long ones first, down to single ones. */
+  /** Removes ranges of items, halving the range size down to single items. */
   *#dropSome<T>(
     of: (scenario: Scenario) => readonly T[],
     withItems: (scenario: Scenario, items: readonly T[]) => Scenario,
-  ): Steps<void> {
+  ): Trials<void> {
     for (let size = of(this.#best).length; size >= 1; size = Math.floor(size / 2)) {
       let at = 0;
       while (at < of(this.#best).length) {
@@ -141,8 +141,8 @@ class Shrinker {
     }
   }
 
-  /** Takes away, one by one, what the world does by itself. */
-  *#calm(): Steps<void> {
+  /** Disables each kind of background noise in turn: network errors, slow disks, clock errors. */
+  *#calm(): Trials<void> {
     const { network, disk, peers } = this.#best;
     for (const trouble of ['loss', 'reset', 'split', 'bitFlip', 'replay'] as const) {
       if (network[trouble][0] === 0) continue;
@@ -158,8 +158,8 @@ class Shrinker {
     }
   }
 
-  /** Halves what lasts, fault by fault, as long as it goes. */
-  *#narrow(): Steps<void> {
+  /** Halves the duration or intensity of each fault for as long as the run still fails. */
+  *#narrow(): Trials<void> {
     for (let i = 0; i < this.#best.faults.length; i += 1) {
       for (const field of ['forMs', 'restartMs', 'effects', 'times', 'extraUs'] as const) {
         while (this.#hasBudget && (yield* this.#halve(i, field))) continue;
@@ -170,7 +170,7 @@ class Shrinker {
   *#halve(
     i: number,
     field: 'forMs' | 'restartMs' | 'effects' | 'times' | 'extraUs',
-  ): Steps<boolean> {
+  ): Trials<boolean> {
     const fault = this.#best.faults[i];
     const value = numberIn(fault, field);
     const least = field === 'times' ? 1 : 0;
@@ -180,7 +180,7 @@ class Shrinker {
     return yield* this.#accepts({ ...this.#best, faults });
   }
 
-  *#dropPeers(): Steps<void> {
+  *#dropPeers(): Trials<void> {
     for (const { name } of this.#best.peers) {
       const without = this.#settings.world.withoutPeer(this.#best, name);
       if (without !== undefined)
@@ -188,7 +188,7 @@ class Shrinker {
     }
   }
 
-  *#shorten(): Steps<void> {
+  *#shorten(): Trials<void> {
     const { timing } = this.#best;
     const neededMs = Math.ceil((this.#result.failure?.timeUs ?? 0) / 1000);
     if (neededMs < timing.faultsMs) {
@@ -202,7 +202,7 @@ function numberIn(fault: Fault, field: string): number | undefined {
   return typeof value === 'number' ? value : undefined;
 }
 
-/** What is left of the faults where a peer is not there any more. */
+/** The faults, with all references to a removed peer dropped. */
 function faultsWithout(scenario: Scenario, name: string): Fault[] {
   return scenario.faults.flatMap((fault): Fault[] => {
     if ('links' in fault) {

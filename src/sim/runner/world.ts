@@ -65,7 +65,7 @@ export interface Subject extends Observer {
   cutOff?(process: SimProcess): void;
   /** Called when the fault phase ends. Processes outside `core` are not healed. */
   healed(core: readonly SimProcess[]): void;
-  /** The processes of a set that suffices to make progress. */
+  /** Chooses a set of processes that suffices to make progress. */
   core(draws: Draws): readonly SimProcess[];
   /** Describes what still prevents convergence; `undefined` once the system has converged. */
   pending(): string | undefined;

@@ -1,6 +1,7 @@
 /**
- * Numbers and booleans that stand in quotes, as some editors and converters write them: `nodes: "3"`.
- * Only the schema knows which texts are meant as such, so they are read anew where it complains.
+ * Accepts quoted numbers and booleans, as some editors and converters write them: `nodes: "3"`.
+ * Only the schema knows which strings are meant that way, so a value is unquoted and parsed again
+ * wherever validation fails.
  */
 import type { z } from 'zod';
 import type { Raw } from './scenario-source.ts';
@@ -9,11 +10,11 @@ type Issues = Pick<z.ZodError, 'issues'>;
 type Failure = { readonly success: false; readonly error: Issues };
 
 type Parsed<Schema extends z.ZodType> = (z.ZodSafeParseSuccess<z.output<Schema>> | Failure) & {
-  /** The text, with what was in quotes as it is meant. */
+  /** The input, with those values unquoted. */
   readonly raw: Raw;
 };
 
-/** As `schema.safeParse`; a complaint is about the file as it was written. */
+/** Like `schema.safeParse`. Errors describe the file as it was written. */
 export function parseQuoted<Schema extends z.ZodType>(schema: Schema, raw: Raw): Parsed<Schema> {
   const first = schema.safeParse(raw);
   let parsed = first;
@@ -27,7 +28,7 @@ export function parseQuoted<Schema extends z.ZodType>(schema: Schema, raw: Raw):
   return { ...parsed, raw: read };
 }
 
-/** The issues that remain, each as it was first found. Those that were only about quotes are gone. */
+/** The remaining issues, each in its original form. Those that unquoting fixed are dropped. */
 function asWritten(last: Issues, first: Issues | undefined): Issues {
   const keyOf = ({ code, path }: z.core.$ZodIssue): string =>
     JSON.stringify([code === 'unrecognized_keys', ...path]);
@@ -35,14 +36,14 @@ function asWritten(last: Issues, first: Issues | undefined): Issues {
   return { issues: last.issues.map((issue) => original.get(keyOf(issue)) ?? issue) };
 }
 
-/** What a text in quotes would be without them; undefined where that is a text, too. */
+/** The number or boolean that a string spells, or `undefined`. */
 export function unquoted(value: unknown): number | boolean | undefined {
   if (typeof value !== 'string') return undefined;
   if (value === 'true' || value === 'false') return value === 'true';
   return /^-?\d+(?:\.\d+)?$/.test(value) ? Number(value) : undefined;
 }
 
-/** @returns the same object where there is nothing to read anew */
+/** @returns `parent` itself if there is nothing to unquote */
 function unquoteAt<Parent extends object>(parent: Parent, path: readonly PropertyKey[]): Parent {
   const [key, ...rest] = path;
   if (key === undefined) return parent;

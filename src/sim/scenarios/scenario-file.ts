@@ -1,11 +1,11 @@
 /**
- * Scenarios and failures as files: YAML or JSON, checked on the way in.
+ * Parses and validates scenario files and failure files, in YAML or JSON.
  *
- * A scenario file says what matters to its author; all else is drawn from its seed. With
- * `calm: true` nothing is drawn that could go wrong: no fault, no loss, true clocks.
+ * A scenario file specifies what matters to its author; the rest is generated from its seed. With
+ * `calm: true` no faults, packet loss or clock drift are generated.
  *
- * A failure file is self-contained: it holds the whole scenario as it ran, what was violated, and
- * the trace hash that a replay must have.
+ * A failure file is self-contained: it holds the complete scenario, the violation, and the trace
+ * hash that a replay must reproduce.
  */
 import { z } from 'zod';
 import { NEVER } from '../kernel/keyed-random.ts';
@@ -101,7 +101,7 @@ export function parseScenarioFile(
     if (!KEYS.includes(key))
       source.fail([key], `no such section; expected one of ${KEYS.join(', ')}`);
   }
-  const world = worldNamed(root['world'], worlds, (words) => source.fail(['world'], words));
+  const world = worldNamed(root['world'], worlds, (message) => source.fail(['world'], message));
   const head = parseQuoted(headSchema, root);
   if (!head.success) return source.failBy(head.error, []);
   const { title, seed, calm, peers } = head.data;
@@ -110,17 +110,17 @@ export function parseScenarioFile(
     const merged = merge(calm === true ? becalm(drawn) : drawn, root);
     return check(source, world, merged, []);
   };
-  // A mistake is found when the file is read, whatever the seed.
+  // Report errors when the file is read, not when a seed is run.
   resolve(seed ?? 0);
   return { title, world, seed, resolve };
 }
 
-/** What a service team has written. */
+/** Parses a service scenario, the format that users write. */
 function serviceFile(source: Source, worlds: readonly World[], without?: string): ScenarioFile {
   const read = readServiceFile(source, without);
   const { service } = read;
   const { title, seed } = service;
-  const world = worldNamed(SERVICE_WORLD, worlds, (words) => source.fail(['version'], words));
+  const world = worldNamed(SERVICE_WORLD, worlds, (message) => source.fail(['version'], message));
   const resolve = (forSeed: number): Scenario => compile(read, forSeed);
   return { title, world, seed, service, resolve };
 }
@@ -135,7 +135,9 @@ export function parseFailureFile(
   const parsed = failureSchema.safeParse(source.root());
   if (!parsed.success) return source.failBy(parsed.error, []);
   const { scenario: raw, ...rest } = parsed.data;
-  const world = worldNamed(raw.world, worlds, (words) => source.fail(['scenario', 'world'], words));
+  const world = worldNamed(raw.world, worlds, (message) =>
+    source.fail(['scenario', 'world'], message),
+  );
   return { failure: { ...rest, scenario: check(source, world, raw, ['scenario']) }, world };
 }
 
@@ -143,7 +145,7 @@ export function failureFile(about: Omit<FailureFile, 'format' | 'version'>): Fai
   return { format: FAILURE_FORMAT, version: FAILURE_VERSION, ...about };
 }
 
-/** The same scenario with nothing that goes wrong by itself. */
+/** The same scenario without faults, network errors, slow disk calls or clock drift. */
 function becalm(scenario: Scenario): Scenario {
   const still = { shape: 'uniform', minUs: 500, spreadUs: 500 } as const;
   return {
@@ -169,7 +171,7 @@ function becalm(scenario: Scenario): Scenario {
   };
 }
 
-/** The file's sections over the drawn ones; its lists replace the drawn lists. */
+/** Merges the file's sections into the generated ones; its lists replace the generated lists. */
 function merge(drawn: Scenario, root: Raw): Raw {
   const merged: Record<string, unknown> = { ...drawn };
   for (const section of SECTIONS) {
@@ -187,7 +189,7 @@ function merge(drawn: Scenario, root: Raw): Raw {
   return merged;
 }
 
-/** People do not number their faults. */
+/** Ids are optional in files, and default to the index. */
 function withId(item: unknown, id: number): unknown {
   return isRecord(item) && item['id'] === undefined ? Object.assign({ id }, item) : item;
 }
@@ -199,7 +201,7 @@ function show(value: unknown): string {
 function worldNamed(
   name: unknown,
   worlds: readonly World[],
-  fail: (words: string) => never,
+  fail: (message: string) => never,
 ): World {
   const world = worlds.find((each) => each.name === name);
   if (world !== undefined) return world;
@@ -211,7 +213,7 @@ function worldNamed(
   );
 }
 
-/** @returns the scenario in `value`, whose place in the file is `prefix` */
+/** Validates `value`, which is at the path `prefix` in the file. */
 function check(source: Source, world: World, value: Raw, prefix: readonly PropertyKey[]): Scenario {
   const schema = scenarioSchema<unknown, ScenarioOperation>(
     world.name,

@@ -1,4 +1,4 @@
-/** The text of a scenario or failure file, which knows where each of its fields stands. */
+/** The source of a scenario or failure file, which maps fields to lines and columns for errors. */
 import { isMap, isScalar, isSeq, LineCounter, parseDocument, type Document } from 'yaml';
 import type { z } from 'zod';
 import { suggest } from '../../model/suggest.ts';
@@ -37,7 +37,7 @@ export class Source {
   readonly #lines = new LineCounter();
   readonly #document: Document;
 
-  /** @throws {ScenarioFileError} where it is neither YAML nor JSON */
+  /** @throws {ScenarioFileError} if the text is not valid YAML or JSON */
   constructor(text: string, file: string) {
     this.#file = file;
     this.#document = parseDocument(text, { lineCounter: this.#lines, merge: true });
@@ -45,7 +45,7 @@ export class Source {
     if (error !== undefined) {
       const place = this.#lines.linePos(error.pos[0]);
       const words = error.message.replace(/ at line[\s\S]*$/, '');
-      throw new ScenarioFileError(file, place, '', inPlainWords(words));
+      throw new ScenarioFileError(file, place, '', withTabHint(words));
     }
   }
 
@@ -59,7 +59,7 @@ export class Source {
     throw new ScenarioFileError(this.#file, this.#placeOf(path), path.join('.'), words);
   }
 
-  /** Reports the problems together, one a line. There must be at least one. */
+  /** Reports the problems together, one per line. There must be at least one. */
   failAll(problems: readonly Problem[]): never {
     const [first, ...others] = problems.slice(0, PROBLEMS_SHOWN_MAX).map(({ path, words }) => {
       return new ScenarioFileError(this.#file, this.#placeOf(path), path.join('.'), words);
@@ -71,8 +71,8 @@ export class Source {
   }
 
   /**
-   * @param root what was looked at, whose place in the file is `prefix`
-   * @param fieldsAt the names that there may be at a place, to tell who mistyped one
+   * @param root the validated value, which is at the path `prefix` in the file
+   * @param fieldsAt the valid field names at a path, for suggestions
    */
   failBy(
     { issues }: Pick<z.ZodError, 'issues'>,
@@ -99,13 +99,16 @@ export class Source {
     );
     return this.failAll([
       ...typos.map(({ at, key, known }) => {
-        return { path: [...prefix, ...at, key], words: `no such field${meant(key, known)}` };
+        return { path: [...prefix, ...at, key], words: `no such field${hintFor(key, known)}` };
       }),
-      ...others.map((issue) => ({ path: [...prefix, ...issue.path], words: wordsOf(issue, root) })),
+      ...others.map((issue) => ({
+        path: [...prefix, ...issue.path],
+        words: messageOf(issue, root),
+      })),
     ]);
   }
 
-  /** Whether the file itself says something there. */
+  /** Whether the file itself has a value at `path`. */
   has(path: readonly PropertyKey[]): boolean {
     return this.#document.hasIn(path);
   }
@@ -118,7 +121,7 @@ export class Source {
     return undefined;
   }
 
-  /** Where the field stands, its name included. */
+  /** The offset of the field's key. */
   #offsetOf(path: readonly PropertyKey[]): number | undefined {
     const parent =
       path.length <= 1 ? this.#document.contents : this.#document.getIn(path.slice(0, -1), true);
@@ -132,16 +135,16 @@ export class Source {
   }
 }
 
-function wordsOf(issue: z.core.$ZodIssue, root: unknown): string {
+function messageOf(issue: z.core.$ZodIssue, root: unknown): string {
   const choices = choicesOf(issue);
   const given = valueAt(root, issue.path);
   if (root !== undefined && given === undefined) return 'is missing';
   if (choices.length === 0 || typeof given !== 'string') return issue.message;
-  return `there is no '${given}'${meant(given, choices)}`;
+  return `there is no '${given}'${hintFor(given, choices)}`;
 }
 
-/** What was meant, or all that there is. */
-function meant(given: string, known: readonly string[]): string {
+/** A suggestion for a typo, or else the list of valid names. */
+function hintFor(given: string, known: readonly string[]): string {
   const near = suggest(given, known);
   if (near !== undefined) return `; did you mean '${near}'?`;
   return known.length === 0 ? '' : `; expected one of ${known.join(', ')}`;
@@ -161,6 +164,6 @@ function valueAt(root: unknown, path: readonly PropertyKey[]): unknown {
   return value;
 }
 
-function inPlainWords(words: string): string {
+function withTabHint(words: string): string {
   return /tab/i.test(words) ? `${words}: indent with spaces` : words;
 }
