@@ -1,4 +1,4 @@
-/** What each side of a transfer can store. */
+/** Checks which commands and values each side of a transfer supports. */
 import { CachectlError } from '../../model/index.ts';
 import { dumpString, type RdbEntry } from '../../base/rdb/index.ts';
 import { ReplyError } from '../../base/resp/index.ts';
@@ -11,8 +11,9 @@ import type { Tally } from './tally.ts';
 const CLOCK_SKEW_MS_MAX = 10_000;
 
 /**
- * Fails unless the target executes the commands that a copy needs. Its version is no proof, because commands
- * can be disabled. The trials store nothing: their key does not exist, and their TTL has passed.
+ * Fails unless the target executes the commands that a copy needs. Its version is no proof, because
+ * commands can be disabled. The probes store nothing: their key does not exist, and their TTL has
+ * passed.
  */
 export async function requireAbilities(
   source: Source,
@@ -34,9 +35,9 @@ export async function requireAbilities(
 }
 
 /**
- * Why a key of the target may be one that an earlier transfer to this source has left behind.
+ * Why a key of the target may have been skipped by an earlier transfer to this source.
  *
- * @param allowsDeletion whether only a type that the source lacks is reason enough
+ * @param allowsDeletion if true, only a type that the source lacks counts as a reason
  */
 export function whyNotHeld(
   source: ServerSource,
@@ -55,7 +56,7 @@ export function whyNotHeld(
 /**
  * Why the source may have refused this value of the target.
  *
- * @param bytesMax a limit besides the source's own; undefined: only the type counts
+ * @param bytesMax a size limit in addition to the source's; `undefined` checks only the type
  */
 export function whyNotStored(
   { server, infos }: ServerSource,
@@ -86,7 +87,7 @@ function hasFieldTtls({ isCachectl, info }: Server): boolean {
   return isCachectl || Number.parseFloat(info.get('redis_version') ?? '') >= 7.4;
 }
 
-/** The command and the error, unless the server executes it or only objects to the key. */
+/** Probes a command. Returns its name and error, unless it succeeds or fails only for this key. */
 async function refusalOf(
   server: Server,
   database: number,
@@ -97,7 +98,7 @@ async function refusalOf(
   const batch = new Batch(database, 256).add(command, key, rest);
   const node = server.ownerOf(batch.slotAt(0)) ?? server.primaries[0];
   const [first] = await server.runOnce(node, batch);
-  // A full target can get room from deletions, and an ACL user may be limited to the selected keys.
+  // Deletions can free memory on a full target, and an ACL user may be limited to some keys.
   if (!(first instanceof ReplyError) || /^OOM|^NOPERM .*\bkeys?\b/.test(first.text))
     return undefined;
   const [reply] = first.code === 'NOPERM' ? [first] : await server.run(batch);

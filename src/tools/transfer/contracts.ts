@@ -23,9 +23,9 @@ export interface Source {
   readonly keys: ReadonlyMap<number, number>;
   /** The databases that have keys, but are not selected. */
   readonly otherDatabases: readonly number[];
-  /** By how much a deadline can be off. */
+  /** The maximum error of an expiry time. */
   readonly deadlineErrorMs: number;
-  /** Like `keys`, but only those that the patterns select. For a server with patterns, it takes a scan. */
+  /** Like `keys`, but counts only keys that match the patterns, which takes a scan on a server. */
   countSelected(): Promise<ReadonlyMap<number, number>>;
   /** Whether this database is part of the transfer. */
   covers(database: number): boolean;
@@ -38,12 +38,12 @@ export interface Source {
   read(sink: Sink, slots?: SlotSet): AsyncGenerator<undefined, void>;
   /** Reads the current state of these keys. Absent if the source cannot change. */
   readAgain?(sink: Sink, database: number, keys: readonly Buffer[]): Promise<void>;
-  /** Those of the keys that are selected, and that it does not have. */
+  /** The given keys that are selected but absent. */
   lacks(database: number, keys: readonly Buffer[]): Promise<Buffer[]>;
-  /** The code of its function libraries. */
+  /** The source code of its function libraries. */
   libraries(): Promise<readonly Buffer[]>;
 }
 
 export const STEP_MS = 500;
-/** A key with this TTL counts as expired. It allows for the lag of a copy, and for clocks that differ a little. */
+/** A key with at most this TTL counts as expired, to allow for copy lag and clock skew. */
 export const EXPIRING_MS = 2000;

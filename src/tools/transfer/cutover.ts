@@ -13,12 +13,12 @@ import type { ServerSource } from './sources/index.ts';
 import { keyText, type Tally } from './tally.ts';
 import type { Target } from './target.ts';
 
-/** Redis counts expired keys until it reaps them, which can be this share of those with a TTL. */
+/** Redis counts expired keys until it removes them: up to this share of the keys with a TTL. */
 const UNREAPED_SHARE = 0.25;
 /** The two sides do not remove an expired key at the same moment. */
 const EXPIRING_SHARE = 0.01;
 
-/** Has those slots scanned again whose changes the feed may not have reported. */
+/** Marks for a rescan the slots whose changes the feed may have missed. */
 export async function noteUnheardSlots(server: Server, feed: ChangeFeed): Promise<void> {
   if (!feed.isComplete) server.changes.noteAll();
   for (const node of server.primaries) {
@@ -52,7 +52,7 @@ export async function compareCounts(
 /**
  * Fails if the target lacks a key that was copied. Counts are too rough to prove that.
  *
- * @param unchanged returns those of the keys that have not changed since they were copied
+ * @param unchanged filters keys to those that have not changed since they were copied
  */
 export async function requireAllKeys(
   source: ServerSource,

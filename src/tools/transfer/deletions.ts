@@ -34,7 +34,7 @@ import type { Target } from './target.ts';
 
 const PTTL = Batch.head('PTTL', 0);
 const NO_KEY = -2;
-/** A sweep holds this many names at most. */
+/** The maximum number of keys that a sweep holds in memory. */
 const SWEPT_KEYS_MAX = 500_000;
 const PAGE_KEYS = 1000;
 
@@ -43,7 +43,7 @@ export interface DeletionOptions {
   readonly allowsDeletion: boolean;
   /** Whether to delete keys that the source may have evicted. */
   readonly allowsEviction: boolean;
-  /** Asks the user. False if there is nobody to ask. */
+  /** Prompts the user. Resolves to false if the command is not interactive. */
   confirm(question: string): Promise<boolean>;
 }
 
@@ -63,11 +63,11 @@ export interface Key {
 }
 
 export interface Sweep {
-  /** Undefined: all. */
+  /** Default: all slots. */
   readonly slots?: SlotSet | undefined;
   /** Whether the copy has written nothing yet. */
   readonly isFirst?: boolean;
-  /** Why no deletion can explain a key that is found. */
+  /** An event after which missing keys may have been lost instead of deleted. */
   readonly doubt?: string;
   /** Whether the feed has announced a change of this key that is not copied yet. */
   isAnnounced(key: Buffer): boolean;
@@ -91,7 +91,7 @@ export class Deletions {
     this.#confirmedUntilMs = options.allowsDeletion ? Infinity : -Infinity;
   }
 
-  /** Call it before these announced keys are copied: those that the target lacks are new. */
+  /** Call before copying these announced keys: those that the target lacks are recorded as new. */
   async noteChanged(database: number, keys: readonly Buffer[]): Promise<void> {
     for (let at = 0; at < keys.length; at += PAGE_KEYS) {
       const page = keys.slice(at, at + PAGE_KEYS);
@@ -110,7 +110,7 @@ export class Deletions {
   /**
    * Deletes keys that the feed has announced, and that the source then lacked.
    *
-   * @param sinceMs no announcement is older
+   * @param sinceMs a lower bound on the time of the announcements
    * @returns the keys that must wait for a sweep
    */
   async settle(missing: readonly Key[], sinceMs: number): Promise<readonly Key[]> {
@@ -155,7 +155,7 @@ export class Deletions {
     return this.#parts.source.server.endpoint.runtime.clock.monotonicUs() / 1000;
   }
 
-  /** @param count how many keys the whole sweep finds, at most */
+  /** @param count an upper bound on the number of keys that the whole sweep finds */
   async #settleSwept(found: readonly Key[], count: number, sweep: Sweep): Promise<void> {
     const { source, target, tally } = this.#parts;
     await this.#checkSource();
@@ -210,7 +210,7 @@ export class Deletions {
     await this.#parts.source.check();
   }
 
-  /** @param sinceMs an earlier eviction cannot concern the keys in question */
+  /** @param sinceMs evictions before this time cannot have affected the keys */
   async #confirmEviction(sinceMs: number): Promise<void> {
     const { name, evictedAtMs } = this.#parts.source;
     if (this.#allowsEviction || evictedAtMs <= sinceMs) return;

@@ -1,4 +1,4 @@
-/** Tasks that run concurrently. The first failure is thrown to everyone who waits from then on. */
+/** A set of concurrent tasks. After one fails, every wait throws that first error. */
 export class InFlight {
   readonly #tasks = new Set<Promise<void>>();
   #failure: { readonly error: unknown } | undefined;

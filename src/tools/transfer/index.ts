@@ -1,20 +1,18 @@
 /**
- * Moves keys between cachectl, Redis servers and their files: `cachectl import` and `cachectl export`.
+ * Moves keys between cachectl, Redis servers and their files: `cachectl import` and `cachectl
+ * export`. Every operation reads a source (a server, an RDB file or an AOF) into a sink (a server,
+ * an RDB file or a comparison).
  *
- * What it guarantees:
+ * Guarantees:
  * - It is an ordinary client of both sides, and never writes to the source.
- * - It copies the state of keys, never commands, so every write can be repeated.
+ * - It copies the state of keys, never commands, so every write is idempotent.
  * - It limits what the source has to buffer, so that reading does not make it evict keys.
  * - A key that is not copied is reported, and a failover of either side loses none.
  * - It deletes a key of the target only with proof that it was deleted on the source.
  * - A copy from cachectl does not overwrite a value that cachectl could not have held.
  * - It succeeds only with proof that it has covered the whole source.
  *
- * Reading order: `contracts.ts` (sources and sinks), `selection.ts` and `tally.ts` (results); then the operations:
- * `copy.ts` with `target.ts`, `abilities.ts`, `overwrites.ts` and `outdated.ts`;
- * `mirror.ts` (`--live`) with `deletions.ts`, `recent-loss.ts`
- * and `cutover.ts`; `verify.ts`; and `check/` (imported on demand). They are built from `sources/`, `sinks/`
- * and `servers/`, with `in-flight.ts` and `key-set.ts`.
+ * Start with `contracts.ts`, then `copy.ts` (one-time copies) and `mirror.ts` (`--live`).
  */
 export type { LocalRuntime } from '../../memory/local-node.ts';
 export { requireAbilities } from './abilities.ts';

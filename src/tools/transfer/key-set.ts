@@ -21,7 +21,7 @@ export const nameOf = (database: number, key: Buffer): string =>
 export class KeySet {
   readonly #tables = new Map<number, Table>();
 
-  /** Whether the key is new. */
+  /** Returns whether the key is new. */
   add(database: number, key: Uint8Array): boolean {
     const [number, first, second] = fingerprintOf(database, key);
     const table = this.#tables.get(number) ?? { words: new Uint32Array(WORDS_FIRST), count: 0 };
@@ -50,7 +50,7 @@ function fingerprintOf(database: number, key: Uint8Array): [number, number, numb
   return [digest.readUInt16LE(8) >>> (16 - TABLE_BITS), first, (digest.readUInt32LE(4) | 1) >>> 0];
 }
 
-/** The position of the key, or of the gap where it belongs. */
+/** The position of the key, or of the empty slot where it belongs. */
 function find(words: Uint32Array, first: number, second: number): number {
   const mask = words.length - 1;
   let at = (first << 1) & mask;

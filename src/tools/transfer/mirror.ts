@@ -46,7 +46,7 @@ export class Mirror {
   readonly #outdated: OutdatedKeys;
   readonly #allowsDeletion: boolean;
   readonly #sink: Sink;
-  /** Keys are Latin-1 strings here. They are without a database, as the feed reports them. */
+  /** Keys as Latin-1 strings. The feed does not report their database. */
   #dirty = new Set<string>();
   #dirtyBytes = 0;
   readonly #streams = new Set<string>();
@@ -57,7 +57,7 @@ export class Mirror {
   #libraries = '';
   /** Keys that the current round has not found on the source. */
   readonly #missing: Key[] = [];
-  /** When the oldest mark may have been made. */
+  /** A lower bound on the time of the oldest dirty mark. */
   #markedSinceMs = 0;
   /** Each returns the slots of one side that have to be scanned again. */
   #watches: ReadonlyArray<() => SlotSet | undefined> = [];
@@ -159,7 +159,7 @@ export class Mirror {
     await target.check();
   }
 
-  /** One round, and a scan of the slots that need one. Returns whether there were none. */
+  /** Runs one round, and rescans the slots that need it. Returns true if none did. */
   async #step(isLast: boolean): Promise<boolean> {
     await this.#round(isLast);
     await this.#target.check();
@@ -178,7 +178,7 @@ export class Mirror {
     const { version } = source.server.changes;
     this.#libraries = '';
     this.#unannouncedDueMs = 0;
-    // First, so that the target has room. An empty target costs nothing.
+    // Sweep first, to free memory on the target. It costs nothing if the target is empty.
     await this.#target.check();
     const isAnnounced = (key: Buffer): boolean => this.#isDirty(key);
     await this.#deletions.sweep({ slots, isFirst: slots === undefined, isAnnounced, stop });
@@ -238,7 +238,7 @@ export class Mirror {
       if (isLast || untilMs <= this.#nowMs) this.#resting.delete(name);
       else if (dirty.delete(name)) this.#mark(name);
     }
-    // Those that are still streams are noted again when they are read.
+    // Keys that are still streams are added again when they are read.
     if (this.#streams.size > 0) for (const name of dirty) this.#streams.delete(name);
     return [...dirty];
   }

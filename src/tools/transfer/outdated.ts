@@ -22,7 +22,7 @@ export class OutdatedKeys {
     };
   }
 
-  /** The key is written or deleted again. */
+  /** Unlists a key that has been overwritten or deleted. */
   forget(database: number, key: Buffer): void {
     this.#tally.outdated.withdraw(REASON, database, key);
   }

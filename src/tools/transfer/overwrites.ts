@@ -26,7 +26,7 @@ interface Doubt {
 
 interface Protection {
   readonly reason: string;
-  /** Of the source's value. */
+  /** The fingerprint of the source's value. */
   readonly fingerprint: string;
   deadlineMs: number;
 }
@@ -47,7 +47,7 @@ export class Overwrites {
   /**
    * Reads the target before the first write, and lists the protected keys as skipped.
    *
-   * @param ignoresSize whether only a type that the source lacks is reason enough
+   * @param ignoresSize if true, only a type that the source lacks protects a key
    */
   async survey(target: Target, ignoresSize: boolean, stop: AbortSignal): Promise<void> {
     const source = this.#source;

@@ -55,7 +55,7 @@ export class RecentLoss {
     this.#current = this.#open(0);
   }
 
-  /** Starts a new window, if it is time. */
+  /** Starts a new window if the current one has ended. */
   advance(nowMs: number): void {
     if (nowMs - this.#current.startMs >= WINDOW_MS) {
       [this.#previous, this.#current] = [this.#current, this.#open(nowMs)];
@@ -69,7 +69,7 @@ export class RecentLoss {
     }
   }
 
-  /** @param wasDeleted false if it has expired, or never reached the target */
+  /** @param wasDeleted false if the key expired, or never reached the target */
   noteGone(database: number, key: Buffer, wasDeleted: boolean): void {
     const name = nameOf(database, key);
     if (wasDeleted) this.#current.deleted++;

@@ -1,9 +1,9 @@
-/** What an operation has done so far, for progress and for its report. */
+/** The counts and findings of an operation, for its progress display and its report. */
 import { isUtf8 } from 'node:buffer';
 import { KeySet, nameOf } from './key-set.ts';
 
 const EXAMPLES_MAX = 10;
-/** Reasons can quote the data. Further ones are counted together. */
+/** Reasons can quote data, so their number is limited. Further ones are counted together. */
 const REASONS_MAX = 50;
 const KEY_BYTES_SHOWN = 100;
 
@@ -70,7 +70,7 @@ class Findings {
   }
 }
 
-/** Stands for the database of what is not a key, such as a function library. */
+/** The database number for an item that is not a key, such as a function library. */
 export const NO_DATABASE = -1;
 
 export class Tally {
@@ -82,7 +82,7 @@ export class Tally {
   deleted = 0;
   /** Whether writes count as `updates`. */
   isUpdating = false;
-  /** Keys of a file whose TTL had run out. */
+  /** Keys of a file that had expired. */
   expired = 0;
   libraries = 0;
   readonly skipped = new Findings();

@@ -1,4 +1,4 @@
-/** The server that is written to: what is checked before the first write, and between steps. */
+/** The server that is written to, with the checks before the first write and between steps. */
 import { CachectlError } from '../../model/index.ts';
 import type { Source } from './contracts.ts';
 import {
@@ -86,7 +86,7 @@ export class Target {
     if (totalOf(await this.countSelected(source)) < this.#tally.keys) this.noteLoss();
   }
 
-  /** Has all slots copied again. */
+  /** Marks all slots to be copied again. */
   noteLoss(): void {
     this.server.changes.noteAll();
     this.#tally.warnings.add(

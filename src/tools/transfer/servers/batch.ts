@@ -4,7 +4,7 @@ import { writeArrayHeader, writeBulk, writeBulkText } from '../../../base/resp/i
 import { OutputBuffer, withView } from '../../../base/runtime/index.ts';
 import type { Request } from './link.ts';
 
-/** 0 to `count - 1`. Spreading `keys()` would go through an iterator. */
+/** The integers from 0 to `count - 1`. Spreading `keys()` would go through an iterator. */
 export function indexesBelow(count: number): number[] {
   const indexes = new Array<number>(count);
   for (let index = 0; index < count; index++) indexes[index] = index;
@@ -48,7 +48,7 @@ export class Batch {
   /** Starts a request with the same key as the one before. */
   beginAgain(head: Uint8Array): void {
     const marks = this.#marks;
-    // A buffer that grows leaves its old array as it is.
+    // Safe even if the buffer grows, since that leaves the old array intact.
     this.begin(head, this.out.bytes, marks[marks.length - 2], marks[marks.length - 1]);
   }
 
@@ -70,7 +70,7 @@ export class Batch {
     return slotOfKey(this.out.bytes, this.#marks[index * 3 + 1], this.#marks[index * 3 + 2]);
   }
 
-  /** These of its requests; the batch itself if that is all of them. */
+  /** A batch of `count` requests from `first`; this batch itself if that is all of them. */
   slice(first: number, count: number): Batch {
     if (count === this.count) return this;
     const part = new Batch(this.database, 256);

@@ -1,4 +1,4 @@
-/** Which keys a server has, and how many selected ones. With patterns, that takes a scan of all key names. */
+/** Checks and counts the keys of a server. Counting with patterns scans all key names. */
 import { ReplyError } from '../../../base/resp/index.ts';
 import type { Selection } from '../selection.ts';
 import { Batch } from './batch.ts';
@@ -7,7 +7,7 @@ import type { Server } from './server.ts';
 
 const EXISTS = Batch.head('EXISTS', 0);
 
-/** Those of the keys that the server does not have. */
+/** The given keys that do not exist on the server. */
 export async function absentKeys(
   server: Server,
   database: number,

@@ -9,7 +9,7 @@ import { sumOf, type Info } from './info.ts';
 export type Role = 'source' | 'target';
 
 export const HISTOGRAM_BYTES = 25_000;
-/** Its query buffer and its reply buffer. */
+/** The query buffer and reply buffer of one connection. */
 export const CONNECTION_BYTES = 42 * 1024;
 
 const READING = ['ping', 'scan', 'memory|usage', 'dump', 'pexpiretime'];

@@ -1,11 +1,10 @@
 /**
- * A pipelining client for either end of a transfer: Redis, Valkey or cachectl, standalone or clustered.
- * It retries after redirects, failovers and quota errors, so every request must be idempotent.
+ * A pipelining client for either end of a transfer: Redis, Valkey or cachectl, standalone or
+ * clustered. It retries after redirects, failovers and quota errors, so every request must be
+ * idempotent. It records which slots a failover may have affected, so that callers can scan them
+ * again, and it limits reads to what the server can buffer without evicting keys.
  *
- * Reading order: `link.ts` (one connection) with `login.ts` and `shared-link.ts`, `batch.ts` (requests with
- * their keys), `retry.ts`, `server.ts` (routing) with `sentinel.ts`, `slot-changes.ts` (what a failover may
- * have affected), `info.ts`, `scan.ts` with `migrations.ts` and `slot-keys.ts`, `count-keys.ts`,
- * `read-keys.ts` with `read-budget.ts` and `headroom.ts`, `libraries.ts`, and `change-feed.ts` (which keys are modified).
+ * Start with `server.ts` (routing), `scan.ts` and `read-keys.ts`.
  */
 export { Batch } from './batch.ts';
 export { ChangeFeed } from './change-feed.ts';

@@ -1,4 +1,4 @@
-/** Replies to `INFO`. */
+/** Reads and parses `INFO`. */
 import { CachectlError, formatAddress } from '../../../model/index.ts';
 import { ReplyError, replyText, type Reply } from '../../../base/resp/index.ts';
 import type { DatabaseMap } from '../selection.ts';
@@ -9,7 +9,7 @@ import type { Server } from './server.ts';
 export type Info = ReadonlyMap<string, string>;
 
 const LOADING = new ReplyError('LOADING it is still loading its data');
-/** A field that no server has: why its keys could not be counted. */
+/** A synthetic field that holds the reason why the keys could not be counted. */
 const UNCOUNTED = 'keys uncounted';
 const DATABASES_MAX = 1024;
 
@@ -63,9 +63,9 @@ async function readOnce(server: Server): Promise<Map<string, Info>> {
 }
 
 /**
- * The keyspace section, made from `DBSIZE`.
+ * Builds the keyspace section from `DBSIZE`.
  *
- * @param isProbablyEmpty whether it is enough that the server answers `DBSIZE` at all
+ * @param isProbablyEmpty if true, stops at the first empty database
  */
 async function countKeys(server: Server, name: string, isProbablyEmpty: boolean): Promise<Info> {
   const fields = new Map<string, string>();
@@ -87,7 +87,7 @@ async function countKeys(server: Server, name: string, isProbablyEmpty: boolean)
   return fields;
 }
 
-/** Fails if the server does not tell how many keys it has: no count is not the same as no keys. */
+/** Fails if the server does not report its key counts: a missing count does not mean zero keys. */
 export function requireCounts(server: Server, infos: ReadonlyMap<string, Info>): void {
   const refusal = [...infos.values()].find((info) => info.has(UNCOUNTED))?.get(UNCOUNTED);
   if (refusal === undefined) return;
@@ -97,7 +97,7 @@ export function requireCounts(server: Server, infos: ReadonlyMap<string, Info>):
   });
 }
 
-/** With only the mapped databases, under the source's numbers. */
+/** Keeps only the mapped databases, under the source's numbers. */
 function renumbered(info: Info, databases: DatabaseMap | undefined): Info {
   if (databases === undefined) return info;
   const fields = new Map([...info].filter(([name]) => !isDatabase(name)));

@@ -7,7 +7,7 @@ export function libraryName(code: Buffer): string {
   return /^#!.*?\bname=(\S+)/i.exec(code.toString('latin1', 0, 1024))?.[1] ?? '';
 }
 
-/** None for a server without functions; the error if it does not let them be listed. */
+/** Empty for a server without functions. Returns the error if the server refuses to list them. */
 export async function librariesOf(server: Server): Promise<Buffer[] | ReplyError> {
   const libraries = new Map<string, Buffer>();
   for (const reply of (await server.askAll('FUNCTION', 'LIST', 'WITHCODE')).values()) {

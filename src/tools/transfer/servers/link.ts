@@ -1,4 +1,6 @@
-/** One pipelined connection. When it is lost, every open request gets an error with the code `LOST`. */
+/**
+ * One pipelined connection. If it is lost, every pending request gets an error with code `LOST`.
+ */
 import {
   encodeRequest,
   INCOMPLETE,
@@ -21,7 +23,7 @@ import { isArray } from '../../../sdk/nodes/topology.ts';
 
 export type Request = ReadonlyArray<Uint8Array | string>;
 
-/** The code of the error that a link makes up. No server sends a code in lower case. */
+/** The code of a synthetic connection error. No server sends a code in lower case. */
 export const LOST = 'lost';
 
 interface Exchange {
@@ -37,7 +39,7 @@ export const bytesOf = (reply: Reply | undefined): Buffer =>
   Buffer.isBuffer(reply) ? reply : Buffer.from(reply instanceof Uint8Array ? reply : []);
 
 export class Link {
-  /** Takes push messages, and in RESP2 the messages of a subscription. */
+  /** Receives push messages, and in RESP2 the messages of a subscription. */
   onMessage: (message: readonly Reply[]) => void = () => {};
   onLost: () => void = () => {};
   /** Set once the connection is closed. */
@@ -53,7 +55,7 @@ export class Link {
   #timer: Timer | undefined;
   #heardUs = 0;
 
-  /** @param timeoutMs how long the server may be silent while a request is open */
+  /** @param timeoutMs how long the server may be silent while a request is pending */
   constructor(runtime: ClientRuntime, address: Address, timeoutMs: number) {
     this.#runtime = runtime;
     this.#timeoutMs = timeoutMs;
@@ -134,7 +136,7 @@ export class Link {
     const failure = (this.failure = new ReplyError(`${LOST} ${reason}`));
     this.#timer?.cancel();
     this.#attempt.cancel();
-    // So that no request is executed after its retry.
+    // Reset instead of closing, so that no request is executed after its retry.
     this.#connection?.reset();
     this.onLost();
     for (let open = this.#exchanges.take(); open !== undefined; open = this.#exchanges.take()) {

@@ -18,7 +18,7 @@ export interface Migration {
   readonly slots: SlotSet;
 }
 
-/** The migrations that leave this primary, or an error that is worth a retry. */
+/** The outgoing migrations of this primary, or a retryable error. */
 export async function migrationsFrom(
   server: Server,
   node: Address,

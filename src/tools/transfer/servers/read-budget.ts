@@ -1,9 +1,9 @@
 /**
  * Limits the bytes of replies that a server has to buffer for a transfer.
  *
- * Redis executes every pipelined command that it has read before it sends a reply, and counts those replies
- * against `maxmemory`. So the limit follows the free memory of the fullest node, and is lowered for good when
- * the server evicts keys or drops a connection.
+ * Redis executes every pipelined command that it has read before it sends a reply, and counts those
+ * replies against `maxmemory`. So the limit follows the free memory of the fullest node, and is
+ * lowered permanently when the server evicts keys or drops a connection.
  */
 import { freeBytesOf, headroomOf, type Role } from './headroom.ts';
 import { sumOf, type Info } from './info.ts';

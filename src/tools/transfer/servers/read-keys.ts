@@ -9,18 +9,18 @@ import { isUnavailableCommand, type Retry } from './retry.ts';
 import type { Server } from './server.ts';
 
 const USAGE = Batch.head('MEMORY USAGE', 2);
-/** A sample misses the one large field of a hash. */
+/** Measure all elements: a sample can miss the one large field of a hash. */
 const ALL_ELEMENTS = withView(Buffer.from('$7\r\nSAMPLES\r\n$1\r\n0\r\n'));
 const DUMP = Batch.head('DUMP', 0);
 const PEXPIRETIME = Batch.head('PEXPIRETIME', 0);
 const PTTL = Batch.head('PTTL', 0);
 const NO_KEY = -2;
 const NO_DEADLINE = -1;
-/** So that the server works on one batch while another is on its way. */
+/** Several batches, so that the server works on one while another is in flight. */
 const BATCHES_IN_BUDGET = 4;
 /** The size assumed for a key that cannot be measured, unless the last batch had a larger one. */
 const ASSUMED_BYTES = 256 * 1024;
-/** For deadlines that are computed from a TTL. */
+/** The maximum error of an expiry time that is computed from a TTL. */
 const DEADLINE_ERROR_MS = 2000;
 const TOO_LARGE =
   'too large to read without evicting keys (raise maxmemory, or pass --allow-eviction)';
@@ -32,7 +32,7 @@ const TOO_LARGE =
 type Visitor = (index: number, entry: RdbEntry | undefined) => Promise<void> | undefined;
 
 export class KeyReader {
-  /** Above 0 before Redis 7.0, where deadlines are computed from `PTTL`. */
+  /** Above 0 before Redis 7.0, where expiry times are computed from `PTTL`. */
   readonly deadlineErrorMs: number;
   /** False once the server has refused `MEMORY USAGE`. */
   canMeasure = true;

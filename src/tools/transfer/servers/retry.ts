@@ -62,7 +62,7 @@ export function errorOf(name: string, { code, text }: ReplyError): CachectlError
   return new CachectlError(kind, `${name}: ${text}`);
 }
 
-/** The attempts of one operation. */
+/** The retry state of one operation, with exponential backoff. */
 export class Retry {
   readonly #runtime: ClientRuntime;
   readonly #name: string;
@@ -81,7 +81,9 @@ export class Retry {
     this.#failures = 0;
   }
 
-  /** Waits before the next attempt, or throws the error if there is to be none. */
+  /**
+   * Waits before the next attempt. Throws if the error is permanent, or the time limit has passed.
+   */
   async after(error: ReplyError): Promise<void> {
     const nowUs = this.#runtime.clock.monotonicUs();
     if (this.#failures++ === 0) this.#sinceUs = nowUs;

@@ -35,7 +35,7 @@ export async function* scan(
     const failure =
       node === undefined ? NOT_SERVED : yield* scanSlots(server, node, database, slots);
     if (failure !== undefined) await retry.after(failure);
-    // In a Redis Cluster, other nodes learn only later that this one has given a slot away.
+    // In a Redis Cluster, other nodes learn only later that this one has migrated a slot.
     await server.refresh(failure === undefined && !server.isCachectl ? node : undefined);
     if (failure !== undefined) continue;
     retry.progressed();

@@ -46,7 +46,7 @@ export class Sentinel implements Disposable {
     return sentinel;
   }
 
-  /** The error, if no Sentinel names it. */
+  /** The primary's address, or an error if no Sentinel reports it. */
   async primary(): Promise<Address | ReplyError> {
     let reply: Reply = null;
     for (let left = this.#addresses.length; left > 0; left--) {

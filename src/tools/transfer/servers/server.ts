@@ -49,7 +49,7 @@ export class Server implements Disposable {
   readonly budget: ReadBudget;
   /** `INFO` of the first node that answered. */
   info: Info = new Map();
-  /** How far its clock is ahead of this machine's; NaN if it does not tell. */
+  /** How far its clock is ahead of this machine's; NaN if it does not report its time. */
   clockOffsetMs = NaN;
   isCluster = false;
   /** Whether reads update the access times of keys, because the server refuses `CLIENT NO-TOUCH`. */
@@ -113,7 +113,7 @@ export class Server implements Disposable {
     return node && (this.primaries.find((known) => isSame(known, node)) ?? node);
   }
 
-  /** Notes a change for all slots of a node. */
+  /** Marks all slots of a node as changed. */
   distrust(node: Address): void {
     this.changes.noteAll((slot) => this.owns(node, slot));
   }
@@ -128,7 +128,7 @@ export class Server implements Disposable {
   }
 
   /**
-   * The replies to a batch. Errors that concern a single key are among them; others are thrown.
+   * Runs a batch. Errors that concern a single key are returned as replies; others are thrown.
    *
    * @param options.returnsLost whether the caller retries after a lost connection
    */
@@ -151,7 +151,7 @@ export class Server implements Disposable {
         if (!isTransient(reply) || (returnsLost && reply.code === LOST)) continue;
         failed.push(index);
         error = reply;
-        // A proxy hides which node it was.
+        // Behind a proxy the failed node is unknown, so mark the key's slot.
         if (isOutage(reply) && reply.code !== LOST) this.changes.note(batch.slotAt(index));
       }
       if (error === undefined) return replies;
@@ -194,7 +194,7 @@ export class Server implements Disposable {
   }
 
   /**
-   * Sends one request to one node. Only a lost connection is not retried.
+   * Sends one request to one node. Retries transient errors, except a lost connection.
    *
    * @param database undefined: the request does not depend on it
    */
@@ -257,7 +257,7 @@ export class Server implements Disposable {
     return (this.#refreshing ??= this.#readSlots().finally(() => (this.#refreshing = undefined)));
   }
 
-  /** A connection of the caller's own. Returns an error that is worth a retry, and throws others. */
+  /** Opens a dedicated connection. Returns a retryable error, and throws others. */
   async dial(node: Address): Promise<Link | ReplyError> {
     if (this.#isClosed) throw new CachectlError('ERR_CACHECTL_CLOSED', `${this.name} is closed`);
     const { runtime, timeoutMs, loginHint } = this.endpoint;
@@ -357,7 +357,7 @@ export class Server implements Disposable {
     return this.#use(node, database, (link) => link.ask(...request));
   }
 
-  /** Calls `send` with the node's link in this database. Returns an error that is worth a retry. */
+  /** Calls `send` with the node's link in this database. Returns a retryable error. */
   async #use<T>(
     node: Address,
     database: number | undefined,
@@ -396,7 +396,7 @@ export class Server implements Disposable {
     return dialing;
   }
 
-  /** A connection whose reads leave the eviction order alone, if the server allows that. */
+  /** A connection whose reads do not affect the eviction order, if the server supports that. */
   async #dialUntouching(node: Address): Promise<Link | ReplyError> {
     const link = await this.dial(node);
     if (link instanceof ReplyError) return link;

@@ -17,8 +17,8 @@ export class SharedLink {
 
   /**
    * @param database undefined: the requests do not depend on it
-   * @param send must send its requests before it first waits
-   * @param refused takes the error of `SELECT` instead
+   * @param send must send its requests before its first `await`
+   * @param refused called instead of `send` if `SELECT` fails
    */
   async use<T>(
     database: number | undefined,

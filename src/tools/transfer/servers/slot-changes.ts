@@ -1,6 +1,6 @@
 /**
- * Counts for each hash slot how often its primary changed or was unreachable. What was written to such a
- * slot may be lost, and what was read from it may be incomplete.
+ * Counts for each hash slot how often its primary changed or was unreachable. Writes to such a slot
+ * may be lost, and reads of it may be incomplete.
  */
 import { SLOT_COUNT, slotOfKey } from '../../../model/index.ts';
 

@@ -1,4 +1,4 @@
-/** Compares each key that is put with the same key on a server: type, value and deadline. */
+/** A sink that compares each key with the same key on a server: type, value and expiry time. */
 import type { RdbEntry } from '../../../base/rdb/index.ts';
 import type { Sink } from '../contracts.ts';
 import { InFlight } from '../in-flight.ts';

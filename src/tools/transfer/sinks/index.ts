@@ -1,8 +1,6 @@
 /**
- * What is done with the keys of a source.
- *
- * Reading order: `server-writer.ts` with `large-values.ts` and `staging-key.ts`, `file-sink.ts`, and
- * `comparer.ts` with `value-digest.ts`.
+ * The sinks of a transfer: a server (`server-writer.ts`), an RDB file (`file-sink.ts`), and a
+ * comparison with a server (`comparer.ts`). Each must tolerate receiving a key more than once.
  */
 export { Comparer, type Difference } from './comparer.ts';
 export { FileSink } from './file-sink.ts';

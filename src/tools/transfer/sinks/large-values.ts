@@ -80,7 +80,7 @@ class PiecewiseValue {
     await this.#replaceKey(Math.min(deadlineMs || Infinity, lastElementMs));
   }
 
-  /** @param expiryMs when the value disappears by itself */
+  /** @param expiryMs when the value expires */
   async #replaceKey(expiryMs: number): Promise<void> {
     const key = this.#entry.keyBytes();
     try {

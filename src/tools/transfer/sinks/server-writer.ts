@@ -46,7 +46,7 @@ export class ServerWriter implements Sink {
   readonly #value = new Span();
   readonly #budget: WriteBudget;
   #batch = new Batch(0);
-  /** Of each request in `#batch`. */
+  /** The memory cost of each request in `#batch`. */
   #costs: number[] = [];
   /** Writes in pieces, by key. A scan can return a key twice, and their pieces must not interleave. */
   readonly #piecewise = new Map<string, Promise<unknown>>();
@@ -168,7 +168,7 @@ export class ServerWriter implements Sink {
     return this.#batch;
   }
 
-  /** @param database of the next batch */
+  /** @param database the database of the next batch */
   #send(database: number): void {
     const batch = this.#batch;
     if (batch.count === 0 && batch.database === database) return;

@@ -29,7 +29,7 @@ function stringDigest(value: Buffer | undefined): string {
   return hash('sha1', isSketch ? Buffer.from(value).fill(0, cacheStart, cacheEnd) : value);
 }
 
-/** Bytes as text that cannot run into its neighbors. */
+/** Length-prefixed text, so that concatenations are unambiguous. */
 function framed(bytes: Uint8Array): string {
   return `${bytes.length}:${Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')}`;
 }

@@ -1,9 +1,9 @@
 /**
- * Holds back the writes that could make a server evict keys.
+ * Delays the writes that could make a server evict keys.
  *
- * Each write is charged as if it replaced nothing, because the old value exists until the new one is complete.
- * Only when the charges have used up the server's headroom does it wait for the writes in flight, and measure
- * again. So a server with plenty of room gets no additional requests.
+ * Each write is charged as if it replaced nothing, because the old value exists until the new one
+ * is complete. Only when the charges have used up the server's headroom does it wait for the writes
+ * in flight, and measure again. So a server with ample free memory gets no extra requests.
  */
 import { CachectlError } from '../../../model/index.ts';
 import type { RdbEntry } from '../../../base/rdb/index.ts';
@@ -14,7 +14,7 @@ export const NO_ROOM =
 
 /** For a query buffer that grows, and a block of replies. */
 const BUFFER_BYTES = 40 * 1024;
-/** With less room than this, the server is full rather than the value too large. */
+/** With less free memory than this, report a full server instead of a value that is too large. */
 const FULL_BYTES = 16 * 1024;
 const KEY_BYTES = 192;
 /** An element of a hash table or skip list, or a node of a list. */

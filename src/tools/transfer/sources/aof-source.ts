@@ -1,6 +1,7 @@
 /**
- * An append-only file. Its commands depend on each other and can span hash slots, so they are replayed
- * into a scratch node, which is then read like any server. This takes as much memory as the data.
+ * An append-only file. Its commands depend on each other and can span hash slots, so they are
+ * replayed into a scratch node, which is then read like any server. This takes as much memory as
+ * the data.
  */
 import { CachectlError, LIVE_SETTINGS } from '../../../model/index.ts';
 import type { LocalRuntime } from '../../../memory/local-node.ts';
@@ -17,9 +18,9 @@ import { RdbSource, type NamedFile } from './rdb-source.ts';
 import { startScratchNode } from './scratch-node.ts';
 import { ServerSource } from './server-source.ts';
 
-/** The scratch node's clock stands still here: no key may expire before a later command renews it. */
+/** The scratch node's clock is frozen here: no key may expire before a later command renews it. */
 const FROZEN_MS = 1_000_000;
-/** An earlier deadline (before 2001) is from a relative TTL, and counts from the frozen time. */
+/** An earlier expiry time (before 2001) is from a relative TTL, and counts from the frozen time. */
 const ABSOLUTE_MS_MIN = 1e12;
 const KEY_BYTES_MAX = LIVE_SETTINGS['max-key-size'].range?.max ?? Infinity;
 const BATCH_COMMANDS = 1024;
@@ -99,7 +100,7 @@ async function loadBase(
   const own = Object.assign(new Tally(), { skipped: tally.skipped });
   const writer = new ServerWriter(node, own, { keepsExpired: true });
   const sink = putBy(writer, (entry) => {
-    // A key that would only be reported as skipped is of no concern outside the selection.
+    // Do not report an unselected key as skipped.
     const isRefused = entry.type === 'unsupported' || entry.keyBytes().length > KEY_BYTES_MAX;
     if (!isRefused || selection.has(entry.database, entry.keyBytes())) writer.put(entry);
   });
@@ -145,7 +146,7 @@ async function replay(
   }
 }
 
-/** The sink, with another `put`. */
+/** The sink, with `put` replaced. */
 function putBy(sink: Sink, put: Sink['put']): Sink {
   return {
     put,
@@ -155,7 +156,7 @@ function putBy(sink: Sink, put: Sink['put']): Sink {
   };
 }
 
-/** The result, without keys for which a command failed: their values would be wrong. */
+/** The replayed data, without keys for which a command failed: their values would be wrong. */
 function replayed(name: string, node: ServerSource, tally: Tally, { clock }: LocalRuntime): Source {
   const shiftMs = Math.floor(clock.wallUs() / 1000) - FROZEN_MS;
   const adapt = (sink: Sink): Sink =>

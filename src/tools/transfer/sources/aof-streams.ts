@@ -16,7 +16,7 @@ for _, group in ipairs(redis.pcall('XINFO', 'GROUPS', key)) do
 end
 return redis.pcall('XCLAIM', key, unpack(ARGV))`;
 
-/** The request that has the effect which the logged command stands for. */
+/** The request that reproduces the effect of a logged command. */
 export function requestFor(command: readonly Buffer[]): ReadonlyArray<Buffer | string> {
   const mayBeRead =
     command.length === CLAIM.length &&

@@ -1,9 +1,6 @@
 /**
- * What keys are read from.
- *
- * Reading order: `rdb-source.ts`, `server-source.ts` with `source-guard.ts`, `coverage.ts` and
- * `replica-lag.ts`, and `aof-source.ts` with
- * `aof-commands.ts`, `aof-streams.ts` and `scratch-node.ts`.
+ * The sources of a transfer: an RDB file (`rdb-source.ts`), a running server or cluster
+ * (`server-source.ts`), and an AOF, which is replayed into an in-process node (`aof-source.ts`).
  */
 export { openFiles } from './aof-source.ts';
 export type { NamedFile } from './rdb-source.ts';

@@ -17,7 +17,7 @@ export interface NamedFile extends ByteSource {
 }
 
 /** The clock is read once in this many keys. */
-const KEYS_PER_LOOK = 256;
+const KEYS_PER_CLOCK_READ = 256;
 
 function increment(counts: Map<number, number>, database: number): void {
   counts.set(database, (counts.get(database) ?? 0) + 1);
@@ -81,7 +81,7 @@ export class RdbSource implements Source {
           sink.put(entry);
         const waiting = sink.backPressure();
         if (waiting !== undefined) await waiting;
-        else if (count % KEYS_PER_LOOK !== 0) continue;
+        else if (count % KEYS_PER_CLOCK_READ !== 0) continue;
         if (clock.monotonicUs() - stepUs < STEP_MS * 1000) continue;
         yield;
         stepUs = clock.monotonicUs();

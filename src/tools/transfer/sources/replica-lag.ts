@@ -6,7 +6,7 @@ import { CachectlError } from '../../../model/index.ts';
 import { readInfos, Server, sleep, sumOf, type Info } from '../servers/index.ts';
 
 const POLL_MS = 50;
-/** A firewall often hides the primary, and there is another way. */
+/** Short, because a firewall often hides the primary, and the heartbeat is a fallback. */
 const CONNECT_MS = 2000;
 /** An idle primary sends `PING` to its replicas every 10 s by default. */
 export const HEARTBEAT_MS_MAX = 12_000;

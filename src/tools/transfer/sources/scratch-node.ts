@@ -3,20 +3,20 @@ import type { LocalRuntime } from '../../../memory/local-node.ts';
 import { ARGUMENT_BYTES_CEILING, REQUEST_BYTES_CEILING } from '../../../base/resp/index.ts';
 import { Server } from '../servers/index.ts';
 
-/** A node reserves address space for its whole limit, so the limit only keeps ahead of the data. */
+/** A node reserves address space for its whole limit, so the limit grows with the data. */
 const FREE_BYTES = 1024 ** 3;
-/** The most that a node can have. */
+/** The maximum memory limit of a node. */
 const MEMORY_BYTES_MAX = 15.5 * 1024 ** 3;
 const GROW_MS = 10;
 const DATABASES = 1024;
 const TIMEOUT_MS = 600_000;
 
-/** @param stack stops the node */
+/** @param stack disposing it stops the node */
 export async function startScratchNode(
   runtime: LocalRuntime,
   stack: DisposableStack,
 ): Promise<Server> {
-  // Loading a node takes longer than most imports need to start.
+  // Imported on demand: loading the node's code would slow the start of every import.
   const { startLocalNode } = await import('../../../memory/local-node.ts');
   const { node, network, address } = startLocalNode(runtime, {
     databases: DATABASES,

@@ -46,11 +46,11 @@ export class ServerSource implements Source {
   readonly name: string;
   readonly selection: Selection;
   readonly deadlineErrorMs: number;
-  /** Of each primary, as of the last `check`. */
+  /** `INFO` of each primary, as of the last `check`. */
   infos: Infos = new Map();
   /** The names of function libraries that are not transferred. */
   readonly omittedLibraries = new Set<string>();
-  /** An event in which it may have lost keys without announcing them. Its follower clears it after a scan. */
+  /** An event in which it may have lost keys unannounced. The live copy clears it after a scan. */
   suspicion: string | undefined;
   /** When `check` last found new evictions. */
   evictedAtMs = -Infinity;
@@ -143,7 +143,7 @@ export class ServerSource implements Source {
     const wipes = wipesIn(before, now);
     this.#wipes += wipes;
     if (wipes > 0 || lostPrimary !== undefined) this.#incidents++;
-    // No feed announces it, and the counts do not tell which databases it was.
+    // The feed does not announce `SWAPDB`, and the counts do not show which databases it swapped.
     if (!server.isCluster && growthOf(before, now, 'cmdstat_swapdb') > 0)
       this.#suspectAll('SWAPDB');
     if (changesAtInvalidation !== undefined)
@@ -175,7 +175,7 @@ export class ServerSource implements Source {
       yield* this.#readDatabase(sink, database, slots);
       done.add(database);
     }
-    // A follower compares the two sides instead.
+    // A live copy compares the two sides instead.
     if (this.#feed === undefined && this.#incidents > incidents) this.#requireNoLoss(start);
     yield;
   }
@@ -237,7 +237,7 @@ export class ServerSource implements Source {
       await pages.downTo(0);
       await this.check();
       coverage.observe(this.infos);
-      // There are no counts for a part of the slots.
+      // Key counts are not available for a subset of the slots.
       if (slots?.includes(0) === true || coverage.isComplete) return;
       if (scans === SCANS_MAX) {
         const message = `${this.name} counts ${coverage.expected} keys in database ${database}, but SCAN returns only ${coverage.seen}`;

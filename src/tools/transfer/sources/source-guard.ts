@@ -1,12 +1,12 @@
 /**
- * Tells from two samples of `INFO` whether a source still has the data that the user meant to move. After a
- * restart or a flush it certainly does not. After a failover it may not.
+ * Decides from two samples of `INFO` whether a source still has the data that the user meant to
+ * move. After a restart or a flush it certainly does not. After a failover it may not.
  */
 import { CachectlError } from '../../../model/index.ts';
 import type { Selection } from '../selection.ts';
 import { growthOf, keysByDatabase, sumOf, type Info } from '../servers/index.ts';
 
-/** A database that shrinks to this share while some database is flushed or swapped is that database. */
+/** A database that shrinks to this share during a flush or swap is taken to be the one affected. */
 const HIT_SHARE = 0.5;
 /** Without command statistics, a database that shrinks to this share in one step counts as flushed. */
 const FLUSHED_SHARE = 0.1;
