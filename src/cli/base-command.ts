@@ -22,18 +22,18 @@ export const outputFlags = {
 };
 
 /**
- * What all commands share: one way to print, one way to warn, one way to fail.
+ * The base of all commands, with uniform output, warnings and errors.
  *
- * A failure ends the process with the exit code of its error; in `json` and `yaml` its envelope
- * is on stdout beside the words on stderr.
+ * A failure ends the process with the exit code of its error. The message goes to stderr; with
+ * `json` and `yaml`, an error envelope also goes to stdout.
  */
 export abstract class BaseCommand extends Command {
   #warnings: string[] = [];
   #stream: ReportStream | undefined;
 
-  /** Prints a report in the form that the flags ask for. */
+  /** Prints a report in the requested format. */
   protected async print(report: Report): Promise<void> {
-    const text = await render(report, this.#format(), this.#warnings, roomOfTerminal());
+    const text = await render(report, this.#format(), this.#warnings, terminalColumns());
     await writeOutput(text);
   }
 
@@ -44,13 +44,13 @@ export abstract class BaseCommand extends Command {
     else this.say(note);
   }
 
-  /** Prints one of several reports that follow each other. */
+  /** Prints the next report of a stream. */
   protected async printNext(report: Report): Promise<void> {
     this.#stream ??= new ReportStream(this.#format());
-    await writeOutput(await this.#stream.next(report, roomOfTerminal()));
+    await writeOutput(await this.#stream.next(report, terminalColumns()));
   }
 
-  /** Words for whoever watches; never data. */
+  /** Writes a message to stderr. Never use it for data. */
   protected say(words: string): void {
     process.stderr.write(`${words}\n`);
   }
@@ -68,7 +68,7 @@ export abstract class BaseCommand extends Command {
     const error = toCachectlError(thrown, command);
     const format = this.#format();
     if (format === 'json' || format === 'yaml') {
-      // Where that is what has failed, the words below are left.
+      // If stdout itself has failed, the message on stderr still gets through.
       const envelope = await serialize(envelopeOfError(error, this.#warnings), format);
       await writeOutput(envelope).catch(() => undefined);
     }
@@ -76,7 +76,7 @@ export abstract class BaseCommand extends Command {
     this.exit(error.exitCode);
   }
 
-  /** Read from the words as they came, since a failure may come before they are parsed. */
+  /** Reads the raw arguments, because a failure may occur before they are parsed. */
   #format(): OutputFormat {
     const end = this.argv.indexOf('--');
     const words = end < 0 ? this.argv : this.argv.slice(0, end);
@@ -91,6 +91,6 @@ export abstract class BaseCommand extends Command {
   }
 }
 
-function roomOfTerminal(): number | undefined {
+function terminalColumns(): number | undefined {
   return process.stdout.isTTY ? process.stdout.columns : undefined;
 }

@@ -1,21 +1,21 @@
 /**
- * What tells this build from others of the same release, as SemVer writes it: `0.1.0+a0fac94`.
+ * The SemVer build metadata that distinguishes builds of one release: `0.1.0+a0fac94`.
  *
- * A package has it in a file, written when it was packed. A checkout is named after its commit, with a
- * digest of the files that differ from it: `+a0fac94.files-1f2e3d4c`. Without git, the digest is of all
- * sources: `+files-5b6a7988`.
+ * A package has it in a file, written when it was packed. A checkout is named after its commit,
+ * with a digest of the files that differ from it: `+a0fac94.files-1f2e3d4c`. Without git, the
+ * digest is of all sources: `+files-5b6a7988`.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join, matchesGlob } from 'node:path';
 
-/** Beside the commands of a package. */
+/** Next to the `commands` folder of a package. */
 export const BUILD_FILE = 'build';
 
 const COMMIT_LENGTH = 7;
 const DIGEST_LENGTH = 8;
-/** What the program is made of. */
+/** The files that affect the program. */
 const SOURCES = ['bin/*.js', 'src/**/*.{ts,tsx,css,html,svg}', 'package.json', 'package-lock.json'];
 const TESTS = '**/*.test.{ts,tsx}';
 
@@ -26,7 +26,7 @@ export function versionOf(release: string, base: string): string {
   return `${release}+${build}`;
 }
 
-/** @param root of a checkout */
+/** @param root the root of a checkout */
 export function buildOf(root: string): string {
   const state = existsSync(join(root, '.git')) ? readGit(root) : undefined;
   if (state === undefined)
@@ -40,7 +40,7 @@ function isSource(path: string): boolean {
   return SOURCES.some((pattern) => matchesGlob(path, pattern)) && !matchesGlob(path, TESTS);
 }
 
-/** Undefined where git is missing, or does not trust the folder. */
+/** Undefined if git is missing, or does not trust the folder. */
 function readGit(root: string): { commit: string; changed: string[] } | undefined {
   // Git sets these for its hooks: they may name another repository.
   const { GIT_DIR: _d, GIT_WORK_TREE: _w, GIT_INDEX_FILE: _i, ...env } = process.env;
@@ -50,7 +50,7 @@ function readGit(root: string): { commit: string; changed: string[] } | undefine
   if (run.status !== 0) return undefined;
   const lines = run.stdout.split('\0');
   const commit = lines.find((line) => line.startsWith('# branch.oid '))?.split(' ')[2];
-  // `1 XY sub mH mI mW hH hI path`, `u` with two fields more, and `? path`.
+  // `1 XY sub mH mI mW hH hI path`, `u` with two more fields, and `? path`.
   const changed = lines.flatMap(
     (line) => /^(?:1(?: \S+){7}|u(?: \S+){9}|\?) (.+)$/s.exec(line)?.[1] ?? [],
   );

@@ -1,15 +1,15 @@
-/** Turns whatever was thrown into the one kind of error that is shown, and shows it. */
+/** Converts any thrown value to a `CachectlError`, and formats it for the user. */
 import { Errors } from '@oclif/core';
 import { CachectlError, ERRORS, type ErrorCode } from '../model/errors.ts';
 import { SystemError } from '../base/runtime/index.ts';
 import { paint } from './output/paint.ts';
 
-/** oclif puts its own words around what a flag's parser has thrown. */
+/** Matches the text that oclif wraps around an error from a flag's parser. */
 const FLAG_PARSING = /^Parsing --\S+ \n\t([\s\S]*)\nSee more help with --help$/;
 
 const UNREACHABLE = new Set(['ECONNREFUSED', 'ECONNRESET', 'EHOSTUNREACH', 'ENETUNREACH', 'EPIPE']);
 
-/** @param command as typed, to point at its help. */
+/** @param command the command as typed, for a hint that names its help */
 export function toCachectlError(thrown: unknown, command?: string): CachectlError {
   if (thrown instanceof CachectlError) {
     const own = FLAG_PARSING.exec(thrown.message)?.[1];
@@ -38,8 +38,8 @@ export function toCachectlError(thrown: unknown, command?: string): CachectlErro
   return new CachectlError('ERR_CACHECTL_FAILED', thrown.message, options);
 }
 
-/** Errors whose general remedy says more than their message does. */
-const TELLING: ReadonlySet<ErrorCode> = new Set([
+/** Errors whose generic remedy is shown if they have no hint. */
+const SHOWS_REMEDY: ReadonlySet<ErrorCode> = new Set([
   'ERR_CACHECTL_LISTEN',
   'ERR_CACHECTL_AUTH',
   'ERR_CACHECTL_OVERLOADED',
@@ -47,13 +47,13 @@ const TELLING: ReadonlySet<ErrorCode> = new Set([
   'ERR_CACHECTL_REFUSED',
 ]);
 
-/** Words for a person, with a newline at their end. */
+/** The text for stderr, with a final newline. */
 export async function describeError(error: CachectlError): Promise<string> {
   const lines = [`${await paint('red', 'Error:', process.stderr)} ${error.message}`];
-  const known = TELLING.has(error.code) ? ERRORS[error.code].remedy : undefined;
+  const known = SHOWS_REMEDY.has(error.code) ? ERRORS[error.code].remedy : undefined;
   const advice = error.hint ?? known;
   if (advice !== undefined) lines.push(`  ${advice}`);
-  // A bug rather than a failure: without its place nobody could look into it.
+  // An unexpected cause is a bug, and a report of it needs the stack trace.
   if (error.cause instanceof Error && !isExpected(error.cause)) lines.push(stackOf(error.cause));
   return `${lines.join('\n')}\n`;
 }
@@ -62,12 +62,12 @@ function withHint(hint: string | undefined): { hint?: string } {
   return hint === undefined ? {} : { hint };
 }
 
-/** Commands throw no errors of oclif's own, so those are its parser's. */
+/** Commands never throw oclif's errors, so these come from its parser. */
 function isUsageError(error: Error): boolean {
   return error instanceof Errors.CLIError || 'parse' in error;
 }
 
-/** Not a bug: the system refuses, the data are another's, or somebody has given up. */
+/** Whether the cause is not a bug: a system, usage or storage error, or a cancelled prompt. */
 function isExpected(cause: Error): boolean {
   const isOfSystem = cause instanceof SystemError || 'syscall' in cause;
   return (

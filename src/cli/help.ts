@@ -2,8 +2,8 @@ import { CommandHelp, Help } from '@oclif/core';
 import { EXIT_MEANINGS } from '../model/errors.ts';
 
 /**
- * oclif's help with the examples first: that is what most people came for. The summary stands above
- * all, and not once more in the description.
+ * oclif's help with the examples first, since most readers want those. The summary is at the top,
+ * and is not repeated in the description.
  */
 class ExamplesFirst extends CommandHelp {
   protected override description(): string | undefined {

@@ -11,7 +11,7 @@ import { guardOutput } from './output/standard-output.ts';
 const base = join(import.meta.dirname, '..');
 const isCheckout = import.meta.filename.endsWith('.ts');
 
-/** Runs one command line, and sets or ends with its exit code. */
+/** Runs one command line, and sets the exit code or exits with it. */
 export async function main(argv: string[]): Promise<void> {
   // Node strips the types itself.
   settings.enableAutoTranspile = false;
@@ -19,7 +19,7 @@ export async function main(argv: string[]): Promise<void> {
   try {
     const pjson = describePackage();
     const isStale = isCheckout && manifestIsStale(base) && !(await writeManifest(base, pjson));
-    // An old list would hide commands, so all of them are loaded: that takes longer.
+    // A stale manifest would hide commands, so all are loaded instead, which is slower.
     const version = versionOf(pjson.version, base);
     await run(argv, { root: base, pjson, version, ignoreManifest: isStale });
   } catch (thrown) {
@@ -30,7 +30,7 @@ export async function main(argv: string[]): Promise<void> {
   }
 }
 
-/** What oclif has to know. */
+/** package.json, with oclif's configuration. */
 export function describePackage(): Interfaces.PJSON {
   const text = readFileSync(join(dirname(base), 'package.json'), 'utf8');
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- our own package.json

@@ -1,8 +1,8 @@
 /**
- * oclif's list of commands with their flags and help. With it, one command's file is loaded where
- * without it all are: that is most of the start-up time.
+ * oclif's manifest: the commands with their flags and help. With it only one command's file is
+ * loaded. Without it all are, which dominates the start-up time.
  *
- * In a package it is made by the build. In a checkout it is made anew whenever a source is newer.
+ * The build writes it for a package. In a checkout it is rewritten whenever a source is newer.
  */
 import { readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ const FILE = 'oclif.manifest.json';
 
 /**
  * @param base `src` or `dist`: the folder that holds `commands`.
- * @returns whether it is there now: the folder may be another user's, or on a disk for reading only
+ * @returns whether it was written; the folder may be read-only, or belong to another user
  */
 export async function writeManifest(base: string, pjson: Interfaces.PJSON): Promise<boolean> {
   const plugin = new Plugin({
@@ -26,7 +26,7 @@ export async function writeManifest(base: string, pjson: Interfaces.PJSON): Prom
   return storeManifest(base, JSON.stringify(plugin.manifest));
 }
 
-/** False where the system does not let it be written. */
+/** Returns false if the file cannot be written. */
 export function storeManifest(base: string, text: string): boolean {
   const unfinished = join(base, `${FILE}.${process.pid}`);
   try {
@@ -39,7 +39,7 @@ export function storeManifest(base: string, text: string): boolean {
   }
 }
 
-/** True where a source, or a folder of them, has changed since the manifest was written. */
+/** Whether a source file or folder has changed since the manifest was written. */
 export function manifestIsStale(base: string): boolean {
   const made = statSync(join(base, FILE), { throwIfNoEntry: false })?.mtimeMs;
   if (made === undefined) return true;

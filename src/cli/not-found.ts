@@ -2,11 +2,13 @@ import type { Hook } from '@oclif/core';
 import { CachectlError } from '../model/errors.ts';
 import { suggest } from '../model/suggest.ts';
 
-/** Says which command was probably meant. Asks nothing: scripts mistype too. */
+/** Suggests a command for a typo. It never prompts, because the caller may be a script. */
 const hook: Hook.CommandNotFound = ({ id, config }) => {
-  const words = (command: string) => command.replaceAll(':', ' ');
-  const typed = words(id);
-  const known = config.commands.filter(({ hidden }) => !hidden).map((command) => words(command.id));
+  const spaced = (command: string) => command.replaceAll(':', ' ');
+  const typed = spaced(id);
+  const known = config.commands
+    .filter(({ hidden }) => !hidden)
+    .map((command) => spaced(command.id));
   const command = known.find((name) => typed.startsWith(`${name} `));
   if (command !== undefined) {
     throw new CachectlError(
@@ -15,7 +17,7 @@ const hook: Hook.CommandNotFound = ({ id, config }) => {
       { hint: `See: ${config.bin} ${command} --help` },
     );
   }
-  const meant = suggest(typed, [...known, ...config.topics.map(({ name }) => words(name))]);
+  const meant = suggest(typed, [...known, ...config.topics.map(({ name }) => spaced(name))]);
   const hint = meant === undefined ? `See: ${config.bin} --help` : `Did you mean '${meant}'?`;
   throw new CachectlError('ERR_CACHECTL_USAGE', `'${typed}' is not a ${config.bin} command`, {
     hint,

@@ -25,7 +25,7 @@ import { flagsOf } from '../cli/input/settings.ts';
 const DURATION_MS = 10_000;
 const ROUNDS_COMPARED = 5;
 const ASK_MS = 5000;
-/** A server that holds something notices more than that. */
+/** A comparison that writes more than this to the other server needs a confirmation. */
 const ASKED_BYTES_MIN = 10 * 1024 * 1024;
 const STOPS = ['SIGINT', 'SIGTERM'] as const;
 
@@ -129,7 +129,7 @@ export default class Bench extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(Bench);
     const { address: given, tenant, secret } = readClientSettings(flags);
-    // Never by the context in use: a load on production has to be asked for.
+    // Ignore the current context: load on a production cluster must be requested explicitly.
     const isNamed = flags['context'] !== undefined || flags['meta'] !== undefined;
     const cluster = given === undefined && isNamed ? namedTarget(flags) : undefined;
     const [address] = await nodesOf({ address: given, cluster }, ASK_MS);
@@ -168,22 +168,22 @@ export default class Bench extends BaseCommand {
       durationMs: flags.requests === undefined ? (flags.duration ?? DURATION_MS) : Infinity,
       ratePerSecond: flags.rate,
     };
-    const say = (words: string) => this.say(words);
+    const say = (message: string) => this.say(message);
     const results =
       flags.against === undefined
         ? await runBench(plan, say)
         : await this.#compare(plan, flags.against, flags.yes, say);
-    for (const words of benchWarnings(results)) this.warn(words);
+    for (const message of benchWarnings(results)) this.warn(message);
     await this.print(benchReport(plan, results));
     if (results.some(({ tally }) => tally.unanswered > 0)) this.exit(EXIT.unreachable);
   }
 
-  /** The other server is somebody's: asks first, and has its keys deleted also after Ctrl-C. */
+  /** The other server may be in use, so this asks first, and cleans up even after Ctrl-C. */
   async #compare(
     plan: BenchPlan,
     against: Address,
     yes: boolean,
-    say: (words: string) => void,
+    say: (message: string) => void,
   ): Promise<readonly ServerResult[]> {
     const { keyCount, keyBytes, valueBytes } = plan.workload;
     const bytes = keyCount * (keyBytes.max + valueBytes.max);

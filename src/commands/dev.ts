@@ -103,7 +103,7 @@ export default class Dev extends BaseCommand {
   }
 }
 
-/** Somebody sits there, and both sees pictures and has keys to press. */
+/** Whether the terminal is interactive, and can show the live view. */
 function isWatched(): boolean {
   const { stdin, stdout, stderr, env } = process;
   return stdin.isTTY && stdout.isTTY && stderr.isTTY && env['TERM'] !== 'dumb' && !env['CI'];

@@ -33,20 +33,20 @@ export default class Doctor extends HealthCommand {
       timeoutMs: timeoutOf(flags),
       tlsCa: targetOf(flags).tlsCa,
     };
-    const checks = diagnose(await this.#look(flags, caller));
+    const checks = diagnose(await this.#gatherFacts(flags, caller));
     await this.print({
       kind: 'Diagnosis',
       data: checks,
       view: {
         columns: [{ title: 'check' }, { title: 'result' }, { title: 'finding' }],
-        rows: await Promise.all(checks.map(inWords)),
+        rows: await Promise.all(checks.map(rowOf)),
       },
       names: checks.filter(({ result }) => result !== 'ok').map(({ check }) => check),
     });
     if (checks.some(({ result }) => result === 'failure')) this.exit(EXIT.unhealthy);
   }
 
-  async #look(flags: Readonly<Record<string, unknown>>, caller: Caller): Promise<Facts> {
+  async #gatherFacts(flags: Readonly<Record<string, unknown>>, caller: Caller): Promise<Facts> {
     const status = await this.askStatus(flags);
     const probing = Promise.all(
       status.nodes
@@ -89,7 +89,7 @@ export default class Doctor extends HealthCommand {
     };
   }
 
-  /** Undefined: the meta peers are older than this command, and do not tell. */
+  /** Undefined if the meta peers are too old to report it. */
   async #usage(flags: Readonly<Record<string, unknown>>): Promise<Facts['usage']> {
     try {
       return (await this.ask(flags, 'cluster.usage', {})).tenants;
@@ -100,7 +100,7 @@ export default class Doctor extends HealthCommand {
   }
 }
 
-async function inWords({ check, result, finding, remedy }: Check): Promise<string[]> {
-  const words = remedy === null ? finding : `${finding}. ${remedy}`;
-  return [check, await paint(COLOURS[result], result), words];
+async function rowOf({ check, result, finding, remedy }: Check): Promise<string[]> {
+  const text = remedy === null ? finding : `${finding}. ${remedy}`;
+  return [check, await paint(COLOURS[result], result), text];
 }

@@ -51,12 +51,12 @@ export default class HotKeys extends AdminCommand {
   }
 
   async #report(flags: Given) {
-    const answer = await this.#look(flags);
+    const answer = await this.#fetch(flags);
     for (const warning of silenceOf(answer)) this.warn(warning);
     return hotKeyReport(answer.hotKeys);
   }
 
-  async #look(flags: Given) {
+  async #fetch(flags: Given) {
     const { tenant, limit, minute } = flags;
     const wanted = {
       limit,
@@ -68,10 +68,10 @@ export default class HotKeys extends AdminCommand {
 
   async #draw(flags: Given, interval: number, isWide: boolean) {
     let lines: readonly string[] = [];
-    // Made by the first look: what fails at once is told on a terminal that nobody has drawn on.
+    // Created after the first poll, so that an immediate error is printed on a clean terminal.
     let region: LiveRegion | undefined;
     const draw = async () => {
-      const answer = await this.#look(flags);
+      const answer = await this.#fetch(flags);
       const { view } = hotKeyReport(answer.hotKeys);
       lines = [
         ...table(view.columns, view.rows, isWide).trimEnd().split('\n'),

@@ -86,7 +86,7 @@ export default class Import extends TransferCommand {
         ? this.#openFiles(files, tally, selection)
         : this.openSource(endpoint, tally, selection);
     if (flags.check) return this.#check(open, plan.whole);
-    // Reading a file takes long, so that waits until the target has answered.
+    // Reading a file is slow, so connect to the target first.
     const tenant = await TenantAccess.open('target', flags);
     const selections = plan.byNamespace(tenant.current);
     tenant.require(selections.keys());

@@ -11,9 +11,7 @@ import { render } from '../cli/output/output.ts';
 import { pause } from '../cli/output/pause.ts';
 import { failWhereAborted, untilOver, waitFlag } from '../cli/admin/wait-for-moves.ts';
 
-/**
- * How many plans one call with --yes carries out. Between two of them the map has time to settle.
- */
+/** The number of plans that one call with --yes tries, with pauses for the map to settle. */
 const PLANS_MAX = 6;
 const PAUSE_MS = 200;
 
@@ -73,9 +71,9 @@ export default class Rebalance extends AdminCommand {
   }
 
   /**
-   * Whoever has agreed to any plan gets a new one where the map has changed since it was made.
+   * Starts the moves. With --yes, it plans again if the map has changed since the plan was made.
    *
-   * @returns undefined where nothing is to be moved
+   * @returns undefined if there is nothing to move
    */
   async #begin(flags: BeginFlags): Promise<readonly MoveView[] | undefined> {
     const throttle = flags.throttle === undefined ? {} : { throttleBytes: flags.throttle };
@@ -86,8 +84,8 @@ export default class Rebalance extends AdminCommand {
         return (await this.ask(flags, 'rebalance.apply', { plan, ...throttle })).moves;
       } catch (error) {
         const isOutdated = error instanceof CachectlError && error.code === 'ERR_CACHECTL_CONFLICT';
-        const mayPlanAnew = flags.yes && flags.plan === undefined && attempt < PLANS_MAX;
-        if (!isOutdated || !mayPlanAnew) throw error;
+        const mayReplan = flags.yes && flags.plan === undefined && attempt < PLANS_MAX;
+        if (!isOutdated || !mayReplan) throw error;
         this.say(`${error.message}: computing a new plan`);
         await pause(attempt * PAUSE_MS);
       }
@@ -110,7 +108,7 @@ export default class Rebalance extends AdminCommand {
     return plan;
   }
 
-  /** @returns the plan's id; undefined where nothing is to be moved, which is then said */
+  /** @returns the plan's id; undefined if there is nothing to move, which it then prints */
   async #planAndAsk(flags: Readonly<Record<string, unknown>> & { yes: boolean }) {
     const plan = await this.#plan(flags);
     const report = planReport(plan);

@@ -10,7 +10,7 @@ import { repeatedly } from '../cli/output/repeatedly.ts';
 
 type Flags = Readonly<Record<string, unknown>>;
 
-/** The width of a terminal that has room for latencies, too. */
+/** The terminal width at which the latency columns fit too. */
 const WIDE_COLUMNS = 110;
 
 export default class Top extends AdminCommand {
@@ -43,9 +43,9 @@ export default class Top extends AdminCommand {
       await this.#watch(flags, interval, limit);
       return;
     }
-    const before = await this.#look(flags);
+    const before = await this.#sample(flags);
     await pause(interval);
-    const now = await this.#look(flags);
+    const now = await this.#sample(flags);
     for (const warning of silenceOf(now.usage)) this.warn(warning);
     await this.print(loadReport(pictureOf(before, now, limit)));
   }
@@ -53,10 +53,10 @@ export default class Top extends AdminCommand {
   async #watch(flags: Flags, interval: number, limit: number): Promise<void> {
     let before: Look | undefined;
     let lines: readonly string[] = [];
-    // Made by the first look: what fails at once is told on a terminal that nobody has drawn on.
+    // Created after the first poll, so that an immediate error is printed on a clean terminal.
     let region: LiveRegion | undefined;
     const draw = async () => {
-      const now = await this.#look(flags);
+      const now = await this.#sample(flags);
       lines = linesOf(before, now, limit);
       before = now;
       region ??= new LiveRegion(process.stdout);
@@ -71,14 +71,14 @@ export default class Top extends AdminCommand {
     }
   }
 
-  async #look(flags: Flags): Promise<Look> {
+  async #sample(flags: Flags): Promise<Look> {
     const usage = await this.ask(flags, 'cluster.usage', {});
     const { shards } = await this.ask(flags, 'shard.list', {});
     return { atMs: clock.monotonicUs() / 1000, usage, shards };
   }
 }
 
-/** What happens at all stands above the table. */
+/** The table, below a line of cluster totals. */
 function linesOf(before: Look | undefined, now: Look, limit: number): string[] {
   const { view } = loadReport(pictureOf(before, now, limit));
   const { nodes } = now.usage;

@@ -9,7 +9,7 @@ import { keyInWords, reasonsWhy, type Whereabouts } from '../cli/diagnostics/key
 import { pause } from '../cli/output/pause.ts';
 import { flagsOf } from '../cli/input/settings.ts';
 
-/** The leader may hear of a switch a little later than the owner. */
+/** The leader may learn of a new primary slightly later than the nodes do. */
 const TRIES = 5;
 const BETWEEN_TRIES_MS = 200;
 
@@ -18,7 +18,7 @@ type Flags = Readonly<Record<string, unknown>>;
 interface Found {
   readonly found: Whereabouts;
   readonly answer: Answer | null;
-  /** Why the owner cannot be asked: where the key belongs is known all the same. */
+  /** Why the primary could not be queried; the key's location is still known. */
   readonly trouble?: CachectlError;
 }
 
@@ -88,11 +88,11 @@ export default class Why extends AdminCommand {
         throw trouble;
       }
     }
-    const words = `the shard of '${key}' is being moved`;
-    throw new CachectlError('ERR_CACHECTL_CONFLICT', words, { hint: 'Try again in a moment.' });
+    const message = `the shard of '${key}' is being moved`;
+    throw new CachectlError('ERR_CACHECTL_CONFLICT', message, { hint: 'Try again in a moment.' });
   }
 
-  /** The slot in which the namespace that was named has all its keys; undefined: each has its own. */
+  /** The slot of the named namespace, if it is a one-shard namespace. */
   async #homeOf(flags: Flags): Promise<number | undefined> {
     const [tenant = '', name] = readClientSettings(flags).tenant?.split('/', 2) ?? [];
     if (name === undefined) return undefined;

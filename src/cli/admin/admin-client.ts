@@ -1,4 +1,4 @@
-/** Has operations of the admin API carried out by the meta peer that leads. */
+/** A client of the admin API, which sends each operation to the meta leader. */
 import { userInfo } from 'node:os';
 import { CachectlError, type ErrorCode } from '../../model/errors.ts';
 import type { OperationInput, OperationName, OperationOutput } from '../../meta/admin/index.ts';
@@ -19,7 +19,7 @@ export class AdminClient {
   readonly #timeoutMs: number;
   #client: Promise<RpcClient> | undefined;
 
-  /** @param timeoutMs for each call, connecting included */
+  /** @param timeoutMs for each call, including the connection */
   constructor(target: ClusterTarget, timeoutMs: number) {
     this.#target = target;
     this.#timeoutMs = timeoutMs;
@@ -42,18 +42,18 @@ export class AdminClient {
     const body = isIdempotent ? input : { actor: userName(), ...input };
     const client = await (this.#client ??= this.#connect());
     const outcome = await withProgress(
-      `waiting for the meta peers (${placeOf(this.#target)})`,
+      `waiting for the meta peers (${describeTarget(this.#target)})`,
       () =>
         new Promise<RpcOutcome>((resolve) => {
           client.call(name, body, this.#timeoutMs, resolve, { isIdempotent });
         }),
     );
-    if (!outcome.ok) throw olderPeers(outcome.error) ?? withPlace(outcome.error, this.#target);
+    if (!outcome.ok) throw olderPeers(outcome.error) ?? withTargetHint(outcome.error, this.#target);
     const { context } = this.#target;
     if (context !== undefined && client.learned.length > 0) {
       rememberPeers(context, addresses.format(client.learned));
     }
-    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- both ends are of one table
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- both ends use one operation table
     return outcome.body as OperationOutput<Name>;
   }
 
@@ -74,30 +74,30 @@ function userName(): string {
   }
 }
 
-/** What earlier releases say of what they do not know. */
+/** The errors with which earlier releases reject an unknown operation or field. */
 const OLDER: Partial<Record<ErrorCode, RegExp>> = {
   ERR_CACHECTL_NOT_FOUND: /^there is no operation ('.*')$/,
   ERR_CACHECTL_VALUE: /\bUnrecognized keys?: (.*)$/,
 };
 
 /**
- * A command calls only operations that its own release has, with what they take: whoever does not know
- * them is of an earlier one.
+ * The CLI sends only operations and fields that its own release supports, so a peer that rejects
+ * one as unknown runs an earlier release.
  */
 function olderPeers({ code, message }: CachectlError): CachectlError | undefined {
   const unknown = OLDER[code]?.exec(message)?.[1];
   if (unknown === undefined) return undefined;
-  const words = `the meta peers are older than this CLI and do not support ${unknown}`;
-  return new CachectlError('ERR_CACHECTL_OLDER', words);
+  const reason = `the meta peers are older than this CLI and do not support ${unknown}`;
+  return new CachectlError('ERR_CACHECTL_OLDER', reason);
 }
 
-function placeOf({ addresses: asked, context }: ClusterTarget): string {
+function describeTarget({ addresses: asked, context }: ClusterTarget): string {
   const place = addresses.format(asked);
   return context === undefined ? place : `context '${context}': ${place}`;
 }
 
-/** Says who was asked, where that may be the mistake. */
-function withPlace(error: CachectlError, target: ClusterTarget): CachectlError {
+/** Adds a hint that names the target, if a wrong target may be the cause. */
+function withTargetHint(error: CachectlError, target: ClusterTarget): CachectlError {
   const hint = hintFor(error, target);
   if (hint === undefined) return error;
   const { code, details, cause } = error;
@@ -123,9 +123,9 @@ function hintFor(
   if (hint !== undefined) return hint;
   if (code !== 'ERR_CACHECTL_CONNECT' && code !== 'ERR_CACHECTL_TIMEOUT') return undefined;
   if (context !== undefined) {
-    return `Tried: ${placeOf(target)}. For another cluster, pass --context or --meta.`;
+    return `Tried: ${describeTarget(target)}. For another cluster, pass --context or --meta.`;
   }
-  // The message names the last one that was asked.
-  const asked = target.addresses.length > 1 ? `Tried: ${placeOf(target)}. ` : '';
+  // The message names only the last address tried.
+  const asked = target.addresses.length > 1 ? `Tried: ${describeTarget(target)}. ` : '';
   return `${asked}Specify the meta peers with --meta, CACHECTL_META or a context. To start a local cluster: cachectl dev`;
 }

@@ -1,9 +1,8 @@
 /**
- * What the commands share that administer a cluster: their flags, how they ask, and how its warnings
- * are shown.
+ * The base of the commands that call the admin API: their flags, requests and warnings.
  *
- * Light on purpose: `status` is to be there in the blink of an eye, so nothing is imported here
- * that takes long, and the operations' schemas are types alone.
+ * `status` must start quickly, so this file imports nothing that is slow to load, and only the
+ * types of the operations' schemas.
  */
 import { CachectlError } from '../../model/errors.ts';
 import type {
@@ -37,7 +36,7 @@ export abstract class AdminCommand extends BaseCommand {
   #client: AdminClient | undefined;
 
   /**
-   * Has an operation carried out by the peer that leads.
+   * Calls an operation on the meta leader, and prints its warnings.
    *
    * @throws {CachectlError}
    */
@@ -51,12 +50,12 @@ export abstract class AdminCommand extends BaseCommand {
       throw this.#withHelp(error);
     });
     if (typeof answer === 'object' && 'warnings' in answer) {
-      for (const words of answer.warnings) this.warn(words);
+      for (const warning of answer.warnings) this.warn(warning);
     }
     return answer;
   }
 
-  /** The peers, each with what it runs. */
+  /** Adds the version that each peer runs. */
   protected async withVersions(
     flags: Flags,
     peers: readonly PeerView[],
@@ -64,7 +63,7 @@ export abstract class AdminCommand extends BaseCommand {
     return withVersions(peers, targetOf(flags));
   }
 
-  /** The API's hint for a value may be for those who write its requests. */
+  /** Replaces a hint for API users (the OpenAPI page) with the command's `--help`. */
   #withHelp(error: unknown): unknown {
     const isOfApi = error instanceof CachectlError && error.hint?.includes('/openapi.json');
     if (!isOfApi) return error;

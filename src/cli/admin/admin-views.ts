@@ -1,4 +1,4 @@
-/** How records of the cluster are shown to people: one report for each kind of thing. */
+/** The reports for cluster records, one for each kind of record. */
 import type {
   ConfigChange,
   ConfigView,
@@ -91,7 +91,7 @@ export function namespaceReport(namespaces: readonly NamespaceView[]): Report {
   };
 }
 
-/** @param isWhole shows processes that serve as one node in one line */
+/** @param isWhole whether the processes of a multi-process node share one row */
 export function nodeReport(nodes: readonly NodeView[], isWhole = false): Report {
   const groups = isWhole ? groupsOf(nodes) : nodes.map((node) => [node] as const);
   return {
@@ -121,7 +121,7 @@ export function nodeReport(nodes: readonly NodeView[], isWhole = false): Report 
 
 type NodeGroup = readonly [NodeView, ...NodeView[]];
 
-/** In the order of the first of each. */
+/** Groups the processes of each node, in order of first appearance. */
 function groupsOf(nodes: readonly NodeView[]): readonly NodeGroup[] {
   const groups = new Map<string, [NodeView, ...NodeView[]]>();
   for (const node of nodes) {
@@ -378,14 +378,14 @@ export function configReport(configs: readonly ConfigView[], kind = 'ConfigList'
         { title: 'revision', align: right, wide: true },
       ],
       rows: configs.map(({ name, version, values, author, createdAtMs, message, revision }) => [
-        ...[name, version, settingsInWords(values), author, when(createdAtMs), message, revision],
+        ...[name, version, formatSettings(values), author, when(createdAtMs), message, revision],
       ]),
     },
     names: configs.map(({ name }) => name),
   };
 }
 
-function settingsInWords(values: Readonly<Record<string, unknown>>): string {
+function formatSettings(values: Readonly<Record<string, unknown>>): string {
   return Object.entries(values)
     .map(([name, value]) => `${name}=${String(value)}`)
     .join(' ');

@@ -1,6 +1,6 @@
 /**
- * Which cluster a command asks: what its flags name wins over the environment, and that over the
- * context in use.
+ * Selects the cluster of a command. Flags take precedence over the environment, and that over the
+ * current context.
  */
 import { CachectlError } from '../../model/errors.ts';
 import type { Address } from '../../base/runtime/index.ts';
@@ -52,21 +52,21 @@ const tokenSettings = {
 type Flags = Readonly<Record<string, unknown>>;
 
 export interface ClusterTarget {
-  /** Where the meta peers are. */
+  /** The addresses of the meta peers. */
   readonly addresses: readonly Address[];
-  /** Where a peer was reached last. */
+  /** The peer that was reached last. */
   readonly reached?: Address | undefined;
-  /** The context that names them. */
+  /** The context that they come from. */
   readonly context?: string | undefined;
   readonly token: string | undefined;
-  /** The file of the cluster's authorities; undefined: it is asked in plain text. */
+  /** The cluster's CA file; undefined: no TLS. */
   readonly tlsCa?: string | undefined;
 }
 
 /**
- * The cluster that is named anywhere; undefined: none is.
+ * The cluster named by a flag, a variable or the current context, if any.
  *
- * @throws {CachectlError} for what is not allowed, and for a context that there is not
+ * @throws {CachectlError} for an invalid value, or an unknown context
  */
 export function namedTarget(flags: Flags): ClusterTarget | undefined {
   const sources = { flags, environment: process.env };
@@ -101,12 +101,12 @@ export function namedTarget(flags: Flags): ClusterTarget | undefined {
   };
 }
 
-/** The cluster that is named, else one on this machine. */
+/** The named cluster, or else the local one. */
 export function targetOf(flags: Flags): ClusterTarget {
   return namedTarget(flags) ?? localTarget(flags);
 }
 
-/** That of `cachectl dev`, and of whoever starts peers without saying where. */
+/** The default address, used by `cachectl dev` and by peers started without `--listen`. */
 export function localTarget(flags: Flags = {}): ClusterTarget {
   const sources = { flags, environment: process.env };
   const { 'admin-token': token } = readSettings(tokenSettings, sources);

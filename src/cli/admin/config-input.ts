@@ -1,4 +1,4 @@
-/** What people give for a config document, on the command line and in files. */
+/** Parses the values of a config document from the command line and from files. */
 import { Flags } from '@oclif/core';
 import { CachectlError } from '../../model/errors.ts';
 import type { ConfigValues } from '../../model/config-document.ts';
@@ -25,7 +25,7 @@ export function parseSettings(words: readonly string[]): ConfigValues {
   );
 }
 
-/** Numbers, true and false are themselves; all else is text. */
+/** Parses integers and booleans; anything else stays a string. */
 function valueOf(text: string): string | number | boolean {
   if (text === 'true' || text === 'false') return text === 'true';
   return /^-?\d{1,15}$/.test(text) ? Number(text) : text;
@@ -38,8 +38,8 @@ export function nothingToSet(): CachectlError {
 }
 
 /**
- * A document without settings has to say so, with `{}`: where nothing comes, what was to write it has
- * failed, and every setting would go back to its default.
+ * An empty document must be written as `{}`. Empty input usually means that the program before the
+ * pipe failed, and accepting it would reset every setting to its default.
  *
  * @param path `-`: standard input
  * @throws {CachectlError} `ERR_CACHECTL_CONFIG_FILE`
@@ -71,7 +71,7 @@ export async function readSettingsFile(path: string): Promise<ConfigValues> {
   );
 }
 
-/** How a change reaches the nodes. */
+/** The flags that control the rollout of a change. */
 export const rolloutFlags = {
   gates: Flags.string({
     summary:
@@ -83,7 +83,7 @@ export const rolloutFlags = {
   }),
 };
 
-/** @throws {CachectlError} `ERR_CACHECTL_VALUE` that names what is no gate */
+/** @throws {CachectlError} `ERR_CACHECTL_VALUE` for an unknown gate */
 export function rolloutTermsOf(flags: {
   readonly gates?: string | undefined;
   readonly bake?: number | undefined;

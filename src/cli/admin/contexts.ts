@@ -1,6 +1,6 @@
 /**
- * Contexts: clusters by name, so that commands need not be told each time where the meta peers are.
- * One small file of the user's, which only they can read, since it may hold tokens.
+ * Contexts: named clusters, so that commands do not need the meta addresses each time. They are
+ * stored in one file that only its user can read, since it may hold tokens.
  */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -12,14 +12,14 @@ export interface Context {
   /** `host:port`, comma-separated. */
   readonly meta: string;
   readonly token?: string;
-  /** Where the meta peers said last that they are, likewise; where one was reached is first. */
+  /** The peers' addresses as last reported, in the same form; the last one reached is first. */
   readonly peers?: string;
-  /** The file of the cluster's authorities, where it is asked by TLS. */
+  /** The cluster's CA file, if it uses TLS. */
   readonly tlsCa?: string;
 }
 
 export interface Contexts {
-  /** The one in use. */
+  /** The name of the current context. */
   readonly current: string | undefined;
   readonly contexts: Readonly<Record<string, Context>>;
 }
@@ -28,7 +28,7 @@ const EMPTY: Contexts = { current: undefined, contexts: {} };
 
 function contextsPath(environment: NodeJS.ProcessEnv = process.env): string {
   const { XDG_CONFIG_HOME: base = '' } = environment;
-  // One that is empty counts as none.
+  // An empty variable counts as unset.
   return join(base === '' ? join(homedir(), '.config') : base, 'cachectl', 'contexts.json');
 }
 
@@ -55,7 +55,7 @@ export function writeContexts(contexts: Contexts, path = contextsPath()): void {
   renameSync(unfinished, path);
 }
 
-/** Keeps where the meta peers of a context are now. A file that cannot be written is left alone. */
+/** Saves the current peer addresses of a context. A failure to write is ignored. */
 export function rememberPeers(name: string, peers: string, path = contextsPath()): void {
   try {
     const { current, contexts } = readContexts(path);
@@ -63,7 +63,7 @@ export function rememberPeers(name: string, peers: string, path = contextsPath()
     if (context === undefined || context.peers === peers) return;
     writeContexts({ current, contexts: { ...contexts, [name]: { ...context, peers } } }, path);
   } catch {
-    // The command has done its work: the next one asks where this one did.
+    // The command itself succeeded. The next one uses the old addresses.
   }
 }
 

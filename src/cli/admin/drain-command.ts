@@ -1,4 +1,4 @@
-/** What commands share that wait until a node holds no shard. */
+/** The base of the commands that wait until a node holds no shards. */
 import { plural } from '../../model/few.ts';
 import { CachectlError } from '../../model/errors.ts';
 import { isMoveOver } from '../../model/move-phase.ts';
@@ -11,13 +11,13 @@ import { pause } from '../output/pause.ts';
 import { withProgress } from '../output/progress.ts';
 import { meantBy } from '../processes/whole-name.ts';
 
-/** Moves that failed are begun anew sooner. */
-const IN_VAIN_MS_MAX = 5000;
-/** What a dead node had is made anew elsewhere ten seconds after its death: it may come back. */
+/** How long to wait without progress. A failed move is retried sooner than this. */
+const STALLED_MS_MAX = 5000;
+/** The same for a dead node, whose replicas are rebuilt only after a grace period of 10 s. */
 const DEAD_MS_MAX = 15_000;
 
 export abstract class DrainCommand extends AdminCommand {
-  /** The node of that name, or all processes of one; the text itself where there is none. */
+  /** The ids of the named node or of all its processes; the text itself if nothing matches. */
   protected async meantBy(
     flags: Readonly<Record<string, unknown>>,
     text: string,
@@ -28,8 +28,8 @@ export abstract class DrainCommand extends AdminCommand {
   }
 
   /**
-   * @throws {CachectlError} `ERR_CACHECTL_FAILED` where nothing moves any more, with shards left, and
-   *   `ERR_CACHECTL_TIMEOUT` where it takes longer than `limitMs`
+   * @throws {CachectlError} `ERR_CACHECTL_FAILED` if shards remain but nothing moves, and
+   * `ERR_CACHECTL_TIMEOUT` after `limitMs`
    */
   protected async untilEmpty(
     flags: Readonly<Record<string, unknown>>,
@@ -37,11 +37,11 @@ export abstract class DrainCommand extends AdminCommand {
     limitMs = Infinity,
   ): Promise<NodeView> {
     const nowMs = (): number => clock.monotonicUs() / 1000;
-    const look = async (): Promise<readonly MoveView[]> => {
+    const listMoves = async (): Promise<readonly MoveView[]> => {
       const { moves } = await this.ask(flags, 'move.list', { all: true });
       return moves.filter(({ from }) => from === begun.id);
     };
-    const isEarlier = new Set((await look()).filter(isMoveOver).map(({ id }) => id));
+    const isEarlier = new Set((await listMoves()).filter(isMoveOver).map(({ id }) => id));
     const progress = new MoveProgress(nowMs());
     let node = begun;
     let movedAtMs = nowMs();
@@ -53,11 +53,11 @@ export abstract class DrainCommand extends AdminCommand {
         await pause(progress.lookAgainMs);
         const before = shardsOn(node);
         ({ node } = await this.ask(flags, 'node.show', { node: begun.id }));
-        const moves = (await look()).filter(({ id }) => !isEarlier.has(id));
+        const moves = (await listMoves()).filter(({ id }) => !isEarlier.has(id));
         progress.saw(moves, nowMs());
         if (shardsOn(node) !== before || !moves.every(isMoveOver)) movedAtMs = nowMs();
-        const patienceMs = node.state === 'down' ? DEAD_MS_MAX : IN_VAIN_MS_MAX;
-        if (nowMs() - movedAtMs > patienceMs) {
+        const stallLimitMs = node.state === 'down' ? DEAD_MS_MAX : STALLED_MS_MAX;
+        if (nowMs() - movedAtMs > stallLimitMs) {
           const { problems } = await this.ask(flags, 'cluster.status', {});
           throw stuck(node, problems);
         }
@@ -78,7 +78,7 @@ function shardsOn({ primaries, replicas, learners }: NodeView): number {
   return primaries + replicas + learners;
 }
 
-/** @param problems of the cluster: one of them may be why */
+/** @param problems the cluster's problems, which may explain it */
 function stuck(node: NodeView, problems: readonly string[]): CachectlError {
   const why = problems.length === 0 ? '' : ` (${problems.join('; ')})`;
   const words = `no other node can take the ${plural(shardsOn(node), 'shard')} of ${node.name}${why}`;

@@ -1,4 +1,4 @@
-/** `--if-revision`: a change is refused where what it changes is not as it was seen. */
+/** `--if-revision`: a change is refused if the record has been modified since it was read. */
 import { asRevision, type Revision } from '../../model/ids.ts';
 import { countFlag } from '../input/flags.ts';
 

@@ -1,4 +1,4 @@
-/** How far moves are, all together: for whoever waits for them. Pure. */
+/** The combined progress of a set of moves, for commands that wait for them. Pure. */
 import { plural } from '../../model/few.ts';
 import { isMoveOver } from '../../model/move-phase.ts';
 import type { MoveView } from '../../meta/admin/index.ts';
@@ -7,12 +7,12 @@ import { roughSize, roughTime } from './admin-views.ts';
 
 export type ShownMove = Pick<MoveView, 'id' | 'phase' | 'copiedBytes' | 'totalBytes'>;
 
-const LOOK_MS_MIN = 30;
-const LOOK_MS_MAX = 250;
+const POLL_MS_MIN = 30;
+const POLL_MS_MAX = 250;
 
 export class MoveProgress {
   readonly #beganAtMs: number;
-  /** By move: the most that was ever said. What is copied may not be said any more. */
+  /** The largest size reported for each move; it may no longer be reported after the copy. */
   readonly #totals = new Map<number, number>();
   #copiedBytes = 0;
   #over = 0;
@@ -41,17 +41,17 @@ export class MoveProgress {
     return [...this.#totals.values()].reduce((sum, bytes) => sum + bytes, 0);
   }
 
-  /** At the pace so far; undefined where that cannot be told. */
+  /** The remaining time at the average rate so far; undefined if it cannot be estimated. */
   get etaMs(): number | undefined {
     const left = this.totalBytes - this.#copiedBytes;
     if (this.#copiedBytes === 0 || left <= 0) return undefined;
     return ((this.#nowMs - this.#beganAtMs) * left) / this.#copiedBytes;
   }
 
-  /** After how long to look again: the sooner, the nearer the end. */
+  /** The delay until the next poll, which shrinks towards the end. */
   get lookAgainMs(): number {
-    if (this.#copiedBytes > 0 && this.#copiedBytes >= this.totalBytes) return LOOK_MS_MIN;
-    return Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, (this.etaMs ?? Infinity) / 2));
+    if (this.#copiedBytes > 0 && this.#copiedBytes >= this.totalBytes) return POLL_MS_MIN;
+    return Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, (this.etaMs ?? Infinity) / 2));
   }
 
   get words(): string {

@@ -3,7 +3,7 @@ import { AdminCommand, adminFlags } from './admin-command.ts';
 import { rolloutReport } from './admin-views.ts';
 import { guardOf, revisionFlag } from './guard.ts';
 
-/** What the commands share that change how a rollout goes on. */
+/** The base of `rollout pause`, `rollout resume` and `rollout rollback`. */
 export abstract class RolloutCommand extends AdminCommand {
   static override args = {
     document: Args.string({

@@ -1,4 +1,7 @@
-/** A change of the meta peers is answered before it is complete, possibly by a peer that then steps down. */
+/**
+ * Waits for a change of the meta peers to complete. The reply comes before that, possibly from a
+ * peer that then steps down.
+ */
 import type { PeerView } from '../../meta/admin/index.ts';
 import { pause } from '../output/pause.ts';
 

@@ -1,4 +1,4 @@
-/** Snapshot files on disk, and what is shown of them. */
+/** Reads, writes and describes metadata snapshot files. */
 import { openSync, closeSync, fsyncSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { syncDirectoryOf } from '../sync-directory.ts';
 import { CachectlError } from '../../model/errors.ts';
@@ -6,7 +6,7 @@ import { decodeSnapshotFile, type Snapshot } from '../../meta/snapshot/index.ts'
 import { roughSize } from './admin-views.ts';
 import type { Report } from '../output/output.ts';
 
-/** @throws {CachectlError} `ERR_CACHECTL_FAILED` where it cannot be read, or is not whole */
+/** @throws {CachectlError} `ERR_CACHECTL_FAILED` if it is unreadable, truncated or corrupt */
 export function readSnapshot(path: string): Snapshot {
   let text: string;
   try {
@@ -21,7 +21,7 @@ export function readSnapshot(path: string): Snapshot {
 }
 
 /**
- * Whole, or not at all; only its owner can read it, since it holds hashes of secrets.
+ * Writes atomically. Only the owner can read the file, since it holds hashes of secrets.
  *
  * @throws {CachectlError} `ERR_CACHECTL_FAILED`
  */

@@ -1,6 +1,6 @@
 /**
- * What Kubernetes tells a pod of the StatefulSet that it is of. Neither SIGTERM nor a `preStop` hook says
- * whether the pod comes back: that follows from how many pods there are to be.
+ * Reads a pod's StatefulSet from the Kubernetes API. Neither SIGTERM nor a `preStop` hook says
+ * whether the pod will be recreated; that follows from the desired number of replicas.
  */
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
@@ -21,23 +21,23 @@ const answerSchema = z.object({
   }),
 });
 
-/** A pod, by its name. */
+/** The two parts of a pod's name. */
 export interface Pod {
   readonly set: string;
   readonly ordinal: number;
 }
 
-/** Undefined: no pod of a StatefulSet has such a name. */
+/** Undefined if the name is not that of a StatefulSet pod. */
 export function podOf(name: string): Pod | undefined {
   const [, set, ordinal] = /^(.+)-(\d{1,9})$/.exec(name) ?? [];
   return set === undefined ? undefined : { set, ordinal: Number(ordinal) };
 }
 
 /**
- * The ordinal from which on pods of the set do not come back; 0 where the set is deleted.
+ * The first ordinal whose pod will not be recreated; 0 if the set is being deleted.
  *
- * @param directory has the account of the pod: `token`, `ca.crt` and `namespace`
- * @throws {CachectlError} where Kubernetes does not tell
+ * @param directory the pod's service account: `token`, `ca.crt` and `namespace`
+ * @throws {CachectlError} if the StatefulSet cannot be read
  */
 export async function firstToGo(set: string, directory: string): Promise<number> {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = '443' } = process.env;
@@ -88,7 +88,7 @@ function parsed(text: string): unknown {
   }
 }
 
-interface Question {
+interface ApiRequest {
   readonly host: string;
   readonly port: string;
   readonly path: string;
@@ -99,13 +99,13 @@ interface Question {
 async function ask({
   token,
   ...place
-}: Question): Promise<{ readonly status: number; readonly text: string }> {
+}: ApiRequest): Promise<{ readonly status: number; readonly text: string }> {
   const headers = { authorization: `Bearer ${token}`, accept: 'application/json' };
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   return new Promise((resolve, reject) => {
     const fail = (cause: Error): void => {
-      const words = signal.aborted ? `no response within ${TIMEOUT_MS} ms` : cause.message;
-      reject(new CachectlError('ERR_CACHECTL_CONNECT', `Kubernetes: ${words}`, { cause }));
+      const reason = signal.aborted ? `no response within ${TIMEOUT_MS} ms` : cause.message;
+      reject(new CachectlError('ERR_CACHECTL_CONNECT', `Kubernetes: ${reason}`, { cause }));
     };
     request({ ...place, headers, signal }, (response) => {
       let text = '';

@@ -1,11 +1,11 @@
-/** How commands reach a cluster. */
+/** The network over which a command reaches the meta peers. */
 import type { Network } from '../../base/runtime/index.ts';
 import { network } from '../../base/runtime/node/network.ts';
 
-/** @param tlsCa the file of its authorities; undefined: it is asked in plain text */
+/** @param tlsCa the cluster's CA file; undefined: no TLS */
 export async function networkTo(tlsCa: string | undefined): Promise<Network> {
   if (tlsCa === undefined) return network;
-  // Loaded where it is used: it takes a while.
+  // Imported on demand, because it is slow to load.
   const { callerNetwork } = await import('../tls/running-tls.ts');
   return callerNetwork({ ca: tlsCa });
 }

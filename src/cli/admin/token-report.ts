@@ -1,4 +1,4 @@
-/** Tokens as people see them. */
+/** The report for admin tokens. */
 import type { AdminTokenView } from '../../meta/admin/index.ts';
 import { when } from './admin-views.ts';
 import type { Report } from '../output/output.ts';

@@ -1,4 +1,4 @@
-/** Which builds of cachectl a cluster runs: how far an upgrade is. */
+/** Finds the versions that a cluster's processes run, which show the progress of an upgrade. */
 import { few } from '../../model/few.ts';
 import { parseAddress } from '../../model/quantities.ts';
 import type { PeerView } from '../../meta/admin/index.ts';
@@ -10,16 +10,16 @@ import type { ClusterTarget } from './cluster-target.ts';
 import { networkTo } from './target-network.ts';
 
 export interface VersionedPeer extends PeerView {
-  /** Absent: it does not answer. */
+  /** Absent if the peer does not answer. */
   readonly version?: string;
 }
 
-/** A peer that the leader reaches answers at once. */
+/** Short, because only peers that the leader can reach are asked. */
 const ANSWER_MS_MAX = 1000;
-/** What releases call themselves whose peers do not tell it. */
-const UNTOLD = '0.1.0';
+/** The version of the releases whose peers do not report one. */
+const UNREPORTED_VERSION = '0.1.0';
 
-/** Asks each peer that is up: the leader does not know what the others run. */
+/** Asks each peer that is up, because the leader does not know their versions. */
 export async function withVersions(
   peers: readonly PeerView[],
   { token, tlsCa }: Pick<ClusterTarget, 'token' | 'tlsCa'>,
@@ -48,22 +48,22 @@ function askVersion(
   client.call('meta.identity', {}, ANSWER_MS_MAX, (outcome) => {
     client.close();
     if (outcome.ok) resolve(versionIn(outcome.body, name));
-    else resolve(outcome.error.code === 'ERR_CACHECTL_NOT_FOUND' ? UNTOLD : undefined);
+    else resolve(outcome.error.code === 'ERR_CACHECTL_NOT_FOUND' ? UNREPORTED_VERSION : undefined);
   });
   return promise;
 }
 
-/** Undefined where another peer has answered in its place. */
+/** Undefined if a different peer answered. */
 function versionIn(body: unknown, name: string): string | undefined {
   const isAnswer = typeof body === 'object' && body !== null && 'peer' in body;
   if (!isAnswer || String(body.peer).split(':', 1)[0] !== name) return undefined;
-  return 'version' in body && typeof body.version === 'string' ? body.version : UNTOLD;
+  return 'version' in body && typeof body.version === 'string' ? body.version : UNREPORTED_VERSION;
 }
 
-/** Names of processes by what they run. */
+/** Process names by version. */
 export type VersionsFound = ReadonlyMap<string, readonly string[]>;
 
-/** Those that most run first; the command's own before all others, since it is where people upgrade to. */
+/** The CLI's own version comes first, as the likely upgrade target; then the most common ones. */
 export function versionsOf(
   running: ReadonlyArray<{ readonly name: string; readonly version?: string }>,
   own: string,

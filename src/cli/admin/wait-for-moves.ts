@@ -1,4 +1,4 @@
-/** Waits for moves to end, and shows how far they are. */
+/** Waits for moves to end, and shows their progress. */
 import { Flags } from '@oclif/core';
 import { CachectlError } from '../../model/errors.ts';
 import { isMoveOver } from '../../model/move-phase.ts';
@@ -10,10 +10,10 @@ import { withProgress } from '../output/progress.ts';
 
 export const waitFlag = Flags.boolean({ summary: 'Wait for completion.' });
 
-/** @returns them as they ended */
+/** @returns the moves in their final state */
 export async function untilOver(
   begun: readonly MoveView[],
-  look: () => Promise<readonly MoveView[]>,
+  listMoves: () => Promise<readonly MoveView[]>,
 ): Promise<readonly MoveView[]> {
   const ids = new Set(begun.map(({ id }) => id));
   const nowMs = (): number => clock.monotonicUs() / 1000;
@@ -25,7 +25,7 @@ export async function untilOver(
     async () => {
       while (!moves.every(isMoveOver)) {
         await pause(progress.lookAgainMs);
-        moves = (await look()).filter(({ id }) => ids.has(id));
+        moves = (await listMoves()).filter(({ id }) => ids.has(id));
         progress.saw(moves, nowMs());
       }
     },

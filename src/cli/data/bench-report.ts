@@ -1,4 +1,4 @@
-/** What a measurement found, for people and for machines. */
+/** The report of `cachectl bench`. */
 import type { BenchPlan, ServerResult } from '../../tools/load/index.ts';
 import { address } from '../input/kinds.ts';
 import type { Report } from '../output/output.ts';
@@ -31,7 +31,7 @@ export function benchReport(plan: BenchPlan, results: readonly ServerResult[]): 
   };
 }
 
-/** Words for what is not in the latencies, or should not be missed. */
+/** Warnings about errors, and about requests that the latencies do not include. */
 export function benchWarnings(results: readonly ServerResult[]): string[] {
   return results.flatMap(({ target, tally }) => {
     const name = address.format(target.address);

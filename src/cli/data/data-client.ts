@@ -1,4 +1,4 @@
-/** How commands that read and write data reach a cache: the settings, and a client of the SDK. */
+/** Connection settings and the SDK client for commands that read and write keys. */
 import { CachectlError } from '../../model/errors.ts';
 import type { Address } from '../../base/runtime/index.ts';
 import type { CacheClient } from '../../sdk/index.ts';
@@ -39,15 +39,15 @@ export const callFlags = { ...callSettings, ...targetSettings };
 
 type Flags = Readonly<Record<string, unknown>>;
 
-/** Where a cache is, and who asks it. */
+/** The address of a cache, and the credentials for it. */
 export interface CacheTarget extends Values<typeof callSettings> {
-  /** Authorities of the cache, where it is asked by TLS. */
+  /** The CA file, if the cache uses TLS. */
   readonly 'tls-ca'?: string;
-  /** The cluster whose meta peers know the nodes, where no node is named. */
+  /** The cluster whose meta peers are asked for nodes, if no address is given. */
   readonly cluster: ClusterTarget | undefined;
 }
 
-/** @throws {CachectlError} `ERR_CACHECTL_VALUE` for a flag or variable that is not allowed. */
+/** @throws {CachectlError} `ERR_CACHECTL_VALUE` for an invalid flag or variable */
 export function readClientSettings(flags: Flags): Values<typeof callSettings> {
   const values = readSettings(callSettings, { flags, environment: process.env });
   if (values.tenant !== undefined && values.secret === undefined) {
@@ -59,7 +59,7 @@ export function readClientSettings(flags: Flags): Values<typeof callSettings> {
   return values;
 }
 
-/** @throws {CachectlError} the same, and for a context that there is not */
+/** @throws {CachectlError} for an invalid flag or variable, or an unknown context */
 export function readCallSettings(flags: Flags): CacheTarget {
   const values = readClientSettings(flags);
   const cluster = values.address === undefined ? namedTarget(flags) : undefined;
@@ -73,7 +73,7 @@ export function tlsCaOf(flags: Flags, cluster: ClusterTarget | undefined): strin
   return readSettings(settings, { flags, environment: process.env })['tls-ca'] ?? cluster?.tlsCa;
 }
 
-/** Does `use` with a client that fails rather than misses, and closes it. */
+/** Calls `use` with a client whose failed reads throw instead of missing, and closes it. */
 export async function withCache<T>(
   target: CacheTarget,
   use: (cache: CacheClient) => Promise<T>,
@@ -84,7 +84,7 @@ export async function withCache<T>(
   const { CacheClient } = await import('../../sdk/index.ts');
   const runtime = await clientRuntimeFor(target['tls-ca']);
   try {
-    // Who types a command hears at once that there is no node.
+    // A short connect timeout, so that the user learns quickly that no node is running.
     await using cache = await CacheClient.connect(runtime, {
       seeds: nodes.map((node) => address.format(node)),
       timeout,
@@ -100,10 +100,10 @@ export async function withCache<T>(
 }
 
 /**
- * The node that is named; else some of the cluster that is named, those that serve first; else what
- * runs on this machine.
+ * The seed nodes: the given address; else nodes of the named cluster, those with most primaries
+ * first; else a node on this machine.
  *
- * @throws {CachectlError} `ERR_CACHECTL_CONNECT` where the cluster has none
+ * @throws {CachectlError} `ERR_CACHECTL_CONNECT` if no node of the cluster is up
  */
 export async function nodesOf(
   {
@@ -116,14 +116,14 @@ export async function nodesOf(
   if (node !== undefined) return [node];
   if (cluster !== undefined) return nodesOfCluster(cluster, timeoutMs);
   if (await answers(local.node)) return [local.node];
-  // It may be one of a cluster on this machine, whose other nodes serve in its place.
+  // The default node is down, but a local cluster may have others.
   const others = local.cluster();
   const isThere = await Promise.all(others.addresses.map(answers));
   if (!isThere.includes(true)) return [local.node];
   return nodesOfCluster(others, timeoutMs).catch(() => [local.node]);
 }
 
-/** Whether a node or a meta peer is there, whatever it asks of its callers. */
+/** Whether a node or a meta peer replies at all, even with an authentication error. */
 async function answers(place: Address): Promise<boolean> {
   const { exchange } = await import('../../tools/load/exchange.ts');
   const { timers } = await import('../../base/runtime/node/clock.ts');
@@ -152,13 +152,13 @@ async function nodesOfCluster(cluster: ClusterTarget, timeoutMs: number): Promis
   throw new CachectlError('ERR_CACHECTL_CONNECT', 'no node of the cluster is up', { hint });
 }
 
-/** What is asked where nothing is named. */
+/** The defaults if neither a node nor a cluster is named. */
 const LOCAL = { node: DEFAULT_NODE, cluster: localTarget };
 
 type Nodes = readonly [Address, ...Address[]];
 
 const SEEDS_MAX = 3;
-/** In which whoever runs on this machine answers. */
+/** The timeout for probing a local process. */
 const LOCAL_MS = 500;
 
 function withHint(error: unknown, { cluster }: CacheTarget): unknown {

@@ -1,7 +1,6 @@
 /**
- * Support for commands that read and write keys.
+ * Support for commands that connect to cache nodes as clients: `kv` and `bench`. They find a node
+ * from an address, from the meta peers or on this machine, and use TLS if a CA is configured.
  *
- * Reading order: `data-client.ts` (connection settings and the SDK client), `node-access.ts` (a
- * node's port and network, with or without TLS), and for `bench`, `load-flags.ts` and
- * `bench-report.ts`.
+ * Start with `data-client.ts`.
  */

@@ -1,4 +1,4 @@
-/** Flags of the load generator: the kinds of value that only it has. */
+/** The flag types that only the load generator uses. */
 import { Flags } from '@oclif/core';
 import { parseSize } from '../../model/quantities.ts';
 import type { Span } from '../../tools/load/index.ts';
@@ -21,7 +21,7 @@ export const spanFlag = (range: { readonly min: number; readonly max: number }) 
     },
   });
 
-/** A number that need not be whole. */
+/** A decimal number. */
 export const decimalFlag = (range: { readonly min: number; readonly max: number }) =>
   Flags.custom<number>({
     helpValue: '<number>',

@@ -1,4 +1,4 @@
-/** The admin API as something that watches asks it: over and over, and never for long. */
+/** An admin API client for the live view, which polls with short timeouts. */
 import { CachectlError } from '../../model/errors.ts';
 import type { OperationInput, OperationName, OperationOutput } from '../../meta/admin/index.ts';
 import { RpcClient, type RpcOutcome } from '../../base/rpc/index.ts';
@@ -10,7 +10,7 @@ import { random } from '../../base/runtime/node/random.ts';
 const CONNECT_MS = 1000;
 const READ_MS = 2000;
 const WRITE_MS = 5000;
-/** The most that one failover is told by. */
+/** Enough for all receipts of one failover. */
 const RECEIPTS = 256;
 const EVENTS = 50;
 
@@ -18,7 +18,7 @@ export interface Sight {
   readonly status: OperationOutput<'cluster.status'>;
   readonly shards: OperationOutput<'shard.list'>['shards'];
   readonly moves: OperationOutput<'move.list'>['moves'];
-  /** The newest first, as the events. */
+  /** Newest first, like the events. */
   readonly receipts: OperationOutput<'receipt.list'>['receipts'];
   readonly events: OperationOutput<'event.list'>['events'];
 }
@@ -50,8 +50,8 @@ export class AdminLine {
   }
 
   /**
-   * @returns how many moves were begun
-   * @throws {CachectlError} `ERR_CACHECTL_CONFLICT` where the cluster has changed meanwhile
+   * @returns the number of moves started
+   * @throws {CachectlError} `ERR_CACHECTL_CONFLICT` if the cluster changed after the plan was made
    */
   async rebalance(): Promise<number> {
     const { plan, moves } = await this.#ask('rebalance.plan', {}, WRITE_MS);
@@ -73,12 +73,12 @@ export class AdminLine {
       this.#client.call(name, input, timeoutMs, resolve);
     });
     if (!outcome.ok) throw outcome.error;
-    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- both ends are of one table
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- both ends use one operation table
     return outcome.body as OperationOutput<Name>;
   }
 }
 
-/** In words that fit on one line. */
+/** The error's message, without a stack trace. */
 export function reasonOf(error: unknown): string {
   if (error instanceof CachectlError) return error.message;
   return error instanceof Error ? error.message : String(error);

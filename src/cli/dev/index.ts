@@ -1,6 +1,7 @@
 /**
- * `cachectl dev`: a local cluster with a live view, and keys that inject faults.
+ * `cachectl dev`: a local cluster with a live view, and keys that inject faults. Each meta peer,
+ * node and proxy is a child process. The view polls the admin API, so it shows what the cluster
+ * itself has detected.
  *
- * Reading order: `local-cluster.ts`, `session.ts` (the terminal), `picture.ts` and `story.ts` (what it
- * shows) over `live-region.ts`, `admin-line.ts` (polls the admin API), `sample-traffic.ts`.
+ * Start with `local-cluster.ts` and `session.ts`.
  */

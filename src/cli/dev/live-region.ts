@@ -1,6 +1,6 @@
 /**
- * The last lines of a terminal, drawn over and over in place: each time in one write, and only
- * where something has changed, so nothing flickers. What stands above them stays.
+ * A region at the bottom of a terminal that is redrawn in place. To avoid flicker, each frame is
+ * one write, and an unchanged frame is skipped. The lines above it are untouched.
  */
 import type { WriteStream } from 'node:tty';
 
@@ -8,7 +8,7 @@ const CLEAR_LINE_END = '\u001B[K';
 const CLEAR_BELOW = '\u001B[J';
 const HIDE_CURSOR = '\u001B[?25l';
 const SHOW_CURSOR = '\u001B[?25h';
-/** Terminals that know it show what lies between the two at once; others pass over it. */
+/** Synchronized output: a terminal shows the enclosed update at once, or ignores these codes. */
 const BEGIN_UPDATE = '\u001B[?2026h';
 const END_UPDATE = '\u001B[?2026l';
 
@@ -24,7 +24,7 @@ export class LiveRegion {
     terminal.on('resize', this.#onResize);
   }
 
-  /** Lines that do not fit, and ends of lines that do not, are left out. */
+  /** Clips the lines to the terminal's size. */
   draw(lines: readonly string[]): void {
     this.#wanted = lines;
     const { rows, columns } = this.#terminal;
@@ -37,7 +37,7 @@ export class LiveRegion {
     this.#lines = shown;
   }
 
-  /** Leaves the last picture where it is, and the cursor below it. */
+  /** Leaves the last frame on the screen, with the cursor below it. */
   end(): void {
     this.#terminal.off('resize', this.#onResize);
     this.#terminal.write(`${this.#lines.length > 0 ? '\r\n' : ''}${SHOW_CURSOR}`);
@@ -49,7 +49,7 @@ export class LiveRegion {
     return up > 0 ? `\r\u001B[${up}A` : '\r';
   }
 
-  /** Lines may have been broken anew: nobody knows where they begin now. */
+  /** After a resize the lines may have rewrapped, so their position is unknown. */
   #redraw(): void {
     this.#terminal.write('\u001B[2J\u001B[H');
     this.#lines = [];
@@ -57,20 +57,20 @@ export class LiveRegion {
   }
 }
 
-/** The line's first `columns` characters; colours take no room, and end with it. */
+/** The first `columns` characters of a line. Colour codes have no width, and are reset at a cut. */
 export function clip(line: string, columns: number): string {
-  let room = columns;
+  let columnsLeft = columns;
   let clipped = '';
   let hasColour = false;
-  // oxlint-disable-next-line no-control-regex -- escapes are what it looks for
+  // oxlint-disable-next-line no-control-regex -- it matches escape sequences
   for (const piece of line.split(/(\u001B\[[\d;]*m)/)) {
     if (piece.startsWith('\u001B')) {
       hasColour = true;
       clipped += piece;
     } else {
-      clipped += piece.slice(0, room);
-      room -= Math.min(room, piece.length);
+      clipped += piece.slice(0, columnsLeft);
+      columnsLeft -= Math.min(columnsLeft, piece.length);
     }
   }
-  return hasColour && room === 0 ? `${clipped}\u001B[0m` : clipped;
+  return hasColour && columnsLeft === 0 ? `${clipped}\u001B[0m` : clipped;
 }

@@ -1,6 +1,6 @@
 /**
- * A whole cluster in one tree of processes: each peer and node is a process of its own, so that any
- * of them can be killed alone. They end when this one does, in whatever way it ends.
+ * A cluster of child processes, one for each peer and node, so that each can be killed separately.
+ * They exit when this process does, however it ends.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,19 +13,19 @@ export interface LocalClusterOptions {
   readonly metaPeers: number;
   readonly nodes: number;
   readonly replicas: number;
-  /** Further flags of each meta peer. */
+  /** Extra flags for each meta peer. */
   readonly metaFlags: readonly string[];
-  /** Further flags of each node. */
+  /** Extra flags for each node. */
   readonly nodeFlags: readonly string[];
-  /** Whether there is an address for clients that know nothing of clusters. */
+  /** Whether to run a proxy for non-cluster clients. */
   readonly hasProxy?: boolean;
-  /** Whether clients may come by TLS, too, and the parts speak it with each other. */
+  /** Whether nodes also accept TLS clients, and members use TLS between them. */
   readonly isSecure?: boolean;
 }
 
 /**
- * Ports of the parts, counted from the base. Where the replicas' and the nodes' HTTP would meet what
- * follows them, they go on behind the meta peers.
+ * Port offsets from the base port. Replica and HTTP ports that would collide with the next range
+ * continue above the meta peers' ports.
  */
 const OFFSETS = {
   node: (index: number) => index,
@@ -43,7 +43,7 @@ const CERTIFICATE_DAYS = 30;
 /** Settings that describe another deployment: its store, certificates and addresses. */
 const FOREIGN = /^CACHECTL_(STORE|TLS_|ANNOUNCE_|REPLICATION_PORT|PROCESSES|META_TOKEN|JOIN_TOKEN)/;
 
-/** Nodes that have room between the base port and what follows. */
+/** The number of node ports below the replica ports. */
 export const LOCAL_NODES_MAX = 50;
 
 export class LocalCluster {
@@ -70,7 +70,7 @@ export class LocalCluster {
     return this.#nodes;
   }
 
-  /** All parts that run: the proxy first, then the meta peers. */
+  /** The running processes: the proxy, the meta peers, and then the nodes. */
   get endpoints(): readonly LocalPart[] {
     return [...this.#proxies, ...this.metas, ...this.#nodes].filter(({ pid }) => pid > 0);
   }
@@ -80,9 +80,9 @@ export class LocalCluster {
   }
 
   /**
-   * Returns once all of them serve.
+   * Resolves once all processes serve.
    *
-   * @throws {CachectlError} `ERR_CACHECTL_FAILED`, with the words of the one that could not start
+   * @throws {CachectlError} `ERR_CACHECTL_FAILED`, with the message of the one that did not start
    */
   async start(): Promise<void> {
     if (this.#options.isSecure === true) {
@@ -106,7 +106,7 @@ export class LocalCluster {
     return part;
   }
 
-  /** The file that clients are given; undefined: nobody speaks TLS. */
+  /** The CA file for clients; undefined without TLS. */
   get authority(): string | undefined {
     return this.#options.isSecure === true ? join(this.#directory, 'ca.crt') : undefined;
   }
@@ -119,7 +119,9 @@ export class LocalCluster {
     return ['--tls-cert', cert, '--tls-key', key, '--tls-ca', ca];
   }
 
-  /** Clients first, then the nodes, so that they can say goodbye. */
+  /**
+   * Stops the proxy, then the nodes, and last the meta peers, which the others must still reach.
+   */
   async stop(): Promise<void> {
     this.#isStopping = true;
     await Promise.all(this.#proxies.map(async (part) => part.stop()));

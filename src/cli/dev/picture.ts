@@ -1,4 +1,4 @@
-/** What is to be seen of the cluster, as lines of a terminal. */
+/** Renders the live view of `cachectl dev` as terminal lines. */
 import { plural } from '../../model/few.ts';
 import type { MoveView, NodeView } from '../../meta/admin/index.ts';
 import { lagOf, roughSize, roughTime, stateOf } from '../admin/admin-views.ts';
@@ -14,11 +14,11 @@ import type { StoryLine } from './story.ts';
 export interface Scene {
   readonly metas: readonly LocalPart[];
   readonly nodes: readonly LocalPart[];
-  /** Undefined until something was seen. */
+  /** Undefined until the first successful poll. */
   readonly sight: Sight | undefined;
-  /** Until then what is missing is on its way, and nothing is wrong. */
+  /** False during start-up, when missing replicas are not shown as a problem. */
   readonly hasStarted: boolean;
-  /** Why there is no newer one. */
+  /** Why the last poll failed. */
   readonly trouble: string | undefined;
   readonly traffic: TrafficRates | undefined;
   readonly story: readonly StoryLine[];
@@ -27,10 +27,10 @@ export interface Scene {
 const MOVES_SHOWN = 4;
 const BAR_WIDTH = 20;
 
-/** The width of a clock time, and of the gap behind it. */
+/** The width of a timestamp and the gap after it. */
 const STORY_INDENT = 10;
 
-/** @param room where the story is cut to what the rest leaves */
+/** The event log is cut to the rows that the rest leaves free. */
 export function picture(
   scene: Scene,
   { rows, columns }: { readonly rows: number; readonly columns: number },
@@ -48,14 +48,14 @@ export function picture(
     ...(sight === undefined ? [] : moveLines(sight.moves)),
   ];
   const end = ['', keysLine()];
-  const room = Math.max(1, rows - cluster.length - end.length);
+  const rowsLeft = Math.max(1, rows - cluster.length - end.length);
   const happened = story
     .flatMap(({ atMs, words }) => {
       const [first, ...others] = wrap(words, Math.max(1, columns - STORY_INDENT));
       const indented = others.map((line) => ' '.repeat(STORY_INDENT) + line);
       return [`${chalk.dim(clockTime(atMs))}  ${first}`, ...indented];
     })
-    .slice(-room);
+    .slice(-rowsLeft);
   return [...cluster, ...happened, ...end];
 }
 
@@ -102,7 +102,7 @@ function nodeLines(parts: readonly LocalPart[], sight: Sight | undefined): strin
     const port = part.plan.address.split(':')[1];
     if (node === undefined) return [part.name, state, port];
     const known = [part.name, state, port, node.primaries, node.replicas];
-    // What it said last says nothing of now.
+    // The last report of a dead node is stale.
     if (!node.isAlive) return [...known, '', '', '', part.pid === 0 ? '' : part.pid];
     const lagMs = sight === undefined ? undefined : longestLag(part.name, sight);
     return [
@@ -124,7 +124,7 @@ function nodeLines(parts: readonly LocalPart[], sight: Sight | undefined): strin
   return table(columns, rows, false).trimEnd().split('\n');
 }
 
-/** What the cluster takes it for, and what was done to it here. */
+/** The state that the cluster reports, and any fault injected here. */
 function nodeState(part: LocalPart, node: NodeView | undefined): string {
   const seen = node === undefined ? 'unknown' : stateOf(node);
   const colour = seen === 'up' ? 'green' : seen.startsWith('down') ? 'red' : 'yellow';
@@ -132,7 +132,7 @@ function nodeState(part: LocalPart, node: NodeView | undefined): string {
   return `${chalk[colour](seen)}, ${chalk.yellow(part.state)}`;
 }
 
-/** The lag of the node's copy that is furthest behind another's primary. */
+/** The largest lag among the node's replicas. */
 function longestLag(name: string, { shards }: Sight): number | undefined {
   const lags = shards
     .flatMap(({ copies }) => copies)

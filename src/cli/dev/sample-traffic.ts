@@ -1,8 +1,7 @@
 /**
- * A light load through the SDK, so that there is something to see: that of a service which has run for
- * a while. A few keys are asked for all the time and most hardly ever; what is missing is loaded and
- * set, as from a database; and all expire. So about nine reads of ten hit. A write that fails is tried again until it is accepted, as a service
- * would; from how long that took follows what an outage was for a client.
+ * A light load through the SDK that resembles a warmed-up cache-aside service: a few keys are hot,
+ * a miss is followed by a write, and all keys expire. About nine reads in ten hit. A failed write
+ * is retried until it succeeds, which measures an outage as a client sees it.
  */
 import { SeededRandom } from '../../tools/load/random.ts';
 import { Zipf } from '../../tools/load/zipf.ts';
@@ -16,9 +15,9 @@ const TICK_MS = 20;
 const WRITES_A_TICK = 2;
 const READS_A_TICK = 6;
 const KEYS = 3000;
-/** The Zipf distribution over the keys that many services have. */
+/** The Zipf exponent, typical of many services. */
 const SKEW = 1;
-/** That are written first, so many a tick. */
+/** The number of keys written at the start, and how many per tick. */
 const KEYS_WARM = 1000;
 const WARMED_A_TICK = 20;
 const TTL_MS_MIN = 30_000;
@@ -30,11 +29,11 @@ const SECOND_MS = 1000;
 export interface TrafficRates {
   readonly opsPerSecond: number;
   readonly failuresPerSecond: number;
-  /** Writes that were refused, and are being tried again. */
+  /** Writes that failed, and are being retried. */
   readonly writesWaiting: number;
 }
 
-/** @param reason of the first of them */
+/** @param reason the error of the first failed write */
 type OnOutage = (writes: number, longestMs: number, reason: string) => void;
 
 const keyOf = (rank: number): string => `sample:${rank}`;
@@ -44,7 +43,7 @@ export class SampleTraffic {
   readonly #cache: CacheClient;
   readonly #onOutage: OnOutage;
   readonly #value = 'x'.repeat(VALUE_BYTES);
-  /** Keys whose writes are under way. */
+  /** Keys with a write in flight. */
   readonly #writing = new Set<string>();
   readonly #refused = new Set<string>();
   #outage = { writes: 0, longestMs: 0, reason: '' };
@@ -63,9 +62,9 @@ export class SampleTraffic {
   }
 
   /**
-   * @param onOutage writes were refused, and all of them have been accepted since: how many they
-   *   were, how long the longest took, and what the first was told
-   * @throws {CachectlError} where no node can be reached
+   * @param onOutage called once all failed writes have succeeded, with their number, the longest
+   * wait and the first error
+   * @throws {CachectlError} if no node can be reached
    */
   static async start(seeds: readonly string[], onOutage: OnOutage): Promise<SampleTraffic> {
     const { connect } = await import('../../sdk/connect.ts');
@@ -138,7 +137,7 @@ export class SampleTraffic {
     this.#writing.delete(key);
   }
 
-  /** @returns why it failed */
+  /** @returns the error message, if it failed */
   async #counted(operation: () => Promise<unknown>): Promise<string | undefined> {
     try {
       await operation();

@@ -1,8 +1,7 @@
 /**
- * `cachectl dev` on a terminal: a live picture of the cluster, and keys that hurt it.
+ * `cachectl dev` on a terminal: a live view of the cluster, and keys that inject faults.
  *
- * The terminal is given back as it was, however this ends: at the end of `play`, and else when the
- * process exits.
+ * The terminal is always restored: at the end of `play`, or else when the process exits.
  */
 import { plural } from '../../model/few.ts';
 import { CachectlError } from '../../model/errors.ts';
@@ -18,11 +17,11 @@ import { picture } from './picture.ts';
 import { SampleTraffic } from './sample-traffic.ts';
 import { inSeconds, Story } from './story.ts';
 
-const LOOK_MS = 500;
+const POLL_MS = 500;
 const FREEZE_MS = 5000;
 const PARTITION_MS = 8000;
 const STORY_LINES = 8;
-/** What is missing for longer is no longer a matter of starting. */
+/** After this long, an unhealthy cluster is no longer shown as starting. */
 const STARTS_US_MAX = 10_000_000;
 const CTRL_C = '\u0003';
 
@@ -30,21 +29,21 @@ export class DevSession {
   readonly #cluster: LocalCluster;
   readonly #admin: AdminLine;
   readonly #story = new Story();
-  /** By a key, and not seen to end yet. */
+  /** Processes killed with a key, whose exit has not been seen yet. */
   readonly #killed = new Set<string>();
   #region: LiveRegion | undefined;
   #sight: Sight | undefined;
-  /** Whether all shards have had their copies once. */
+  /** Whether the cluster has been healthy once, or its start-up time has passed. */
   #hasStarted = false;
   #firstSeenUs: number | undefined;
   #trouble: string | undefined;
   #traffic: SampleTraffic | undefined;
-  /** A node may have none of its shards yet: they are spread once the cluster is whole. */
+  /** Whether to rebalance once the cluster is healthy, because a node may have no shards. */
   #isToRebalance = true;
   readonly #onKeys = (keys: string) => {
     for (const key of keys) this.#onKey(key);
   };
-  readonly #giveBack = () => this.#restoreTerminal();
+  readonly #onExit = () => this.#restoreTerminal();
 
   constructor(cluster: LocalCluster) {
     this.#cluster = cluster;
@@ -53,21 +52,21 @@ export class DevSession {
     this.#admin = new AdminLine(meta, cluster.token);
   }
 
-  /** Until `stopped`, or until `q` or Ctrl-C, which come as the signal that Ctrl-C is elsewhere. */
+  /** Runs until `stopped`. The terminal is in raw mode, so `q` and Ctrl-C raise SIGINT here. */
   async play(stopped: Promise<void>): Promise<void> {
     const { stdin, stdout } = process;
-    process.once('exit', this.#giveBack);
+    process.once('exit', this.#onExit);
     stdin.setRawMode(true).setEncoding('utf8').on('data', this.#onKeys).resume();
     this.#region = new LiveRegion(stdout);
     const end = stopped.then(() => 'stopped' as const);
     try {
-      while ((await Promise.race([this.#look(), end])) !== 'stopped') {
+      while ((await Promise.race([this.#poll(), end])) !== 'stopped') {
         this.#draw();
-        await Promise.race([pause(LOOK_MS), end]);
+        await Promise.race([pause(POLL_MS), end]);
       }
     } finally {
       this.#restoreTerminal();
-      process.off('exit', this.#giveBack);
+      process.off('exit', this.#onExit);
       this.#admin.close();
       await this.#traffic?.stop();
     }
@@ -81,7 +80,7 @@ export class DevSession {
     this.#region = undefined;
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     try {
       this.#sight = await this.#admin.look();
       this.#firstSeenUs ??= clock.monotonicUs();
@@ -140,13 +139,13 @@ export class DevSession {
     this.#draw();
   }
 
-  /** Words of a part, or for whoever watches. */
+  /** Adds a message to the event log, such as the output of a child process. */
   tell(message: string): void {
     for (const line of message.split('\n')) this.#story.tell(line);
     this.#draw();
   }
 
-  /** A part has ended, by a key or by somebody else. */
+  /** Handles the exit of a child process, whatever caused it. */
   ended({ name }: LocalPart, how: string): void {
     if (!this.#killed.delete(name)) this.#story.hurt(name, `exited (${how})`);
     this.#draw();
@@ -178,7 +177,7 @@ export class DevSession {
     this.#isToRebalance = true;
   }
 
-  /** Any node that serves writes now, and that nothing was done to. */
+  /** A random node that has primaries and no injected fault. */
   #primary(): LocalPart | undefined {
     const serving = this.#sight?.status.nodes.filter((node) => node.isAlive && node.primaries > 0);
     const names = new Set(serving?.map(({ name }) => name));
@@ -224,7 +223,7 @@ export class DevSession {
       this.#isToRebalance = false;
       if (begun > 0) this.#story.tell(`rebalancing: ${plural(begun, 'move')}`);
     } catch (error) {
-      // It has changed since it was looked at: the next look plans anew.
+      // The cluster changed after the plan was made; the next poll plans again.
       if (!(error instanceof CachectlError && error.code === 'ERR_CACHECTL_CONFLICT')) throw error;
     }
   }

@@ -1,6 +1,6 @@
 /**
- * What has happened of late, in lines: what was done here, and what the cluster made of it. Events
- * of one kind that come together are one line, and a failover is told by its receipts.
+ * The event log of the live view: injected faults, and the cluster's reactions. Events of one kind
+ * from the same poll share a line, and a failover is described from its receipts.
  */
 import { plural } from '../../model/few.ts';
 import { lossOfReceipts, mayHaveLost } from '../../meta/admin/receipt-words.ts';
@@ -17,8 +17,8 @@ type Receipt = Sight['receipts'][number];
 const wallMs = (): number => Math.floor(clock.wallUs() / 1000);
 
 const LINES_MAX = 100;
-/** Told by receipts, or seen in the table. */
-const UNTOLD = new Set([
+/** Events that the receipts or the table already show. */
+const OMITTED = new Set([
   'shard.failover',
   'shard.failover.planned',
   'shard.switch',
@@ -31,14 +31,14 @@ export class Story {
   #lastEvent: number | undefined;
   #lastEpoch = 0;
 
-  /** The newest last. */
+  /** The most recent lines, oldest first. */
   last(count: number): readonly StoryLine[] {
     return this.#lines.slice(-count);
   }
 
   tell(words: string, atMs = wallMs()): void {
     const lines = [...this.#lines, { atMs, words }];
-    // The cluster tells of what it did a moment later.
+    // Sorted, because the cluster's events arrive late.
     this.#lines = lines.toSorted((one, other) => one.atMs - other.atMs).slice(-LINES_MAX);
   }
 
@@ -48,27 +48,27 @@ export class Story {
     this.tell(`${node} ${how}`);
   }
 
-  /** Takes note of what is new; what was before the first look is not told. */
+  /** Logs the new events and failovers. The first call only sets the baseline. */
   see({ events, receipts }: Pick<Sight, 'events' | 'receipts'>): void {
     const epoch = Math.max(this.#lastEpoch, ...receipts.map((receipt) => receipt.epoch));
     if (this.#lastEvent !== undefined) {
-      this.#tellEvents(events.filter(({ number }) => number > (this.#lastEvent ?? 0)).toReversed());
-      this.#tellFailovers(receipts.filter((receipt) => receipt.epoch > this.#lastEpoch));
+      this.#logEvents(events.filter(({ number }) => number > (this.#lastEvent ?? 0)).toReversed());
+      this.#logFailovers(receipts.filter((receipt) => receipt.epoch > this.#lastEpoch));
     }
     this.#lastEpoch = epoch;
     this.#lastEvent = Math.max(this.#lastEvent ?? 0, ...events.map(({ number }) => number));
   }
 
-  #tellEvents(events: Sight['events']): void {
-    const told = events.filter(({ operation }) => !UNTOLD.has(operation));
-    for (const [operation, same] of Map.groupBy(told, (event) => event.operation)) {
+  #logEvents(events: Sight['events']): void {
+    const shown = events.filter(({ operation }) => !OMITTED.has(operation));
+    for (const [operation, same] of Map.groupBy(shown, (event) => event.operation)) {
       const [{ atMs, subject, words }] = same;
       const only = words === '' ? subject : `${subject}: ${words}`;
       this.tell(`${operation} ${same.length === 1 ? only : `×${same.length}`}`, atMs);
     }
   }
 
-  #tellFailovers(receipts: readonly Receipt[]): void {
+  #logFailovers(receipts: readonly Receipt[]): void {
     const failovers = receipts.filter(({ kind }) => kind === 'failover');
     const key = ({ epoch, oldPrimaryName }: Receipt) => `${epoch} ${oldPrimaryName ?? ''}`;
     for (const group of Map.groupBy(failovers, key).values()) {

@@ -1,8 +1,8 @@
 /**
- * What `doctor` makes of what is known of a cluster: a row for each thing that can be wrong.
+ * The checks of `doctor`, each computed from the facts gathered about a cluster.
  *
- * A failure is what users notice, or would at the next fault. A warning is what leads there, or a
- * check that could not be made: nothing is ok for lack of data.
+ * A failure is something that users notice, or would at the next fault. A warning is something that
+ * leads to one, or a check that could not be made: missing data never gives `ok`.
  */
 import { CachectlError } from '../../model/errors.ts';
 import { FIRST_FEATURE_VERSION, hasFeature } from '../../model/features.ts';
@@ -34,7 +34,7 @@ export interface Check {
   readonly check: string;
   readonly result: 'ok' | 'warning' | 'failure';
   readonly finding: string;
-  /** Null: there is nothing to do. */
+  /** Null if no action is needed. */
   readonly remedy: string | null;
 }
 
@@ -42,21 +42,21 @@ export interface Facts {
   readonly nowMs: number;
   readonly status: ClusterStatus;
   readonly shards: readonly ShardView[];
-  /** Copies that each shard is to have beside its primary. */
+  /** The desired number of replicas per shard. */
   readonly replicas: number;
   readonly plan: Plan;
   readonly tenants: readonly TenantView[];
-  /** Undefined: the meta peers do not tell. */
+  /** Undefined if the meta peers are too old to report it. */
   readonly usage: readonly TenantLoadView[] | undefined;
   readonly versions: VersionsFound;
   readonly stoppedProxies: readonly string[];
-  /** By name, of the nodes that are up; or why one could not be asked. */
+  /** For each node that is up, by name: its probe, or why that failed. */
   readonly probes: ReadonlyMap<string, Probe | Error>;
 }
 
-/** Entries of the log; a peer that keeps up lacks a few. */
+/** In log entries. A healthy peer lags by only a few. */
 const BEHIND_MAX = 1000;
-/** Each change of the metadata waits for it, a failover included. */
+/** Every metadata change waits for a log sync, including a failover. */
 const SYNC_WARNING_MS = 100;
 const SYNC_FAILURE_MS = 1000;
 const LAG_WARNING_MS = 1000;
@@ -141,7 +141,7 @@ function okWhereUp(check: string, finding: string, status: ClusterStatus): Check
   return ok(check, down.length === 0 ? finding : `${finding} (not checked: ${few(down)})`);
 }
 
-/** The same for a check that rests on heartbeats. */
+/** Like `okWhereUp`, for a check that depends on heartbeats. */
 function okIfReported(check: string, finding: string, status: ClusterStatus): Check {
   const reason = unreported(status);
   return reason === undefined ? okWhereUp(check, finding, status) : unknown(check, reason);
@@ -174,7 +174,7 @@ function certificates({ status: { certificates: all }, nowMs }: Facts): Check[] 
   return [(hasExpired ? failure : warning)(check, finding, problems[0].remedy)];
 }
 
-/** That of the leader: what another peer's disk holds up is seen as its lag. */
+/** Checks only the leader's disk. A follower's slow disk shows as its lag. */
 function disk({ status: { leader, leaderSyncMs } }: Facts): Check {
   const check = 'meta disk';
   const finding = `${leader ?? 'the leader'} syncs its log in ${roughTime(leaderSyncMs)}`;
@@ -320,8 +320,8 @@ function lag({ status, shards, replicas }: Facts): Check {
   const remedy =
     'A failover now would lose that much of the recent writes. Check the load of the node, and ' +
     'its network link to the primary.';
-  const tell = worstMs < LAG_FAILURE_MS ? warning : failure;
-  return tell(check, `${roughTime(worstMs)} on ${where}`, remedy);
+  const severity = worstMs < LAG_FAILURE_MS ? warning : failure;
+  return severity(check, `${roughTime(worstMs)} on ${where}`, remedy);
 }
 
 function balance({ plan, status }: Facts): Check {
@@ -339,7 +339,7 @@ interface Quota {
   readonly tenant: string;
   readonly part: number;
   readonly words: string;
-  /** Over it, calls are refused; of memory, old keys give way. */
+  /** Whether exceeding it refuses requests. A memory quota evicts keys instead. */
   readonly refuses: boolean;
 }
 
@@ -442,7 +442,7 @@ function clocks({ status, probes }: Facts): Check {
   return unprobed(check, [...probes]) ?? okWhereUp(check, finding, status);
 }
 
-/** The warning for those of the nodes that could not be asked, if there are any. */
+/** A warning about the nodes that could not be probed, if any. */
 function unprobed(
   check: string,
   probes: ReadonlyArray<readonly [name: string, probe: Probe | Error]>,

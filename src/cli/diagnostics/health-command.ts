@@ -18,7 +18,7 @@ const settings = {
 export const healthFlags = { ...flagsOf(settings), ...adminFlags };
 
 export abstract class HealthCommand extends AdminCommand {
-  /** @throws {CachectlError} without a leader, one that says whether the cache is serving */
+  /** @throws {CachectlError} if no leader answers; the error says whether the cache is serving */
   protected async askStatus(flags: Readonly<Record<string, unknown>>): Promise<ClusterStatus> {
     const target = targetOf(flags);
     const { nodes } = readSettings(settings, { flags, environment: process.env });

@@ -1,7 +1,7 @@
 /**
- * Support for the troubleshooting commands.
+ * Support for the troubleshooting commands: `status`, `doctor`, `why` and `top`. They combine the
+ * meta leader's view with direct queries to the nodes. Without a leader, `status` and `doctor`
+ * still ask the nodes whether the cache is serving. Missing data is reported as unknown.
  *
- * Reading order: `health-command.ts` with `outage.ts` and `known-nodes.ts` (without a meta leader),
- * `node-probe.ts` (queries a node directly), `diagnosis.ts` with `cross-slot-advice.ts` and
- * `stopped-proxies.ts` (`doctor`), `key-facts.ts` and `key-report.ts` (`why`), `load-picture.ts` (`top`).
+ * Start with `health-command.ts` and `diagnosis.ts`.
  */

@@ -1,4 +1,4 @@
-/** What the node that serves a key knows of it, and why it may have lost it. */
+/** Asks a key's primary about the key, and about evictions and expiries that may explain a miss. */
 import { CachectlError } from '../../model/errors.ts';
 import { readInfo } from '../../tools/load/exchange.ts';
 import { type Reply, ReplyError, replyText } from '../../base/resp/index.ts';
@@ -9,14 +9,14 @@ interface KeyFacts {
   readonly type: string;
   /** Null: it does not expire. */
   readonly ttlMs: number | null;
-  /** Bytes with what is kept beside the value. */
+  /** Memory use, including overhead. */
   readonly bytes: number;
   readonly idleSeconds: number;
-  /** The eviction policy's estimate of how often it was used of late; null: the policy has none. */
+  /** The eviction policy's estimate of its recent use; null if the policy keeps none. */
   readonly frequency: number | null;
 }
 
-/** What went of all keys of the tenant at this node, since it started. */
+/** The tenant's keys that this node has removed since it started. */
 export interface Losses {
   readonly evicted: number;
   readonly expired: number;
@@ -30,16 +30,16 @@ export interface Answer {
 }
 
 /**
- * Undefined where the node does not serve the key any more.
+ * Undefined if the node no longer serves the key.
  *
- * @throws {CachectlError} where it cannot be asked
+ * @throws {CachectlError} if the node cannot be queried
  */
 export async function askForKey(
   owner: ListedNode,
   caller: Caller,
   key: string,
 ): Promise<Answer | undefined> {
-  // How warm the key is comes first: the other questions may count as uses of it.
+  // Ask for frequency and idle time first: the other commands may count as accesses.
   const replies = await askNode(owner, caller, [
     ['OBJECT', 'FREQ', key],
     ['OBJECT', 'IDLETIME', key],
@@ -48,19 +48,19 @@ export async function askForKey(
     ['MEMORY', 'USAGE', key],
     ['INFO', 'server', 'stats'],
   ]);
-  const [frequency, idle, type, ttl, bytes, told] = replies;
+  const [frequency, idle, type, ttl, bytes, infoReply] = replies;
   if (type instanceof ReplyError) {
     if (type.text.startsWith('MOVED ')) return undefined;
     throw new CachectlError('ERR_CACHECTL_FAILED', `the primary replied: ${type.text}`);
   }
-  const info = readInfo(told);
+  const info = readInfo(infoReply);
   const losses = {
     evicted: Number(info.get('evicted_keys')),
     expired: Number(info.get('expired_keys')),
     uptimeSeconds: Number(info.get('uptime_in_seconds')),
   };
   const ttlMs = Number(ttl);
-  // It may have expired between two of the questions.
+  // The key may have expired between two of the commands.
   const isMissing = type === 'none' || ttlMs === -2 || bytes === null;
   if (isMissing) return { key: null, losses };
   return {

@@ -1,4 +1,4 @@
-/** What `why` tells of a key, for people. */
+/** The text report of `why`. */
 import { formatAddress } from '../../model/quantities.ts';
 import type { CopyView, NodeView, ReceiptView, ShardView } from '../../meta/admin/index.ts';
 import { lossOfShard, reasonsFor } from '../../meta/admin/key-words.ts';
@@ -9,7 +9,7 @@ export interface Whereabouts {
   readonly key: string;
   readonly slot: number;
   readonly shard: ShardView;
-  /** Null: nobody serves the shard. */
+  /** Null if no node serves the shard. */
   readonly owner: NodeView | null;
 }
 
@@ -17,7 +17,7 @@ export function keyInWords(found: Whereabouts, answer: Answer | null, reasons: r
   const { key, slot, shard, owner } = found;
   const facts = answer?.key ?? null;
   const state = answer === null ? 'unknown' : facts === null ? 'missing' : 'there';
-  const replicas = shard.copies.filter(({ role }) => role !== 'primary').map(replicaInWords);
+  const replicas = shard.copies.filter(({ role }) => role !== 'primary').map(describeReplica);
   const lines: Array<readonly [string, string]> = [
     ['key', `${key}: ${state}`],
     ['slot', `${slot}, in shard ${shard.id} (${shard.slotFirst}-${shard.slotLast})`],
@@ -38,18 +38,18 @@ export function keyInWords(found: Whereabouts, answer: Answer | null, reasons: r
     );
   }
   const width = Math.max(...lines.map(([title]) => title.length));
-  const words = lines.map(([title, text]) => `${title.padEnd(width)}  ${text}`);
-  if (reasons.length === 0) return words.join('\n');
-  return [...words, '', 'Why it may be missing:', ...reasons.map((one) => `- ${one}`)].join('\n');
+  const rows = lines.map(([title, text]) => `${title.padEnd(width)}  ${text}`);
+  if (reasons.length === 0) return rows.join('\n');
+  return [...rows, '', 'Why it may be missing:', ...reasons.map((one) => `- ${one}`)].join('\n');
 }
 
-function replicaInWords(copy: CopyView): string {
+function describeReplica(copy: CopyView): string {
   const lagMs = lagOf(copy);
   const lag = lagMs === undefined || !copy.isAlive ? '' : `, lag ${roughTime(lagMs)}`;
   return `${copy.name} ${copyState(copy)}${lag}`;
 }
 
-/** @param receipts of its shard, the newest first */
+/** @param receipts those of the key's shard, newest first */
 export function reasonsWhy(
   { owner }: Whereabouts,
   { evicted, expired, uptimeSeconds }: Losses,

@@ -56,7 +56,7 @@ export function rememberNodes(target: ClusterTarget, status: ClusterStatus): voi
     writeFileSync(`${path}.${process.pid}`, JSON.stringify([...all].slice(-CLUSTERS_MAX)));
     renameSync(`${path}.${process.pid}`, path);
   } catch {
-    // The command has done its work.
+    // The cache is optional, and the command itself succeeded.
   }
 }
 

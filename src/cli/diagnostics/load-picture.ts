@@ -1,4 +1,4 @@
-/** What `top` shows: how busy nodes, tenants and shards are, and what came of it since the last look. */
+/** The report of `top`: the load of nodes, tenants and shards, with rates since the last sample. */
 import { few } from '../../model/few.ts';
 import type {
   LatencyView,
@@ -19,8 +19,7 @@ export interface Look {
 
 interface Rates {
   /**
-   * The share of reads since the last look that were hits; null: there were none, or nodes have
-   * come or gone.
+   * The hit rate since the last sample; null if there were no reads, or the counters were reset.
    */
   readonly hitRate: number | null;
   readonly evictedPerSecond: number | null;
@@ -48,19 +47,19 @@ const NO_LATENCY: LatencyView = { get: null, set: null };
 const UNKNOWN: Rates = { hitRate: null, evictedPerSecond: null };
 
 /**
- * The busiest of each kind, the busiest first.
+ * The busiest nodes, tenants and shards, in descending order.
  *
- * @param before undefined: this is the first look
+ * @param before undefined for the first sample
  */
 export function pictureOf(before: Look | undefined, now: Look, limit: number): LoadPicture {
   const seconds = before === undefined ? 0 : (now.atMs - before.atMs) / 1000;
   const nodesBefore = new Map(before?.usage.nodes.map((node) => [node.name, node]));
   const tenantsBefore = new Map(before?.usage.tenants.map((one) => [one.tenant, one]));
-  // A tenant's counters are sums over the nodes: with one that begins anew they tell nothing.
+  // A tenant's counters are sums over the nodes, so they are invalid if one restarted or left.
   const nodesNow = new Map(now.usage.nodes.map((node) => [node.name, node]));
   const isSteady = [...nodesBefore.values()].every((node) => {
     const same = nodesNow.get(node.name);
-    return same !== undefined && hasGoneOn(node, same);
+    return same !== undefined && isMonotonic(node, same);
   });
   return {
     nodes: busiest(now.usage.nodes, limit).map((node) => ({
@@ -97,12 +96,12 @@ function busiest<T extends { readonly opsPerSecond: number }>(all: readonly T[],
   return all.toSorted((one, other) => other.opsPerSecond - one.opsPerSecond).slice(0, limit);
 }
 
-function hasGoneOn(before: Counters, now: Counters): boolean {
+function isMonotonic(before: Counters, now: Counters): boolean {
   return now.hits >= before.hits && now.misses >= before.misses && now.evicted >= before.evicted;
 }
 
 function ratesBetween(before: Counters | undefined, now: Counters, seconds: number): Rates {
-  if (before === undefined || seconds <= 0 || !hasGoneOn(before, now)) return UNKNOWN;
+  if (before === undefined || seconds <= 0 || !isMonotonic(before, now)) return UNKNOWN;
   const hits = now.hits - before.hits;
   const reads = hits + now.misses - before.misses;
   return {
@@ -163,7 +162,7 @@ export function loadReport({ nodes, tenants, shards }: LoadPicture): Report & {
   };
 }
 
-/** Says which members a report of the load leaves out. */
+/** A warning about the members that a load report omits. */
 export function silenceOf({
   silentNodes,
 }: {

@@ -1,4 +1,4 @@
-/** What a node says of itself when it is asked directly, as a client would. */
+/** Queries a node directly, as a client would. */
 import { CachectlError } from '../../model/errors.ts';
 import { exchange, readInfo } from '../../tools/load/exchange.ts';
 import { type Reply, ReplyError } from '../../base/resp/index.ts';
@@ -19,17 +19,17 @@ export interface Caller {
 }
 
 export interface Probe {
-  /** It answers whoever reaches it. */
+  /** Whether it accepts unauthenticated clients. */
   readonly isOpen: boolean;
-  /** By how much its clock is ahead of the one here; wrong by half of `tookMs` at most. */
+  /** How far its clock is ahead of the local one, with an error of at most half of `tookMs`. */
   readonly aheadMs: number;
   readonly tookMs: number;
 }
 
 /**
- * The replies to commands, sent by a tenant if the caller has a secret.
+ * Sends commands, after `AUTH` if the caller has a secret, and returns their replies.
  *
- * @throws {CachectlError} where the node cannot be reached, or does not let the caller in
+ * @throws {CachectlError} if the node is unreachable, or refuses the credentials
  */
 export async function askNode(
   node: ListedNode,
@@ -48,7 +48,7 @@ export async function askNode(
   return replies.slice(greeting.length);
 }
 
-/** @throws {CachectlError} the same */
+/** @throws {CachectlError} as `askNode` does */
 export async function probeNode(node: ListedNode, caller: Caller): Promise<Probe> {
   const ask = async (who: Caller) => {
     const sentMs = clock.wallUs() / 1000;

@@ -101,13 +101,13 @@ async function findNodes(
   answerMs: number,
 ): Promise<Directory> {
   const remembered = directorySchema.safeParse(rememberedNodes(target)).data;
-  const told = answerMs === 0 ? undefined : await askPeers(runtime, target, answerMs);
-  if (told === undefined || told.nodes.length === 0)
+  const reported = answerMs === 0 ? undefined : await askPeers(runtime, target, answerMs);
+  if (reported === undefined || reported.nodes.length === 0)
     return remembered ?? { clusterId: '', nodes: [] };
   // Only a leader knows the TLS ports.
   const tlsPorts = new Map(remembered?.nodes.map(({ name, tlsPort }) => [name, tlsPort]));
-  const nodes = told.nodes.map((node) => ({ ...node, tlsPort: tlsPorts.get(node.name) }));
-  return { ...told, nodes: nodes.toSorted((one, other) => (one.name < other.name ? -1 : 1)) };
+  const nodes = reported.nodes.map((node) => ({ ...node, tlsPort: tlsPorts.get(node.name) }));
+  return { ...reported, nodes: nodes.toSorted((one, other) => (one.name < other.name ? -1 : 1)) };
 }
 
 async function askPeers(

@@ -1,4 +1,4 @@
-/** Arguments that are numbers. */
+/** Numeric positional arguments. */
 import { Args } from '@oclif/core';
 import { asShardId, type ShardId } from '../../model/ids.ts';
 import { badValue, count, duration, type Range } from './kinds.ts';

@@ -4,8 +4,8 @@ import { CachectlError } from '../../model/errors.ts';
 export const yesFlag = Flags.boolean({ char: 'y', summary: 'Skip the confirmation.' });
 
 /**
- * Asks before something is destroyed. `--yes` answers; where nobody can be asked, the operation is
- * refused with exit code 7.
+ * Asks for confirmation of a destructive operation, unless `--yes` is given. Without a terminal,
+ * the operation is refused with exit code 7.
  */
 export async function confirmOrRefuse(question: string, flags: { yes: boolean }): Promise<void> {
   if (flags.yes) return;
@@ -27,7 +27,7 @@ export function promptContext(): { output: NodeJS.WritableStream; signal: AbortS
   return { output: process.stderr, signal: end.signal };
 }
 
-/** Whether there is somebody to ask. */
+/** Whether the command is interactive. */
 export function canPrompt(): boolean {
   return process.stdin.isTTY && process.stderr.isTTY && process.env['CI'] === undefined;
 }

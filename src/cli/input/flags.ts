@@ -1,4 +1,4 @@
-/** Flags of oclif for kinds of value, such as `ttl: durationFlag({ min: 1 })({ summary: '…' })`. */
+/** oclif flags for each kind of value: `ttl: durationFlag({ min: 1 })({ summary: '…' })`. */
 import { Flags } from '@oclif/core';
 import { asShardId, type ShardId } from '../../model/ids.ts';
 import type { Address } from '../../base/runtime/index.ts';
@@ -37,7 +37,7 @@ export const shardFlag = Flags.custom<ShardId>({
   helpValue: shardNumber.label,
 });
 
-/** The time that was so many milliseconds ago, since 1970. */
+/** The Unix time in milliseconds that lies this far in the past. */
 export function timeBefore(milliseconds: number): number {
   return Math.max(0, Math.floor(clock.wallUs() / 1000) - milliseconds);
 }
@@ -61,7 +61,7 @@ export const addressFlag = Flags.custom<Address>({
 /** Bytes. */
 export const sizeFlag = (range?: Range) => numberFlag(size(range));
 
-/** A number of a kind, or `none`, which takes a limit away: null. */
+/** A number of the given kind, or `none`, which parses to null and removes the limit. */
 export const limitFlag = (kind: Kind<number>) =>
   Flags.custom<number | null>({
     parse: orRefuse<number | null>({

@@ -1,7 +1,7 @@
 /**
- * User input: flags, arguments, environment variables, files and prompts.
+ * User input: flags, arguments, environment variables, files and prompts. A `Kind` defines how one
+ * type of value is parsed and printed, so that every source accepts the same syntax and gives the
+ * same errors. A setting has one name as a flag, a variable and a file entry.
  *
- * Reading order: `kinds.ts` (how each type of value is parsed and printed), `flags.ts` and `arguments.ts`
- * (those types for oclif), `settings.ts` with `settings-file.ts` (one name for a flag, a variable and a
- * file entry), `input.ts` (files and standard input), `confirm.ts`.
+ * Start with `kinds.ts` and `settings.ts`.
  */

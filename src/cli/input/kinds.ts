@@ -1,4 +1,4 @@
-/** The kinds of value that settings and flags have: how each is read, written and described. */
+/** The kinds of value that settings and flags have: how each is parsed, formatted and described. */
 import { CachectlError } from '../../model/errors.ts';
 import { ADDRESS_FORM, formatAddress, parseAddress } from '../../model/quantities.ts';
 import type { Kind } from '../../model/setting-kinds.ts';
@@ -56,7 +56,7 @@ export const address: Kind<Address> = {
   format: formatAddress,
 };
 
-/** The address of a server that is sent something. */
+/** An HTTP or HTTPS URL without credentials. */
 export const webAddress: Kind<string> = {
   label: '<url>',
   form: 'a URL such as http://127.0.0.1:4318',
@@ -64,7 +64,7 @@ export const webAddress: Kind<string> = {
   format: (value) => value,
 };
 
-/** One or more, with commas between them. */
+/** A comma-separated list of one or more addresses. */
 export const addresses: Kind<readonly Address[]> = {
   label: '<host:port,…>',
   form: `${ADDRESS_FORM}, or a comma-separated list of them`,

@@ -1,4 +1,7 @@
-/** A file of settings, such as `memory: 64mb`. Apart from `settings.ts`: few commands read one. */
+/**
+ * Reads a YAML file of settings. Separate from `settings.ts`, so that most commands skip loading
+ * it.
+ */
 import { readFileSync } from 'node:fs';
 import { LineCounter, isMap, isNode, isScalar, isSeq, parseDocument } from 'yaml';
 import { CachectlError } from '../../model/errors.ts';
@@ -23,7 +26,7 @@ export function settingsInFile(path: string, settings: Settings): ReadonlyMap<st
   }
   const lines = new LineCounter();
   const lineOf = (offset: number) => lines.linePos(offset).line;
-  // With this schema every value is the text that stands there: a secret of digits keeps its zeros.
+  // The failsafe schema keeps every value a string, so a numeric secret keeps its leading zeros.
   const { contents, errors } = parseDocument(text, { lineCounter: lines, schema: 'failsafe' });
   if (errors.length > 0) throw refuse(`:${lineOf(errors[0].pos[0])}: ${errors[0].message}`);
   if (contents === null) {
@@ -53,14 +56,14 @@ export function settingsInFile(path: string, settings: Settings): ReadonlyMap<st
   return entries;
 }
 
-/** A list of values is one value with commas. */
+/** A list becomes one comma-separated value. */
 function textOf(value: unknown): string | undefined {
   if (isScalar(value)) return String(value.value);
   if (!isSeq(value) || !value.items.every((item) => isScalar(item))) return undefined;
   return value.items.map((item) => String(item.value)).join(',');
 }
 
-/** In the file's text; undefined where a node has no place of its own. */
+/** The offset of a YAML node in the file, if it has one. */
 function startOf(node: unknown): number | undefined {
   return isNode(node) ? node.range?.[0] : undefined;
 }

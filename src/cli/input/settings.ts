@@ -1,8 +1,8 @@
 /**
- * Settings that can be given as a flag, in the environment or in a file, by one name: `memory` is
- * `--memory`, `CACHECTL_MEMORY`, and `memory:` in YAML. A secret may stand in a file of its own, which
- * `CACHECTL_SECRET_FILE` names. The flag wins over the environment, that
- * over the file, and that over the default. A value that is not allowed is refused, never bent.
+ * Settings that have one name as a flag, a variable and a file entry: `memory` is `--memory`,
+ * `CACHECTL_MEMORY`, and `memory:` in YAML. A secret can also be read from a file, named by a
+ * variable such as `CACHECTL_SECRET_FILE`. The precedence is flag, environment, file, default. An
+ * invalid value is rejected, never adjusted.
  */
 import { readFileSync } from 'node:fs';
 import { Flags, type Interfaces } from '@oclif/core';
@@ -12,15 +12,15 @@ import { badValue, type Kind } from './kinds.ts';
 export interface Setting<T, Default extends T | undefined = T | undefined> {
   readonly kind: Kind<T>;
   readonly summary: string;
-  /** Undefined: nothing, or chosen at the start, as the summary says. */
+  /** Undefined if there is none, or it is chosen at start-up; the summary says which. */
   readonly default: Default;
-  /** Under which heading the help shows it. */
+  /** The heading under which the help lists it. */
   readonly group?: string;
   /** Its flag takes no value: `--name`, or `--no-name`. */
   readonly isSwitch?: boolean;
-  /** Not a flag: other users of the machine see the flags of a process. */
+  /** A secret has no flag, because other users of the machine can see a process's arguments. */
   readonly secret?: boolean;
-  /** A part of it may be secret: it is never shown, though it may be a flag. */
+  /** It may contain a secret, so errors never show its value. It still has a flag. */
   readonly isConfidential?: boolean;
 }
 
@@ -40,7 +40,7 @@ export function setting<T, Default extends T | undefined>(
 export const environmentName = (name: string): string =>
   `CACHECTL_${name.replaceAll('-', '_').toUpperCase()}`;
 
-/** Their values stay text here, so that one place reads all sources. */
+/** The oclif flags for settings. Values stay strings, so that `readSettings` parses all sources. */
 export function flagsOf(
   settings: Settings,
 ): Record<string, Interfaces.OptionFlag<string | undefined> | Interfaces.BooleanFlag<boolean>> {
@@ -62,28 +62,28 @@ export function flagsOf(
   );
 }
 
-/** Where settings may have been given. */
+/** The sources of settings. */
 export interface Sources {
   readonly flags: Readonly<Record<string, unknown>>;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** What `settingsInFile` found. */
+  /** The result of `settingsInFile`. */
   readonly file?: ReadonlyMap<string, FileEntry>;
 }
 
-/** A setting as it stands in a file. */
+/** A setting in a file. */
 export interface FileEntry {
   readonly text: string;
-  /** For messages: where in which file. */
+  /** The file and line, for error messages. */
   readonly place: string;
 }
 
 /**
- * What Kubernetes puts into the environment of each container for a Service: one that is called
- * `cachectl-replication` sets `CACHECTL_REPLICATION_PORT`.
+ * Kubernetes sets such variables for each Service: one named `cachectl-replication` sets
+ * `CACHECTL_REPLICATION_PORT`.
  */
 const SERVICE_ADDRESS = /^(?:tcp|udp|sctp):\/\/\S+:\d+$/;
 
-/** Whether a variable is no setting but the address of a Service; that is said. */
+/** Whether a variable holds the address of a Service instead of a setting. If so, it warns. */
 function isOfService(text: string | undefined, variable: string, kind: Kind<unknown>): boolean {
   if (text === undefined || !SERVICE_ADDRESS.test(text) || kind.parse(text) !== undefined) {
     return false;
@@ -93,7 +93,7 @@ function isOfService(text: string | undefined, variable: string, kind: Kind<unkn
   return true;
 }
 
-/** The settings in the file at `path`, if one is named. Without one its reader is not loaded. */
+/** The settings in the file at `path`, if any. The YAML parser is loaded only then. */
 export async function fileOf(
   path: string | undefined,
   settings: Settings,
@@ -104,9 +104,9 @@ export async function fileOf(
 }
 
 /**
- * What was given, from the source that wins; what was not given is left out.
+ * The settings that were given, each from the source with the highest precedence.
  *
- * @throws {CachectlError} `ERR_CACHECTL_VALUE` for a bad value
+ * @throws {CachectlError} `ERR_CACHECTL_VALUE` for an invalid value
  */
 export function readSettings<S extends Settings>(settings: S, sources: Sources): Values<S> {
   const values: Record<string, unknown> = {};
@@ -129,9 +129,9 @@ export function readSettings<S extends Settings>(settings: S, sources: Sources):
 }
 
 /**
- * A secret stands in the variable, or in a file that `…_FILE` names, as Docker and Kubernetes give it.
+ * Reads a secret from its variable or, as Docker and Kubernetes provide it, from `…_FILE`.
  *
- * @throws {CachectlError} `ERR_CACHECTL_VALUE` where there are both, or the file has none
+ * @throws {CachectlError} `ERR_CACHECTL_VALUE` if both are set, or the file is unreadable or empty
  */
 function secretOf(
   variable: string,

@@ -1,7 +1,7 @@
 /**
- * Colours for people, from chalk, which knows what each terminal can show. `chalk` is for standard
- * output, `chalkStderr` for standard error. NO_COLOR wins over all else. A command that colours a word
- * or two does so by `paint.ts`.
+ * Terminal colours from chalk, which detects what each stream supports: `chalk` for stdout and
+ * `chalkStderr` for stderr. NO_COLOR takes precedence over everything else. To colour only a word
+ * or two, use `paint.ts`.
  */
 import chalk, { chalkStderr } from 'chalk';
 

@@ -1,7 +1,6 @@
 /**
- * Command output: data on stdout in the requested format, messages on stderr.
+ * Command output. A command builds one `Report`, with data for programs and a view for people, and
+ * it is rendered in the requested format. Data goes to stdout; messages and progress go to stderr.
  *
- * Reading order: `output.ts` (one report), `report-stream.ts` (a series of them), `standard-output.ts`
- * (closed pipes and full disks). For terminals: `wrap.ts`, `paint.ts` and `colours.ts`, `progress.ts`,
- * and `repeatedly.ts` with `pause.ts` (polling).
+ * Start with `output.ts`; `report-stream.ts` handles a series of reports.
  */

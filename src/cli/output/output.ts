@@ -1,6 +1,6 @@
 /**
- * What a command prints: one report, in the form that was asked for. Data goes to stdout, words
- * to stderr, and in `json` and `yaml` every outcome has the same envelope.
+ * Renders a command's report in the requested format. Data goes to stdout and messages to stderr.
+ * In `json` and `yaml`, results and errors have the same envelope.
  */
 import { stripVTControlCharacters } from 'node:util';
 import { ERRORS, type CachectlError } from '../../model/errors.ts';
@@ -13,9 +13,9 @@ interface Column {
   readonly title: string;
   /** Shown with `-o wide` only. */
   readonly wide?: boolean;
-  /** Left out where a terminal has no room for all columns. */
+  /** Omitted if the terminal is too narrow for all columns. */
   readonly givesWay?: boolean;
-  /** Numbers stand at the right, so that they can be compared. */
+  /** For numbers. */
   readonly align?: 'right';
 }
 
@@ -26,9 +26,9 @@ export interface Report {
   readonly data: unknown;
   /** For people: `table` and `wide`. */
   readonly view: string | { readonly columns: readonly Column[]; readonly rows: readonly Row[] };
-  /** For people as well: lines above a table. They are given the columns of the terminal, if any. */
+  /** Lines above the table. The argument is the terminal's width, if there is one. */
   readonly above?: (room: number | undefined) => readonly string[];
-  /** What the things shown are called, one a line: `-o name`. */
+  /** The names of the listed items, for `-o name`. */
   readonly names: readonly string[];
 }
 
@@ -72,9 +72,9 @@ export function envelopeOfError(error: CachectlError, warnings: readonly string[
 }
 
 /**
- * The report in one of the forms, with a newline at its end.
+ * Renders a report, with a final newline.
  *
- * @param room columns of the terminal that shows it
+ * @param room the terminal's width in columns
  */
 export async function render(
   report: Report,
@@ -107,10 +107,10 @@ export async function serialize(envelope: Envelope, format: 'json' | 'yaml'): Pr
 }
 
 /**
- * The data as RFC 4180 has it, a line for each entry. What is no plain value is JSON.
+ * The data as RFC 4180 CSV, one line per entry. Nested values are written as JSON.
  *
- * @param fields what is shown of each, with its name above it; without: those that any of them has
- * @param isBegun they have been named before
+ * @param fields the columns; by default, every field that any entry has
+ * @param isBegun whether the header has already been written
  */
 export function csv(data: unknown, fields = csvFieldsOf(data), isBegun = false): string {
   const cellOf = (value: unknown): string => {
@@ -140,15 +140,15 @@ function entriesOf(data: unknown): object[] {
 
 const GAP = '  ';
 const EMPTY = '-';
-/** Before what has no room beside the other columns. */
+/** The indent of a last column that is moved below its row. */
 const BELOW = '    ';
 
-/** The last column is not made narrower than this. */
+/** The minimum width for wrapping the last column in place. */
 const LAST_MIN = 16;
 
 /**
- * Lines, each with its end. Where a row is longer than there is room, the words in its last column go
- * on below each other, or below the row. Without `room` a row is a line, so that other programs can read it.
+ * Formats a table. If a row is wider than `room`, its last column is wrapped in place or moved
+ * below the row. Without `room` each row is one line, so that programs can parse it.
  */
 export function table(
   columns: readonly Column[],
@@ -178,7 +178,7 @@ export function table(
         const first = line
           .slice(0, last)
           .map((text, at) => pad(text, widths[at], shown[at].column));
-        // The head is a line, whatever goes on below the others.
+        // The header stays on one line.
         const rest = row === 0 || line[last] === EMPTY ? [] : wrap(line[last], room - BELOW.length);
         return `${[first.join(GAP).trimEnd(), ...rest.map((each) => BELOW + each)].join('\n')}\n`;
       }
@@ -202,7 +202,7 @@ function cell(value: string | number | undefined): string {
   return value === undefined || value === '' ? EMPTY : String(value);
 }
 
-/** Columns on a terminal: colours take none. */
+/** The width on a terminal, without colour codes. */
 function width(text: string): number {
   return stripVTControlCharacters(text).length;
 }

@@ -1,10 +1,10 @@
 /**
- * A coloured word in what a command prints. chalk is loaded only where the colour can be seen, so that
- * commands of a script start without it.
+ * Colours a word of output. chalk is loaded only if the colour is visible, so that commands in
+ * scripts start faster.
  */
 import type { ForegroundColorName } from 'chalk';
 
-/** Colours for the health of a cluster, and of what it consists of. */
+/** The colours for the health of a cluster or shard. */
 export const HEALTH_COLOURS = { healthy: 'green', degraded: 'yellow', down: 'red' } as const;
 
 export async function paint(

@@ -1,13 +1,13 @@
-/** Shows that something is under way, where it takes longer than a second and somebody watches. */
+/** Shows a spinner on a terminal, for work that takes longer than a second. */
 import { timers } from '../../base/runtime/node/clock.ts';
 
-const PATIENCE_MS = 1000;
+const DELAY_MS = 1000;
 const FRAME_MS = 100;
 const FRAMES = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'];
 
 const BAR_CELLS = 20;
 
-/** There is one line for progress, and the outermost work has it. */
+/** There is one progress line, and the outermost call owns it. */
 let isLineTaken = false;
 let isPaused = false;
 
@@ -31,9 +31,9 @@ export async function withoutProgress<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-/** @param words asked anew for each frame, so that they may count */
+/** @param label a function is called for each frame, so that it can show a count */
 export async function withProgress<T>(
-  words: string | (() => string),
+  label: string | (() => string),
   work: () => Promise<T>,
 ): Promise<T> {
   const { stderr } = process;
@@ -44,9 +44,9 @@ export async function withProgress<T>(
   const show = () => {
     isShown = true;
     const mark = FRAMES[frame++ % FRAMES.length];
-    stderr.write(`\r\u001B[K${mark} ${typeof words === 'string' ? words : words()}`);
+    stderr.write(`\r\u001B[K${mark} ${typeof label === 'string' ? label : label()}`);
   };
-  let next = timers.after(PATIENCE_MS, animate);
+  let next = timers.after(DELAY_MS, animate);
   function animate(): void {
     if (!isPaused) show();
     next = timers.after(FRAME_MS, animate);

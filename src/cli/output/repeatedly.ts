@@ -1,11 +1,11 @@
-/** Looks at a cluster again and again, while somebody watches. */
+/** The polling loop of commands that watch a cluster. */
 import { CachectlError, type ErrorCode } from '../../model/errors.ts';
 import { timers } from '../../base/runtime/node/clock.ts';
 import { isOutputClosed } from './standard-output.ts';
 import { untilStopped } from '../serve/until-stopped.ts';
 
-/** What passes when the cluster has a leader again. */
-const PASSING: ReadonlySet<ErrorCode> = new Set([
+/** Errors that end once the cluster has a leader again. */
+const TRANSIENT: ReadonlySet<ErrorCode> = new Set([
   'ERR_CACHECTL_CONNECT',
   'ERR_CACHECTL_TIMEOUT',
   'ERR_CACHECTL_NOT_LEADER',
@@ -14,17 +14,17 @@ const PASSING: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 export const isTransient = (error: unknown): error is CachectlError =>
-  error instanceof CachectlError && PASSING.has(error.code);
+  error instanceof CachectlError && TRANSIENT.has(error.code);
 
 /**
- * Resolves at Ctrl-C, or when nobody reads the output any more.
+ * Calls `poll` until Ctrl-C, or until stdout is closed.
  *
- * @param onTrouble hears what keeps it from looking, once for each time that this begins
- * @throws {CachectlError} where the first look fails, and for what does not pass by itself
+ * @param onTrouble called with the first of each series of transient errors
+ * @throws {CachectlError} if the first poll fails, or an error is not transient
  */
 export async function repeatedly(
   everyMs: number,
-  look: () => Promise<void>,
+  poll: () => Promise<void>,
   onTrouble: (error: CachectlError) => void,
 ): Promise<void> {
   let isStopped = false;
@@ -32,12 +32,12 @@ export async function repeatedly(
     isStopped = true;
   });
   let isInTrouble = false;
-  for (let looks = 0; !isStopped && !isOutputClosed(); looks++) {
+  for (let polls = 0; !isStopped && !isOutputClosed(); polls++) {
     try {
-      await Promise.race([look(), stopped]);
+      await Promise.race([poll(), stopped]);
       isInTrouble = false;
     } catch (error) {
-      if (looks === 0 || !isTransient(error)) throw error;
+      if (polls === 0 || !isTransient(error)) throw error;
       if (!isInTrouble) onTrouble(error);
       isInTrouble = true;
     }
@@ -45,7 +45,7 @@ export async function repeatedly(
   }
 }
 
-/** Leaves no timer behind, for which the process would wait. */
+/** Cancels its timer, which would keep the process alive. */
 async function atMost(milliseconds: number, stopped: Promise<void>): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   const timer = timers.after(milliseconds, resolve);

@@ -1,6 +1,6 @@
 /**
- * Reports that follow each other, such as events as they happen. A table has its head once, and its
- * columns only grow; in JSON and YAML each report is an envelope: a line, or a document.
+ * Renders a series of reports, such as live events. A table has one header, and its columns only
+ * grow. In JSON each report is an envelope on one line, and in YAML a document.
  */
 import {
   csv,
@@ -14,17 +14,17 @@ import {
 
 export class ReportStream {
   readonly #format: OutputFormat;
-  /** Widths of the columns, as far as they were needed. */
+  /** The largest width of each column so far. */
   #widths: readonly number[] = [];
   #isBegun = false;
-  /** Those of the first entries: a file has the same in each line. */
+  /** The CSV columns, fixed by the first entries. */
   #fields: readonly string[] = [];
 
   constructor(format: OutputFormat) {
     this.#format = format;
   }
 
-  /** @param room columns of the terminal that shows it */
+  /** @param room the terminal's width in columns */
   async next(report: Report, room?: number): Promise<string> {
     switch (this.#format) {
       case 'json':
@@ -61,7 +61,7 @@ export class ReportStream {
         ...rows.map((row) => String(row[at] ?? '').length),
       ),
     );
-    // The head is what keeps the columns as wide as they were.
+    // Padded titles keep the columns at their previous widths.
     const head = columns.map((column, at) => ({
       ...column,
       title: at === last ? column.title : column.title.padEnd(widths[at]),

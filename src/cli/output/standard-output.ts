@@ -1,25 +1,25 @@
 /**
- * Standard output and error, as a process finds them: on a full disk, or closed by a reader that has
- * seen enough. Neither ends a process that serves; a command whose data were not written says so.
+ * Handles write errors on stdout and stderr, such as a full disk or a closed pipe. Neither ends a
+ * server. A command fails if it could not write its data, unless the reader closed the pipe.
  */
 import { CachectlError } from '../../model/errors.ts';
 
 /** To be called once, with oclif loaded and before anything is written. */
 export function guardOutput(): void {
-  // oclif's own listener throws all but a closed pipe, which would end a node.
+  // oclif's own listener rethrows everything but EPIPE, which would end a node.
   process.stdout.removeAllListeners('error');
   process.stdout.on('error', (error) => {
-    // This is for a command that ends by itself; one that serves ends with a code of its own.
+    // This affects only commands that end by themselves; a server sets its own exit code.
     if (!isClosedPipe(error)) process.exitCode = 1;
   });
   process.stderr.on('error', () => {});
 }
 
-/** A standard stream does not tell: it stays writable. */
+/** Tracked here, because a standard stream stays writable after EPIPE. */
 let hasNoReader = false;
 
 /**
- * Resolves once the data are handed over, or nobody reads them any more.
+ * Resolves once the data is written, or the reader has closed the pipe.
  *
  * @throws {CachectlError} `ERR_CACHECTL_FAILED`
  */
@@ -36,7 +36,7 @@ export async function writeOutput(data: string | Uint8Array): Promise<void> {
   });
 }
 
-/** Whether its reader has gone, as far as a write has shown. */
+/** Whether a write has found the pipe closed. */
 export function isOutputClosed(): boolean {
   return hasNoReader;
 }

@@ -1,8 +1,8 @@
-/** Text for terminals that are only so wide. */
+/** Word wrapping for terminals. */
 
 /**
- * `text` in lines of at most `columns` characters, broken at spaces. A word that is longer than that
- * has a line of its own, as it is.
+ * Breaks `text` at spaces into lines of at most `columns` characters. A longer word gets its own
+ * line, unbroken.
  */
 export function wrap(text: string, columns: number): string[] {
   const lines: string[] = [];

@@ -1,8 +1,8 @@
 /**
- * The processes of a node that stands alone and has several: a cluster of its own on this machine, which
- * nobody else sees, and proxies that serve clients at one address.
+ * The processes of a standalone node with `--processes`: a private cluster on loopback, and proxies
+ * that serve its clients at one address.
  *
- * They take the ports behind that of `--listen` for themselves.
+ * The cluster uses the ports that follow the port of `--listen`.
  */
 import { join } from 'node:path';
 import type { Address } from '../../base/runtime/index.ts';
@@ -25,10 +25,10 @@ export function ownMetaAddress(listen: Address, processes: number): Address {
 }
 
 /**
- * In the order in which they start; those of one list start together.
+ * The plans in start order; those in one list start together.
  *
- * @param directory for what the cluster knows of itself; it is kept only for a warm restart
- * @param token of that cluster
+ * @param directory for the cluster's metadata; it is kept only for a warm restart
+ * @param token the private cluster's token
  */
 export function alonePlans(
   values: NodeSettingValues & { readonly listen: Address },
@@ -43,11 +43,11 @@ export function alonePlans(
   const dataDirectory = values['warm-restart'] === true ? values['data-dir'] : undefined;
   const environment = {
     ...{ CACHECTL_ADMIN_TOKEN: token, CACHECTL_META_TOKEN: token },
-    // Those of another cluster, if any.
+    // Clears any token files of another cluster.
     ...{ CACHECTL_ADMIN_TOKEN_FILE: '', CACHECTL_META_TOKEN_FILE: '' },
     ...(dataDirectory === undefined ? {} : { [SAVES_VARIABLE]: 'yes' }),
   };
-  // Each has about as much to do for a request as a node, and several nodes are seldom busy at once.
+  // A proxy does about as much work per request as a node, but the nodes are rarely all busy.
   const proxies = Math.ceil(processes / 2);
   const httpFlags = (index: number): string[] =>
     http === undefined
@@ -107,12 +107,12 @@ export function alonePlans(
   ];
 }
 
-/** What is given to each process by itself. */
+/** Settings that are set separately for each process. */
 const OWN: ReadonlySet<string> = new Set([
   ...['name', 'listen', 'meta', 'memory', 'processes', 'http', 'max-input', 'max-unread'],
   ...['announce-host', 'announce-port', 'announce-tls-port', 'tls-cluster', 'data-dir'],
 ]);
-/** The same, with what is about clients from elsewhere. */
+/** `OWN`, and the other settings that are not passed on to the private cluster. */
 const OF_CLIENTS: ReadonlySet<string> = new Set([
   ...OWN,
   ...['tls-listen', 'machine', 'zone'],

@@ -1,7 +1,7 @@
-/** Values of settings as flags, for another process of the same program. Secrets have none. */
+/** Converts settings to flags for a child process. Secrets are omitted. */
 import type { Settings } from '../input/settings.ts';
 
-/** @param except names that are left out, as are those that `settings` does not have */
+/** @param except names to omit, in addition to those that are not in `settings` */
 export function flagsFor(
   settings: Settings,
   values: Readonly<Record<string, unknown>>,

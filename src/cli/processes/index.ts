@@ -1,8 +1,7 @@
 /**
- * Runs servers as child processes, for `--processes` and for `cachectl dev`.
+ * Runs servers as child processes, for `--processes` and for `cachectl dev`. A plan gives each
+ * child its flags, ports and share of the memory. A process group starts the children in stages,
+ * restarts any that dies, and stops them in reverse order. A child exits when its parent does.
  *
- * Reading order: `serve-together.ts` (several processes as one node), `process-plans.ts` and
- * `alone-plans.ts` (what each is started with) with `flags-for.ts` and `whole-name.ts`,
- * `process-group.ts` (restarts), `local-part.ts` (one child) with `partition.ts`, `own-directory.ts`,
- * `own-cluster.ts` (for warm restarts).
+ * Start with `serve-together.ts`, `process-group.ts` and `local-part.ts` (one child).
  */

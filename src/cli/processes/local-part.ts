@@ -1,8 +1,8 @@
 /**
- * One process of a local cluster: started, stopped, and hurt in the ways that a machine can be.
+ * One child process of a local cluster: it can be started, stopped, killed, frozen or partitioned.
  *
- * It ends when this process does, in whatever way that ends: the channel between them closes. A
- * frozen one cannot notice that, so whoever froze it has already sent for its thawing.
+ * It exits when this process does, however that ends, because their IPC channel closes. A frozen
+ * child cannot notice that, so a separate process resumes it.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -18,22 +18,22 @@ export interface PartPlan {
   readonly http: string;
   /** Arguments of `cachectl`. */
   readonly args: readonly string[];
-  /** Variables beside those of this process. */
+  /** Variables in addition to those of this process. */
   readonly environment?: Readonly<Record<string, string>>;
   /** The flag with which a user chooses its ports. Default: `--listen`. */
   readonly portFlag?: string;
-  /** How long it may take to end. */
+  /** How long it may take to stop before it is killed. */
   readonly stopMs?: number;
 }
 
 type PartState = 'starting' | 'running' | 'frozen' | 'cut off' | 'ended';
 
 export interface PartListener {
-  /** What it writes to stderr once it serves. */
-  onWords(part: LocalPart, words: string): void;
-  /** It had served, and was not asked to stop. */
+  /** Receives its stderr output once it serves. */
+  onWords(part: LocalPart, output: string): void;
+  /** It exited unexpectedly, after it had started to serve. */
   onEnded(part: LocalPart, how: string): void;
-  /** `SHUTDOWN` or `cluster stop` has reached it, which means all processes of its node. */
+  /** It received `SHUTDOWN` or `cluster stop`, which applies to all processes of its node. */
   onShutdown?(isSaveWanted: boolean): void;
 }
 
@@ -42,9 +42,9 @@ export const SHUTDOWN_MESSAGES = { save: 'shutdown', noSave: 'shutdown nosave' }
 export const SAVES_VARIABLE = 'CACHECTL_PARTS_SAVE';
 
 const STOP_MS = 10_000;
-const WORDS_MAX = 4000;
+const OUTPUT_LENGTH_MAX = 4000;
 
-/** `bin/cachectl.js` starts a node anew for these, and can't where there is a channel. */
+/** `bin/cachectl.js` re-executes a node to set these, which it cannot do with an IPC channel. */
 const LEAN = {
   flags: ['--single-threaded-gc', '--max-inlined-bytecode-size-cumulative=2000'],
   environment: { MALLOC_ARENA_MAX: '1' },
@@ -72,7 +72,7 @@ export class LocalPart {
     return this.#state;
   }
 
-  /** 0 where there is no process. */
+  /** 0 if it is not running. */
   get pid(): number {
     return this.#child?.pid ?? 0;
   }
@@ -82,41 +82,41 @@ export class LocalPart {
     return this.#hasEndedWell;
   }
 
-  /** What a person types to have it again. */
+  /** The command line that starts it. */
   get command(): string {
     return `cachectl ${this.plan.args.join(' ')}`;
   }
 
   /**
-   * Returns once it serves.
+   * Resolves once it serves.
    *
-   * @throws {CachectlError} `ERR_CACHECTL_FAILED`, with its own words
+   * @throws {CachectlError} `ERR_CACHECTL_FAILED`, with the child's error message
    */
   async start(): Promise<void> {
     const command = [...LEAN.flags, process.argv[1] ?? '', ...this.plan.args];
     const child = spawn(process.execPath, command, {
-      // By the channel it learns that this process is gone; Ctrl-C must not reach it by itself.
+      // IPC lets it notice that this process is gone. It is detached, so Ctrl-C does not reach it.
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       detached: true,
       env: { ...LEAN.environment, ...process.env, ...this.plan.environment },
     });
     this.#child = child;
     this.#state = 'starting';
-    let words = '';
+    let output = '';
     child.stderr?.on('data', (chunk) => {
-      if (this.#state === 'starting') words = (words + String(chunk)).slice(-WORDS_MAX);
+      if (this.#state === 'starting') output = (output + String(chunk)).slice(-OUTPUT_LENGTH_MAX);
       else this.#listener.onWords(this, String(chunk));
     });
     child.on('message', (message) => {
       const { save, noSave } = SHUTDOWN_MESSAGES;
       if (message === save || message === noSave) this.#listener.onShutdown?.(message === save);
     });
-    child.on('error', (error) => (words += error.message));
+    child.on('error', (error) => (output += error.message));
     const ended = closeOf(child).then(() => this.#onClosed(child));
     if (!(await untilServes(child))) {
       const how = await ended;
-      // Its own first line, without its hint: what helps is another flag here.
-      const [line] = words.trim().split('\n');
+      // Drop the child's hint, because the user chooses the port with a different flag here.
+      const [line] = output.trim().split('\n');
       const reason = line.replace(/^Error: /, '') || `it exited with ${how}`;
       const { portFlag = '--listen' } = this.plan;
       const hint = line.includes('port is in use')
@@ -125,10 +125,10 @@ export class LocalPart {
       throw new CachectlError('ERR_CACHECTL_FAILED', `${this.name} did not start: ${reason}`, hint);
     }
     this.#state = 'running';
-    if (words !== '') this.#listener.onWords(this, words);
+    if (output !== '') this.#listener.onWords(this, output);
   }
 
-  /** Asks it to end, and insists after a while. */
+  /** Sends SIGTERM, and SIGKILL after a timeout. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     const child = this.#child;
@@ -136,9 +136,9 @@ export class LocalPart {
     const ended = closeOf(child);
     this.#recover(child);
     child.kill('SIGTERM');
-    const impatience = timers.after(this.plan.stopMs ?? STOP_MS, () => child.kill('SIGKILL'));
+    const killTimer = timers.after(this.plan.stopMs ?? STOP_MS, () => child.kill('SIGKILL'));
     await ended;
-    impatience.cancel();
+    killTimer.cancel();
   }
 
   signal(signal: NodeJS.Signals): void {
@@ -150,29 +150,29 @@ export class LocalPart {
     this.#child?.kill('SIGKILL');
   }
 
-  /** All of it stands still for a while, as a process does whose machine has other things to do. */
+  /** Stops the process with SIGSTOP for a while, as if its machine were overloaded. */
   freeze(durationMs: number): void {
     const child = this.#child;
     if (child?.pid === undefined || this.#state !== 'running') return;
-    // A process of its own sees to the end of it, since this one may be killed meanwhile.
+    // A separate process sends SIGCONT, because this one may be killed in the meantime.
     const script = 'kill -STOP "$0"; sleep "$1"; kill -CONT "$0"';
     const args = ['-c', script, String(child.pid), String(durationMs / 1000)];
     const thawing = spawn('sh', args, { detached: true, stdio: 'ignore' });
-    // Without a shell nothing was frozen.
+    // Without a shell, nothing is frozen.
     thawing.on('error', () => {});
     thawing.unref();
-    this.#hurt('frozen', child, durationMs);
+    this.#beginFault('frozen', child, durationMs);
   }
 
-  /** Other parts and it do not reach each other for a while; clients still reach it. */
+  /** Partitions it from the other members for a while; clients still reach it. */
   cutOff(durationMs: number): void {
     const child = this.#child;
     if (child === undefined || this.#state !== 'running') return;
     orderPart(child, 'cut');
-    this.#hurt('cut off', child, durationMs);
+    this.#beginFault('cut off', child, durationMs);
   }
 
-  #hurt(state: 'frozen' | 'cut off', child: ChildProcess, durationMs: number): void {
+  #beginFault(state: 'frozen' | 'cut off', child: ChildProcess, durationMs: number): void {
     this.#state = state;
     this.#recovery = timers.after(durationMs, () => this.#recover(child));
   }
@@ -196,7 +196,7 @@ export class LocalPart {
   }
 }
 
-/** Also of one that could not be started. */
+/** Also resolves if the process could not be spawned. */
 function closeOf(child: ChildProcess): Promise<void> {
   return new Promise((resolve) => child.once('close', () => resolve()));
 }

@@ -1,4 +1,4 @@
-/** What a standalone node with several processes and warm restarts asks of its own meta peer. */
+/** The calls that a standalone multi-process node makes to its own meta peer for warm restarts. */
 import { CachectlError, DEFAULT_TENANT, type Tenant } from '../../model/index.ts';
 import type { OperationInput, OperationName, OperationOutput } from '../../meta/admin/index.ts';
 import type { Address, Log } from '../../base/runtime/index.ts';

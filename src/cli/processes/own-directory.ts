@@ -1,11 +1,11 @@
-/** Directories for what processes of one command keep while it runs. */
+/** Temporary directories for the child processes of one command. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 const NAMES = /^cachectl-(?<purpose>[a-z]+)-(?<pid>\d+)-/;
 
-/** Named after this process; what others have left that were killed is removed. */
+/** Creates a directory named after this process, and removes those left by dead processes. */
 export function makeOwnDirectory(purpose: 'dev' | 'node'): string {
   for (const name of readdirSync(tmpdir())) {
     const found = NAMES.exec(name)?.groups;

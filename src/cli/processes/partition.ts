@@ -1,9 +1,9 @@
 /**
- * How `cachectl dev` cuts one of its nodes off: the node that it started is told by the channel
- * between the two processes, and cuts its own links to meta peers and to other nodes. Clients still
- * reach it, which is the worse case: a primary that knows of nothing newer and is asked to write.
+ * Network partitions for `cachectl dev`. The parent sends an order over IPC, and the node cuts its
+ * own links to meta peers and other nodes. Clients still reach it, which is the worst case: a stale
+ * primary that is asked to write.
  *
- * A node that nobody started as a part has no such channel, and no such network.
+ * A node without an IPC channel uses the network unchanged.
  */
 import type { ChildProcess } from 'node:child_process';
 import type { Address, Network } from '../../base/runtime/index.ts';
@@ -13,9 +13,9 @@ const ORDERS = ['cut', 'heal'] as const;
 type Order = (typeof ORDERS)[number];
 
 /**
- * For a process that is a part of another one's cluster; the same network for all others.
+ * A network that the parent can cut, in a child process; otherwise `network` itself.
  *
- * @param clients where these come in
+ * @param clients the client addresses, which are never cut
  */
 export function networkOfPart(network: Network, clients: readonly Address[]): Network {
   if (!process.connected) return network;
@@ -28,7 +28,7 @@ export function networkOfPart(network: Network, clients: readonly Address[]): Ne
   return cuttable;
 }
 
-/** Does nothing where the process has gone. */
+/** Does nothing if the child has exited. */
 export function orderPart(child: ChildProcess, order: Order): void {
   if (child.connected) child.send(order, () => {});
 }

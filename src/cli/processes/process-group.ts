@@ -1,15 +1,15 @@
-/** Processes that start and end together. One that dies is started again. */
+/** Processes that start and stop together. One that dies is restarted. */
 import type { Log, Timer } from '../../base/runtime/index.ts';
 import { clock, timers } from '../../base/runtime/node/clock.ts';
 import { LocalPart, type PartListener, type PartPlan } from './local-part.ts';
 
-/** How soon one that has died is started again: later each time, unless it has served for long. */
-const AGAIN_MS = 500;
-const AGAIN_MS_MAX = 30_000;
+/** The restart backoff, which is reset once a process has run for `SERVED_US`. */
+const RESTART_MS = 500;
+const RESTART_MS_MAX = 30_000;
 const SERVED_US = 60_000_000;
 
-/** What is remembered of one. */
-interface Course {
+/** The restart state of one process. */
+interface Backoff {
   startedUs: number;
   waitMs: number;
   timer: Timer | undefined;
@@ -25,18 +25,18 @@ export interface GroupHooks {
 export class ProcessGroup implements PartListener {
   readonly #stages: ReadonlyArray<readonly LocalPart[]>;
   readonly #log: Log;
-  readonly #courses = new Map<LocalPart, Course>();
+  readonly #backoffs = new Map<LocalPart, Backoff>();
   readonly #shutdown = Promise.withResolvers<boolean>();
   #hooks: GroupHooks | undefined;
   #isStopping = false;
 
-  /** @param stages in the order in which they start; they end the other way round */
+  /** @param stages in start order; they stop in reverse order */
   constructor(stages: ReadonlyArray<readonly PartPlan[]>, log: Log) {
     this.#stages = stages.map((plans) => plans.map((plan) => new LocalPart(plan, this)));
     this.#log = log;
   }
 
-  /** @throws {CachectlError} where any of them cannot start: then none runs */
+  /** @throws {CachectlError} if any process cannot start; all are then stopped */
   async start(hooks?: GroupHooks): Promise<void> {
     try {
       for (const [index, parts] of this.#stages.entries()) {
@@ -50,10 +50,10 @@ export class ProcessGroup implements PartListener {
     }
   }
 
-  /** Those of a stage together, so that none gives its shards to another that stops as well. */
+  /** Stops each stage at once, so that no node hands its shards to another that is stopping. */
   async stop(): Promise<void> {
     this.#isStopping = true;
-    for (const { timer } of this.#courses.values()) timer?.cancel();
+    for (const { timer } of this.#backoffs.values()) timer?.cancel();
     await this.#hooks?.beforeStop();
     for (const parts of this.#stages.toReversed()) {
       await Promise.all(parts.map(async (part) => part.stop()));
@@ -71,7 +71,7 @@ export class ProcessGroup implements PartListener {
     return nodes.filter(({ hasEndedWell }) => !hasEndedWell).map(({ name }) => name);
   }
 
-  /** Resolves when the node was asked to stop: with whether it is to save its data. */
+  /** Resolves when the node is asked to stop, with whether it should save its data. */
   get dismissed(): Promise<boolean> {
     return this.#shutdown.promise;
   }
@@ -80,34 +80,34 @@ export class ProcessGroup implements PartListener {
     this.#shutdown.resolve(isSaveWanted);
   }
 
-  onWords(_: LocalPart, words: string): void {
-    process.stderr.write(words);
+  onWords(_: LocalPart, output: string): void {
+    process.stderr.write(output);
   }
 
   onEnded(part: LocalPart, how: string): void {
     if (this.#isStopping) return;
-    const course = this.#courseOf(part);
-    const hasServed = clock.monotonicUs() - course.startedUs > SERVED_US;
-    course.waitMs = hasServed ? AGAIN_MS : Math.min(AGAIN_MS_MAX, course.waitMs * 2);
-    const { waitMs } = course;
+    const backoff = this.#backoffOf(part);
+    const hasServed = clock.monotonicUs() - backoff.startedUs > SERVED_US;
+    backoff.waitMs = hasServed ? RESTART_MS : Math.min(RESTART_MS_MAX, backoff.waitMs * 2);
+    const { waitMs } = backoff;
     this.#log.write('error', `${part.name} exited; restarting it`, { how, waitMs });
-    course.timer = timers.after(waitMs, () => {
+    backoff.timer = timers.after(waitMs, () => {
       this.#start(part).catch((error: unknown) => this.onEnded(part, String(error)));
     });
   }
 
   async #start(part: LocalPart): Promise<void> {
     if (this.#isStopping) return;
-    this.#courseOf(part).startedUs = clock.monotonicUs();
+    this.#backoffOf(part).startedUs = clock.monotonicUs();
     await part.start();
   }
 
-  #courseOf(part: LocalPart): Course {
-    let course = this.#courses.get(part);
-    if (course === undefined) {
-      course = { startedUs: 0, waitMs: AGAIN_MS / 2, timer: undefined };
-      this.#courses.set(part, course);
+  #backoffOf(part: LocalPart): Backoff {
+    let backoff = this.#backoffs.get(part);
+    if (backoff === undefined) {
+      backoff = { startedUs: 0, waitMs: RESTART_MS / 2, timer: undefined };
+      this.#backoffs.set(part, backoff);
     }
-    return course;
+    return backoff;
   }
 }

@@ -1,9 +1,9 @@
 /**
- * What each of the processes is started with that make up one node: its share of the memory, and ports that
- * follow on one another. Pure.
+ * The settings of each process of a multi-process node: a share of the memory, and consecutive
+ * ports. Pure.
  *
- * In the cluster each is a node by itself, named after the whole. They name the same machine, so that no two
- * copies of a shard are among them while there is another.
+ * To the cluster each is a separate node, named after the whole. They report the same machine, so
+ * that the copies of a shard are placed on different machines if possible.
  */
 import { CachectlError } from '../../model/errors.ts';
 import type { Address } from '../../base/runtime/index.ts';
@@ -20,19 +20,19 @@ const PORTS = [
   'replica-port',
   'tls-replica-port',
 ] as const;
-/** Limits for all clients together. */
+/** Limits that are divided among the processes. */
 const SHARED = ['memory', 'max-input', 'max-unread', 'replication-backlog'] as const;
 const REPLICATION_OFFSET = 10_000;
 const PORT_MAX = 65_535;
 
-/** @throws {CachectlError} where two of them would listen on one port */
+/** @throws {CachectlError} if two processes would listen on the same port */
 export function processPlans(
   values: NodeSettingValues,
   processes: number,
 ): readonly NodeSettingValues[] {
   refuseOverlaps(values, processes);
   return Array.from({ length: processes }, (_, index): NodeSettingValues => {
-    // Said in so many words: each of them reads the same environment.
+    // Explicit, because each child inherits the same environment.
     const own: NodeSettingValues = { ...values, processes: 1 };
     if (values.name !== undefined) own.name = partName(values.name, index + 1);
     const { 'data-dir': directory, 'warm-restart': isWarm = false } = values;
@@ -54,23 +54,23 @@ export function processPlans(
   });
 }
 
-/** Any port stays any port. */
+/** Port 0 (any free port) stays 0. */
 const following = ({ host, port }: Address, index: number): Address => ({
   host,
   port: port === 0 ? 0 : port + index,
 });
 
-/** @throws {CachectlError} where the ports that follow on the given one do not exist */
+/** @throws {CachectlError} if the port is 0, or the consecutive ports would exceed 65535 */
 export function refuseBadPorts({ listen, meta }: NodeSettingValues, processes: number): void {
   if (listen === undefined) return;
-  // Those that stand alone have ports for themselves behind it.
+  // A standalone node also needs a port for its own meta peer.
   const last = listen.port + processes + (meta === undefined ? 1 : 0) + REPLICATION_OFFSET;
   if (listen.port > 0 && last <= PORT_MAX) return;
-  const words =
+  const message =
     listen.port === 0
       ? `${processes} processes need consecutive ports, but --listen has no fixed port`
       : `${processes} processes need ports up to ${last}, but the highest port is ${PORT_MAX}`;
-  throw new CachectlError('ERR_CACHECTL_USAGE', words, {
+  throw new CachectlError('ERR_CACHECTL_USAGE', message, {
     hint: `Set --listen to a port from 1 to ${PORT_MAX - REPLICATION_OFFSET - processes - 1}.`,
   });
 }
@@ -88,10 +88,10 @@ function refuseOverlaps(values: NodeSettingValues, processes: number): void {
   for (const [index, { name, port }] of inOrder.entries()) {
     const before = inOrder.at(index - 1);
     if (index === 0 || before === undefined || port - before.port >= processes) continue;
-    const words =
+    const message =
       `${processes} processes use consecutive ports starting at --${before.name} (${before.port}), ` +
       `which overlaps --${name} (${port})`;
-    throw new CachectlError('ERR_CACHECTL_USAGE', words, {
+    throw new CachectlError('ERR_CACHECTL_USAGE', message, {
       hint: `Set --${name} to port ${before.port + processes} or higher.`,
     });
   }

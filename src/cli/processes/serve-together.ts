@@ -1,6 +1,6 @@
 /**
- * Several processes that serve as one node: they start and end together, and one that dies is started again.
- * This process only looks after them.
+ * Runs several processes as one node. They start and stop together, and one that dies is restarted.
+ * This process only supervises them.
  */
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
@@ -20,18 +20,18 @@ import { processPlans, refuseBadPorts } from './process-plans.ts';
 import { environmentName, type Setting, type Settings } from '../input/settings.ts';
 import { untilServerStopped } from '../serve/until-stopped.ts';
 
-/** What the environment says is in the flags of each process, as far as it is for that. */
+/** Clears the settings in the environment; each child gets those that apply to it as flags. */
 const UNSET = Object.fromEntries(
   Object.entries<Setting<unknown>>(nodeSettings).flatMap(([name, { secret }]) =>
     secret === true ? [] : [[environmentName(name), '']],
   ),
 );
-/** As long as a node may take that gives its shards to others. */
+/** The time that a node may need to hand off its shards. */
 const STOP_MS = 60_000;
-/** A save takes as long as the disk needs. The limit is left to whoever runs the node. */
+/** A save takes as long as the disk needs. Any shorter limit is left to the service manager. */
 const SAVE_MS = 3_600_000;
 
-/** @throws {CachectlError} where any of them cannot start (then none runs), or cannot save its data */
+/** @throws {CachectlError} if a process cannot start (all are then stopped), or cannot save */
 export async function serveTogether(given: NodeSettingValues, processes: number): Promise<void> {
   const format = given['log-format'] ?? (process.stderr.isTTY ? 'text' : 'json');
   const level = given['log-level'] ?? nodeSettings['log-level'].default;
@@ -71,25 +71,29 @@ export async function serveTogether(given: NodeSettingValues, processes: number)
       log,
     );
     const stopped = untilServerStopped();
-    // New certificates are to be read.
+    // SIGHUP reloads the certificates.
     process.on('SIGHUP', () => group.signal('SIGHUP'));
     await group.start(own);
     await Promise.race([own?.untilServing(), stopped, group.dismissed]);
-    process.stdout.write(`${wordsFor(values, listen, processes)}\n`);
+    process.stdout.write(`${servingMessage(values, listen, processes)}\n`);
     const isSaveWanted = (await Promise.race([stopped, group.dismissed])) ?? true;
     log.write('info', 'stopping', { processes });
     await group.stop();
     if (kept && !isSaveWanted) rmSync(kept, { recursive: true, force: true });
     else if (kept && group.failedNodes.length > 0) {
-      const words = `the data of ${group.failedNodes.join(', ')} was not saved: see the log`;
-      throw new CachectlError('ERR_CACHECTL_DATA_DIR', words);
+      const message = `the data of ${group.failedNodes.join(', ')} was not saved: see the log`;
+      throw new CachectlError('ERR_CACHECTL_DATA_DIR', message);
     }
   } finally {
     if (!kept) rmSync(directory, { recursive: true, force: true });
   }
 }
 
-function wordsFor({ name, meta }: NodeSettingValues, listen: Address, processes: number): string {
+function servingMessage(
+  { name, meta }: NodeSettingValues,
+  listen: Address,
+  processes: number,
+): string {
   const first = address.format(listen);
   const place = meta === undefined ? first : `${first} to ${listen.port + processes - 1}`;
   return `node ${name ?? first} serves ${place}, with ${processes} processes`;
@@ -102,7 +106,7 @@ function planOf(values: NodeSettingValues): PartPlan {
   return { name: values.name ?? place, role: 'node', address: place, http: '', args };
 }
 
-/** Those that a config file has named; the others are in the environment already. */
+/** The secrets from a config file, as variables; the others are already in the environment. */
 function secretsOf(values: NodeSettingValues): Record<string, string> {
   const settings: Settings = nodeSettings;
   return Object.fromEntries(

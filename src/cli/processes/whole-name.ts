@@ -1,14 +1,14 @@
-/** Names of the processes that serve as one node: `n1-p1`, `n1-p2` and so on are `n1`. */
+/** The process names of a multi-process node: `n1-p1`, `n1-p2` and so on belong to `n1`. */
 
 const PART = /^(.+)-p\d+$/;
 
 /** @param number from 1 */
 export const partName = (whole: string, number: number): string => `${whole}-p${number}`;
 
-/** The node that a process is a part of; its own name where it is none. */
+/** The name of the node that a process belongs to; any other name is returned unchanged. */
 export const wholeName = (name: string): string => PART.exec(name)?.[1] ?? name;
 
-/** Those that are meant by a name: a node, or all processes of one. */
+/** The nodes that a name or id refers to: one node, or all processes of one. */
 export function meantBy<Node extends { readonly name: string; readonly id: string }>(
   text: string,
   nodes: readonly Node[],

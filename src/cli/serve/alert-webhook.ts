@@ -1,8 +1,8 @@
 /**
- * Posts alerts to a URL as JSON, one after another, so that an end never comes before its begin.
+ * Posts alerts to a URL as JSON, one at a time, so that a resolution never precedes its alert.
  *
- * Nobody waits for it. What the URL does not take after several tries is counted and given up. A
- * part of the URL may be secret, so no more than its status or the system's error is ever told.
+ * Callers do not wait. An alert that still fails after several retries is counted and dropped. The
+ * URL may contain a secret, so only the HTTP status or the system error code is logged.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Alert, AlertSink } from '../../meta/index.ts';
@@ -22,7 +22,7 @@ export class AlertWebhook implements AlertSink {
   readonly #waiting: Alert[] = [];
   #isSending = false;
 
-  /** @param pausesMs before each try but the first */
+  /** @param pausesMs the delay before each retry */
   constructor(url: URL, log: Pick<Log, 'write'>, pausesMs = PAUSES_MS) {
     this.#url = new URL(url);
     this.#log = log;
@@ -34,7 +34,7 @@ export class AlertWebhook implements AlertSink {
       'content-type': 'application/json',
       ...(caller === ':' ? {} : { authorization }),
     };
-    // `fetch` takes no URL that has them.
+    // `fetch` rejects a URL with credentials.
     this.#url.username = this.#url.password = '';
   }
 
@@ -59,12 +59,12 @@ export class AlertWebhook implements AlertSink {
     this.#isSending = false;
   }
 
-  /** @returns why it was not taken, after the last try */
+  /** @returns the reason, if the last attempt failed too */
   async #deliver(body: string): Promise<string | undefined> {
     let problem = await this.#post(body);
     for (const pauseMs of this.#pausesMs) {
       if (problem === undefined) break;
-      // A process that ends does not wait for it.
+      // Unreferenced, so that it does not delay the process's exit.
       await pause(pauseMs, undefined, { ref: false });
       problem = await this.#post(body);
     }
@@ -93,7 +93,7 @@ export class AlertWebhook implements AlertSink {
   }
 }
 
-/** Messages of `fetch` may have the URL in them. */
+/** Avoids the message of `fetch`, which may contain the URL. */
 function reasonOf(thrown: unknown): string {
   if (!(thrown instanceof Error)) return 'unknown';
   if (thrown.name === 'TimeoutError') return `no response within ${ANSWER_MS} ms`;

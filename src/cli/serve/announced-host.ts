@@ -1,6 +1,6 @@
 /**
- * Whether other machines can reach a node by what it announces: one that names a loopback address to
- * peers elsewhere would be given shards that nobody else finds.
+ * Checks that other machines can reach a node's announced host. A node that announces a loopback
+ * address to remote peers would get shards that no other machine can reach.
  */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
@@ -10,7 +10,7 @@ import { isLoopback } from '../../model/loopback.ts';
 import type { Address } from '../../base/runtime/index.ts';
 import { address } from '../input/kinds.ts';
 
-/** @throws {CachectlError} `ERR_CACHECTL_VALUE` where a peer is on another machine, and the host is not */
+/** @throws {CachectlError} `ERR_CACHECTL_VALUE` if the host is loopback and a peer is remote */
 export async function refuseStranded(host: string, meta: readonly Address[]): Promise<void> {
   const announced = await addressesOf(host);
   if (announced.length === 0 || !announced.every(isLoopback)) return;
@@ -26,7 +26,7 @@ export async function refuseStranded(host: string, meta: readonly Address[]): Pr
   }
 }
 
-/** None where the name is not known now: it may be later. */
+/** Empty if the name does not resolve now; it may later. */
 async function addressesOf(host: string): Promise<string[]> {
   if (isIP(host) !== 0) return [host];
   try {

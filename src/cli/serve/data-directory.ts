@@ -34,10 +34,10 @@ export const directoryOfProcess = (directory: string, index: number): string =>
   join(directory, PROCESSES, `p${index + 1}`);
 
 /**
- * Creates the directory, and locks it until this process ends. Without warm restarts, a directory that no
- * node has used is left alone.
+ * Creates the directory, and locks it until this process ends. Without warm restarts, a directory
+ * that no node has used is left alone.
  *
- * @returns a warning for the log, where saved data was discarded
+ * @returns a warning for the log, if saved data was discarded
  * @throws {CachectlError} `ERR_CACHECTL_DATA_DIR`
  */
 export async function openDataDirectory(
@@ -59,11 +59,11 @@ export async function openDataDirectory(
   } catch (cause) {
     if (cause instanceof CachectlError || !(cause instanceof Error)) throw cause;
     const isInUse = 'code' in cause && cause.code === 'EBUSY';
-    const words = `cannot use the data directory ${directory}: ${isInUse ? 'another process is using it' : cause.message}`;
+    const message = `cannot use the data directory ${directory}: ${isInUse ? 'another process is using it' : cause.message}`;
     const hint = isInUse
       ? { hint: 'Give each node its own --data-dir, or wait until the previous node has stopped.' }
       : {};
-    throw new CachectlError('ERR_CACHECTL_DATA_DIR', words, { cause, ...hint });
+    throw new CachectlError('ERR_CACHECTL_DATA_DIR', message, { cause, ...hint });
   }
 }
 
@@ -89,9 +89,9 @@ async function discardUnusable(
       ? '--warm-restart is not set'
       : await faultOf(places, warmRestart, existsSync(ofMeta));
   if (reason === undefined) {
-    const words = `the data in ${directory} was saved with --processes ${savedBy}, and cannot be loaded with ${processes}`;
+    const message = `the data in ${directory} was saved with --processes ${savedBy}, and cannot be loaded with ${processes}`;
     const hint = `Start with --processes ${savedBy}. To start empty, start once with --no-warm-restart.`;
-    throw new CachectlError('ERR_CACHECTL_DATA_DIR', words, { hint });
+    throw new CachectlError('ERR_CACHECTL_DATA_DIR', message, { hint });
   }
   rmSync(join(directory, DATA_FILE), { force: true });
   for (const place of [...parts, ofMeta]) rmSync(place, { recursive: true, force: true });
@@ -100,7 +100,7 @@ async function discardUnusable(
   return places.length === 0 ? undefined : `warm restart: the saved data is not used: ${reason}`;
 }
 
-/** Why nothing is lost with the files in these directories; undefined: something would be. */
+/** Why the files in these directories can be discarded; undefined if that would lose data. */
 async function faultOf(
   places: readonly string[],
   { downtimeMsMax }: WarmRestartOptions,

@@ -1,16 +1,16 @@
 /**
- * Takes a node's address before the node is made, and hands it over when the node listens: its port
- * opens once, and clients that come between wait.
+ * Binds a node's address before the node is constructed, and hands over the listener when the node
+ * starts. The port opens only once, and clients that connect in between wait.
  *
- * A process that ends right after it has reserved a node's memory is one of a dozen in which Node 26
- * never comes to its end. So it must be known before whether the address is free.
+ * On Node 26, about one process in twelve hangs if it exits right after reserving a node's memory.
+ * So a port conflict must be found before that.
  */
 import type { NodeOptions } from '../../node/index.ts';
 import type { Connection, ListenHandler, Network, Runtime } from '../../base/runtime/index.ts';
 import { listenError } from './listen-error.ts';
 
 /**
- * @returns the runtime to make the node with
+ * @returns the runtime to construct the node with
  * @throws {CachectlError} `ERR_CACHECTL_LISTEN`
  */
 export function holdAddress(

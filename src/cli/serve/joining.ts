@@ -1,6 +1,6 @@
 /**
- * Why a node joins a cluster. Operators export CACHECTL_META for their commands, and a node that is
- * started in the same shell reads it, too: so that is said.
+ * Explains why a node joins a cluster. Operators export CACHECTL_META for admin commands, and may
+ * not expect a node started in the same shell to read it too.
  */
 import { CachectlError } from '../../model/errors.ts';
 import { addresses } from '../input/kinds.ts';
@@ -8,7 +8,7 @@ import type { NodeSettingValues } from './node-settings.ts';
 
 const REMEDY = 'To start a standalone node, unset it: env -u CACHECTL_META cachectl node start';
 
-/** In words, where nobody named the cluster on the command line; else undefined. */
+/** A notice if the cluster comes from CACHECTL_META instead of a flag; otherwise undefined. */
 export function joinedByEnvironment(
   flags: Readonly<Record<string, unknown>>,
   { meta }: NodeSettingValues,
@@ -19,7 +19,7 @@ export function joinedByEnvironment(
   return `CACHECTL_META is set, so this node joins the cluster at ${addresses.format(meta)}`;
 }
 
-/** Does `use`, whose refusal may come from joining at all. */
+/** Calls `use`, and adds `reason` to its error, which the unintended join may have caused. */
 export function sayingWhy<T>(reason: string | undefined, use: () => T): T {
   try {
     return use();

@@ -146,7 +146,7 @@ export class NodeKeyBrowser implements KeyBrowser {
       this.#peer.call(name, input, TIMEOUT_MS, resolve);
     });
     if (!outcome.ok) throw outcome.error;
-    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- both ends are of one table
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- both ends use one operation table
     return outcome.body as OperationOutput<Name>;
   }
 }

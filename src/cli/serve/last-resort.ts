@@ -1,7 +1,6 @@
 /**
- * For a process that serves: an error of a stream or socket that nothing has listened for. It says
- * that a peer or a reader is gone, and nothing about the state of this process, so it is logged and
- * the process serves on. All other exceptions end it, as they would by themselves.
+ * Keeps a server alive after an unhandled stream or socket error. Such an error means only that a
+ * peer or a reader is gone, so it is logged. Any other uncaught exception still ends the process.
  */
 import { inspect } from 'node:util';
 import type { Log } from '../../base/runtime/index.ts';
@@ -19,7 +18,7 @@ const STREAM_CODES: ReadonlySet<unknown> = new Set([
 ]);
 
 export function outliveStreamErrors(log: Log): void {
-  // The environment has secrets, and reports of Node are sent around.
+  // The environment holds secrets, and Node's diagnostic reports get shared.
   process.report.excludeEnv = true;
   process.on('uncaughtException', (error) => {
     if ('code' in error && STREAM_CODES.has(error.code)) {

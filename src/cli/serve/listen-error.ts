@@ -9,7 +9,7 @@ const REASONS: Readonly<Record<string, string>> = {
   ENOTFOUND: 'no such host',
 };
 
-/** @param hint in the place of what is said of every address */
+/** @param hint replaces the generic remedy */
 export function listenError(listen: Address, cause: SystemError, hint?: string): CachectlError {
   const reason = REASONS[cause.code] ?? cause.message;
   const message = `cannot listen on ${address.format(listen)}: ${reason}`;

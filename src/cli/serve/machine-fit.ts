@@ -1,26 +1,23 @@
-/** What a node asks for, beside what the machine or its container allows. */
+/** Fits a node's memory settings to the limit of its machine or container. */
 import { formatSize } from '../../model/quantities.ts';
 import { MEMORY_BYTES_MIN } from '../../engine/index.ts';
 import { NODE_SETTINGS } from '../../node/index.ts';
 import type { NodeSettingValues } from './node-settings.ts';
 
 const MIB = 1024 ** 2;
-/**
- * What a process takes that holds nothing, and what it takes for what it holds: see
- * docs/production.md.
- */
+/** The memory of an empty process, and the overhead on its data: see docs/production.md. */
 const PROCESS_BYTES = 100 * MIB;
 const OVERHEAD_FACTOR = 1.15;
-/** What clients leave unread, or have sent by half, where there is little memory, and where much. */
+/** The range of the default limit on client buffers. */
 const CLIENT_BYTES = { min: 32 * MIB, max: 1024 * MIB };
-/** What each connection takes, whatever its client does, about. */
+/** The approximate fixed cost of a connection. */
 const CONNECTION_BYTES = 5000;
 
 /**
- * The settings with what was not given chosen so that the process fits into so much memory: that of
- * the node, and what its clients may make it keep beside.
+ * Fills in defaults for the memory and the client buffer limits, so that together they fit in
+ * `machineBytes`.
  *
- * @param processes that share it
+ * @param processes the number of processes that share it
  */
 export function fitToMachine(
   values: NodeSettingValues,
@@ -31,18 +28,18 @@ export function fitToMachine(
   const memory = values.memory ?? memoryByDefault(allowedBytes);
   const connections = values['max-clients'] ?? NODE_SETTINGS.clientsMax;
   const takenBytes = neededBytes(memory) + connections * CONNECTION_BYTES;
-  const roomBytes = Math.max(CLIENT_BYTES.min, (allowedBytes - takenBytes) / 2);
-  // One client can always be sent all that there is.
+  const spareBytes = Math.max(CLIENT_BYTES.min, (allowedBytes - takenBytes) / 2);
+  // Large enough to send one client the whole data set.
   const wantedBytes = Math.max(CLIENT_BYTES.min, Math.min(CLIENT_BYTES.max, memory));
   return {
-    'max-unread': wholeMib(Math.min(wantedBytes, roomBytes)),
-    'max-input': wholeMib(Math.min(NODE_SETTINGS.inputBytesMax, roomBytes)),
+    'max-unread': wholeMib(Math.min(wantedBytes, spareBytes)),
+    'max-input': wholeMib(Math.min(NODE_SETTINGS.inputBytesMax, spareBytes)),
     ...values,
     memory,
   };
 }
 
-/** What is wrong with a node's memory, if anything is. */
+/** A warning if the node's memory does not fit in the limit. */
 export function memoryFault(memoryBytes: number, allowedBytes: number): string | undefined {
   const needed = neededBytes(memoryBytes);
   if (needed <= allowedBytes) return undefined;
@@ -58,7 +55,7 @@ function neededBytes(memoryBytes: number): number {
   return Math.ceil((memoryBytes * OVERHEAD_FACTOR + PROCESS_BYTES) / MIB) * MIB;
 }
 
-/** There is as much room beside it for what its clients leave unread. */
+/** Leaves as much memory again for client output buffers. */
 function memoryByDefault(allowedBytes: number): number {
   const fitting = wholeMib((allowedBytes - PROCESS_BYTES) / (OVERHEAD_FACTOR + 1));
   return Math.max(MEMORY_BYTES_MIN, Math.min(NODE_SETTINGS.memoryBytes, fitting));
@@ -68,10 +65,10 @@ function wholeMib(bytes: number): number {
   return Math.floor(bytes / MIB) * MIB;
 }
 
-/** Files that a node opens beside the connections of clients: fewer where there are few at all. */
+/** File descriptors reserved for uses other than clients; fewer if the limit is low. */
 const FILES_RESERVED = 64;
 
-/** How many connections of clients the process can have open, where so many files are left to it. */
+/** The number of client connections that fit in the remaining file descriptors. */
 export function connectionsFor(filesLeft: number): number {
   return Math.max(1, filesLeft - Math.min(FILES_RESERVED, Math.ceil(filesLeft / 3)));
 }

@@ -1,4 +1,4 @@
-/** The settings of a meta peer, as people give them. */
+/** The user-facing settings of a meta peer. */
 import { nameSchema, parseAddress } from '../../model/index.ts';
 import { POLICY_NAMES } from '../../engine/index.ts';
 import type { Address } from '../../base/runtime/index.ts';
@@ -13,7 +13,7 @@ const name = word(
   /^[a-z0-9][a-z0-9_-]{0,62}$/,
 );
 
-/** Peers by their names, each of them once. */
+/** Peer addresses by name. Names and addresses must be unique. */
 const peers: Kind<ReadonlyMap<string, Address>> = {
   label: '<name=host:port,…>',
   form: "a list such as 'm1=10.0.0.1:7500,m2=10.0.0.2:7500,m3=10.0.0.3:7500', with unique names and addresses",

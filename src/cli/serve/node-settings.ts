@@ -1,4 +1,4 @@
-/** The settings of a cache node, as people give them, and what the node makes of them. */
+/** The user-facing settings of a cache node, and their conversion to `NodeOptions`. */
 import { availableParallelism, hostname } from 'node:os';
 import {
   CachectlError,
@@ -80,7 +80,7 @@ const log = <T, Default extends T | undefined>(
   group: 'LOG',
 });
 
-/** A machine has no more cores for them. */
+/** More than the cores of a typical machine. */
 const PROCESSES_MAX = 256;
 const processNumber = count({ min: 1, max: PROCESSES_MAX });
 const processCount: Kind<number> = {
@@ -409,8 +409,8 @@ export const nodeSettings = {
 export type NodeSettingValues = Values<typeof nodeSettings>;
 
 /**
- * @param version of this program
- * @throws {CachectlError} `ERR_CACHECTL_VALUE` where a cluster is to be joined without what it takes
+ * @param version the version of this program
+ * @throws {CachectlError} if settings conflict, or one that a cluster requires is missing
  */
 export function nodeOptionsOf(
   values: NodeSettingValues,
@@ -421,8 +421,8 @@ export function nodeOptionsOf(
   const { 'tls-listen': tlsListen } = values;
   if (tlsListen !== undefined && values['tls-cert'] === undefined) {
     const hint = 'Create a certificate with `cachectl cert create`, and pass it as --tls-cert.';
-    const words = '--tls-listen requires --tls-cert';
-    throw new CachectlError('ERR_CACHECTL_USAGE', words, { hint });
+    const message = '--tls-listen requires --tls-cert';
+    throw new CachectlError('ERR_CACHECTL_USAGE', message, { hint });
   }
   if (meta !== undefined && values['split-batches'] !== undefined) {
     const hint = 'Pass it to `cachectl proxy start`.';
@@ -444,7 +444,7 @@ export function nodeOptionsOf(
     ...(tlsListen === undefined || isTlsOnly ? {} : { tlsListen }),
     version,
     ...(ownName === undefined ? {} : { name: ownName }),
-    announce: announcedAlone(values),
+    announce: standaloneAnnouncement(values),
     ...(values.databases === undefined ? {} : { databases: values.databases }),
     ...(debugCommand === undefined ? {} : { debugCommand }),
     ...(warmRestart === undefined ? {} : { warmRestart, savesAtShutdown: true }),
@@ -455,7 +455,7 @@ export function nodeOptionsOf(
   };
 }
 
-/** @throws {CachectlError} `ERR_CACHECTL_USAGE` where there is no directory for it */
+/** @throws {CachectlError} `ERR_CACHECTL_USAGE` if `--data-dir` is missing */
 export function warmRestartOf(values: NodeSettingValues): WarmRestartOptions | undefined {
   if (values['warm-restart'] !== true) return undefined;
   if (values['data-dir'] === undefined) {
@@ -467,8 +467,8 @@ export function warmRestartOf(values: NodeSettingValues): WarmRestartOptions | u
 
 const ANY_HOSTS: ReadonlySet<string> = new Set(['0.0.0.0', '::']);
 
-/** Where a node that stands alone is reached: what is not given is what each client has used. */
-function announcedAlone(values: NodeSettingValues): Partial<Address> {
+/** The address that a standalone node announces. Missing parts default to what each client used. */
+function standaloneAnnouncement(values: NodeSettingValues): Partial<Address> {
   const { 'announce-host': host, 'announce-port': port } = values;
   return {
     ...(host === undefined || ANY_HOSTS.has(host) ? {} : { host }),
@@ -492,7 +492,8 @@ function clusterOptionsOf(
   if (ANY_HOSTS.has(announceHost)) {
     throw badValue('--announce-host', announceHost, 'an address that other machines can reach');
   }
-  // Elsewhere a firewall may keep clients from it, and some wait long for each address they know.
+  // Open a replica port by default only on loopback. Elsewhere a firewall may block it, and some
+  // clients wait a long time for each unreachable address.
   const isAsItListens = announceHost === listenHost && values['announce-port'] === undefined;
   const isOpenToAll = isAsItListens && isLoopback(listenHost);
   const { 'replica-port': replicaPort, 'tls-replica-port': tlsReplicaPort } = values;
@@ -520,7 +521,7 @@ function clusterOptionsOf(
   };
 }
 
-/** What a config document of the cluster makes of a node's settings: its limits, and nothing else. */
+/** Converts a config document to node settings. Only live settings are accepted. */
 function pushedSettingsOf(given: ConfigValues): ReturnType<ClusterOptions['settingsOf']> {
   const values: Record<string, unknown> = {};
   const problems: string[] = [];
@@ -532,7 +533,7 @@ function pushedSettingsOf(given: ConfigValues): ReturnType<ClusterOptions['setti
   return { settings: liveSettingsOf(values), problems };
 }
 
-/** What of the settings can be changed while a node runs; what was not given is left out. */
+/** The given settings that can change while a node runs. */
 function liveSettingsOf(values: NodeSettingValues): Partial<NodeSettings> {
   const slowlogMs = values['slowlog-threshold'];
   const settings = {

@@ -1,4 +1,4 @@
-/** The settings of a proxy: those of a node that are about clients. */
+/** The settings of a proxy: the client-facing settings of a node, and a few of its own. */
 import { hostname, networkInterfaces } from 'node:os';
 import { CachectlError } from '../../model/index.ts';
 import type { NodeOptions } from '../../node/index.ts';
@@ -6,7 +6,7 @@ import { nodeOptionsOf, nodeSettings } from './node-settings.ts';
 import { choice, word } from '../input/kinds.ts';
 import { setting, type Values } from '../input/settings.ts';
 
-/** All but what is about shards, which a proxy has none of. */
+/** Omits the settings about data and shards, which a proxy does not have. */
 const {
   memory: _memory,
   processes: _processes,
@@ -60,11 +60,11 @@ export const proxySettings = {
 
 export type ProxySettingValues = Values<typeof proxySettings>;
 
-/** For what clients track. */
+/** Memory for client tracking. */
 const MEMORY_BYTES = 64 * 1024 ** 2;
 const ANY_HOSTS: ReadonlySet<string> = new Set(['0.0.0.0', '::']);
 
-/** @throws {CachectlError} `ERR_CACHECTL_USAGE` where no cluster is named */
+/** @throws {CachectlError} `ERR_CACHECTL_USAGE` if `--meta` is missing */
 export function proxyOptionsOf(values: ProxySettingValues, version: string): NodeOptions {
   if (values.meta === undefined) {
     const hint =
@@ -103,7 +103,7 @@ function nameFor(port: number): string {
   return `proxy-${host}`.slice(0, 56) + `-${port}`;
 }
 
-/** By which other machines reach this one. */
+/** An address at which other machines can probably reach this one. */
 function ownAddress(): string {
   const all = Object.values(networkInterfaces()).flatMap((found = []) => found);
   const outer = all.find(({ internal, family }) => !internal && family === 'IPv4');

@@ -36,28 +36,28 @@ import { metaSettings, type MetaSettingValues } from './meta-settings.ts';
 /** A meta peer that serves in this process. */
 export interface RunningMeta {
   readonly peer: MetaPeer;
-  /** Rejects when the peer has to stop by itself. */
+  /** Rejects if the peer stops on a fatal error. */
   readonly failed: Promise<never>;
   /**
-   * Resolves once the metadata were brought to another place: the peer is to be run there. Rejects where it
-   * cannot go there.
+   * Resolves once the metadata has been migrated; the peer must then be restarted on the new store.
+   * Rejects if the migration fails permanently.
    */
   readonly moved: Promise<Pick<MetaPlace, 'store'>>;
-  /** Where it serves HTTP, if it does. */
+  /** Its HTTP address, if any. */
   readonly http?: Address;
   stop(): Promise<void>;
 }
 
 const DIRECTORY = 'meta';
-const AGAIN_MS = 100;
-/** Some heartbeats. */
-const TELL_OTHERS_MS = 200;
+const RETRY_MS = 100;
+/** A few heartbeat intervals. */
+const COMMIT_PROPAGATION_MS = 200;
 
 const DEFAULT_LISTEN: Address = { host: '127.0.0.1', port: 7500 };
 
 /**
- * Where a peer listens that others reach at `own`. A host name may stand for a loopback address here
- * and for a router's elsewhere, so the peer listens on all interfaces.
+ * The listen address of a peer whose announced address is given. A host name may resolve to
+ * loopback here and to a router elsewhere, so with a name the peer listens on all interfaces.
  */
 function listenFor({ host, port }: Address): Address {
   if (isIP(host) !== 0 || isLoopback(host)) return { host, port };
@@ -69,8 +69,8 @@ function listenFor({ host, port }: Address): Address {
 }
 
 /**
- * @param version of this program
- * @throws {CachectlError} `ERR_CACHECTL_USAGE` or `ERR_CACHECTL_VALUE` where they do not go together
+ * @param version the version of this program
+ * @throws {CachectlError} `ERR_CACHECTL_USAGE` or `ERR_CACHECTL_VALUE` if settings conflict
  */
 export function metaOptionsOf(values: MetaSettingValues, version: string): MetaPeerOptions {
   const name = values.name ?? metaSettings.name.default;
@@ -80,15 +80,15 @@ export function metaOptionsOf(values: MetaSettingValues, version: string): MetaP
   const listen = values.listen ?? (own === undefined ? DEFAULT_LISTEN : listenFor(own));
   if (bootstrap !== undefined && own === undefined) {
     const names = [...bootstrap.keys()].join(', ');
-    const words = `--name is '${name}', but --peers lists ${names}`;
+    const message = `--name is '${name}', but --peers lists ${names}`;
     const hint = `Every peer must be in --peers: add '${name}=${address.format(listen)}', or correct the name.`;
-    throw new CachectlError('ERR_CACHECTL_USAGE', words, { hint });
+    throw new CachectlError('ERR_CACHECTL_USAGE', message, { hint });
   }
   if (token === undefined && !isLoopback(listen.host)) {
-    const words = `cannot listen on ${address.format(listen)}: without a token, a meta peer listens on loopback addresses only`;
+    const message = `cannot listen on ${address.format(listen)}: without a token, a meta peer listens on loopback addresses only`;
     const hint =
       'Choose a token. Set it as CACHECTL_ADMIN_TOKEN on all peers and clients, and as CACHECTL_META_TOKEN on nodes.';
-    throw new CachectlError('ERR_CACHECTL_USAGE', words, { hint });
+    throw new CachectlError('ERR_CACHECTL_USAGE', message, { hint });
   }
   const joinToken = values['join-token'];
   if (joinToken !== undefined && (token === undefined || token === joinToken)) {
@@ -116,16 +116,14 @@ export function metaOptionsOf(values: MetaSettingValues, version: string): MetaP
   };
 }
 
-/** Where a peer has its data: in the store, where one is named. */
+/** Where a peer keeps its data: in the external store if there is one, else in the directory. */
 export interface MetaPlace {
-  /** Where they may come to from the store. */
+  /** With a store, this is only the destination of a migration. */
   readonly directory?: string | undefined;
   readonly store?: StoreAddress | undefined;
 }
 
-/**
- * @throws {CachectlError} where the data cannot be used, or the address not be listened on
- */
+/** @throws {CachectlError} if the data is unusable, or the address cannot be bound */
 export async function runMeta(
   options: MetaPeerOptions,
   { directory, store }: MetaPlace,
@@ -169,7 +167,7 @@ export async function runMeta(
   });
   keepHeapSmall();
   const stop = () => new Promise<void>((resolve) => peer.stop(resolve));
-  // Whoever starts a peer may not be waiting yet.
+  // The caller may not be awaiting it yet.
   failure.promise.catch(() => undefined);
   const moved = move.promise.then(async (to) => {
     await bring(peer);
@@ -185,22 +183,22 @@ const storeRuntime = (
   storeNetwork: MetaPeerOptions['storeNetwork'] = network,
 ) => ({ timers, network: storeNetwork });
 
-/** Brings the metadata to where they have moved, however often that takes. */
+/** Copies the metadata to the destination of a migration, and retries until that succeeds. */
 async function bring(peer: MetaPeer): Promise<void> {
   const isLeader = peer.raftStatus().role === 'leader';
-  let told: string | undefined;
+  let logged: string | undefined;
   for (;;) {
     const error = await new Promise<Error | undefined>((resolve) => peer.bring(resolve));
     if (error === undefined) break;
     if (error instanceof CachectlError) throw error;
     const reason = error.message;
-    if (reason !== told)
+    if (reason !== logged)
       peer.runtime.log.write('warn', 'the metadata is not at the destination yet', { reason });
-    told = reason;
-    await sleep(AGAIN_MS);
+    logged = reason;
+    await sleep(RETRY_MS);
   }
-  // The others hear from the leader that it is decided.
-  if (isLeader) await sleep(TELL_OTHERS_MS);
+  // Gives the followers time to learn from the leader that the migration is committed.
+  if (isLeader) await sleep(COMMIT_PROPAGATION_MS);
 }
 
 function prepare(dataDirectory: string): void {
@@ -209,24 +207,24 @@ function prepare(dataDirectory: string): void {
     accessSync(dataDirectory, constants.R_OK | constants.W_OK | constants.X_OK);
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    const words = `the data directory '${dataDirectory}' cannot be used: ${reason}`;
+    const message = `the data directory '${dataDirectory}' cannot be used: ${reason}`;
     const hint = 'Set --data-dir to a directory that this user can write to.';
-    throw new CachectlError('ERR_CACHECTL_FAILED', words, { cause, hint });
+    throw new CachectlError('ERR_CACHECTL_FAILED', message, { cause, hint });
   }
 }
 
 function unusable(dataDirectory: string, cause: Error): CachectlError {
-  const words =
+  const message =
     cause instanceof StorageError
       ? `the data in '${dataDirectory}' cannot be used: ${cause.message}`
       : cause.message;
-  return new CachectlError('ERR_CACHECTL_FAILED', words, { cause });
+  return new CachectlError('ERR_CACHECTL_FAILED', message, { cause });
 }
 
 function stopped(name: string, cause: Error): CachectlError {
-  const words = `meta peer ${name} has stopped: ${cause.message}`;
+  const message = `meta peer ${name} has stopped: ${cause.message}`;
   const hint = 'The other peers keep running. Check the log, fix the cause, and restart this peer.';
-  return new CachectlError('ERR_CACHECTL_FAILED', words, { cause, hint });
+  return new CachectlError('ERR_CACHECTL_FAILED', message, { cause, hint });
 }
 
 /**
@@ -273,9 +271,9 @@ export async function runHttp(
 }
 
 /**
- * Reads what the data directory of a stopped peer has.
+ * Reads the state in the data directory of a stopped peer.
  *
- * @throws {CachectlError} `ERR_CACHECTL_FAILED` where it has none, or the peer runs
+ * @throws {CachectlError} `ERR_CACHECTL_FAILED` if it has none, or the peer is running
  */
 export async function readStopped(dataDirectory: string): Promise<StoppedState> {
   const runtime = createRuntime({ dataDirectory, log: { level: 'warn' } });
@@ -288,9 +286,9 @@ export async function readStopped(dataDirectory: string): Promise<StoppedState> 
 }
 
 /**
- * Makes the data of a new cluster in a store.
+ * Restores a snapshot into an external store, as a new cluster.
  *
- * @throws {CachectlError} `ERR_CACHECTL_FAILED` where that has the data of one already
+ * @throws {CachectlError} `ERR_CACHECTL_FAILED` if the store already holds a cluster
  */
 export async function restoreToStoreAt(
   at: StoreAddress,
@@ -309,9 +307,9 @@ export async function restoreToStoreAt(
 }
 
 /**
- * Makes the data of a peer of a new cluster.
+ * Restores a snapshot into the data directory of one peer of a new cluster.
  *
- * @throws {CachectlError} `ERR_CACHECTL_FAILED` where the directory holds data already
+ * @throws {CachectlError} `ERR_CACHECTL_FAILED` if the directory already holds data
  */
 export async function restoreInto(
   dataDirectory: string,

@@ -27,15 +27,15 @@ const FOR_READERS =
 /** A cache node that serves in this process. */
 export interface RunningNode {
   readonly node: CacheNode;
-  /** Rejects when the cluster will not have the node. */
+  /** Rejects if the cluster refuses the node. */
   readonly failed: Promise<never>;
   /** Resolves when a client asks the node to stop, or `cluster stop` does. */
   readonly dismissed: Promise<Dismissal>;
-  /** Where it serves HTTP, if it does. */
+  /** Its HTTP address, if any. */
   readonly http?: Address;
   /**
-   * Takes no more clients, sends what is under way, closes, and saves for a warm restart. It may be called
-   * again, which repeats a save that has failed.
+   * Stops accepting clients, flushes pending replies, closes, and saves for a warm restart. Calling
+   * it again retries a failed save.
    *
    * @throws {CachectlError} `ERR_CACHECTL_DATA_DIR`
    */
@@ -45,7 +45,7 @@ export interface RunningNode {
 interface Dismissal {
   readonly by: 'client' | 'cluster';
   readonly isSaveWanted: boolean;
-  /** The process is to stay until it gets a signal. */
+  /** Whether the process should stay alive until it gets a signal. */
   readonly keepsRunning: boolean;
 }
 
@@ -54,7 +54,7 @@ function finished(step: (done: (error: Error | undefined) => void) => void): Pro
   return new Promise((resolve, reject) => step((error) => (error ? reject(error) : resolve())));
 }
 
-/** Clients that a Redis takes by default: nobody who sets nothing counts on more. */
+/** Redis's default `maxclients`. With default settings, only a limit below it causes a warning. */
 const CLIENTS_EXPECTED = 10_000;
 
 /**
@@ -73,7 +73,7 @@ export async function runNode(
   const files = filesLeft();
   const connectionsMax = files === undefined ? Infinity : connectionsFor(files);
   const failure = Promise.withResolvers<never>();
-  // Whoever starts a node may not be waiting yet.
+  // The caller may not be awaiting it yet.
   failure.promise.catch(() => undefined);
   const dismissal = Promise.withResolvers<Dismissal>();
   let isSaveDue = true;
@@ -123,7 +123,7 @@ export async function runNode(
     const message = `max-clients reduced from ${wanted} to ${clientsMax} because of the open file limit`;
     runtime.log.write('warn', message, { hint: 'ulimit -n' });
   }
-  // Let go at its end: its nodes have memory of their own.
+  // Released when it ends, so that the memory of its scratch nodes is freed.
   let warmUp: WarmUp | undefined;
   if (options.cluster !== undefined && makeFront === undefined) {
     const makeNode: MakeNode = (...given) => new CacheNode(...given);
@@ -156,7 +156,7 @@ export async function runNodeHttp(
   const record = await recordRun('node', node.address, node.runtime.log);
   const { death } = record;
   const metrics = new MetricsPage(() => source.read(), { role: 'node', death, ...options });
-  // The first takes longest, and clients would wait meanwhile.
+  // The first scrape is the slowest, so do it now instead of while clients wait.
   await metrics.answer(undefined);
   http.serve({ metrics, source });
   node.cluster?.tellDetails({ httpPort: http.address.port });
@@ -171,13 +171,13 @@ export async function runNodeHttp(
   return { ...running, http: http.address, stop: stopBoth };
 }
 
-/** Sends spans of the commands that clients trace to an OpenTelemetry collector, if one is named. */
+/** Exports the spans of traced commands to an OpenTelemetry collector, if one is configured. */
 export async function exportTraces(
   running: RunningNode,
   options: {
-    /** The address of the collector as a whole. */
+    /** The collector's base URL. */
     readonly endpoint: string | undefined;
-    /** For spans alone. */
+    /** The full URL for spans, which overrides `endpoint`. */
     readonly url: string | undefined;
     readonly name: string;
     readonly version: string;
@@ -206,7 +206,7 @@ export async function exportTraces(
   return { ...running, stop: stopBoth };
 }
 
-/** Undefined of the address that was asked for in so many words. */
+/** The hint for a port that could not be bound; undefined for the `--listen` address itself. */
 function purposeOf(address: Address, { listen, cluster }: NodeOptions): string | undefined {
   if (address === listen) return undefined;
   return address.port === cluster?.replicaPort ? FOR_READERS : FOR_NODES;

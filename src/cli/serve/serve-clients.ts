@@ -20,11 +20,11 @@ export interface Served {
   readonly options: NodeOptions;
   readonly values: NodeSettingValues;
   readonly version: string;
-  /** Says in the log what is worth knowing of how it was started. */
+  /** Logs any notices about how it was started. */
   readonly remark: (log: Log) => void;
 }
 
-/** @throws {CachectlError} where it cannot serve, or its cluster will not have it */
+/** @throws {CachectlError} if it cannot start, or its cluster refuses it */
 export async function serveClients(served: Served): Promise<void> {
   const { kind, options, values, version, remark } = served;
   const { exportTraces, runNode, runNodeHttp } = await import('./running-node.ts');
@@ -84,9 +84,9 @@ export async function serveClients(served: Served): Promise<void> {
   const at = address.format(node.address);
   const byTls = node.tlsAddress === undefined ? '' : `, TLS at ${address.format(node.tlsAddress)}`;
   const byHttp = http === undefined ? '' : `, and HTTP at ${address.format(http)}`;
-  // Who has read that it serves may ask it to stop.
+  // Listen for signals first: a caller may send one as soon as it reads the "serves" line.
   const stopped = stoppedEarly ?? untilServerStopped();
-  // The process that has started this one reports that all of them serve.
+  // The parent reports that the node serves once each child has printed that line.
   if (process.connected && options.sharesPorts === true) {
     await Promise.race([untilReady(node), stopped, failed]);
   }

@@ -1,4 +1,4 @@
-/** Where the metadata are kept in the place of the peers' disks, as people write it. */
+/** The flag type for the URL of an external metadata store. */
 import {
   formatStoreAddress,
   parseStoreAddress,

@@ -1,4 +1,4 @@
-/** How a store of others is reached that keeps the metadata. */
+/** TLS for connections to an external metadata store. */
 import { readFileSync } from 'node:fs';
 import { CachectlError } from '../../model/errors.ts';
 import type { ClientRuntime } from '../../base/runtime/index.ts';
@@ -6,9 +6,9 @@ import type { ClientTls } from '../../base/runtime/node/tls/secure-client.ts';
 import type { MetaSettingValues } from './meta-settings.ts';
 
 /**
- * Undefined: in plain text.
+ * Undefined without TLS.
  *
- * @throws {CachectlError} `ERR_CACHECTL_USAGE` where files are missing or cannot be read
+ * @throws {CachectlError} `ERR_CACHECTL_USAGE` if files are missing or unreadable
  */
 export async function storeNetworkOf(
   values: Pick<MetaSettingValues, 'store-ca' | 'store-cert' | 'store-key'>,
@@ -16,18 +16,18 @@ export async function storeNetworkOf(
   const { 'store-ca': ca, 'store-cert': cert, 'store-key': key } = values;
   if (ca === undefined && cert === undefined && key === undefined) return undefined;
   if (ca === undefined || (cert === undefined) !== (key === undefined)) {
-    const words = '--store-cert and --store-key must be used together, and require --store-ca';
-    throw new CachectlError('ERR_CACHECTL_USAGE', words);
+    const message = '--store-cert and --store-key must be used together, and require --store-ca';
+    throw new CachectlError('ERR_CACHECTL_USAGE', message);
   }
   const files = { ca, ...(cert === undefined || key === undefined ? {} : { cert, key }) };
   const read = (): ClientTls =>
     Object.fromEntries(Object.entries(files).map(([name, file]) => [name, contentOf(file)]));
   let tls = read();
-  // Loaded where it is used: it takes a while.
+  // Imported on demand, because it is slow to load.
   const { secureClientRuntime } = await import('../../base/runtime/node/tls/secure-client.ts');
   const { createSecureContext } = await import('node:tls');
   return {
-    // Connections are kept and new ones are rare, so each of them reads the files again.
+    // Connections are long-lived and rare, so each one rereads the files to pick up renewals.
     connect: (address, handler) => {
       try {
         const renewed = read();

@@ -3,14 +3,14 @@ import { EXIT } from '../../model/errors.ts';
 import { clock } from '../../base/runtime/node/clock.ts';
 
 /**
- * A launcher and its child may both pass on one Ctrl-C. What comes later than this is a second
- * one, from a person who is tired of waiting.
+ * A launcher and its child may both forward one Ctrl-C. A signal after this interval is a second
+ * Ctrl-C from the user.
  */
 const SAME_SIGNAL_US = 250_000;
 
 /**
- * Resolves at the first SIGINT or SIGTERM, or when the process is gone that started this one as its
- * part. A second signal ends the process at once, with 130; not a part, which may get one from a service
+ * Resolves at the first SIGINT or SIGTERM, or when the IPC channel to the parent closes. A second
+ * signal exits at once with 130, except in a child process, which may get one from a service
  * manager and one from its parent.
  */
 export function untilStopped(): Promise<void> {
@@ -26,7 +26,7 @@ export function untilStopped(): Promise<void> {
       }
     };
     for (const signal of ['SIGINT', 'SIGTERM']) {
-      // Until now bin/first-signals.js has listened, where nobody else would.
+      // Replaces the start-up handlers of bin/first-signals.js.
       process.removeAllListeners(signal);
       process.on(signal, onSignal);
     }

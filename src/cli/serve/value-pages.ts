@@ -17,7 +17,7 @@ const isList = (reply: Reply | undefined): reply is readonly Reply[] => Array.is
 
 export const itemsOf = (reply: Reply | undefined): readonly Reply[] => (isList(reply) ? reply : []);
 
-/** Text as it is; of other data, the bytes outside printable ASCII as `\xNN`. */
+/** UTF-8 text is shown as it is. In binary data, non-printable bytes are escaped as `\xNN`. */
 export function displayText(bytes: Uint8Array): string {
   const isText = isUtf8(bytes);
   const escape = (character: string) =>
@@ -27,7 +27,7 @@ export function displayText(bytes: Uint8Array): string {
     .replaceAll(isText ? /[^\P{Cc}\n\t]/gu : /[^ -~]/g, escape);
 }
 
-/** The end of at most a page from the start, and not inside a character. */
+/** The length of the first page, which never splits a UTF-8 character. */
 function pageEnd(bytes: Uint8Array): number {
   if (bytes.length <= PAGE_BYTES) return bytes.length;
   let end = PAGE_BYTES;

@@ -1,7 +1,7 @@
 /**
- * Support for the commands that set a cluster up from files.
+ * Support for the commands that set up a cluster from files. `init` turns a list of hosts into a
+ * directory with a manifest, secrets, certificates and one folder per machine. `apply` reads
+ * manifests and shows their diff against the cluster.
  *
- * Reading order:
- * - `init`: `inventory.ts`, `init-input.ts`, `machine-files.ts`, `cluster-directory.ts`, `init-report.ts`.
- * - `apply`: `manifest-files.ts` and `apply-report.ts`. The format and the diff are in `src/tools/manifest`.
+ * Start with `cluster-directory.ts` for `init`, and `manifest-files.ts` for `apply`.
  */

@@ -30,7 +30,7 @@ type MachineFlags = { readonly [Name in keyof typeof machineFlags]: string | und
 
 /**
  * @param existing the machines of the cluster; none for a new one
- * @throws {CachectlError} for a value that is invalid, or missing where nobody can be asked
+ * @throws {CachectlError} for an invalid value, or a missing one if there is no terminal
  */
 export async function readMachineOrder(
   flags: MachineFlags,

@@ -13,7 +13,7 @@ const machineSchema = z.object({
   meta: z.string().optional(),
   node: z.string().optional(),
   proxy: z.string().optional(),
-  /** Of its node. */
+  /** The memory of its node. */
   memory: z.string().optional(),
   zone: z.string().optional(),
 });
@@ -50,13 +50,13 @@ export const hostList: Kind<readonly string[]> = {
   format: (hosts) => hosts.join(','),
 };
 
-/** Of a machine's folder. `scp` would take the colons of an IPv6 address for a remote path. */
+/** The name of a machine's folder. `scp` would read the colons of IPv6 as a remote path. */
 export const folderOf = ({ host }: Machine): string => host.replaceAll(':', '_');
 
 export const rolesOf = (machine: Machine): ProcessRole[] =>
   PROCESS_ROLES.filter((role) => machine[role] !== undefined);
 
-/** Three tolerate one failure, and two no more than one does. */
+/** Three peers tolerate one failure; two tolerate none, so one is enough. */
 export const defaultMetaHosts = (nodeHosts: readonly string[]): readonly string[] =>
   nodeHosts.slice(0, nodeHosts.length < 3 ? 1 : 3);
 

@@ -6,7 +6,7 @@ import { decodeText } from '../../model/text.ts';
 import { parseManifest, type ManifestFile, type SecretSource } from '../../tools/manifest/index.ts';
 import { readInput } from '../input/input.ts';
 
-/** Its directory is the current one. */
+/** Relative paths in it are resolved against the working directory. */
 const STANDARD_INPUT = '<stdin>';
 const MANIFEST_NAME = /^[^.].*(?<!\.schema)\.(?:ya?ml|json)$/;
 

@@ -22,7 +22,7 @@ export async function capture(
     const message = `--tenant names ${new Set(tenants).size} tenants, and the limit is ${TENANTS_MAX}`;
     throw new CachectlError('ERR_CACHECTL_VALUE', message, { hint: 'Capture them in groups.' });
   }
-  // What can fail does so before the wait.
+  // Make the calls that can fail before the long measurement.
   const status = await ask('cluster.status', {});
   for (const name of tenants) await ask('tenant.show', { name });
   const { settings } = await ask('cluster.settings', {});

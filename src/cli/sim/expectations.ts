@@ -1,4 +1,4 @@
-/** What a scenario expected and what was measured: tables and plots for a terminal, and a page. */
+/** Shows a scenario's expectations and measurements: as terminal tables and plots, or as HTML. */
 import { NO_DIFFERENCE, type Campaign, type Runnable } from '../../sim/index.ts';
 import {
   page,
@@ -14,27 +14,27 @@ export interface Judged {
   readonly target: string;
   readonly runnable: Runnable;
   readonly campaign: Campaign;
-  /** The first that failed, else the first. */
+  /** The first seed that failed, or else the first seed. */
   readonly seed: number;
   /** The last run of a service, unless it ran on another thread. */
   readonly recorded: Recorded | undefined;
-  /** The protection that it is without. */
+  /** The disabled protection. */
   readonly without: string | undefined;
-  /** To show what that is worth: what goes wrong for want of it. */
+  /** In a comparison: what fails without the protection. */
   readonly differences: readonly string[] | undefined;
 }
 
 /**
- * What was not as it should be comes first.
+ * Failed expectations come first.
  *
- * @param room columns of the terminal, if it is one
- * @returns lines; none for worlds without expectations
+ * @param room the terminal's width, if there is one
+ * @returns no lines for worlds without expectations
  */
 export function expectationLines(all: readonly Judged[], room: number | undefined): string[] {
   return [...comparisonLines(all, room), ...all.flatMap((one) => linesOf(one, room))];
 }
 
-/** What each protection is worth. */
+/** A table of the effect of each protection. */
 function comparisonLines(all: readonly Judged[], room: number | undefined): string[] {
   const rows = all.flatMap(({ without = '', differences }) => {
     if (differences === undefined) return [];

@@ -1,4 +1,4 @@
-/** What `sim explore` and `sim explain` share with nobody else. */
+/** Support for `sim explore` and `sim explain`. */
 import { plural } from '../../model/few.ts';
 import { CachectlError } from '../../model/index.ts';
 import { suggest } from '../../model/suggest.ts';
@@ -10,20 +10,20 @@ import { readScenarioText } from './scenario-text.ts';
 import { EACH } from './simulation.ts';
 import { orUsageError } from './usage-error.ts';
 
-/** @returns the mistakes to look for, one after another; undefined: none is made */
-export function exploreOptions(mistake: string | undefined): ReadonlyArray<string | undefined> {
+/** @returns the injected bugs to search for in turn; `undefined` stands for the unmodified code */
+export function exploreOptions(mutant: string | undefined): ReadonlyArray<string | undefined> {
   const names = CLUSTER_MUTANTS.map(({ name }) => name);
-  if (mistake === EACH) return names;
-  if (mistake === undefined || names.includes(mistake)) return [mistake];
-  const near = suggest(mistake, names);
+  if (mutant === EACH) return names;
+  if (mutant === undefined || names.includes(mutant)) return [mutant];
+  const near = suggest(mutant, names);
   const hint =
     near === undefined
       ? `Available injected bugs: ${names.join(', ')}.`
       : `Did you mean '${near}'?`;
-  throw new CachectlError('ERR_CACHECTL_VALUE', `unknown injected bug '${mistake}'`, { hint });
+  throw new CachectlError('ERR_CACHECTL_VALUE', `unknown injected bug '${mutant}'`, { hint });
 }
 
-/** @param seed for a scenario file; a failure has its own */
+/** @param seed used for a scenario file; a failure file has its own */
 export async function explainFile(file: string, seed: number): Promise<Report> {
   // The warnings about a manifest are those that `sim run` has shown.
   const text = await readScenarioText(file, () => {});
@@ -42,12 +42,12 @@ export async function explainFile(file: string, seed: number): Promise<Report> {
     view:
       explained === undefined
         ? `The scenario passes with seed ${scenario.seed}.`
-        : inWords(explained),
+        : formatExplanation(explained),
     names: explained === undefined ? [] : [explained.failure.oracle],
   };
 }
 
-function inWords({ failure, causes, harmless, consequences }: Explained): string {
+function formatExplanation({ failure, causes, harmless, consequences }: Explained): string {
   const line = ({ timeUs, words }: { readonly timeUs: number; readonly words: string }): string =>
     `  ${String(Math.round(timeUs / 1000)).padStart(7)} ms  ${words.replace(/^fault \d+: /, '')}`;
   const others = harmless === 0 ? '' : ` (${plural(harmless, 'other fault')} made no difference)`;

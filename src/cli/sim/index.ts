@@ -1,6 +1,6 @@
 /**
- * Support for `cachectl sim`.
+ * Support for `cachectl sim`: it reads scenario files, runs campaigns and drills on threads, and
+ * turns their results into reports. The simulator itself is in `src/sim`.
  *
- * Reading order: `simulation.ts` (`run`), `expectations.ts` (its results), `exploration.ts` (`explore`
- * and `explain`), `capture.ts`, `drill.ts`. They share `scenario-text.ts` and `usage-error.ts`.
+ * Start with `simulation.ts`, which implements `sim run`.
  */

@@ -1,4 +1,4 @@
-/** What `sim run` does: campaigns over targets, their progress, and what comes of them. */
+/** Implements `sim run`: a campaign for each target, with progress and a report. */
 import { existsSync } from 'node:fs';
 import { plural } from '../../model/few.ts';
 import { CachectlError } from '../../model/index.ts';
@@ -15,7 +15,7 @@ import type { Report } from '../output/output.ts';
 export interface SimulateOptions {
   readonly targets: readonly string[];
   readonly seed: number;
-  /** A file's own seed counts unless one was given. */
+  /** Whether `seed` was given explicitly, and so overrides a file's own. */
   readonly isSeedGiven: boolean;
   readonly seeds: number;
   readonly milliseconds: number;
@@ -23,7 +23,7 @@ export interface SimulateOptions {
   readonly failuresDirectory: string;
   readonly version: string;
   readonly requiresPoints: boolean;
-  /** Protections that are left out, one at a time; `each` stands for all that a file names. */
+  /** Protections to disable, one at a time; `each` stands for all that a file defines. */
   readonly without: readonly string[];
   readonly wantsPage: boolean;
   readonly signal: AbortSignal;
@@ -33,10 +33,10 @@ export interface SimulateOptions {
 
 interface Outcome {
   readonly target: string;
-  /** The protection that is left out. */
+  /** The disabled protection. */
   readonly without: string | undefined;
   readonly runnable: Runnable;
-  /** What goes wrong for want of the protection, in a comparison. */
+  /** In a comparison: what fails without the protection. */
   readonly differences: readonly string[] | undefined;
   readonly campaign: Campaign;
   readonly seconds: number;
@@ -53,12 +53,12 @@ export interface Simulated {
   readonly page: () => Promise<string>;
 }
 
-/** Stands for all that there are, one after another. */
+/** The flag value that selects every item in turn. */
 export const EACH = 'each';
 
 const FAILURES_WRITTEN_MAX = 10;
 const PROGRESS_MS = 1000;
-/** Where nobody watches, a line is said this much less often. */
+/** Without a terminal, progress is printed this much less often. */
 const PROGRESS_QUIET_FACTOR = 10;
 /** Trace hashes are listed for campaigns up to this size. */
 const HASHES_MAX = 10_000;
@@ -72,7 +72,7 @@ export async function simulateTargets(options: SimulateOptions): Promise<Simulat
     throw new CachectlError('ERR_CACHECTL_VALUE', message, { hint: 'See docs/scenarios.md.' });
   }
   for (const { target, isComparison } of targets) {
-    // The file as it is comes before what it is compared with.
+    // The unmodified scenario runs before its variants.
     const whole = isComparison
       ? outcomes.findLast(({ without }) => without === undefined)
       : undefined;
@@ -156,7 +156,7 @@ async function simulate(
       written += 1;
       if (written > FAILURES_WRITTEN_MAX) return undefined;
       progress.interrupt();
-      // One after another, whatever thread they come from.
+      // Serialized, because results come from several threads.
       described = described.then(async () => {
         options.say(await describeFailure(target, result.seed, options));
       });
@@ -185,13 +185,13 @@ function recording(runnable: Runnable, onRecorded: (recorded: Recorded) => void)
   };
 }
 
-/** As it is written behind `sim run`. */
+/** The target as arguments of `sim run`. */
 const nameOf = (target: Target): string =>
   target.kind === 'file' && target.without !== undefined
     ? `${target.name} --without ${target.without}`
     : target.name;
 
-/** Runs it again for what a campaign does not keep, and writes it down. */
+/** Reruns a failed seed for the details that a campaign discards, and writes its failure file. */
 async function describeFailure(
   target: Target,
   seed: number,
@@ -209,7 +209,7 @@ async function describeFailure(
   const report = reportFailure(scenario, result, {
     replay: `cachectl sim replay ${path}`,
     room: process.stderr.columns,
-    // What a service expected is not explained by the last words of the cluster's parts.
+    // The last transitions do not explain a failed expectation.
     ...(result.failure.oracle === 'expectation' ? { transitions: 0 } : {}),
   });
   return `${report}\nseed      ${again}\n`;
@@ -287,7 +287,7 @@ function round(value: number): number {
   return Math.round(value * 1000) / 1000;
 }
 
-/** One line that says how far a campaign is: rewritten for a person, rare for a log. */
+/** The progress line of a campaign: rewritten in place on a terminal, and infrequent in a log. */
 class Progress {
   readonly #title: string;
   readonly #say: (message: string) => void;
@@ -295,7 +295,7 @@ class Progress {
   #lastUs = clock.monotonicUs();
   #isShown = false;
 
-  constructor(title: string, say: (words: string) => void) {
+  constructor(title: string, say: (message: string) => void) {
     this.#title = title;
     this.#say = say;
   }
@@ -319,7 +319,7 @@ class Progress {
     this.#isShown = this.#isTerminal;
   }
 
-  /** Makes room for other words. */
+  /** Clears the line before other output. */
   interrupt(): void {
     if (this.#isShown) process.stderr.write('\r\u001b[K');
     this.#isShown = false;

@@ -1,7 +1,7 @@
 import { CachectlError } from '../../model/index.ts';
 import { ScenarioFileError } from '../../sim/scenarios/scenario-source.ts';
 
-/** Runs `body` with the simulator's complaints about files as usage errors. */
+/** Runs `body`, and converts a `ScenarioFileError` to a usage error. */
 export function orUsageError<T>(body: () => T): T {
   try {
     return body();

@@ -1,6 +1,6 @@
 /**
- * The users of a Redis, as its ACL file or `ACL LIST` has them: a line each, such as
- * `user reports on #5e88… ~sess:* +@read`. What redis-cli shows of a list is taken as well.
+ * Parses the users in a Redis ACL file or `ACL LIST` reply, one per line, such as `user reports on
+ * #5e88… ~sess:* +@read`. redis-cli's numbered output is accepted too.
  */
 import { parseRules, RuleError } from '../../model/access-rules.ts';
 import { checkCommandRule } from '../../model/rule-names.ts';
@@ -11,13 +11,13 @@ export interface ListedUser {
   readonly line: number;
   readonly name: string;
   readonly rules: string;
-  /** Whether anybody can log in as this user. */
+  /** Whether the user has a password or `nopass`, and so can log in. */
   readonly hasSecret: boolean;
 }
 
 export interface AclFile {
   readonly users: readonly ListedUser[];
-  /** What cannot be taken over, in words that name the line. */
+  /** Why lines cannot be imported, with their line numbers. */
   readonly problems: readonly string[];
 }
 
@@ -29,10 +29,10 @@ export function readAclFile(text: string): AclFile {
   const problems: string[] = [];
   for (const [index, given] of text.split(/\r\n|\r|\n/).entries()) {
     const shown = SHOWN.exec(given.trim())?.[1].replaceAll(/\\(.)/g, '$1');
-    const words = (shown ?? given).trim();
-    if (words === '' || words.startsWith('#')) continue;
+    const entry = (shown ?? given).trim();
+    if (entry === '' || entry.startsWith('#')) continue;
     const line = index + 1;
-    const [, name, rules = ''] = /^user\s+(\S+)(?:\s+(.*))?$/i.exec(words) ?? [];
+    const [, name, rules = ''] = /^user\s+(\S+)(?:\s+(.*))?$/i.exec(entry) ?? [];
     if (name === undefined) {
       problems.push(`line ${line}: expected 'user NAME' at the start`);
       continue;

@@ -1,4 +1,4 @@
-/** What tenants have used, as people and spreadsheets see it. */
+/** The report of tenant usage, for billing. */
 import type { TenantDayView } from '../../meta/admin/index.ts';
 import { roughSize } from '../admin/admin-views.ts';
 import type { Report } from '../output/output.ts';
@@ -18,7 +18,7 @@ interface Entry {
   readonly isIncomplete?: true;
 }
 
-/** @param isDaily whether each day is an entry; else a tenant is one */
+/** @param isDaily whether there is an entry per tenant and day, instead of per tenant */
 export function billReport(days: readonly TenantDayView[], isDaily: boolean): Report {
   const groups = new Map<string, TenantDayView[]>();
   for (const day of days) {
@@ -57,7 +57,7 @@ export function billReport(days: readonly TenantDayView[], isDaily: boolean): Re
   };
 }
 
-/** There is at least one. */
+/** `days` must not be empty. */
 function entryOf(days: readonly TenantDayView[]): Entry {
   const names = days.map(({ day }) => day).toSorted();
   const sum = (field: 'operations' | 'processorMs' | 'byteHours' | 'movedBytes'): number =>

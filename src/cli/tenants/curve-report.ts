@@ -1,4 +1,4 @@
-/** What other memory would bring a tenant, as a plot for a terminal; and advice over all of them. */
+/** Plots a tenant's hit rate by memory size on a terminal, and reports sizing advice. */
 import { hitRateAt, plottedRates } from '../../model/hit-curve.ts';
 import type { AdviceView, CurveView } from '../../meta/admin/index.ts';
 import { adviceInWords, roughSize } from '../../meta/admin/words.ts';
@@ -11,7 +11,7 @@ type Curve = NonNullable<CurveView>;
 
 const percent = (share: number): string => `${(100 * share).toFixed(1)} %`;
 
-/** The curve over the logarithm of the memory; `●` is what the tenant has now. */
+/** The memory axis is logarithmic; `●` marks the tenant's current size. */
 export function curveInWords(name: string, curve: CurveView): string {
   if (curve === null) return `Tenant '${name}' had no reads in the last 30 seconds.`;
   const { capacityBytes, points, policies } = curve;

@@ -1,4 +1,4 @@
-/** Guardrails as people see them. */
+/** The report for guardrails. */
 import type { GuardrailView } from '../../meta/admin/index.ts';
 import { when } from '../admin/admin-views.ts';
 import type { Report } from '../output/output.ts';

@@ -1,7 +1,6 @@
 /**
- * Flags and reports of the commands for tenants, objectives and users.
+ * Flags and reports of the commands for tenants and what belongs to them: objectives, users,
+ * guardrails and usage. Flags are converted to admin API inputs, and API views to reports.
  *
- * Reading order: `tenant-flags.ts` and `tenant-report.ts` with `quota-refusals.ts`, `objective-flags.ts` and `objective-report.ts`,
- * `user-report.ts` with `acl-file.ts`, `guardrail-report.ts`, `bill-report.ts` (usage by day),
- * `curve-report.ts` (hit rate by memory).
+ * Start with `tenant-flags.ts` and `tenant-report.ts`.
  */

@@ -43,9 +43,9 @@ interface Given {
 type Objectives = OperationInput<'objective.set'>['objectives'];
 
 /**
- * What a tenant is promised once the flags are obeyed.
+ * A tenant's objectives after the flags are applied.
  *
- * @throws {CachectlError} `ERR_CACHECTL_USAGE` where they ask for nothing, or a part is missing
+ * @throws {CachectlError} `ERR_CACHECTL_USAGE` if nothing is set, or a required flag is missing
  */
 export function objectivesAfter(before: readonly ObjectiveView[], given: Given): Objectives {
   const { period } = given;

@@ -4,7 +4,7 @@ import type { Report } from '../output/output.ts';
 
 const right = 'right' as const;
 const WINDOWS = ['5m', '30m', '1h', '6h', '3d'];
-/** Those that decide about most alerts. */
+/** The windows that decide most alerts; the others need `-o wide`. */
 const SHOWN: ReadonlySet<string> = new Set(['5m', '1h', '6h']);
 
 export function objectiveReport(objectives: readonly ObjectiveView[]): Report {

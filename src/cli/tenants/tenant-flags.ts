@@ -1,4 +1,4 @@
-/** Settings of a tenant, as flags; and as answers to questions, where somebody can be asked. */
+/** The settings of a tenant, as flags and as interactive prompts. */
 import { Flags } from '@oclif/core';
 import { PRIORITIES, type Priority } from '../../model/priority.ts';
 import { POLICY_NAMES, type PolicyName } from '../../engine/policy/policy-names.ts';
@@ -60,7 +60,7 @@ export interface TenantFlags {
 
 type TenantChanges = Omit<OperationInput<'tenant.update'>, 'name' | 'ifRevision' | 'actor'>;
 
-/** What was given, under the API's names; null: the limit is taken away. */
+/** The given flags under their API names; null removes a limit. */
 export function changesOf(flags: TenantFlags): TenantChanges {
   const changes: TenantChanges = {
     maxMemoryBytes: flags['max-memory'],
@@ -88,16 +88,16 @@ function given<T extends object>(fields: T): T {
   return Object.fromEntries(kept) as T;
 }
 
-/** The same for a tenant that is created: what is `none` has no limit anyway. */
+/** Like `changesOf`, for a new tenant, where `none` is the same as omitting the limit. */
 export function settingsOf(flags: TenantFlags): Omit<OperationInput<'tenant.create'>, 'name'> {
   const kept = Object.entries(changesOf(flags)).filter(([, value]) => value !== null);
   return Object.fromEntries(kept);
 }
 
-/** Asks for what the flags do not say; only where somebody can be asked. */
+/** Prompts for the settings that the flags omit. It needs a terminal. */
 export async function askForSettings(flags: TenantFlags): Promise<TenantFlags> {
   const { input, select } = await import('@inquirer/prompts');
-  // What is asked for proposes the same as what is left out for the tenant `default`.
+  // The proposed policy is the default policy of the tenant `default`.
   const { metaSettings } = await import('../serve/meta-settings.ts');
   const limit = async (message: string, kind: Kind<number>, example: string) => {
     const validate = (text: string) =>

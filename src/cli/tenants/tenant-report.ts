@@ -3,7 +3,7 @@ import { describeRefusals } from './quota-refusals.ts';
 import { formatSize } from '../../model/quantities.ts';
 import { roughSize, when } from '../admin/admin-views.ts';
 
-/** A tenant in lines: what it is allowed, and what it uses. */
+/** The text of `tenant show`: a tenant's limits and usage. */
 export function tenantInWords({
   tenant,
   namespaces,

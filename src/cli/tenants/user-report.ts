@@ -1,4 +1,4 @@
-/** Users as people see them, and what is said of rules that have no effect here. */
+/** The report for ACL users, and warnings about rules that have no effect here. */
 import { parseRules, RuleError } from '../../model/access-rules.ts';
 import { suggest } from '../../model/suggest.ts';
 import type { UserView } from '../../meta/admin/index.ts';
@@ -28,20 +28,22 @@ export function userReport(users: readonly UserView[]): Report {
   };
 }
 
-/** What rules name that this release does not have: an existing file may be of a server that does. */
+/**
+ * Warnings for commands and categories that this release lacks, as in rules imported from Redis.
+ */
 export async function unknownNames(rules: string): Promise<string[]> {
   const { commandNames, CATEGORIES } = await import('../../node/index.ts');
   const known = new Set(commandNames());
-  const words = (): readonly string[] => {
+  const commandRules = (): readonly string[] => {
     try {
       return parseRules(rules).sets.flatMap(({ commands }) => commands);
     } catch (error) {
-      // The peers say what is wrong.
+      // The meta peers report syntax errors.
       if (error instanceof RuleError) return [];
       throw error;
     }
   };
-  return words().flatMap((rule) => {
+  return commandRules().flatMap((rule) => {
     const name = rule.slice(1);
     const isCategory = name.startsWith('@');
     const isKnown = isCategory

@@ -1,7 +1,7 @@
 /**
- * A directory with an authority and the certificates that it has issued: `ca.crt` with `ca.key`, and
- * for each name a `.crt` and a `.key`. Files are replaced whole, the key first: who finds it without its
- * certificate waits for that.
+ * A directory with a CA and the certificates that it has issued: `ca.crt` and `ca.key`, and a
+ * `.crt` and a `.key` for each name. Each file is replaced atomically, the key first; a process
+ * that finds a mismatched pair waits for the certificate.
  */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,17 +24,17 @@ import {
 import { badValue } from '../input/kinds.ts';
 
 const AUTHORITY = 'ca';
-/** Where clients look on the machine itself. */
+/** The names that local clients use. */
 const LOCAL_HOSTS = ['localhost', '127.0.0.1', '::1'];
 const HOST = /^(?:\*\.)?[a-z0-9_](?:[a-z0-9_.-]{0,251}[a-z0-9])?$|^[0-9a-f:.]+$/i;
 
 export interface CertificateOrder {
   readonly directory: string;
   readonly name: string;
-  /** Names and addresses, as people write them. */
+  /** Host names and IP addresses, as the user typed them. */
   readonly hosts: readonly string[];
   readonly days: number;
-  /** Whether it is that of a client, and of no part of the cluster. */
+  /** Whether it is for a client instead of a cluster member. */
   readonly isOfClient: boolean;
 }
 
@@ -43,7 +43,7 @@ export interface WrittenFile {
   readonly meaning: string;
 }
 
-/** @throws {CachectlError} where there is one of that name, or no key to sign it */
+/** @throws {CachectlError} if the certificate exists, or the CA's key is missing */
 export async function createCertificate(order: CertificateOrder): Promise<WrittenFile[]> {
   const { directory, name, isOfClient, days } = order;
   const hosts = order.hosts.map(checkedHost);
@@ -76,9 +76,9 @@ export async function createCertificate(order: CertificateOrder): Promise<Writte
 }
 
 /**
- * Makes another certificate, with a key of its own, for the names of the one that there is.
+ * Replaces a certificate and its key.
  *
- * @param hosts instead of those that it has; none: the same
+ * @param order its `hosts` replace the current names; if empty, those are kept
  */
 export async function renewCertificate(
   order: Omit<CertificateOrder, 'isOfClient'>,
@@ -100,7 +100,7 @@ export async function renewCertificate(
   });
 }
 
-/** Adds a certificate to the list of those that the authority has withdrawn. */
+/** Adds a certificate to the CA's revocation list. */
 export async function revokeCertificate(directory: string, file: string): Promise<WrittenFile> {
   const [certificate] = certificatesOf(file);
   const path = join(directory, `${AUTHORITY}.crl`);
@@ -118,8 +118,8 @@ function authorityIn(directory: string): Pair {
   }
   const missing = existsSync(certificate) ? key : certificate;
   const hint = 'Copy the CA certificate and its key there temporarily.';
-  const words = `${missing} does not exist, and is needed to sign certificates`;
-  throw new CachectlError('ERR_CACHECTL_NOT_FOUND', words, { hint });
+  const message = `${missing} does not exist, and is needed to sign certificates`;
+  throw new CachectlError('ERR_CACHECTL_NOT_FOUND', message, { hint });
 }
 
 function writePair(
@@ -143,7 +143,7 @@ function replace(path: string, text: string, mode: number): void {
   renameSync(unfinished, path);
 }
 
-/** People copy addresses with their ports. */
+/** Validates a host, and strips a port, which users often paste with it. */
 function checkedHost(text: string): string {
   const trimmed = text.trim();
   const host = parseAddress(trimmed)?.host ?? trimmed.replace(/^\[(.*)\]$/, '$1');

@@ -1,4 +1,4 @@
-/** What commands that write certificates share. */
+/** The flags and the report of the commands that write certificates. */
 import { Flags } from '@oclif/core';
 import type { WrittenFile } from './certificate-directory.ts';
 import { countFlag } from '../input/flags.ts';

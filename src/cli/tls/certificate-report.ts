@@ -1,4 +1,4 @@
-/** Says what certificate files are, and what is wrong with them, by themselves and with each other. */
+/** Describes certificate files, and checks each of them alone and against the others. */
 import type { KeyObject, X509Certificate } from 'node:crypto';
 import { globSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ export interface DescribedFile {
   readonly name?: string;
   readonly hosts?: readonly string[];
   readonly until?: string;
-  /** Absent: nothing is wrong with it. */
+  /** Absent if the file is valid. */
   readonly problem?: string;
 }
 
@@ -35,7 +35,7 @@ type Read =
   | { readonly file: string; readonly kind: 'list' }
   | { readonly file: string; readonly kind: 'problem'; readonly problem: string };
 
-/** @param paths of files, and of directories of them */
+/** @param paths files, or directories of files */
 export function describeFiles(paths: readonly string[]): DescribedFile[] {
   const files = paths.flatMap((path) => {
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) return [path];

@@ -1,6 +1,7 @@
 /**
- * TLS for servers, and certificate management.
+ * TLS for servers, and certificate management. A server loads its certificates at the start, and
+ * reloads them when the files change or on SIGHUP. `cachectl cert` keeps a CA and its certificates
+ * in a directory.
  *
- * Reading order: `tls-settings.ts`, `running-tls.ts`; for `cachectl cert`, `certificate-flags.ts`,
- * `certificate-directory.ts` (the CA) and `certificate-report.ts`.
+ * Start with `running-tls.ts` and `certificate-directory.ts`.
  */

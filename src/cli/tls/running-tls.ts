@@ -1,4 +1,4 @@
-/** What a process makes of its certificates: a network that uses them, for as long as it runs. */
+/** The TLS network of a process, which reloads its certificates while it runs. */
 import type { Server } from 'node:http';
 import { CachectlError } from '../../model/errors.ts';
 import type { Log, Network } from '../../base/runtime/index.ts';
@@ -12,24 +12,24 @@ import {
 } from '../../base/runtime/node/tls/index.ts';
 import type { TlsSettingValues } from './tls-settings.ts';
 
-/** How often the files are looked at: a link that was changed, as Kubernetes does it, tells nobody. */
-const LOOK_MS = 10_000;
-/** Key and certificate are two files: until both are new, they do not fit. */
-const PATIENCE_MS = 60_000;
-/** Others that are not let in are named so often; what they say is theirs to choose. */
-const REFUSALS_EACH_LOOK = 5;
+/** The files are polled, because a swapped symlink, as in Kubernetes, causes no file event. */
+const POLL_MS = 10_000;
+/** A reload error is logged only after this long: key and certificate are replaced separately. */
+const MISMATCH_GRACE_MS = 60_000;
+/** The limit on logged rejections per poll, since remote clients control their number and text. */
+const REFUSALS_PER_POLL = 5;
 
 export interface RunningTls {
   readonly credentials: Credentials;
   /** To be called once. */
   network(plain: Network, log: Log): SecureNetwork;
-  /** Has a server speak HTTPS. */
+  /** Enables HTTPS on a server. */
   readonly http: (server: Server) => void;
 }
 
-/** @throws {CachectlError} that says what is wrong with the files */
+/** @throws {CachectlError} if the files are invalid */
 export function runTls(files: CallerFiles, mode: TlsSettingValues['tls-mode']): RunningTls {
-  const credentials = sayingWhy(() => new Credentials(files));
+  const credentials = withCachectlErrors(() => new Credentials(files));
   const allowsPlain = mode !== 'require';
   return {
     credentials,
@@ -40,13 +40,13 @@ export function runTls(files: CallerFiles, mode: TlsSettingValues['tls-mode']): 
       const timer = setInterval(() => {
         refusals = 0;
         renewal.look(false);
-      }, LOOK_MS);
+      }, POLL_MS);
       timer.unref();
       process.on('SIGHUP', () => renewal.look(true));
       return new SecureNetwork(plain, credentials, {
         allowsPlain,
         onRefused: (from, reason) => {
-          if (refusals++ < REFUSALS_EACH_LOOK)
+          if (refusals++ < REFUSALS_PER_POLL)
             log.write('warn', 'connection rejected', { from, reason });
         },
       });
@@ -54,18 +54,18 @@ export function runTls(files: CallerFiles, mode: TlsSettingValues['tls-mode']): 
   };
 }
 
-/** For a command that calls, and nobody calls it. */
+/** A TLS network for a command that only makes outgoing connections. */
 export function callerNetwork(files: CallerFiles): Network {
-  const credentials = sayingWhy(() => new Credentials(files));
+  const credentials = withCachectlErrors(() => new Credentials(files));
   return new SecureNetwork(plainNetwork, credentials, { allowsPlain: false, onRefused: () => {} });
 }
 
-/** The text of the file. */
+/** The CA certificates in a file, as PEM text. */
 export function authoritiesOf(path: string): string {
-  return sayingWhy(() => certificatesOf(path).map(String).join('\n'));
+  return withCachectlErrors(() => certificatesOf(path).map(String).join('\n'));
 }
 
-function sayingWhy<T>(use: () => T): T {
+function withCachectlErrors<T>(use: () => T): T {
   try {
     return use();
   } catch (error) {
@@ -79,14 +79,14 @@ class Renewal {
   readonly #credentials: Credentials;
   readonly #log: Log;
   #faultSinceMs: number | undefined;
-  #said = '';
+  #logged = '';
 
   constructor(credentials: Credentials, log: Log) {
     this.#credentials = credentials;
     this.#log = log;
   }
 
-  /** @param isAsked whoever has asked hears at once what is wrong */
+  /** @param isAsked whether SIGHUP requested the reload; the outcome is then always logged */
   look(isAsked: boolean): void {
     try {
       if (this.#credentials.look()) {
@@ -97,14 +97,14 @@ class Renewal {
         this.#log.write('info', 'certificates unchanged');
       }
       this.#faultSinceMs = undefined;
-      this.#said = '';
+      this.#logged = '';
     } catch (error) {
-      const words = error instanceof Error ? error.message : String(error);
+      const problem = error instanceof Error ? error.message : String(error);
       this.#faultSinceMs ??= Date.now();
-      const isDue = isAsked || Date.now() - this.#faultSinceMs >= PATIENCE_MS;
-      if (!isDue || (words === this.#said && !isAsked)) return;
-      this.#said = words;
-      const message = `certificate reload failed, keeping the previous certificates: ${words}`;
+      const isDue = isAsked || Date.now() - this.#faultSinceMs >= MISMATCH_GRACE_MS;
+      if (!isDue || (problem === this.#logged && !isAsked)) return;
+      this.#logged = problem;
+      const message = `certificate reload failed, keeping the previous certificates: ${problem}`;
       this.#log.write('error', message);
     }
   }

@@ -1,4 +1,4 @@
-/** The settings that name the certificates of a process, and what it makes of them. */
+/** The TLS settings of a server, and their validation. */
 import { CachectlError } from '../../model/errors.ts';
 import type { RunningTls } from './running-tls.ts';
 import { choice, filePath, type Kind } from '../input/kinds.ts';
@@ -9,7 +9,6 @@ const tls = <T>(kind: Kind<T>, summary: string) => ({
   group: 'TLS',
 });
 
-/** Of a process that listens. */
 export const tlsSettings = {
   'tls-cert': tls(filePath, 'TLS certificate, including intermediates.'),
   'tls-key': tls(filePath, 'Private key of the certificate.'),
@@ -28,9 +27,9 @@ export const tlsSettings = {
 export type TlsSettingValues = Values<typeof tlsSettings>;
 
 /**
- * What a process that listens has of certificates; undefined: none.
+ * Loads a server's certificates; undefined if none are configured.
  *
- * @throws {CachectlError} where some are missing, or do not fit
+ * @throws {CachectlError} if files are missing, or do not match
  */
 export async function tlsOf(values: TlsSettingValues): Promise<RunningTls | undefined> {
   const { 'tls-cert': cert, 'tls-key': key, 'tls-ca': ca, 'tls-crl': crl } = values;
@@ -38,9 +37,9 @@ export async function tlsOf(values: TlsSettingValues): Promise<RunningTls | unde
     const given = Object.entries({ '--tls-cert': cert, '--tls-key': key, '--tls-ca': ca });
     const [missing, there] = [given.filter(([, file]) => !file), given.filter(([, file]) => file)];
     if (there.length === 0) return undefined;
-    const words = `${there[0]?.[0]} requires ${missing[0]?.[0]}`;
+    const message = `${there[0]?.[0]} requires ${missing[0]?.[0]}`;
     const hint = 'Create a certificate and its key with `cachectl cert create`.';
-    throw new CachectlError('ERR_CACHECTL_USAGE', words, { hint });
+    throw new CachectlError('ERR_CACHECTL_USAGE', message, { hint });
   }
   const { runTls } = await import('./running-tls.ts');
   return runTls({ cert, key, ca, crl }, values['tls-mode']);

@@ -86,7 +86,7 @@ function headerOf(name: string, size: number, timeMs: number): Buffer {
   return header;
 }
 
-/** Undefined: it is no valid header. */
+/** Undefined if the header is invalid. */
 function memberAt(file: NamedFile, position: number): NamedFile | undefined {
   const header = file.read(position, BLOCK);
   const text = (start: number, end: number): string =>

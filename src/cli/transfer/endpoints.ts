@@ -63,7 +63,7 @@ function decoded(text: string): string | undefined {
   }
 }
 
-/** @returns with the database that the URL selects */
+/** @returns the endpoint, and the database that the URL selects */
 export async function redisEndpoint(
   role: Endpoint['role'],
   text: string,

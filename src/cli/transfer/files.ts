@@ -126,7 +126,7 @@ export function checkOutput(path: string): boolean {
 
 export interface Output {
   readonly append: (bytes: Uint8Array) => void;
-  /** Replaces bytes that were appended before. */
+  /** Replaces bytes that were already appended. */
   readonly overwrite: (bytes: Uint8Array, position: number) => void;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Support for `import` and `export`.
+ * Support for `import` and `export`, which differ only in which side is cachectl. A transfer has
+ * one part for each namespace. Both sides of every part are checked, and the user is asked, before
+ * the first write. The copying itself is in `src/tools/transfer`.
  *
- * Reading order: `transfer-command.ts` (what both commands do), `endpoints.ts` (how the two sides are
- * named), `tenant-access.ts` (namespaces), `selection-flags.ts`, `notices.ts` (what a transfer leaves out),
- * `files.ts`, `backup-file.ts` and `transfer-report.ts`.
+ * Start with `transfer-command.ts` and `endpoints.ts`.
  */

@@ -1,4 +1,4 @@
-/** What a transfer leaves out, or puts at risk, and the user may not expect. */
+/** Warnings about what a transfer leaves out or puts at risk. */
 import {
   ServerSource,
   Tally,
@@ -26,7 +26,7 @@ export function noteSelection({ tally, source, total }: Counted): string | undef
   return undefined;
 }
 
-/** @param selections all that read this source */
+/** @param selections all selections that read this source */
 export function warnOfDatabases(
   source: Source,
   selections: readonly Selection[],

@@ -1,4 +1,4 @@
-/** `--match`, `--exclude` and `--map-db`: which keys a transfer concerns, and where they go. */
+/** `--match`, `--exclude` and `--map-db`: which keys a transfer copies, and where they go. */
 import { Flags } from '@oclif/core';
 import { CachectlError } from '../../model/errors.ts';
 import { Selection } from '../../tools/transfer/index.ts';

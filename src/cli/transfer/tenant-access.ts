@@ -9,7 +9,7 @@ import { readCallSettings } from '../data/data-client.ts';
 import { toCachectlError } from '../failure.ts';
 import { cacheEndpoint } from './endpoints.ts';
 
-/** What is needed to create a namespace again. */
+/** The settings needed to recreate a namespace. */
 export interface NamespaceSettings {
   readonly name: string;
   readonly oneShard: boolean;
@@ -29,9 +29,9 @@ export class TenantAccess {
   readonly current: string;
   /** Whether `--tenant` names that namespace. */
   readonly isNamespaceNamed: boolean;
-  /** Only the tenant `default` is told. */
+  /** Nodes report it only to the tenant `default`. */
   readonly otherTenants: number;
-  /** Undefined: the node is of a release that does not list them, and the meta peers did not either. */
+  /** Undefined if the nodes are too old to list them, and the meta peers did not either. */
   namespaces: readonly NamespaceSettings[] | undefined;
   readonly #endpoint: Endpoint;
   readonly #flags: Flags;
@@ -84,7 +84,7 @@ export class TenantAccess {
     return Server.connect({ ...endpoint, username, password: endpoint.password ?? '' });
   }
 
-  /** Whether it may have this namespace. */
+  /** Whether the namespace exists; true if that is unknown. */
   has(namespace: string): boolean {
     return this.namespaces?.some(({ name }) => name === namespace) ?? true;
   }
@@ -150,7 +150,7 @@ export class TenantAccess {
     }
   }
 
-  /** Only if the nodes were found through them. */
+  /** Asks the meta peers, but only if the nodes were found through them. */
   async #listByMetaPeers(): Promise<NamespaceSettings[] | undefined> {
     const { cluster } = readCallSettings(this.#flags);
     if (cluster === undefined) return undefined;

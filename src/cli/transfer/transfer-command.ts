@@ -1,4 +1,4 @@
-/** What `import` and `export` share. They differ only in which side is cachectl. */
+/** The base of `import` and `export`, which differ only in which side is cachectl. */
 import { Flags } from '@oclif/core';
 import { CachectlError, EXIT } from '../../model/errors.ts';
 import { invariant } from '../../base/runtime/index.ts';
@@ -35,7 +35,7 @@ import {
   verifyReport,
 } from './transfer-report.ts';
 
-/** Without a terminal, progress is a line this often. */
+/** Without a terminal, a progress line is printed at this interval. */
 const PROGRESS_LINE_MS = 10_000;
 /** A source with less than this share of the target's keys has probably lost its data. */
 const SOURCE_SHARE_MIN = 0.1;
@@ -86,7 +86,7 @@ interface Job extends Part {
 }
 
 export abstract class TransferCommand extends BaseCommand {
-  /** Of a transfer with one part, and for warnings about the whole. */
+  /** The tally of a transfer with one part; otherwise it holds only warnings about the whole. */
   protected readonly tally = new Tally();
   protected readonly resources = new DisposableStack();
   readonly #namespaces = new Map<Tally, string>();
@@ -237,7 +237,7 @@ export abstract class TransferCommand extends BaseCommand {
     const keys = (): number => sum(({ tally }) => tally.keys);
     const done = (): string =>
       `${verb} ${keys().toLocaleString('en-US')} of ${counted(total, 'key')}`;
-    const words = (): string =>
+    const label = (): string =>
       status() ?? `${progressBar(Math.min(1, keys() / Math.max(1, total)))} ${done()}`;
     const log = (): void => {
       if (!process.stderr.isTTY) this.say(status() ?? done());
@@ -251,7 +251,7 @@ export abstract class TransferCommand extends BaseCommand {
     );
     this.#reportWarnings();
     try {
-      return await withProgress(words, () => work(stop.signal));
+      return await withProgress(label, () => work(stop.signal));
     } catch (thrown) {
       this.#reportWarnings();
       const { code, message, hint, cause } = toCachectlError(thrown);
@@ -292,7 +292,7 @@ export abstract class TransferCommand extends BaseCommand {
   /** All parts run at the same time, and cut over together. */
   async #mirror(jobs: readonly Job[], mode: Mode): Promise<void> {
     const mirrors = jobs.map(({ source, target, tally }) => {
-      invariant(source instanceof ServerSource, 'only a server can be followed');
+      invariant(source instanceof ServerSource, 'the source of a live copy is not a server');
       return new Mirror(source, target, tally, {
         allowsDeletion: mode['allow-deletion'],
         allowsEviction: mode['allow-eviction'],
@@ -367,7 +367,7 @@ export function release({ source, target }: Part & { readonly target?: Target })
   target?.server.release();
 }
 
-/** Fails if either side has no room for a copy, and makes the copy stop if its source evicts keys. */
+/** Fails if either side lacks memory for a copy, and makes the copy stop if the source evicts. */
 function preventEviction(source: Source, target: Server, isLive: boolean, parts: number): void {
   // Live parts run at the same time, each with its own connections and change feed.
   const sharers = isLive ? parts : 1;

@@ -76,7 +76,7 @@ export default class ClusterStop extends AdminCommand {
     await this.print({ kind: 'ClusterStopped', data: { nodes: names, results }, view, names });
   }
 
-  /** Of the nodes that report within the limit. */
+  /** The results of the nodes that report within the limit. */
   async #results(
     flags: Readonly<Record<string, unknown>> & { readonly limit: number },
     awaited: Set<string>,

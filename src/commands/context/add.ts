@@ -50,7 +50,7 @@ export default class ContextAdd extends BaseCommand {
     const context = {
       meta: addresses.format(meta),
       ...tokenOf(flags['save-token']),
-      // Commands are given from anywhere.
+      // Absolute, because commands run in any directory.
       ...(tlsCa === undefined ? {} : { tlsCa: resolve(tlsCa) }),
     };
     const contexts = { ...before.contexts, [args.name]: context };

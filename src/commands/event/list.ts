@@ -4,7 +4,7 @@ import { eventReport } from '../../cli/admin/admin-views.ts';
 import { countFlag, durationFlag, limitOfList, timeBefore } from '../../cli/input/flags.ts';
 import { repeatedly } from '../../cli/output/repeatedly.ts';
 
-const LOOK_MS = 500;
+const POLL_MS = 500;
 const EVENTS_MAX = 10_000;
 
 export default class EventList extends AdminCommand {
@@ -54,8 +54,8 @@ export default class EventList extends AdminCommand {
       return;
     }
     let after: number | undefined;
-    const look = async () => {
-      // Always with `after`: a leader of an earlier release refuses it, and would not tell the newest.
+    const poll = async () => {
+      // Always send `after`. An older leader then refuses, instead of omitting `newest`.
       const part = after === undefined ? { limit, after: 0 } : { limit: EVENTS_MAX, after };
       const { events, newest } = await this.ask(flags, 'event.list', { ...wanted, ...part });
       if (events.length > 0 || after === undefined) {
@@ -63,6 +63,6 @@ export default class EventList extends AdminCommand {
       }
       after = newest;
     };
-    await repeatedly(LOOK_MS, look, ({ message }) => this.warn(`${message}; retrying`));
+    await repeatedly(POLL_MS, poll, ({ message }) => this.warn(`${message}; retrying`));
   }
 }

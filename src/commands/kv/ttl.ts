@@ -23,13 +23,13 @@ export default class KvTtl extends BaseCommand {
     await this.print({
       kind: 'KvTtl',
       data: { key, ttlMs: ttlMs === Infinity ? null : ttlMs },
-      view: ttlMs === Infinity ? 'never' : formatDuration(inWords(ttlMs)),
+      view: ttlMs === Infinity ? 'never' : formatDuration(rounded(ttlMs)),
       names: [key],
     });
   }
 }
 
-/** Nobody reads milliseconds where there are many seconds. */
-function inWords(ttlMs: number): number {
+/** Rounds a long TTL down to whole seconds. */
+function rounded(ttlMs: number): number {
   return ttlMs < 10_000 ? ttlMs : Math.floor(ttlMs / 1000) * 1000;
 }

@@ -5,9 +5,9 @@ import { peerReport } from '../../cli/admin/admin-views.ts';
 import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
 import { pause } from '../../cli/output/pause.ts';
 
-const LOOK_MS = 100;
-/** The peers go over one by one, and each begins anew. */
-const LOOKS_MAX = 100;
+const POLL_MS = 100;
+/** The peers switch over one at a time, and each restarts on the new store. */
+const POLLS_MAX = 100;
 
 export default class MetaMigrate extends AdminCommand {
   static override summary =
@@ -40,8 +40,8 @@ export default class MetaMigrate extends AdminCommand {
     await confirmOrRefuse(`Migrate the metadata of this cluster to ${place}?`, flags);
     let { peers } = await this.ask(flags, 'meta.migrate', { to });
     const count = peers.length;
-    for (let look = 0; look < LOOKS_MAX; look++) {
-      await pause(LOOK_MS);
+    for (let poll = 0; poll < POLLS_MAX; poll++) {
+      await pause(POLL_MS);
       ({ peers } = await this.ask(flags, 'meta.peers', {}));
       if (peers.filter(({ isReachable }) => isReachable).length === count) break;
     }

@@ -38,9 +38,9 @@ export default class MetaStart extends BaseCommand {
       throw new CachectlError('ERR_CACHECTL_USAGE', '--data-dir is missing', { hint });
     }
     if (store !== undefined && values.peers !== undefined) {
-      const words =
+      const message =
         '--store cannot be used with --peers: peers discover each other through the store';
-      throw new CachectlError('ERR_CACHECTL_USAGE', words);
+      throw new CachectlError('ERR_CACHECTL_USAGE', message);
     }
     const { metaOptionsOf, runHttp, runMeta } = await import('../../cli/serve/running-meta.ts');
     const { version } = this.config;
@@ -65,7 +65,7 @@ export default class MetaStart extends BaseCommand {
     const { peer, http } = running;
     outliveStreamErrors(peer.runtime.log);
     const served = http === undefined ? '' : `, and HTTP at ${address.format(http)}`;
-    // Who has read that it serves may ask it to stop.
+    // Listen for signals first: a caller may send one as soon as it reads the "serves" line.
     const stopped = untilServerStopped();
     process.stdout.write(
       `meta peer ${peer.name} serves ${address.format(peer.address)}${served}\n`,

@@ -40,13 +40,13 @@ export default class NodeDrain extends DrainCommand {
     if (flags['dry-run']) {
       const plan = await this.ask(flags, 'node.plan-drain', { node: args.node });
       const report = planReport(plan);
-      const words = `${args.node} holds no shards that can be moved.`;
-      await this.print(plan.moves.length === 0 ? { ...report, view: words } : report);
+      const message = `${args.node} holds no shards that can be moved.`;
+      await this.print(plan.moves.length === 0 ? { ...report, view: message } : report);
       return;
     }
     const options = { ...(flags.leave ? { isLeaving: true } : {}), ...guardOf(flags) };
     const begun: NodeView[] = [];
-    // All of them first: shards must not go from one to the next.
+    // Drain all processes before waiting, so that shards do not move from one to the next.
     for (const node of await this.meantBy(flags, args.node)) {
       begun.push((await this.ask(flags, 'node.drain', { node, ...options })).node);
     }

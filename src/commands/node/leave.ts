@@ -7,7 +7,7 @@ import { firstToGo, podOf } from '../../cli/admin/stateful-set.ts';
 import { meantBy, wholeName } from '../../cli/processes/whole-name.ts';
 
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
-/** Within the hour that deploy/kubernetes gives a pod to end. */
+/** Less than the one-hour termination grace period in deploy/kubernetes. */
 const LIMIT_MS = 3_300_000;
 
 export default class NodeLeave extends DrainCommand {
@@ -41,8 +41,8 @@ export default class NodeLeave extends DrainCommand {
     const name = args.node ?? process.env['CACHECTL_NAME'] ?? '';
     const pod = podOf(name);
     if (pod === undefined) {
-      const words = `'${name}' is not a StatefulSet pod name, such as cachectl-node-3`;
-      throw new CachectlError('ERR_CACHECTL_USAGE', words);
+      const message = `'${name}' is not a StatefulSet pod name, such as cachectl-node-3`;
+      throw new CachectlError('ERR_CACHECTL_USAGE', message);
     }
     const { set, ordinal } = pod;
     const from = await firstToGo(set, flags.account);
@@ -59,7 +59,7 @@ export default class NodeLeave extends DrainCommand {
       const other = podOf(wholeName(node.name));
       return other?.set === set && other.ordinal >= from;
     });
-    // All of them at once: shards must not go from one to the next.
+    // Drain all leaving nodes at once, so that shards do not move from one to the next.
     for (const { id } of leaving)
       await this.ask(flags, 'node.drain', { node: id, isLeaving: true });
     const own = meantBy(name, leaving);

@@ -26,14 +26,14 @@ export default class NodeShow extends AdminCommand {
         `${plural(node.primaries, 'primary', 'primaries')}, ${plural(node.replicas, 'replica')}, ` +
         `${roughSize(node.usedBytes)} of ${roughSize(node.memoryBytes)} in use`,
     );
-    const work = workInWords(node);
+    const work = describeClients(node);
     if (work !== undefined) this.say(work);
     await this.print({ ...shardReport(shards), kind: 'Node', data: shown, names: [node.name] });
   }
 }
 
-/** Undefined where the node does not tell. */
-function workInWords({ clients, errors = [] }: NodeView): string | undefined {
+/** Undefined if the node has not reported its clients. */
+function describeClients({ clients, errors = [] }: NodeView): string | undefined {
   if (clients === undefined) return undefined;
   const { connected, max, refused, endedUnread } = clients;
   const lost = [

@@ -7,7 +7,7 @@ import { rolloutReport } from '../../cli/admin/admin-views.ts';
 import { pause } from '../../cli/output/pause.ts';
 import { withProgress } from '../../cli/output/progress.ts';
 
-const LOOK_MS = 500;
+const POLL_MS = 500;
 
 export default class RolloutStatus extends AdminCommand {
   static override summary = 'Show the progress of rollouts.';
@@ -33,19 +33,19 @@ export default class RolloutStatus extends AdminCommand {
     const { args, flags } = await this.parse(RolloutStatus);
     const { document } = args;
     const input = document === undefined ? {} : { document };
-    const look = async () => (await this.ask(flags, 'rollout.status', input)).rollouts;
-    let rollouts = await look();
+    const poll = async () => (await this.ask(flags, 'rollout.status', input)).rollouts;
+    let rollouts = await poll();
     if (flags.wait) {
-      // One that failed before is not waited for, unless it is named.
+      // A rollout that had already failed affects the exit code only if it is named.
       const isAsked = ({ document: name }: RolloutView) =>
         document !== undefined || begun.has(name);
-      const begun = new Set(rollouts.filter(isUnderWay).map(({ document: name }) => name));
+      const begun = new Set(rollouts.filter(isInProgress).map(({ document: name }) => name));
       await withProgress(
         () => progressOf(rollouts),
         async () => {
           while (rollouts.some(isMoving)) {
-            await pause(LOOK_MS);
-            rollouts = await look();
+            await pause(POLL_MS);
+            rollouts = await poll();
           }
         },
       );
@@ -57,8 +57,8 @@ export default class RolloutStatus extends AdminCommand {
   }
 }
 
-const isUnderWay = ({ phase }: RolloutView) => phase !== 'done' && phase !== 'rolled-back';
-const isMoving = (rollout: RolloutView) => isUnderWay(rollout) && !rollout.isPaused;
+const isInProgress = ({ phase }: RolloutView) => phase !== 'done' && phase !== 'rolled-back';
+const isMoving = (rollout: RolloutView) => isInProgress(rollout) && !rollout.isPaused;
 
 function progressOf(rollouts: readonly RolloutView[]): string {
   return rollouts
@@ -74,7 +74,7 @@ function failUnlessDone(rollouts: readonly RolloutView[]): void {
   const left = rollouts.filter(({ phase }) => phase !== 'done');
   const [first] = left;
   if (first === undefined) return;
-  const words = left.map(({ document, version, phase, error }) => {
+  const failures = left.map(({ document, version, phase, error }) => {
     const what = `version ${version} of '${document}'`;
     if (phase !== 'rolled-back') return `the rollout of ${what} is paused`;
     return `${what} was rolled back${error === undefined ? '' : `: ${error}`}`;
@@ -83,5 +83,5 @@ function failUnlessDone(rollouts: readonly RolloutView[]): void {
     first.phase === 'rolled-back'
       ? `See: cachectl config diff ${first.document}`
       : `To continue: cachectl rollout resume ${first.document}`;
-  throw new CachectlError('ERR_CACHECTL_FAILED', words.join('; '), { hint });
+  throw new CachectlError('ERR_CACHECTL_FAILED', failures.join('; '), { hint });
 }

@@ -3,9 +3,9 @@ import { Args, Flags } from '@oclif/core';
 import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
 import { countFlag, durationFlag } from '../../cli/input/flags.ts';
 
-/** A campaign that is bounded by time has so many seeds at most. */
+/** The seed limit of a campaign that is limited by time. */
 const SEEDS_UNBOUNDED = Number.MAX_SAFE_INTEGER / 2;
-/** As a shell reports SIGINT. */
+/** The shell's exit code for SIGINT. */
 const EXIT_INTERRUPTED = 130;
 
 export default class SimRun extends BaseCommand {
@@ -73,7 +73,7 @@ export default class SimRun extends BaseCommand {
     process.off('SIGINT', interrupt);
     const { aborted } = controller.signal;
     if (flags.junit !== undefined) writeFileSync(flags.junit, outcome.junit);
-    // The page may take another run.
+    // The page may need another run.
     if (flags.report !== undefined && !aborted) writeFileSync(flags.report, await outcome.page());
     await this.print(outcome.report);
     if (aborted) this.exit(EXIT_INTERRUPTED);

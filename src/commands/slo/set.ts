@@ -25,7 +25,7 @@ export default class SloSet extends AdminCommand {
     const { objectives: all } = await this.ask(flags, 'objective.list', {});
     const before = all.filter((objective) => objective.tenant === tenant);
     const objectives = objectivesAfter(before, flags);
-    // Nobody else's change is undone by this one.
+    // The revision keeps this from overwriting a concurrent change.
     const ifRevision = before.at(0)?.revision ?? asRevision(0);
     const guard = { ifRevision, ...guardOf(flags) };
     if (objectives.length === 0) {

@@ -28,7 +28,7 @@ export default class TenantRotateSecret extends AdminCommand {
       const question = `Clients that use the old secret of '${name}' will be rejected. Continue?`;
       await confirmOrRefuse(question, flags);
     }
-    // Peers of earlier releases do not know of it.
+    // Omitted if 0, because peers of earlier releases reject the field.
     const overlap = overlapMs === 0 ? {} : { overlapMs };
     const input = { name, ...overlap, ...guardOf(flags) };
     const done = await this.ask(flags, 'tenant.rotate-secret', input);

@@ -6,7 +6,7 @@ import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { readInput } from '../../cli/input/input.ts';
 import { unknownNames, userReport } from '../../cli/tenants/user-report.ts';
 
-/** In Redis, whoever gives no name. Here that is the tenant. */
+/** Redis's user for clients that give no name. Here the tenant itself has that role. */
 const NAMELESS = 'default';
 
 export default class UserImport extends AdminCommand {
@@ -37,8 +37,8 @@ export default class UserImport extends AdminCommand {
     const { tenant, file } = args;
     const { users: all, problems } = readAclFile(await readInput(file));
     if (problems.length > 0 || all.length === 0) {
-      const words = problems.length > 0 ? problems.join('\n') : `${file} has no users`;
-      throw new CachectlError('ERR_CACHECTL_USAGE', words, {
+      const message = problems.length > 0 ? problems.join('\n') : `${file} has no users`;
+      throw new CachectlError('ERR_CACHECTL_USAGE', message, {
         hint: 'Nothing was changed. Fix or remove these lines.',
       });
     }
@@ -64,7 +64,7 @@ export default class UserImport extends AdminCommand {
     }
   }
 
-  /** Says what is different here. */
+  /** Warns about what works differently here. */
   async #remark(tenant: string, { line, name, rules, hasSecret }: ListedUser): Promise<void> {
     const about = `line ${line}: user ${name}`;
     if (name === NAMELESS) {
@@ -74,7 +74,7 @@ export default class UserImport extends AdminCommand {
       );
       return;
     }
-    for (const words of await unknownNames(rules)) this.warn(`${about}: ${words}`);
+    for (const message of await unknownNames(rules)) this.warn(`${about}: ${message}`);
     if (hasSecret) return;
     const remedy = `${this.config.bin} user rotate-secret ${tenant} ${name}`;
     this.warn(`${about} has no secret and cannot log in. To set one: ${remedy}`);

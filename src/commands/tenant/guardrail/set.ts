@@ -56,7 +56,7 @@ export default class TenantGuardrailSet extends AdminCommand {
 
 type Mode = (typeof GUARDRAIL_MODES)[number];
 
-/** @throws {CachectlError} `ERR_CACHECTL_USAGE` where it says nothing */
+/** @throws {CachectlError} `ERR_CACHECTL_USAGE` if there is neither a value nor a mode */
 function ruleOf(
   text: string,
   mode: Mode | undefined,
