@@ -7,7 +7,7 @@ interface Props {
   readonly what: string;
 }
 
-/** Says why there is nothing: peers of older releases do not know of everything that is shown. */
+/** Explains missing data: it is still loading, or the peers are too old to provide it. */
 export function Absent({ sight, path, what }: Props) {
   if (sight.absent.has(path)) {
     return <p>No {what} available: the meta peers run an older release.</p>;

@@ -1,10 +1,10 @@
-/** What there is to see, and which of it the address names. */
+/** The views, and the URL fragment that selects one. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { Path } from './api.ts';
 
 interface View {
   readonly title: string;
-  /** What it shows, beside what is always asked for. */
+  /** The API paths that it needs, in addition to those that are always polled. */
   readonly paths: readonly Path[];
 }
 
@@ -27,7 +27,7 @@ export type ViewName = keyof typeof VIEWS;
 
 const isView = (name: string): name is ViewName => Object.hasOwn(VIEWS, name);
 
-/** A part of the cluster: a node by its id, or a shard by its number. */
+/** The selected node, by id, or shard, by number. */
 export type Chosen = { readonly node: string } | { readonly shard: number };
 
 export interface Place {
@@ -46,7 +46,7 @@ function placeOf(address: string): Place {
   return { view, chosen: isShard ? { shard: Number(id) } : undefined };
 }
 
-/** Follows links, and the browser's way back. */
+/** Tracks the URL fragment, including the browser's back button. */
 export function usePlace(): Place {
   const [address, setAddress] = useState(location.hash);
   useEffect(() => {

@@ -1,6 +1,6 @@
 /**
- * Calls of the admin API, at the peer that the page came from. Paths are relative, so that a proxy
- * may have all of it under a path of its own.
+ * The client of the admin API, at the peer that served the page. Paths are relative, so that a
+ * reverse proxy can serve the console under a prefix.
  */
 import type { OperationName, OperationOutput } from '../meta/admin/index.ts';
 import type {
@@ -12,7 +12,7 @@ import type {
 } from '../meta/http/key-routes.ts';
 import type { Pass } from './pass.ts';
 
-/** What is read again and again, by its path. */
+/** The responses of the polled paths. */
 export interface Answers {
   'v1/status': OperationOutput<'cluster.status'>;
   'v1/usage': OperationOutput<'cluster.usage'>;
@@ -36,11 +36,11 @@ export type Path = keyof Answers;
 
 type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE';
 
-/** The peer itself gives up after six seconds. */
+/** Longer than the peer's own timeout of six seconds. */
 const TIMEOUT_MS = 8000;
 
 export class ApiError extends Error {
-  /** The status of the answer; 0: there was none. */
+  /** The HTTP status; 0 if there was no response. */
   readonly status: number;
   readonly hint: string | undefined;
 
@@ -65,7 +65,7 @@ export class Api {
   }
 
   /**
-   * Carries out an operation, in the name of whoever has signed in.
+   * Calls an operation, with the signed-in user as its actor.
    *
    * @throws {ApiError}
    */
@@ -96,7 +96,7 @@ export class Api {
   }
 
   /**
-   * The changes of all records, as they come: bytes of server-sent events.
+   * The stream of metadata changes, as the bytes of server-sent events.
    *
    * @throws {ApiError}
    */
@@ -146,7 +146,7 @@ interface Refusal {
   readonly error: { readonly message: string; readonly hint?: string };
 }
 
-/** Whether a peer has said why, in the form of docs/errors.md. */
+/** Whether the body is an error in the format of docs/errors.md. */
 function isRefusal(answer: unknown): answer is Refusal {
   if (typeof answer !== 'object' || answer === null || !('error' in answer)) return false;
   const { error } = answer;
@@ -159,13 +159,13 @@ async function errorOf(response: Response): Promise<ApiError> {
   const answer: unknown = await response.json().catch(() => undefined);
   if (isRefusal(answer)) {
     const { message, hint } = answer.error;
-    // That page is for programs.
+    // A hint about the OpenAPI page is meant for API users.
     return new ApiError(
       message,
       status,
       hint?.includes('/openapi.json') === true ? undefined : hint,
     );
   }
-  // A proxy has answered in the place of the peer.
+  // The response came from a reverse proxy, not from the peer.
   return new ApiError(`the response status was ${status}`, status);
 }

@@ -1,13 +1,13 @@
 /**
- * The console: what an operator sees of a cluster at a glance, and does about it.
+ * The console's root component.
  *
- * - The bar on top says how the cluster is, in a mark and a word, who leads, and how fresh this is.
- * - Below it are the views, each with an address of its own.
- * - `Cluster` has what is wrong first, then the last minutes as three plots, then the map: zones, in
- *   them nodes, in them shards. Whatever is chosen there opens beside it, with what can be done.
- * - The other views are tables. A change is always shown as a plan before it is made.
+ * - The top bar shows the cluster's health, its leader, and whether the data is stale.
+ * - Below it is the current view. Each view has its own URL.
+ * - `Cluster` shows problems first, then plots of the last minutes, then a map of zones, nodes and
+ *   shards. Selecting a node or a shard opens a panel with its details and actions.
+ * - The other views are tables. Shard moves are shown as a plan before they start.
  *
- * `live.ts` keeps all of that fresh. Names and keys of users are children of elements, never markup.
+ * `live.ts` keeps the data fresh. User-supplied names and keys are rendered as text, never markup.
  */
 import { useCallback, useEffect, useMemo, useState } from 'preact/hooks';
 import type { ClusterStatus } from '../meta/admin/index.ts';
@@ -27,18 +27,18 @@ import { RequestsView } from './requests-view.tsx';
 import { TenantsView } from './tenants-view.tsx';
 
 interface Session {
-  /** Undefined where none is asked for, or none was given yet. */
+  /** Undefined if no token is required, or none was entered yet. */
   readonly pass: Pass | undefined;
-  /** Why there has to be another one. */
+  /** Why the user must sign in again. */
   readonly refusal: string | undefined;
 }
 
 export function App() {
   const [session, setSession] = useState<Session>({ pass: savedPass(), refusal: undefined });
   const { pass, refusal } = session;
-  const refuse = useCallback((words: string) => {
+  const refuse = useCallback((message: string) => {
     forgetPass();
-    setSession({ pass: undefined, refusal: words });
+    setSession({ pass: undefined, refusal: message });
   }, []);
   const enter = (entered: Pass) => {
     keepPass(entered);
@@ -50,7 +50,7 @@ export function App() {
 
 interface ConsoleProps {
   readonly pass: Pass | undefined;
-  onRefused(words: string): void;
+  onRefused(message: string): void;
 }
 
 function Console({ pass, onRefused }: ConsoleProps) {

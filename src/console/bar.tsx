@@ -8,7 +8,7 @@ import { count } from './format.ts';
 interface Props {
   readonly sight: Sight;
   readonly view: ViewName;
-  /** Forgets the token; undefined where none is asked for. */
+  /** Signs out; undefined if no token is required. */
   readonly leave: (() => void) | undefined;
   onRetry(): void;
 }

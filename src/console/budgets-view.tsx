@@ -1,4 +1,4 @@
-/** What tenants were promised, and how much of what may go wrong is left. */
+/** The tenants' service level objectives and their remaining error budgets. */
 import { formatDuration } from '../model/quantities.ts';
 import type { ObjectiveView } from '../meta/admin/index.ts';
 import { Absent } from './absent.tsx';

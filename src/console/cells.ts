@@ -1,6 +1,6 @@
 /**
- * The shards of a node as a picture: a cell each, in rows, as few paths that hold many of them. What
- * a copy is, its shape says: a full square leads, an empty one follows, a cross is behind or lost.
+ * Draws a node's shards as a grid of cells, with one SVG path for each kind of cell: a filled
+ * square is a primary, an empty one a replica, and a cross a copy that is lagging or down.
  */
 import type { CopyView, ShardView } from '../meta/admin/index.ts';
 
@@ -15,7 +15,7 @@ export interface Held {
 
 export type CellKind = 'primary' | 'replica' | 'behind';
 
-/** The primaries first, each in the order of their numbers. */
+/** Each node's copies: primaries first, and then in shard order. */
 export function heldByNode(shards: readonly ShardView[]): ReadonlyMap<string, readonly Held[]> {
   const primaries = new Map<string, Held[]>();
   const others = new Map<string, Held[]>();

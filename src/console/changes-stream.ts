@@ -1,6 +1,6 @@
-/** The keys of changed records, out of the server-sent events of `/v1/watch`. */
+/** Extracts the keys of changed records from the server-sent events of `/v1/watch`. */
 
-/** The longest line of one change; the longest record is far below. */
+/** The limit on one event's line, far above the size of any record. */
 const LINE_CHARACTERS_MAX = 8 * 1024 * 1024;
 
 export async function* keysOfChanges(stream: ReadableStream<Uint8Array>): AsyncIterable<string> {

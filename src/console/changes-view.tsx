@@ -1,4 +1,4 @@
-/** What is under way, and what has happened. */
+/** The moves and rollouts in progress, and the audit log. */
 import type { MoveView, NodeView, RolloutView } from '../meta/admin/index.ts';
 import { giverOf, roughSize, roughTime } from '../meta/admin/words.ts';
 import { useCluster } from './cluster-context.ts';

@@ -1,13 +1,13 @@
-/** What a change needs, wherever in the page it is made. */
+/** The context for components that change the cluster. */
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { Api } from './api.ts';
 
 export interface Cluster {
   readonly api: Api;
-  /** Reads all that is shown anew, after a change. */
+  /** Reloads everything that is shown, after a change. */
   refresh(): void;
-  /** Makes a small change that needs no plan. What goes wrong is told below the bar. */
+  /** Makes a small change that needs no plan. An error is shown below the bar. */
   carryOut(change: () => Promise<unknown>): void;
 }
 

@@ -16,7 +16,7 @@ interface Props {
   readonly chosen: Chosen | undefined;
 }
 
-/** Zones in the order of their names, so that nothing jumps. */
+/** Zones are sorted by name, so that the layout is stable. */
 export function ClusterMap({ status, held, chosen }: Props) {
   const { api } = useCluster();
   const [isBalancing, setIsBalancing] = useState(false);
@@ -84,8 +84,8 @@ function Finder({ status }: Pick<Props, 'status'>) {
     const text = field.current?.value.trim() ?? '';
     const node = status.nodes.find(({ name }) => name === text);
     const isShard = /^\d+$/.test(text) && Number(text) < status.shards.total;
-    const words = `There is no node or shard ${text}.`;
-    field.current?.setCustomValidity(node === undefined && !isShard ? words : '');
+    const message = `There is no node or shard ${text}.`;
+    field.current?.setCustomValidity(node === undefined && !isShard ? message : '');
     if (node !== undefined) location.hash = addressOf({ node: node.id });
     else if (isShard) location.hash = addressOf({ shard: Number(text) });
     else field.current?.reportValidity();

@@ -49,20 +49,20 @@ function close(): void {
   location.hash = '#cluster';
 }
 
-/** What is not as it should be, and what is being done. */
+/** The cluster's problems and warnings, and the moves in progress. */
 function Problems({ problems, warnings, moves }: ClusterStatus) {
   const { active, paused } = moves;
   if (problems.length + warnings.length + active + paused === 0) return null;
   return (
     <ul class="problems" aria-label="Current status">
-      {problems.map((words) => (
-        <li key={words}>
-          <Mark kind="bad" /> {words}
+      {problems.map((message) => (
+        <li key={message}>
+          <Mark kind="bad" /> {message}
         </li>
       ))}
-      {warnings.map((words) => (
-        <li key={words}>
-          <Mark kind="warn" /> {words}
+      {warnings.map((message) => (
+        <li key={message}>
+          <Mark kind="warn" /> {message}
         </li>
       ))}
       {active + paused > 0 && (

@@ -2,13 +2,13 @@ import type { CopyView } from '../meta/admin/index.ts';
 import { copyState, lagOf, roughTime } from '../meta/admin/words.ts';
 
 interface Row {
-  /** Names what the copy is, or where. */
+  /** The node's name or the shard's number. */
   readonly name: string | number;
   readonly address: string;
   readonly copy: CopyView;
 }
 
-/** Copies of a shard by their nodes, or of a node by their shards. */
+/** The copies of a shard by node, or the copies on a node by shard. */
 export function CopiesTable({ by, rows }: { readonly by: string; readonly rows: readonly Row[] }) {
   return (
     <div class="scroll">
@@ -31,7 +31,7 @@ export function CopiesTable({ by, rows }: { readonly by: string; readonly rows: 
               </td>
               <td>{copy.role}</td>
               <td>{copyState(copy)}</td>
-              <td class="number">{lagWords(lagOf(copy))}</td>
+              <td class="number">{formatLag(lagOf(copy))}</td>
             </tr>
           ))}
         </tbody>
@@ -40,5 +40,5 @@ export function CopiesTable({ by, rows }: { readonly by: string; readonly rows: 
   );
 }
 
-const lagWords = (lagMs: number | undefined): string =>
+const formatLag = (lagMs: number | undefined): string =>
   lagMs === undefined ? '' : roughTime(lagMs);

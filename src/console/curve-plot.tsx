@@ -1,4 +1,4 @@
-/** What a tenant would hit with more or less memory. The table says the same to all who see no line. */
+/** A tenant's estimated hit rate by memory size. A table repeats it for screen readers. */
 import { plottedRates } from '../model/hit-curve.ts';
 import { useState } from 'preact/hooks';
 import type { CurveView } from '../meta/admin/index.ts';
@@ -54,7 +54,7 @@ function Drawn({
       <svg viewBox={`0 -2 ${WIDTH} ${HEIGHT + 4}`} class="curve" aria-hidden="true">
         <polyline points={dots.map(({ x, y }) => `${x},${y}`).join(' ')} />
         {now !== undefined && <circle cx={now.x} cy={now.y} r="3" />}
-        {/* The line begins low and ends high. */}
+        {/* The curve rises, so these two corners are free for labels. */}
         <text x="0" y="6">
           {(100 * top).toFixed(0)} %
         </text>

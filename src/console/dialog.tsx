@@ -9,10 +9,10 @@ interface Props {
   readonly children: ComponentChildren;
 }
 
-/** The browser keeps the focus within it, gives it back, and closes it by Escape. */
+/** A native modal: the browser traps and restores the focus, and closes it on Escape. */
 export function Dialog({ title, close, children }: Props) {
   const element = useRef<HTMLDialogElement>(null);
-  // At once: what is typed next is for the dialog.
+  // A layout effect, so that the next keystroke already goes to the dialog.
   useLayoutEffect(() => {
     const { current: dialog } = element;
     dialog?.showModal();
@@ -22,7 +22,7 @@ export function Dialog({ title, close, children }: Props) {
     <dialog
       ref={element}
       aria-labelledby="dialog-title"
-      // One that was taken away has been closed already, and another one may stand in its place.
+      // Ignore the event of an unmounted dialog, which another one may have replaced.
       onClose={({ currentTarget }) => currentTarget.isConnected && close()}
     >
       <h2 id="dialog-title">{title}</h2>
@@ -31,11 +31,11 @@ export function Dialog({ title, close, children }: Props) {
   );
 }
 
-/** What was done or is planned, and may not be meant so. */
+/** The warnings of a plan or a completed change. */
 export function Warnings({ warnings }: { readonly warnings: readonly string[] | undefined }) {
-  return warnings?.map((words) => (
-    <p key={words}>
-      <Mark kind="warn" /> {words}.
+  return warnings?.map((warning) => (
+    <p key={warning}>
+      <Mark kind="warn" /> {warning}.
     </p>
   ));
 }
@@ -50,7 +50,7 @@ export function Fault({ error }: { readonly error: unknown }) {
   );
 }
 
-/** What was typed into a field of a form. */
+/** The trimmed value of a form field. */
 export function textOf(form: FormData, name: string): string {
   const value = form.get(name);
   return typeof value === 'string' ? value.trim() : '';

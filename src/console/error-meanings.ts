@@ -1,4 +1,4 @@
-/** What the first word of a reply with an error says. */
+/** The meaning of each error code, the first word of an error reply. */
 const MEANINGS: Readonly<Record<string, string>> = {
   ERR: 'invalid command or argument',
   WRONGTYPE: 'wrong value type for the command',

@@ -5,13 +5,13 @@ import { clockTime, dateAndTime } from './format.ts';
 interface Props {
   readonly events: readonly EventView[] | undefined;
   readonly shown: number;
-  /** Where there is room for it: with dates, and a way to look for some of them. */
+  /** The full-page form, with dates and a search field. */
   readonly isWhole?: boolean;
 }
 
 const NONE: readonly EventView[] = [];
 
-/** Who writes down what the cluster does by itself. */
+/** The actor of the events that the cluster causes itself. */
 const CLUSTER = 'controller';
 
 const isOfPerson = ({ who }: EventView): boolean => who !== CLUSTER;
@@ -22,8 +22,8 @@ function has(event: EventView, words: readonly string[]): boolean {
 }
 
 /**
- * What happened in one commit is told once: a failover may be of a thousand shards. What people did
- * stands out.
+ * Events of one operation in one commit share a line, since a failover may affect a thousand
+ * shards. User actions are highlighted.
  */
 export function Events({ events = NONE, shown, isWhole = false }: Props) {
   const [search, setSearch] = useState('');

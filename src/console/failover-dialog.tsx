@@ -9,7 +9,7 @@ interface Props {
   readonly close: () => void;
 }
 
-/** The replica that takes over is chosen here, so that what is shown is what is done. */
+/** The replica is chosen here, not by the server, so that the dialog shows what will happen. */
 export function FailoverDialog({ shard, close }: Props) {
   const { api, refresh } = useCluster();
   const { id, copies } = shard;
@@ -19,7 +19,7 @@ export function FailoverDialog({ shard, close }: Props) {
   const [to, setTo] = useState(best?.node);
   const [error, setError] = useState<unknown>();
   const target = replicas.find(({ node }) => node === to);
-  const carryOut = async () => {
+  const submit = async () => {
     try {
       await api.ask<'shard.failover'>('POST', `v1/shards/${id}/failover`, { to });
       refresh();
@@ -57,7 +57,7 @@ export function FailoverDialog({ shard, close }: Props) {
       {error !== undefined && <Fault {...{ error }} />}
       <div class="actions">
         {target !== undefined && (
-          <button type="button" class="primary" onClick={() => void carryOut()}>
+          <button type="button" class="primary" onClick={() => void submit()}>
             Switch to {target.name}
           </button>
         )}

@@ -1,11 +1,11 @@
-/** How numbers and times are written. Sizes are as in the command line. */
+/** Formats numbers and times. Sizes use the CLI's format. */
 import type { LatencyView } from '../meta/admin/index.ts';
 import { roughLatency } from '../meta/admin/words.ts';
 
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
 
-/** Exactly up to ten thousand, and about as much above. */
+/** Exact below ten thousand, and abbreviated from there on. */
 export const count = (value: number): string =>
   value < 10_000 ? whole.format(value) : short.format(value);
 
@@ -13,19 +13,19 @@ export const count = (value: number): string =>
 export const counted = (value: number, one: string, many = `${one}s`): string =>
   `${count(value)} ${value === 1 ? one : many}`;
 
-/** In the operator's own time. */
+/** In the browser's time zone. */
 export function dateAndTime(atMs: number): string {
   const at = new Date(atMs);
   return `${at.toLocaleDateString('en-CA')} ${at.toTimeString().slice(0, 8)}`;
 }
 
-/** As short as it can be: without the date of today. */
+/** Omits the date if it is today. */
 export function clockTime(atMs: number): string {
   const isToday = new Date(atMs).toDateString() === new Date().toDateString();
   return isToday ? dateAndTime(atMs).slice(-8) : dateAndTime(atMs);
 }
 
-/** Within which time half of the requests, and 99 of 100, were answered. */
+/** The median and the 99th percentile. */
 export function latencyWords(time: LatencyView['get'] | undefined): string {
   if (time === null || time === undefined) return '–';
   return `p50 ${roughLatency(time.p50Us)}, p99 ${roughLatency(time.p99Us)}`;

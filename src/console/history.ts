@@ -1,4 +1,4 @@
-/** The last minutes, as columns for the plots. Its size is bounded. */
+/** A bounded history of the last minutes, as columns for the plots. */
 import type { Answers } from './api.ts';
 
 const SAMPLES_MAX = 300;
@@ -8,25 +8,21 @@ type Sample = Answers['v1/history']['samples'][number];
 type Value = number | null;
 
 export interface Columns {
-  /** Seconds since 1970. */
+  /** Unix time in seconds. */
   readonly at: readonly number[];
   readonly opsPerSecond: readonly Value[];
-  /** Hits of a hundred reads; null where there were none. */
+  /** Null if there were no reads. */
   readonly hitPercent: readonly Value[];
   /** The lag of the replica that is furthest behind. */
   readonly lagMs: readonly Value[];
-  /**
-   * Calls in time of a hundred, for the tenant that waits most; null where none has an objective
-   * for it.
-   */
+  /** The lowest percentage of calls within a latency objective; null if no tenant has one. */
   readonly inTimePercent: readonly Value[];
-  /** Keys that gave way to others. */
   readonly evictedPerSecond: readonly Value[];
   /** Memory in use on all nodes. */
   readonly usedBytes: readonly Value[];
 }
 
-/** Columns of what the peers have kept. */
+/** Converts the samples that the peers have stored. */
 export function columnsOf(samples: readonly Sample[], spanMs: number): Columns {
   return {
     at: samples.map(({ atMs }) => atMs / 1000),
@@ -42,23 +38,23 @@ export function columnsOf(samples: readonly Sample[], spanMs: number): Columns {
 const percentOf = (hits: number, misses: number): Value =>
   hits + misses === 0 ? null : (100 * hits) / (hits + misses);
 
-/** What is known beside the usage. */
+/** Values that are not part of the usage response. */
 interface Others {
   readonly lagMs?: number | undefined;
   readonly inTimePercent?: number | undefined;
 }
 
-/** How often the peers look. */
+/** The peers' sampling interval. */
 const KEPT_EVERY_MS = 5000;
 
 export class History {
   #before: Usage | undefined;
   #beforeMs = 0;
   #isPreceded = false;
-  /** The same until something is added. */
+  /** Replaced, never mutated, when a sample is added. */
   columns: Columns = columnsOf([], KEPT_EVERY_MS);
 
-  /** What the peers have kept of the minutes before; once. */
+  /** Prepends the peers' samples from before the page was opened. Only the first call counts. */
   precede(samples: readonly Sample[]): void {
     if (this.#isPreceded) return;
     this.#isPreceded = true;
@@ -96,7 +92,7 @@ export class History {
     this.#push(atMs, [opsPerSecond, hits, lagMs ?? null, inTimePercent ?? null, evicted, used]);
   }
 
-  /** Nothing was seen for a while: the lines are broken there. */
+  /** Records a gap, at which the plotted lines break. */
   pause(atMs: number): void {
     if (this.#before === undefined) return;
     this.#before = undefined;
@@ -130,7 +126,7 @@ export class History {
 
 const COUNTED = ['hits', 'misses', 'evicted'] as const;
 
-/** Nodes count from their start: one that was started anew counts from nothing. */
+/** The growth of the counters. A node that is new, or has restarted and reset them, is skipped. */
 function grownSince(before: Usage, now: Usage): Record<(typeof COUNTED)[number], number> {
   const old = new Map(before.nodes.map((node) => [node.name, node]));
   const grown = { hits: 0, misses: 0, evicted: 0 };

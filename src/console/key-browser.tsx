@@ -7,7 +7,7 @@ import { useCluster } from './cluster-context.ts';
 import { Fault, textOf } from './dialog.tsx';
 import { Table } from './table.tsx';
 
-/** `run` makes a search that is repeated start again. */
+/** `run` changes with each submit, so that a repeated search starts again. */
 type Search = Omit<KeyListRequest, 'cursor'> & { readonly run: number };
 
 export function KeyBrowser() {

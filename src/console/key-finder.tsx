@@ -1,6 +1,6 @@
 /**
- * Where a key belongs, and why it may be missing, as far as the peers know it. Whether it is there
- * only its owner can say: the command that asks it is shown.
+ * Shows where a key belongs, and why it may be missing, from what the peers know. Only its primary
+ * knows whether it exists, so the command that asks is shown.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { MoveView, ReceiptView, ShardView } from '../meta/admin/index.ts';
@@ -85,7 +85,7 @@ function Found({ sight, wanted }: FoundProps) {
       </output>
       {move !== undefined && (
         <p>
-          <Mark kind="busy" /> {moveInWords(move)}
+          <Mark kind="busy" /> {describeMove(move)}
         </p>
       )}
       <CopiesTable
@@ -107,7 +107,7 @@ function Found({ sight, wanted }: FoundProps) {
   );
 }
 
-function moveInWords(move: MoveView): string {
+function describeMove(move: MoveView): string {
   const way = `from ${giverOf(move) ?? 'none'} to ${move.toName ?? 'none'}`;
   return `The shard is being moved ${way}: ${move.isPaused ? 'paused' : move.phase}. It keeps its keys.`;
 }
@@ -117,7 +117,7 @@ interface ReasonsProps {
   readonly evicted: number;
 }
 
-/** A failover begins another epoch: its receipt is asked for then. */
+/** Reloads the receipts when the epoch changes, as it does in a failover. */
 function Reasons({ shard: { id, epoch }, evicted }: ReasonsProps) {
   const { api } = useCluster();
   const [receipts, setReceipts] = useState<readonly ReceiptView[] | 'unknown'>();
@@ -141,8 +141,8 @@ function Reasons({ shard: { id, epoch }, evicted }: ReasonsProps) {
     <div>
       <h3>If the key is missing</h3>
       <ul class="reasons">
-        {reasonsFor({ evicted, expired: undefined, since }, lost).map((words) => (
-          <li key={words}>{words}</li>
+        {reasonsFor({ evicted, expired: undefined, since }, lost).map((reason) => (
+          <li key={reason}>{reason}</li>
         ))}
       </ul>
       {receipts === 'unknown' && (

@@ -1,4 +1,4 @@
-/** Where a key is, which keys there are, and which ones are used most. */
+/** The key finder, the key browser and the hot keys. */
 import { HotKeys } from './hot-keys.tsx';
 import { KeyBrowser } from './key-browser.tsx';
 import { KeyFinder } from './key-finder.tsx';

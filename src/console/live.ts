@@ -1,10 +1,9 @@
 /**
- * What is known of the cluster, kept fresh.
+ * Keeps the console's data fresh.
  *
- * Each kind of answer has a time after which it is asked for again. The stream of changes hastens
- * that: what a changed record belongs to is read at once. A hidden page closes the stream, and asks
- * for the cluster's health once a minute alone. Where there is no answer, one question is asked
- * again after waits that grow.
+ * Each API path is polled at its own interval. The change stream brings a poll forward when a
+ * record behind that path changes. A hidden page closes the stream, and polls only the status, once
+ * a minute. If the peer does not answer, only the status is retried, with backoff.
  */
 import { lagOf } from '../meta/admin/words.ts';
 import { type Answers, type Api, ApiError, type Path } from './api.ts';
@@ -14,14 +13,14 @@ import { goodShare } from './objectives.ts';
 
 interface Pace {
   readonly everyMs: number;
-  /** Keys of the records that it is made of. */
+  /** The key prefixes of the records behind it. */
   readonly keys: readonly string[];
 }
 
 const PACES: Readonly<Record<Path, Pace>> = {
   'v1/status': { everyMs: 2000, keys: ['shards/', 'nodes/', 'tenants/', 'moves/'] },
   'v1/usage': { everyMs: 2000, keys: [] },
-  // What was before this page: once.
+  // Read once, for the time before the page was opened.
   'v1/history?span=minutes': { everyMs: Infinity, keys: [] },
   'v1/history': { everyMs: 60_000, keys: ['history/'] },
   'v1/shards': { everyMs: 3000, keys: ['shards/'] },
@@ -38,15 +37,15 @@ const PACES: Readonly<Record<Path, Pace>> = {
   'v1/objectives': { everyMs: 5000, keys: ['objectives/'] },
 };
 
-/** Tells whether there is anybody who answers. */
+/** The path that decides whether the peer is reachable. */
 const PROBE = 'v1/status';
 const ALWAYS: readonly Path[] = [PROBE, 'v1/usage'];
 const HIDDEN_MS = 60_000;
-/** What changes all the time is read so often at most. */
+/** The delay of a poll after a change, which limits the rate when changes are frequent. */
 const CHANGED_MS = 300;
-/** An answer that takes long is asked for less often: it takes the peer as long. */
+/** A path rests for this many times its response time, to limit the load on the peer. */
 const REST_FACTOR = 10;
-/** What fails by itself says nothing of the rest. */
+/** The retry delay of a path that fails while the probe succeeds. */
 const FAULT_MS = 10_000;
 const RETRY_MS = 1000;
 const STREAM_MS = 5000;
@@ -54,16 +53,16 @@ const RETRY_MS_MAX = 30_000;
 
 export interface Trouble {
   readonly words: string;
-  /** By the clock of `performance.now`. */
+  /** On the clock of `performance.now`. */
   readonly nextTryMs: number;
 }
 
 export interface Sight {
   readonly answers: Partial<Answers>;
-  /** Not known to this cluster, which is of an older release, or not for whoever has signed in. */
+  /** Paths that the cluster is too old to have, or that the signed-in user may not read. */
   readonly absent: ReadonlySet<Path>;
   readonly columns: Columns;
-  /** Why nothing newer is known. */
+  /** Why the data is stale. */
   readonly trouble: Trouble | undefined;
 }
 
@@ -81,14 +80,14 @@ export class Live {
   readonly #absent = new Set<Path>();
   #wanted: readonly Path[] = [];
   readonly #dueMs = new Map<Path, number>();
-  /** Not before this, however much changes. */
+  /** The earliest time of each path's next poll, whatever changes. */
   readonly #restedMs = new Map<Path, number>();
   readonly #asked = new Set<Path>();
   #timer = 0;
   #failures = 0;
   #trouble: Trouble | undefined;
   #stream: AbortController | undefined;
-  /** A proxy may end each stream at once. */
+  /** Limits reconnects, since a proxy may end each stream at once. */
   #streamDueMs = 0;
   #isClosed = false;
   readonly #onVisibility = () => this.#appear();
@@ -106,13 +105,13 @@ export class Live {
     document.removeEventListener('visibilitychange', this.#onVisibility);
   }
 
-  /** What is shown now, beside what always is. */
+  /** Sets the paths to poll, in addition to `ALWAYS`. */
   want(paths: readonly Path[]): void {
     this.#wanted = [...ALWAYS, ...paths];
     this.#plan();
   }
 
-  /** Something was changed here, or somebody does not want to wait. */
+  /** Polls everything now, after a change or at the user's request. */
   refresh(): void {
     this.#trouble = undefined;
     this.#dueMs.clear();
@@ -131,13 +130,10 @@ export class Live {
     if (this.#isClosed || idle.length === 0) return;
     const nextMs = Math.min(...idle.map((path) => this.#dueMs.get(path) ?? 0));
     if (nextMs === Infinity) return;
-    this.#timer = window.setTimeout(
-      () => this.#askWhatIsDue(),
-      Math.max(0, nextMs - performance.now()),
-    );
+    this.#timer = window.setTimeout(() => this.#pollDue(), Math.max(0, nextMs - performance.now()));
   }
 
-  #askWhatIsDue(): void {
+  #pollDue(): void {
     const nowMs = performance.now();
     for (const path of this.#paths) {
       if (!this.#asked.has(path) && (this.#dueMs.get(path) ?? 0) <= nowMs) void this.#ask(path);
@@ -164,11 +160,11 @@ export class Live {
     } finally {
       this.#asked.delete(path);
     }
-    this.#tell();
+    this.#publish();
     this.#plan();
   }
 
-  /** A change that came while it was asked for may not be in the answer. */
+  /** Keeps an earlier due time: a change during the request may be missing from the response. */
   #rest(path: Path, tookMs: number): void {
     const nowMs = performance.now();
     const restedMs = nowMs + REST_FACTOR * tookMs;
@@ -183,7 +179,7 @@ export class Live {
     if (this.#trouble !== undefined) {
       this.#trouble = undefined;
       this.#dueMs.clear();
-      // The peer may have come back as one of a newer release.
+      // The peer may have restarted with a newer release.
       this.#absent.clear();
     }
     const isDue = performance.now() >= this.#streamDueMs;
@@ -204,7 +200,7 @@ export class Live {
     } else if (status === 404 || status === 403) {
       this.#absent.add(path);
     } else {
-      // Whether it is this alone that fails, the probe will tell.
+      // Probe now, to find out whether only this path fails.
       this.#dueMs.set(path, performance.now() + FAULT_MS).set(PROBE, 0);
     }
   }
@@ -226,7 +222,7 @@ export class Live {
     this.#history.add(Date.now(), usage, { lagMs, inTimePercent });
   }
 
-  #tell(): void {
+  #publish(): void {
     if (this.#isClosed) return;
     this.#listener.onSight({
       answers: this.#answers,
@@ -247,23 +243,23 @@ export class Live {
     }
   }
 
-  /** Until the stream ends; the next answer begins another one. */
+  /** Runs until the stream ends. A later successful poll opens a new one. */
   async #follow(): Promise<void> {
     const stream = new AbortController();
     this.#stream = stream;
     try {
       for await (const key of keysOfChanges(await this.#api.changes(stream.signal))) {
-        this.#hasten(key);
+        this.#expedite(key);
       }
     } catch {
-      // What is wrong with the peer is told by the questions.
+      // The polls report any problem with the peer.
     }
     stream.abort();
     this.#stream = undefined;
     this.#streamDueMs = performance.now() + STREAM_MS;
   }
 
-  #hasten(key: string): void {
+  #expedite(key: string): void {
     const soonMs = performance.now() + CHANGED_MS;
     for (const path of this.#wanted) {
       if (!PACES[path].keys.some((prefix) => key.startsWith(prefix))) continue;

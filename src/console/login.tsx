@@ -3,7 +3,7 @@ import { Mark } from './mark.tsx';
 import type { Pass } from './pass.ts';
 
 interface Props {
-  /** In the peer's own words. */
+  /** The peer's error message. */
   readonly refusal: string;
   onEnter(pass: Pass): void;
 }
@@ -42,4 +42,4 @@ export function Login({ refusal, onEnter }: Props) {
   );
 }
 
-const sentence = (words: string) => `${words.slice(0, 1).toUpperCase()}${words.slice(1)}`;
+const sentence = (text: string) => `${text.slice(0, 1).toUpperCase()}${text.slice(1)}`;

@@ -1,4 +1,4 @@
-/** A state as a shape, for those who do not tell colours apart. A word stands beside it always. */
+/** A status icon whose shape works without colour. It always has a text label next to it. */
 
 const SHAPES = {
   well: <circle cx="6" cy="6" r="4.5" />,

@@ -1,6 +1,6 @@
 import type { ObjectiveView } from '../meta/admin/index.ts';
 
-/** What was good of the last minutes, which the burn rate of the shortest window tells; undefined without requests. */
+/** The recent share of good requests, from the shortest window's burn rate; undefined if idle. */
 export function goodShare({
   target,
   burnRates,

@@ -10,7 +10,7 @@ interface Props {
   readonly children: ComponentChildren;
 }
 
-/** Details of what was chosen. Whoever came by keyboard goes on there, and back by Escape. */
+/** The details of the selected item. It takes the focus, and Escape returns it. */
 export function Panel({ title, mark, state, close, children }: Props) {
   const heading = useRef<HTMLHeadingElement>(null);
   const opener = useRef<Element>(null);
@@ -27,7 +27,7 @@ export function Panel({ title, mark, state, close, children }: Props) {
     if (event.key === 'Escape' && !isInDialog) leave();
   };
   return (
-    // oxlint-disable-next-line jsx-a11y/no-noninteractive-element-interactions -- Escape, beside the button
+    // oxlint-disable-next-line jsx-a11y/no-noninteractive-element-interactions -- Escape duplicates the Close button
     <section class="panel" aria-labelledby="panel-title" onKeyDown={onKeyDown}>
       <div class="line">
         <h2 id="panel-title" tabIndex={-1} ref={heading}>
@@ -44,7 +44,7 @@ export function Panel({ title, mark, state, close, children }: Props) {
   );
 }
 
-/** Names and what they stand for. */
+/** A list of labels and values. */
 export function Facts({ rows }: { readonly rows: ReadonlyArray<readonly [string, string]> }) {
   return (
     <dl>

@@ -1,4 +1,4 @@
-/** What an operator has entered, kept for this tab alone and no longer than it is open. */
+/** The operator's credentials, kept in session storage: for this tab only, until it closes. */
 export interface Pass {
   readonly token: string;
   /** For the audit log; may be empty. */

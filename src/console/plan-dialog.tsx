@@ -1,4 +1,4 @@
-/** A plan, and the button that has it carried out. Nothing is changed before that. */
+/** Shows a plan, and a button that applies it. Nothing changes before that. */
 import { useEffect, useState } from 'preact/hooks';
 import type { Plan } from '../meta/admin/index.ts';
 import { giverOf, roughSize, roughTime } from '../meta/admin/words.ts';
@@ -6,15 +6,15 @@ import { useCluster } from './cluster-context.ts';
 import { Dialog, Fault, Warnings } from './dialog.tsx';
 import { counted } from './format.ts';
 
-/** Longer plans are told in sum. */
+/** Further moves are only counted. */
 const ROWS_MAX = 500;
 
 interface Props<Shown extends Plan> {
   readonly title: string;
   readonly action: string;
-  /** What it means where there is nothing to move. */
+  /** The text for an empty plan. */
   readonly nothing: string;
-  /** Whether it makes sense then. */
+  /** Whether an empty plan can still be applied. */
   readonly isForNothing: boolean;
   readonly close: () => void;
   make(): Promise<Shown>;
@@ -34,9 +34,9 @@ export function PlanDialog<Shown extends Plan & { readonly warnings?: readonly s
     setPlan(undefined);
     make().then(setPlan, setError);
   };
-  // oxlint-disable-next-line react/exhaustive-deps -- planned once, and anew when it is asked for
+  // oxlint-disable-next-line react/exhaustive-deps -- plan once, and again only on request
   useEffect(load, []);
-  const carryOut = async (agreed: Shown) => {
+  const submit = async (agreed: Shown) => {
     setIsApplying(true);
     try {
       await apply(agreed);
@@ -61,7 +61,7 @@ export function PlanDialog<Shown extends Plan & { readonly warnings?: readonly s
             type="button"
             class="primary"
             disabled={isApplying}
-            onClick={() => void carryOut(plan)}
+            onClick={() => void submit(plan)}
           >
             {action}
           </button>
@@ -94,7 +94,7 @@ function sumOf({ moves }: Plan): string {
 
 function Moves({ moves }: Pick<Plan, 'moves'>) {
   return (
-    // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- so that it is scrolled by keys
+    // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- for keyboard scrolling
     <section class="scroll" tabIndex={0} aria-label="Planned moves">
       <table>
         <thead>

@@ -1,4 +1,4 @@
-/** One quantity over time. Its heading says the newest value, for all who see no line. */
+/** A time series plot. Its caption has the latest value, for screen readers. */
 import { useEffect, useRef } from 'preact/hooks';
 import UPlot from 'uplot';
 
@@ -6,12 +6,12 @@ const HEIGHT_PX = 96;
 
 interface Props {
   readonly title: string;
-  /** Seconds since 1970. */
+  /** Unix time in seconds. */
   readonly at: readonly number[];
   readonly values: ReadonlyArray<number | null>;
-  /** The axis reaches so far at least. */
+  /** The minimum range of the y axis. */
   readonly top: number;
-  /** How much time is shown, up to the newest. */
+  /** The time range shown, ending at the latest sample. */
   readonly spanS: number;
   format(value: number): string;
 }
@@ -28,7 +28,7 @@ export function Plot({ title, at, values, top, spanS, format }: Props) {
       drawn.setSize({ width: element.clientWidth, height: HEIGHT_PX });
     });
     sizes.observe(element);
-    // Colours are those of the element, and a canvas does not follow them by itself.
+    // The colours come from CSS, so the canvas must be redrawn when the colour scheme changes.
     const darkness = matchMedia('(prefers-color-scheme: dark)');
     const redraw = () => drawn.redraw(false);
     darkness.addEventListener('change', redraw);

@@ -1,4 +1,4 @@
-/** How busy the cluster was: over the last minutes as this page has seen it, or over the last day. */
+/** Plots of the cluster's load: the last five minutes, or the last day. */
 import { useMemo, useState } from 'preact/hooks';
 import { roughSize, roughTime } from '../meta/admin/words.ts';
 import { columnsOf } from './history.ts';
@@ -13,7 +13,7 @@ const SPANS = {
 
 type Span = keyof typeof SPANS;
 
-/** A sample of the day is of so much time. */
+/** The sampling interval of the day's history. */
 const DAY_SAMPLE_MS = 600_000;
 
 const percent = (value: number) => `${value.toFixed(value < 99.95 && value > 0 ? 1 : 0)} %`;

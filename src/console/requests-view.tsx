@@ -1,4 +1,4 @@
-/** How requests fare: which took long, which failed, and who sends them. */
+/** Slow commands, errors and client connections. */
 import type { ClusterStatus, NodeView, SlowCommandView } from '../meta/admin/index.ts';
 import { roughLatency } from '../meta/admin/words.ts';
 import { Absent } from './absent.tsx';
@@ -20,8 +20,8 @@ export function RequestsView({ sight, status, chosen }: Props) {
   const members = [...status.nodes, ...(status.proxies ?? [])];
   const nodes = members.filter((node) => id === undefined || node.id === id);
   const names = new Set(nodes.map(({ name }) => name));
-  const told = sight.answers['v1/slowlog'];
-  const silent = told?.silentNodes.filter((name) => names.has(name)) ?? [];
+  const slowLog = sight.answers['v1/slowlog'];
+  const silent = slowLog?.silentNodes.filter((name) => names.has(name)) ?? [];
   return (
     <>
       {id !== undefined && (
@@ -33,8 +33,8 @@ export function RequestsView({ sight, status, chosen }: Props) {
       <section class="card" aria-labelledby="slow-title">
         <h2 id="slow-title">Slow commands</h2>
         <Absent {...{ sight }} path="v1/slowlog" what="slow log" />
-        {told !== undefined && (
-          <SlowCommands commands={told.slowCommands.filter(({ node }) => names.has(node))} />
+        {slowLog !== undefined && (
+          <SlowCommands commands={slowLog.slowCommands.filter(({ node }) => names.has(node))} />
         )}
         {silent.length > 0 && <p class="quiet">No data from {silent.join(', ')}.</p>}
       </section>
@@ -85,7 +85,7 @@ interface NodesProps {
   readonly nodes: readonly NodeView[];
 }
 
-/** By their kinds, the one that happened last first. */
+/** Grouped by error code, most recent first. */
 function Errors({ nodes }: NodesProps) {
   const all = nodes.flatMap(({ name, errors = [] }) => errors.map((one) => ({ ...one, name })));
   const kinds = [...Map.groupBy(all, ({ code }) => code)]

@@ -2,12 +2,12 @@ interface Props {
   readonly part: number;
   /** Undefined: there is no limit. */
   readonly whole: number | undefined;
-  /** The whole is a limit: to come near it is no success. */
+  /** Whether `whole` is a limit, so that nearing it is shown as a warning. */
   readonly isLimit?: boolean;
   write(value: number): string;
 }
 
-/** A part of a whole as words, with a line below that is as long. */
+/** "X of Y", with a proportional bar below it. */
 export function Share({ part, whole, isLimit = false, write }: Props) {
   if (whole === undefined) return <span class="share">{write(part)}</span>;
   const percent = whole === 0 ? 0 : Math.min(100, (100 * part) / whole);

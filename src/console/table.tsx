@@ -8,7 +8,7 @@ interface Props {
   readonly rows: ReadonlyArray<readonly ComponentChildren[]>;
 }
 
-/** A table that is only read. */
+/** A read-only table. */
 export function Table({ titles, rows }: Props) {
   return (
     <div class="scroll">

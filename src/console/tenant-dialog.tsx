@@ -1,6 +1,6 @@
 /**
- * Creates a tenant, or changes one. What is left empty is no limit. A new secret is shown once, in
- * place of the form.
+ * Creates or edits a tenant. An empty field means no limit. A new secret is shown once, in place of
+ * the form.
  */
 import { useState } from 'preact/hooks';
 import { formatSize, parseSize, SIZE_FORM } from '../model/quantities.ts';
@@ -29,7 +29,7 @@ type Limit = keyof typeof LIMITS;
 const limits = Object.keys(LIMITS).filter((name): name is Limit => Object.hasOwn(LIMITS, name));
 
 interface Props {
-  /** Undefined: a new one. */
+  /** Undefined for a new tenant. */
   readonly tenant: TenantView | undefined;
   readonly close: () => void;
 }
@@ -38,7 +38,7 @@ export function TenantDialog({ tenant, close }: Props) {
   const { api, refresh } = useCluster();
   const [error, setError] = useState<unknown>();
   const [secret, setSecret] = useState<string>();
-  /** Of what was saved. */
+  /** The warnings returned by the last save. */
   const [warnings, setWarnings] = useState<readonly string[]>([]);
   const renew = async ({ name, revision }: TenantView) => {
     setError(undefined);
@@ -148,7 +148,7 @@ export function TenantDialog({ tenant, close }: Props) {
 const shown = (name: Limit, value: number | undefined): string =>
   value === undefined ? '' : LIMITS[name].isSize ? formatSize(value) : String(value);
 
-/** @param none what stands for no limit: a new tenant has none that is not given */
+/** @param none the value for no limit: null removes one, and undefined omits it for a new tenant */
 function settingsOf(form: FormData, none: null | undefined): object {
   const settings: Record<string, unknown> = { policy: textOf(form, 'policy') };
   for (const name of limits) {
@@ -158,7 +158,7 @@ function settingsOf(form: FormData, none: null | undefined): object {
   return settings;
 }
 
-/** @throws {ApiError} as the peer would, which takes numbers alone */
+/** @throws {ApiError} for invalid text; it is parsed here because the API takes only numbers */
 function numberOf(name: Limit, text: string): number {
   const { title, isSize } = LIMITS[name];
   const value = isSize ? parseSize(text) : /^\d+$/.test(text) ? Number(text) : undefined;

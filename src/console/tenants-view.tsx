@@ -1,4 +1,4 @@
-/** Who uses the cluster, and how much of what they may. */
+/** The tenants, and their usage compared with their quotas. */
 import { useState } from 'preact/hooks';
 import type { LossView, TenantLoadView, TenantView } from '../meta/admin/index.ts';
 import { adviceInWords, refusalsByQuota, roughSize } from '../meta/admin/words.ts';
@@ -12,7 +12,7 @@ import { count } from './format.ts';
 import { TokensCard } from './tokens-card.tsx';
 import { UsersCard } from './users-card.tsx';
 
-/** Rows drawn at once; whoever looks for another one types a part of its name. */
+/** The maximum number of rows shown; the filter finds the others. */
 const ROWS_MAX = 200;
 const ADVICE_MAX = 10;
 
@@ -90,7 +90,7 @@ export function TenantsView({ sight }: { readonly sight: Sight }) {
   );
 }
 
-/** What the memory would do elsewhere. */
+/** Which tenants could release memory, and which need more. */
 function AdviceCard({ sight: { answers } }: { readonly sight: Sight }) {
   const advice = answers['v1/advice']?.advice ?? [];
   if (advice.length === 0) return null;

@@ -18,9 +18,9 @@ const ROLES = {
 const isRole = (text: string): text is keyof typeof ROLES => Object.hasOwn(ROLES, text);
 
 interface Props {
-  /** To be deleted. Undefined: a new one. */
+  /** The token to delete; undefined to create one. */
   readonly token: AdminTokenView | undefined;
-  /** The names of all. */
+  /** The names of all tenants. */
   readonly tenants: readonly string[];
   readonly close: () => void;
 }

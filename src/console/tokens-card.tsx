@@ -1,4 +1,4 @@
-/** The tokens of people and programs that administer the cluster. Only admins are shown them. */
+/** The admin tokens. Only admins can see them. */
 import { useState } from 'preact/hooks';
 import type { AdminTokenView } from '../meta/admin/index.ts';
 import { dateAndTime } from './format.ts';

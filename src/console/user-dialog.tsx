@@ -1,17 +1,17 @@
-/** Creates a user of a tenant, or changes one. */
+/** Creates or edits a user of a tenant. */
 import { useState } from 'preact/hooks';
 import type { UserView } from '../meta/admin/index.ts';
 import { useCluster } from './cluster-context.ts';
 import { Dialog, Fault, textOf } from './dialog.tsx';
 import { SecretDialog } from './secret-dialog.tsx';
 
-/** How long programs have to take a new secret. */
+/** How long the old secret stays valid after a rotation. */
 const OVERLAP_MS = 86_400_000;
 
 interface Props {
-  /** Undefined: a new one. */
+  /** Undefined for a new user. */
   readonly user: UserView | undefined;
-  /** The names of all. */
+  /** The names of all tenants. */
   readonly tenants: readonly string[];
   readonly close: () => void;
 }
@@ -112,5 +112,5 @@ const usersOf = (tenant: string): string => `v1/tenants/${encodeURIComponent(ten
 const pathOf = ({ tenant, name }: UserView): string =>
   `${usersOf(tenant)}/${encodeURIComponent(name)}`;
 
-/** As it logs in. */
+/** The user's login name. */
 export const titleOf = ({ tenant, name }: UserView): string => `${tenant}:${name}`;

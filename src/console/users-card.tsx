@@ -1,4 +1,4 @@
-/** Who may log in beside the tenants themselves, and what each may do. */
+/** The ACL users of all tenants, and their rules. */
 import { useState } from 'preact/hooks';
 import type { UserView } from '../meta/admin/index.ts';
 import type { Sight } from './live.ts';

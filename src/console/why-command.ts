@@ -1,15 +1,15 @@
-/** The command that asks the owner of a key for it, to be copied into a shell. */
+/** Builds the `cachectl why` command for a key, to be pasted into a shell. */
 
-/** In a shell such words mean themselves. */
+/** Text that needs no quoting in a shell. */
 const PLAIN = /^[\w.:/][\w.:/-]*$/;
 
-/** As one word of a shell, whatever is in it. */
+/** Quotes any text as one shell word. */
 const shellWord = (text: string): string =>
   PLAIN.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 
-/** @param tenant undefined: the default one */
+/** @param tenant undefined for the default tenant */
 export function whyCommand(key: string, tenant: string | undefined): string {
   const of = tenant === undefined ? '' : ` --tenant ${shellWord(tenant)}`;
-  // What begins with a dash would be taken for a flag.
+  // Without `--`, a key that starts with a dash would be read as a flag.
   return `cachectl why${of} ${key.startsWith('-') ? '-- ' : ''}${shellWord(key)}`;
 }
