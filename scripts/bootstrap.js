@@ -1,9 +1,9 @@
 /**
- * `node scripts/bootstrap.js FILE ARGUMENTS…` runs FILE on the Node that comes with the project.
+ * `node scripts/bootstrap.js FILE ARGUMENTS…` runs FILE on the Node.js that the project pins.
  *
- * It is what every npm script starts, also as the first command on a fresh clone: any Node from 18
- * on runs this file, packages are installed where they are missing or differ from the lockfile,
- * and FILE then runs on the Node that comes with them. Says on stderr what it does.
+ * Every npm script starts here, so each works on a fresh clone. This file runs on Node 18 or later,
+ * and first installs the packages if they are missing or differ from the lockfile. It reports its
+ * progress on stderr.
  */
 import { delimiter, dirname } from 'node:path';
 import { launch } from '../bin/launch.js';

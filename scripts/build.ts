@@ -1,6 +1,6 @@
 /**
- * `npm run build`: the command line in `program` and what services import in `dist`, from their sources;
- * and the two packages that are published, `build/cachectl` and the client alone in `build/client`.
+ * `npm run build`: builds the CLI into `program` and the library into `dist`, and then the two
+ * published packages, `build/cachectl` and the standalone client in `build/client`.
  */
 import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';

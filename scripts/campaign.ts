@@ -1,9 +1,9 @@
 /**
- * `npm run campaign -- [--minutes 10] [--seed N]`: the searches of which each `npm test` does a
- * small share, for as long as there is time: the simulator's worlds under all faults, the properties
- * of the parts, and random commands beside a real redis-server. Then, however long they take, it
- * runs the whole of the tests that `npm test` only samples, including the conformance matrix.
- * Exits with 1 if anything failed, and prints the commands that reproduce it.
+ * `npm run campaign -- [--minutes 10] [--seed N]`: runs the randomized searches that `npm test`
+ * only samples, for the given time: the simulator's worlds, the property tests, and the comparison
+ * with a real redis-server. It then runs the sampled tests in full, including the conformance
+ * matrix, however long they take. Exits with 1 if anything failed, and prints the commands that
+ * reproduce it.
  */
 import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
@@ -26,16 +26,16 @@ if (!(minutes > 0) || !Number.isSafeInteger(seed)) {
 
 const root = join(import.meta.dirname, '..');
 const WORLDS = ['cluster', 'sdk', 'control-plane', 'raft'] as const;
-/** The share of the time for simulations; the rest is for the comparison with Redis. */
+/** The shares of the time for simulations and properties; the rest is for the Redis comparison. */
 const SIMULATED = 0.7;
 const PROPERTIES = 0.2;
 const DIFFERENTIAL_RUNS_A_MINUTE = 1500;
-/** Times the runs that a property has in `npm test`. */
+/** The multiplier for the run counts of `npm test`. */
 const EFFORT = 5;
-/** All tests but the slow ones that have seeds of their own: planted mistakes, and regression files. */
+/** Excludes the slow tests that have fixed seeds: injected bugs and regression files. */
 const SEARCHING = '^(?!.*(within \\d+ seeds|found no more))';
 
-/** The seed of the next properties: each round draws anew what they are tried with. */
+/** Incremented for each run, so that each round of properties gets new inputs. */
 let testSeed = seed;
 
 function run(file: string, ...args: readonly string[]): boolean {

@@ -1,14 +1,14 @@
 /**
- * The package `@cachectl/client`: the files of `dist` that the client reaches, and nothing else. It
- * has no dependencies, so a service that only wants the client gets no Node and no command line.
+ * Builds the package `@cachectl/client`: only the files of `dist` that the client imports. It has
+ * no dependencies, so a service that needs just the client installs neither Node.js nor the CLI.
  */
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { z } from 'zod';
 
-/** For programs that `require` it, Jest's and NestJS' among them: the same again, put together. */
+/** The folder of the CommonJS bundle, for programs that use `require`, such as Jest and NestJS. */
 const COMMON_JS = 'cjs';
-/** By what a service imports. */
+/** The entry points, by their subpath in `exports`. */
 const ENTRIES = {
   '.': 'sdk/connect',
   './fastify': 'sdk/fastify',
@@ -17,9 +17,9 @@ const ENTRIES = {
   './next': 'sdk/next',
   './otel': 'sdk/otel',
 };
-/** The whole node, which `./memory` has: in one file, with the dependencies of the node. */
+/** The cache node that `./memory` embeds, bundled into one file with its dependencies. */
 const NODE = { from: 'node/node.js', to: 'node/index.js' };
-/** What `./otel` and `./fastify` need; the rest needs nothing. */
+/** The optional peer dependencies of `./otel` and `./fastify`. */
 const PEERS = ['@opentelemetry/api', 'fastify'];
 const FASTIFY = '5';
 const PAGES = [
@@ -42,7 +42,7 @@ await cache.close();
 `;
 const IMPORT = /(?:from|import|import\()\s*['"]([^'"]+)['"]/g;
 
-/** @param root of the repository, with `dist` built */
+/** @param root the repository, with `dist` built */
 export async function writeClientPackage(root: string): Promise<void> {
   const target = join(root, 'build', 'client');
   rmSync(target, { recursive: true, force: true });
@@ -78,7 +78,7 @@ export async function writeClientPackage(root: string): Promise<void> {
     sideEffects: ['./dist/sdk/node-version.js'],
     engines,
     exports: exported,
-    // For TypeScript that does not read `exports`.
+    // For TypeScript configurations that ignore `exports`.
     main: placesOf(COMMON_JS, ENTRIES['.']).default,
     types: placesOf(COMMON_JS, ENTRIES['.']).types,
     typesVersions: {
@@ -101,15 +101,15 @@ export async function writeClientPackage(root: string): Promise<void> {
   copyFileSync(join(root, 'LICENSE'), join(target, 'LICENSE'));
 }
 
-/** Only words are left of links to pages that the package does not have. */
+/** Replaces links to pages that the package does not include with their text. */
 function withoutLinksElsewhere(text: string): string {
   return text.replaceAll(
     /\[([^\]]*)\]\(([\w-]+\.md|\.\.\/)[^)]*\)/g,
-    (link: string, words: string, page: string) => (PAGES.includes(page) ? link : words),
+    (link: string, label: string, page: string) => (PAGES.includes(page) ? link : label),
   );
 }
 
-/** Arrays of bytes have no parameter before TypeScript 5.7, and need none in what a service sees. */
+/** Typed arrays have no type parameter before TypeScript 5.7, and the public types need none. */
 function forOlderCompilers(types: string): string {
   return types.replaceAll(/\b(\w+Array)<ArrayBuffer(?:Like)?>/g, '$1');
 }
@@ -169,7 +169,7 @@ async function buildCommonJs(dist: string, folder: string): Promise<void> {
   writeFileSync(join(folder, 'package.json'), '{ "type": "commonjs" }\n');
 }
 
-/** @param bundled is made by itself, with all that it imports */
+/** @param bundled a file that is bundled separately, so its imports are not followed */
 function reachedFrom(entries: readonly string[], bundled: string): ReadonlySet<string> {
   const reached = new Set(entries);
   for (const file of reached) {

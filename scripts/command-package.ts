@@ -1,17 +1,17 @@
 /**
- * The package of the command as it is published, in `build/cachectl`: what `files` of our own manifest
- * names, and a manifest without what only a checkout needs. npm asks about scripts of each package that
- * it installs, so there are none.
+ * Builds the published CLI package in `build/cachectl`: the `files` of package.json, and a manifest
+ * without the fields that only a checkout needs. It has no scripts, because npm asks for approval
+ * of the scripts of each package that it installs.
  */
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 
 const manifestSchema = z.looseObject({ files: z.array(z.string()) });
-/** npm takes them, whatever `files` says. */
+/** npm always includes these, whatever `files` says. */
 const ALWAYS = ['README.md', 'LICENSE'];
 
-/** @param root of the repository, with `dist` and `program` built */
+/** @param root the repository, with `dist` and `program` built */
 export function writeCommandPackage(root: string): void {
   const target = join(root, 'build', 'cachectl');
   rmSync(target, { recursive: true, force: true });

@@ -1,16 +1,16 @@
 /**
- * `npm run build:console`: the page that meta peers serve, from `src/console`. Does nothing where
- * it is as new as its sources, so that `npm start` can ask for it each time.
+ * `npm run build:console`: builds the console that meta peers serve from `src/console`. It does
+ * nothing if the bundle is up to date, so that `npm start` can run it every time.
  */
 import { existsSync, globSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 const root = join(import.meta.dirname, '..');
 const sources = join(root, 'src', 'console');
-/** Where the page is, as its peers find it. */
+/** The folder from which meta peers serve the console. */
 export const consoleBundle = join(sources, 'bundle');
 
-/** What the page is made of beside its own sources. */
+/** The bundle's inputs outside `src/console`. */
 const OTHERS = [
   'package-lock.json',
   'scripts/console.ts',
@@ -26,7 +26,7 @@ export async function buildConsole(): Promise<void> {
   const made = join(root, '.cache', `console-${process.pid}`);
   await build({
     root: sources,
-    // The page also works where a proxy has it under a path of its own.
+    // Relative URLs, so that a reverse proxy can serve the page under a prefix.
     base: './',
     configFile: false,
     logLevel: 'warn',
@@ -36,7 +36,7 @@ export async function buildConsole(): Promise<void> {
       emptyOutDir: true,
       assetsDir: 'console',
       assetsInlineLimit: 0,
-      // Licenses of what it has from others, which the package ships with it.
+      // The licenses of bundled dependencies, which the package ships.
       license: { fileName: 'licenses.md' },
       modulePreload: false,
       rolldownOptions: { checks: { bundlerTimings: false } },
@@ -47,14 +47,14 @@ export async function buildConsole(): Promise<void> {
   replaceBundle(made);
 }
 
-/** A peer that starts meanwhile finds the old one or the new one whole. */
+/** Swaps by rename, so that a peer that starts meanwhile never finds a partial bundle. */
 function replaceBundle(made: string): void {
   const old = `${made}-old`;
   try {
     if (existsSync(consoleBundle)) renameSync(consoleBundle, old);
     renameSync(made, consoleBundle);
   } catch (error) {
-    // Another process has built the same at the same time, and was first.
+    // A concurrent build of the same sources has finished first.
     if (!existsSync(consoleBundle)) throw error;
   }
   for (const folder of [made, old]) rmSync(folder, { recursive: true, force: true });

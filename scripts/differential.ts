@@ -1,9 +1,9 @@
 /**
- * `npm run differential -- --runs N [--seed S] [--only NAME]`: random sequences of requests, and scripts
- * of odd calls, put to a cache node and to a real `redis-server`. NAME is `data`, `collections`, `streams`,
- * `geo-and-counts`, `server`, `transactions`, `cluster`, `scripts` or `heavy-scripts`, or begins with `proxy-`, for a proxy before three
- * nodes. Ends with 1 at the first difference, and
- * prints the shortest sequence that shows it, with the seed that finds it again.
+ * `npm run differential -- --runs N [--seed S] [--only NAME]`: sends random request sequences and
+ * scripts to a cache node and to a real `redis-server`, and compares the replies. NAME is `data`,
+ * `collections`, `streams`, `geo-and-counts`, `server`, `transactions`, `cluster`, `scripts` or
+ * `heavy-scripts`, or starts with `proxy-` for a proxy in front of three nodes. On a difference it
+ * prints the shortest failing sequence and its seed, and exits with 1.
  */
 import { parseArgs } from 'node:util';
 import { heavyScripts, scriptsOfCalls } from '../test/differential/script-calls.ts';
@@ -28,7 +28,7 @@ const { values } = parseArgs({
     only: { type: 'string' },
   },
 });
-/** Heavy sequences have one in so many runs of the others. */
+/** Heavy scripts get this many times fewer runs. */
 const HEAVY_SHARE = 20;
 
 const numRuns = Number(values.runs);
@@ -82,7 +82,7 @@ if (isWanted('scripts')) {
   await search(numRuns, 'scripts', () => checkScripts(servers, scriptsOfCalls, parameters));
 }
 if (isWanted('heavy-scripts')) {
-  // Each takes all the time that it may.
+  // Each one uses its whole time limit.
   const numRunsHeavy = Math.ceil(numRuns / HEAVY_SHARE);
   await using servers = await ScriptServers.start();
   await search(numRunsHeavy, 'heavy scripts', () =>

@@ -1,6 +1,6 @@
 /**
- * Writes one key after another, and knows what each must have. Each write looks at what it replaces:
- * else it would cover up a loss before anybody has read the key.
+ * Writes keys in a loop, and tracks the value that each must have. Each write checks the value that
+ * it replaces; otherwise it would hide a loss before the key is read.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from 'ioredis';
@@ -10,13 +10,13 @@ const VALUE = 'x'.repeat(1000);
 const AT_ONCE = 50;
 
 export class KnownWrites {
-  /** What all keys take, about. */
+  /** The approximate size of all values. */
   static readonly bytes = KEYS * VALUE.length;
   isOver = false;
   readonly #client: Cluster;
-  /** By key: the number of its last write that was acknowledged, and of its last one. */
+  /** By key: the numbers of its last acknowledged write and of its last attempt. */
   readonly #writes = new Map<string, { acknowledged: number; last: number }>();
-  /** Keys that were found so since the last look. */
+  /** Keys found missing or stale since the last check. */
   readonly #missing = new Set<string>();
   readonly #old = new Set<string>();
   #failures = 0;
@@ -60,7 +60,7 @@ export class KnownWrites {
     else if (Number.parseInt(value, 10) < acknowledged) this.#old.add(key);
   }
 
-  /** Reads all of them, and adds what writes have found since the last look. */
+  /** Reads all keys, and reports the losses that it or the writes found since the last check. */
   async look(): Promise<{ readonly words: string; readonly isWhole: boolean }> {
     for (const [key, { acknowledged }] of this.#writes) {
       this.#compare(key, await this.#client.get(key), acknowledged);

@@ -1,9 +1,9 @@
 /**
- * `npm run libraries`: has libraries for caching, sessions, rate limits, locks and jobs do their main job
- * on a node, by a proxy and in a cluster, and prints what works beside what does on redis-server.
+ * `npm run libraries`: runs the main task of libraries for caching, sessions, rate limits, locks
+ * and jobs on a node, through a proxy and on a cluster, and compares the results with redis-server.
  *
- * Each is a program in `libraries/` that ends with an error, its own or the library's, unless all
- * came out right. Names of libraries as arguments limit the run to them.
+ * Each has a program in `libraries/` that fails unless every result is correct. Library names as
+ * arguments limit the run to those.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -52,17 +52,17 @@ const rows: Row[] = [];
     const run = async (target: Target) =>
       [target, await runProgram(library, target, servers.ports[target])] as const;
     const tried = version === undefined ? [] : targets;
-    // They are before the same nodes: one after another, or they would hear each other's messages.
+    // These share their nodes, so they run in sequence to avoid receiving each other's messages.
     const apart: readonly Target[] = ['oneShard', 'cluster'];
     const outcomes = await Promise.all(tried.filter((target) => !apart.includes(target)).map(run));
     await servers.emptyCluster();
     for (const target of apart) if (tried.includes(target)) outcomes.push(await run(target));
     const row = { library, version, outcomes: Object.fromEntries(outcomes) };
     rows.push(row);
-    const told = outcomes.map(([target, { verdict, words }]) =>
+    const results = outcomes.map(([target, { verdict, words }]) =>
       verdict === 'works' ? `${target} works` : `${target} ${verdict.toUpperCase()}: ${words}`,
     );
-    process.stderr.write(`${library.name}: ${told.join('; ') || 'not installed'}\n`);
+    process.stderr.write(`${library.name}: ${results.join('; ') || 'not installed'}\n`);
   }
 }
 const text = flags.save ? librariesPage(rows) : librariesTable(rows);

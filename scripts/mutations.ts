@@ -1,6 +1,6 @@
 /**
- * Small mistakes, each of which can be made in a source at one place: a bound that is off by one, a
- * condition the wrong way round, a call or an assignment that is forgotten.
+ * The single-point mutations of a source file: an off-by-one comparison, an inverted condition, or
+ * a removed call or assignment.
  */
 import { parseSync } from 'oxc-parser';
 
@@ -9,7 +9,7 @@ export interface Mutation {
   readonly line: number;
   readonly start: number;
   readonly end: number;
-  /** What stands there instead. */
+  /** The replacement text. */
   readonly by: string;
 }
 
@@ -40,7 +40,7 @@ const METHODS: Readonly<Record<string, string>> = {
   min: 'max',
   max: 'min',
 };
-/** What only checks or tells: without it all goes on as before. */
+/** Assertions and logging, whose removal does not change behaviour. */
 const SILENT = /^(invariant|this\.#?\w*log\w*|log)\b/;
 
 const isNode = (value: unknown): value is Node =>
@@ -51,7 +51,7 @@ function nodeAt(node: Node, key: string): Node | undefined {
   return isNode(value) ? value : undefined;
 }
 
-/** All of them, in the order of the text. */
+/** All mutations, in source order. */
 export function mutationsOf(text: string): readonly Mutation[] {
   const found: Mutation[] = [];
   const add = (start: number, end: number, by: string) => {
@@ -95,7 +95,7 @@ export function mutationsOf(text: string): readonly Mutation[] {
   return found.toSorted((a, b) => a.start - b.start);
 }
 
-/** Only those that skip something: the body of an `if`, or a call. */
+/** Only the mutations that skip code: the body of an `if`, or a call. */
 export const removalsOf = (text: string): readonly Mutation[] =>
   mutationsOf(text).filter(
     ({ start, by }) => by === ';' || (by === 'false' && /if \(\s*$/.test(text.slice(0, start))),

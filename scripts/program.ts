@@ -1,6 +1,6 @@
 /**
- * The command line and all that it starts, put together from `src/commands`: a few large files load
- * in less time than the many small ones that they are made of, those of other packages included.
+ * Bundles the CLI and everything that it starts, including dependencies. A few large files load
+ * faster than many small ones.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, globSync, rmSync, writeFileSync } from 'node:fs';
@@ -11,8 +11,8 @@ import { buildConsole, consoleBundle } from './console.ts';
 const sources = join(import.meta.dirname, '..', 'src');
 
 /**
- * What is loaded by its path: each command, what oclif and the build ask for, and what runs as a
- * thread. Beside these whatever looks for files from where it is itself.
+ * Files that are loaded by path: the commands, oclif's hooks, the build's helpers and worker
+ * threads. Also the files that resolve other files relative to themselves.
  */
 const ENTRIES = [
   ...globSync('commands/**/*.ts', { cwd: sources, exclude: ['**/*.test.ts'] }),
@@ -24,7 +24,7 @@ const ENTRIES = [
 
 const nameOf = (path: string): string => path.slice(0, -'.ts'.length);
 
-/** @param folder `program`, beside a `package.json` that names the version */
+/** @param folder `program`, next to a `package.json` with the version */
 export async function buildProgram(folder: string): Promise<void> {
   await buildConsole();
   rmSync(folder, { recursive: true, force: true });
@@ -35,7 +35,7 @@ export async function buildProgram(folder: string): Promise<void> {
     configFile: false,
     logLevel: 'warn',
     plugins: [optimizeRequestPath(sources)],
-    // Its WebAssembly is a file that is read.
+    // It reads its WebAssembly from a file at run time.
     ssr: { noExternal: true, external: ['wasmoon-lua5.1'] },
     build: {
       ssr: true,
@@ -57,7 +57,7 @@ export async function buildProgram(folder: string): Promise<void> {
   describeCommands(folder);
 }
 
-/** The list of commands, made by what was built, so that it is tried before it is shipped. */
+/** Writes oclif's manifest by running the bundle, which also tests it before it ships. */
 function describeCommands(folder: string): void {
   const script = `
     import { describePackage } from './cli/main.js';

@@ -1,9 +1,10 @@
 /**
- * Says where the files of `src` are entangled, and where a reader is sent astray; tests apart. Ends
- * with 1 if there is anything to say.
+ * Checks the structure of `src`, excluding tests: import cycles, broad dependencies, and comments
+ * that name missing files. Exits with 1 if it finds anything.
  *
- * Whoever reads one file of a circle of imports is led to all of them, types included. And a part
- * that takes the whole `CacheNode` does not say what it needs: it is to declare a host of its own.
+ * To understand one file of an import cycle, a reader needs all of them, so type imports count too.
+ * A component that takes the whole `CacheNode` hides what it needs; it should declare its own host
+ * interface.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,10 +13,10 @@ import { wrongMentions } from './structure/mentions.ts';
 import { readSources } from './structure/sources.ts';
 
 const CIRCLE_FILES_MAX = 15;
-/** The process, the simulator, and the cache in memory. */
+/** The real process, the simulator, and the in-memory cache. */
 const CACHE_NODE_IMPORTS_MAX = 3;
 const ARROWS_SHOWN = 12;
-/** The one file of nodes and proxies that knows which slot a key is kept in. */
+/** The only file of nodes and proxies that may compute the slot in which a key is stored. */
 const SLOTS = 'src/node/slots.ts';
 
 const root = join(import.meta.dirname, '..');
@@ -46,14 +47,14 @@ if (users.length > CACHE_NODE_IMPORTS_MAX) {
   );
 }
 
-const reckoners = [...sources]
+const slotUsers = [...sources]
   .filter(([path]) => /^src\/(?:node|proxy)\//.test(path) && path !== SLOTS)
   .filter(([, { names }]) => names.has('slotOfKey'))
   .map(([path]) => path);
-if (reckoners.length > 0) {
+if (slotUsers.length > 0) {
   findings.push(
     'Some namespaces keep all keys in one slot, which `slotOfKey` does not know:',
-    ...reckoners.map((file) => `  ${file}`),
+    ...slotUsers.map((file) => `  ${file}`),
     `Say with a function of ${SLOTS} what the slot is for.`,
   );
 }

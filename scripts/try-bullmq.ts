@@ -75,10 +75,10 @@ async function tryDrain({ Queue }: BullMq): Promise<void> {
 }
 
 interface Course {
-  /** For the producer, and for the worker. */
+  /** For the producer and for the worker. */
   readonly options: readonly [object, object];
   readonly client: WireClient;
-  /** Happens while memory is full, and again while jobs are being processed. */
+  /** Runs while memory is full, and again while jobs are being processed. */
   readonly disturb?: () => Promise<unknown>;
 }
 

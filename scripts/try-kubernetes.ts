@@ -40,7 +40,7 @@ if (!process.argv.includes(WITHIN)) {
   }
   const own = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
   const program = [process.execPath, import.meta.filename, WITHIN];
-  // However this one ends.
+  // The child is killed however this process ends.
   const together = ['--pdeathsig', 'KILL', 'unshare', ...own, ...program];
   process.exit(spawnSync('setpriv', together, { stdio: 'inherit' }).status ?? 1);
 }
@@ -70,7 +70,7 @@ function setOf(name: string): StatefulSet {
   return new StatefulSet(machine, manifest as unknown as StatefulSetManifest);
 }
 
-/** What the CronJob runs. */
+/** The command that the CronJob runs. */
 function rebalanceCommand(): readonly string[] {
   const job = resources.find(({ kind }) => kind === 'CronJob');
   const [, args = ''] = /"args":\[([^\]]*)\]/.exec(JSON.stringify(job)) ?? [];
@@ -81,7 +81,10 @@ await machine.start(resources);
 const meta = setOf('cachectl-meta');
 const node = setOf('cachectl-node');
 
-/** What a command answers in the first pod of the meta peers. Its exit says more: such as that nodes are gone. */
+/**
+ * The data that a command prints in the first meta pod. Its exit code is ignored, since it also
+ * reports problems such as missing nodes.
+ */
 async function data<Schema extends z.ZodType>(
   schema: Schema,
   ...args: readonly string[]
@@ -120,7 +123,7 @@ await Promise.all([meta.scale(), node.scale()]);
 await Promise.all([meta.until('readinessProbe'), node.until('readinessProbe')]);
 const { secret } = await data(secretSchema, 'tenant', 'rotate-secret', 'default', '--yes');
 const client = new Cluster([{ host: 'cachectl-node', port: 7400 }], {
-  // Of a machine that is gone nobody hears that its connections have ended.
+  // A lost machine does not close its connections, so the client needs timeouts.
   redisOptions: { password: secret, connectTimeout: 2000, socketTimeout: 2000 },
   clusterRetryStrategy: () => 200,
 });
@@ -129,7 +132,7 @@ const writes = new KnownWrites(client);
 await writes.fill();
 const running = writes.run();
 
-async function lookAtKeys(after: string): Promise<void> {
+async function checkKeys(after: string): Promise<void> {
   const { words, isWhole } = await writes.look();
   check(isWhole, `nothing is lost ${after}: ${words}`);
   if (isWhole) return;
@@ -139,9 +142,9 @@ async function lookAtKeys(after: string): Promise<void> {
 }
 
 await node.restart();
-await lookAtKeys('by a rolling update of the nodes');
+await checkKeys('by a rolling update of the nodes');
 await meta.restart();
-await lookAtKeys('by a rolling update of the meta peers');
+await checkKeys('by a rolling update of the meta peers');
 
 await node.lose(1);
 await sleep(3000);

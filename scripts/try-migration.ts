@@ -15,15 +15,15 @@ import { clientOf, fill, keepWriting } from '../test/processes/transfer/data.ts'
 import { run, startLive, urlOf } from '../test/processes/transfer/run.ts';
 
 const LIMIT_MS = 1_800_000;
-/** How long the writes go on once the copy is in sync. */
+/** How long the writes continue once the copy is in sync. */
 const FOLLOW_MS = 3000;
 
 const [keys = 1_000_000, rate = 5000] = process.argv.slice(2).map(Number);
 assert.ok(keys >= 1000 && rate > 0, 'expected at least 1000 keys, and writes per second');
 const startMs = performance.now();
 const secondsSince = (ms: number): string => ((performance.now() - ms) / 1000).toFixed(1);
-const say = (words: string): void =>
-  console.log(`${secondsSince(startMs).padStart(6)} s  ${words}`);
+const say = (message: string): void =>
+  console.log(`${secondsSince(startMs).padStart(6)} s  ${message}`);
 
 await using shape = await startProduction('--memory', '1gb');
 const { cluster, account, ca } = shape;
@@ -46,8 +46,8 @@ async function migrate(
   const writingMs = performance.now();
   await using live = startLive([...args, ...liveFlags], environment);
   const inSync = live.untilInSync(LIMIT_MS);
-  const isUnderWay = async () => (await to.dbsize()) > keys / 4;
-  await Promise.race([inSync, until('a quarter is copied', isUnderWay, LIMIT_MS)]);
+  const isQuarterCopied = async () => (await to.dbsize()) > keys / 4;
+  await Promise.race([inSync, until('a quarter is copied', isQuarterCopied, LIMIT_MS)]);
   const node = cluster.nodes[victim];
   await cluster.kill(node);
   say(`${args[0]}: killed ${node.name}`);

@@ -29,7 +29,7 @@ async function start(): Promise<string> {
   return `http://127.0.0.1:${port}`;
 }
 
-/** What the page says was made; it may not be served yet. */
+/** The page's record of which process rendered it, and when. Retries until the page is served. */
 async function madeAt(url: string): Promise<string> {
   for (let attempt = 0; attempt < TRIES; attempt++) {
     const page = await fetch(url).then(
@@ -43,8 +43,8 @@ async function madeAt(url: string): Promise<string> {
   throw new Error(`${url} does not show the page`);
 }
 
-function check(words: string, isSo: boolean): void {
-  console.log(`${isSo ? 'yes' : 'NO '}  ${words}`);
+function check(claim: string, isSo: boolean): void {
+  console.log(`${isSo ? 'yes' : 'NO '}  ${claim}`);
   if (!isSo) process.exitCode = 1;
 }
 

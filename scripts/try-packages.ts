@@ -17,22 +17,22 @@ const COMPILERS = ['5.2', '5.4', '5.9'];
 const root = join(import.meta.dirname, '..');
 const work = mkdtempSync(join(tmpdir(), 'cachectl-packages-'));
 
-/** Says what is tried, and then how long it took. */
-async function attempt<T>(words: string, run: () => T | Promise<T>): Promise<T> {
-  process.stdout.write(`${words} … `);
+/** Prints what is being tested, and then how long it took. */
+async function attempt<T>(label: string, run: () => T | Promise<T>): Promise<T> {
+  process.stdout.write(`${label} … `);
   const begunMs = performance.now();
   const result = await run();
   process.stdout.write(`works (${Math.round((performance.now() - begunMs) / 1000)} s)\n`);
   return result;
 }
 
-/** A folder where npm has installed a package. */
+/** Installs a package with npm in a new folder, and returns the folder. */
 function install(name: string, specifier: string): string {
   const folder = join(work, name);
   mkdirSync(folder);
   const manifest = { private: true, type: 'module' };
   writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
-  // Newer releases of npm take nothing from git by themselves.
+  // Newer npm releases refuse git dependencies by default.
   const options = ['--no-audit', '--no-fund', '--silent', '--allow-git=all'];
   execFileSync('npm', ['install', ...options, specifier], { cwd: folder, stdio: 'inherit' });
   return folder;
@@ -44,7 +44,7 @@ function pack(folder: string): string {
   return join(target, readdirSync(target)[0]);
 }
 
-/** Starts a node of the installed command, and has the installed client use it. */
+/** Starts a node with the installed CLI, and uses it with the installed client. */
 async function tryService(node: string, command: string, client: string, name: string) {
   const env = { ...process.env, PATH: `${dirname(node)}${delimiter}${process.env['PATH']}` };
   const bin = join(command, 'node_modules', 'cachectl', 'bin', 'cachectl.js');
@@ -69,13 +69,13 @@ async function tryService(node: string, command: string, client: string, name: s
       stdio: 'inherit',
     });
   } finally {
-    // An old Node has the server as a child, and passes on what can be passed on.
+    // On an old Node.js the server is a child process, and SIGKILL could not be forwarded to it.
     server.kill('SIGTERM');
     await ended;
   }
 }
 
-/** Has a compiler of TypeScript look at a service in CommonJS, also as it was before `exports`. */
+/** Type-checks a CommonJS service, also with the module resolution that predates `exports`. */
 function tryTypes(release: string, client: string): void {
   const compiler = install(`typescript-${release}`, `typescript@${release}`);
   const tsc = join(compiler, 'node_modules', 'typescript', 'bin', 'tsc');
@@ -99,7 +99,7 @@ function tryTypes(release: string, client: string): void {
   }
 }
 
-// Half a gigabyte: it goes however this ends.
+// The folder takes half a gigabyte, so remove it however this ends.
 process.once('exit', () => rmSync(work, { recursive: true, force: true }));
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 
@@ -118,11 +118,11 @@ for (const major of NODES) {
   const specifier = `node-${platform}-${arch}@${major}`;
   const folder = await attempt(`Node ${major}`, () => install(`node-${major}`, specifier));
   const node = join(folder, 'node_modules', '.bin', 'node');
-  for (const [words, command, service, name] of [
+  for (const [label, command, service, name] of [
     ['command and client, from the archive', archive, archive, 'cachectl'],
     ['command, and client alone', archive, client, '@cachectl/client'],
     ['command and client, from git', git, git, 'cachectl'],
   ]) {
-    await attempt(`  ${words}`, async () => tryService(node, command, service, name));
+    await attempt(`  ${label}`, async () => tryService(node, command, service, name));
   }
 }

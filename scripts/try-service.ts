@@ -3,8 +3,8 @@
  *
  *     npm run try -- service [--seconds 10]
  *
- * Each row is so many seconds of that. A read may fail only if the database failed it, may be no older than
- * the near cache allows, and may wait no longer than a load and its timeout.
+ * Each row is one phase of that length. A read may fail only if the database failed it, may be no
+ * older than the near cache allows, and may wait no longer than a load and its timeout.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -16,10 +16,10 @@ import { ServiceProcesses } from './try-service/processes.ts';
 const ARTICLES = 50;
 const READERS = 20;
 const WRITE_EVERY_MS = 50;
-/** What docs/sdk.md says of the near cache, and what the example leaves at its default. */
+/** The near cache's staleness limit in docs/sdk.md, and the default load timeout. */
 const AGE_MS_MAX = 3_000;
 const LOAD_TIMEOUT_MS = 10_000;
-/** For calls to the cache, and for a machine that has more to do. */
+/** The allowance for cache calls and a busy machine. */
 const SLACK_MS = 1_000;
 
 const answerSchema = z.object({ article: z.object({ version: z.number() }) });
@@ -41,7 +41,7 @@ const seeds = cluster.nodes.map(({ port }) => `${cluster.host}:${port}`).join();
 await using services = new ServiceProcesses({ CACHE: seeds, ARTICLES: articles.url });
 for (let process = 0; process < 3; process++) await services.start();
 
-/** Writes that their caller was told of, by article. */
+/** The acknowledged writes, by article. */
 const written = new Map<string, Array<{ readonly version: number; readonly atMs: number }>>();
 const wrong: string[] = [];
 let counts = { reads: 0, failed: 0, longestMs: 0, oldestMs: 0 };
@@ -80,7 +80,7 @@ async function read(): Promise<void> {
 
 async function write(): Promise<void> {
   const id = idAtRandom();
-  // One at a time: two writers of one article would take the same version.
+  // One at a time: two writers of one article would get the same version.
   const response = await services.fetch(`/articles/${id}`, { method: 'PUT', body: 'new' });
   const body = answerSchema.safeParse(await response.json().catch(() => undefined));
   if (!response.ok || !body.success) return;

@@ -19,7 +19,7 @@ import { KnownWrites } from './known-writes.ts';
 const RELEASES = ['e95b7d1', 'a0fac94', '6de3ecd', '00c5a4a'];
 /** Their leaders would evict below a memory quota. */
 const NEED_QUOTAS_LIFTED = new Set(['e95b7d1', 'a0fac94']);
-/** Twice what the keys take. */
+/** Twice the size of the data. */
 const QUOTA_BYTES = KnownWrites.bytes * 2;
 
 const root = join(import.meta.dirname, '..');

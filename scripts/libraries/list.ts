@@ -1,12 +1,12 @@
-/** The libraries that `npm run libraries` tries, each by a program in `libraries/`. */
+/** The libraries that `npm run libraries` tests, each with a program in `libraries/`. */
 
 export interface Library {
   readonly name: string;
   /** In `libraries/`. */
   readonly program: string;
-  /** The package whose version is told: from npm, or Debian's for all but JavaScript. */
+  /** The package whose version is reported: from npm for JavaScript, otherwise from Debian. */
   readonly package: string;
-  /** It can be told of a cluster, and works in one of Redis. */
+  /** It has a cluster mode that works with Redis Cluster. */
   readonly hasCluster?: true;
 }
 
@@ -100,7 +100,7 @@ export const LIBRARIES: readonly Library[] = [
   debian('CHI', 'perl/chi.pl', 'libchi-driver-redis-perl'),
 ];
 
-/** What the programs need beside the packages above. */
+/** Further packages that the programs need. */
 export const DEBIAN_HELPERS = ['php-cli', 'php-redis', 'php-illuminate-redis', 'ruby-redis'];
 
 export function isOfDebian({ program }: Library): boolean {

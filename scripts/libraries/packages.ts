@@ -6,10 +6,12 @@ import { DEBIAN_HELPERS, isOfDebian, LIBRARIES, type Library } from './list.ts';
 
 const root = join(import.meta.dirname, '../..');
 const source = join(root, 'libraries');
-/** Node looks for packages beside the program that asks for them, so the programs are copied. */
+/** The programs are copied here, because Node resolves packages relative to the importing file. */
 export const folder = join(root, '.cache', 'libraries');
 
-/** Installs what the lockfile says, unless it is there. Nothing is compiled, and no script runs. */
+/**
+ * Installs the locked packages unless they are present. Nothing is compiled, and no script runs.
+ */
 export function installFromNpm(): void {
   const lockfile = readFileSync(join(source, 'package-lock.json'), 'utf8');
   const installed = join(folder, 'installed.json');
@@ -25,7 +27,7 @@ export function installFromNpm(): void {
   writeFileSync(installed, lockfile);
 }
 
-/** Needs to be root. */
+/** Requires root. */
 export function installFromDebian(): void {
   if (process.getuid?.() !== 0) throw new Error('--debian installs packages, which only root may');
   const apt: ExecFileSyncOptions = {
@@ -38,7 +40,7 @@ export function installFromDebian(): void {
   execFileSync('apt-get', ['install', ...options, ...packages, ...DEBIAN_HELPERS], apt);
 }
 
-/** Undefined where it is not installed. */
+/** Undefined if it is not installed. */
 export function versionOf(library: Library): string | undefined {
   if (!isOfDebian(library)) {
     const manifest = join(folder, 'node_modules', library.package, 'package.json');
@@ -48,6 +50,6 @@ export function versionOf(library: Library): string | undefined {
   const { stdout } = spawnSync('dpkg-query', ['-W', '-f', format, library.package], {
     encoding: 'utf8',
   });
-  // Without the epoch before it, and Debian's own revision after it.
+  // Strips Debian's epoch prefix and revision suffix.
   return /^installed (?:\d+:)?([\d.]*\d)/.exec(stdout ?? '')?.[1];
 }

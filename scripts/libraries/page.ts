@@ -1,11 +1,11 @@
-/** The table of libraries, and docs/libraries.md around it. */
+/** Renders the table of libraries, and docs/libraries.md. */
 import { isOfDebian, type Library } from './list.ts';
 import type { Outcome } from './run.ts';
 import type { Target } from './servers.ts';
 
 export interface Row {
   readonly library: Library;
-  /** Undefined where it is not installed, and so was not tried. */
+  /** Undefined if it is not installed, and so was not tested. */
   readonly version: string | undefined;
   readonly outcomes: Readonly<Partial<Record<Target, Outcome>>>;
 }
@@ -34,7 +34,7 @@ ${lines.join('\n')}
 `;
 }
 
-/** The first thing that went wrong. */
+/** The first failure. */
 function remark({ library, version, outcomes }: Row): string {
   if (version === undefined) {
     const way = isOfDebian(library) ? `: apt-get install ${library.package}` : '';

@@ -10,20 +10,17 @@ const LIMIT_MS = 45_000;
 
 const INTERPRETERS: Readonly<Record<string, string>> = {
   '.js': process.execPath,
-  // Debian's own: another one in the path has other packages.
+  // Debian's interpreter; another one in the PATH would not see Debian's packages.
   '.py': '/usr/bin/python3',
   '.php': '/usr/bin/php',
   '.rb': '/usr/bin/ruby',
   '.pl': '/usr/bin/perl',
 };
 
-/**
- * How a program ended: the library did its job, said why not, or did the wrong thing and said
- * nothing.
- */
+/** The result of a program: it worked, reported an error, or silently gave a wrong result. */
 export interface Outcome {
   readonly verdict: 'works' | 'error' | 'wrong';
-  /** What the program did; or else what the library's user sees. */
+  /** A description of the task if it worked; otherwise the error that a user would see. */
   readonly words: string;
 }
 

@@ -1,18 +1,18 @@
-/** What the libraries are tried against: a node, a cluster with its proxy, and Redis as the control. */
+/** The servers under test: a node, a cluster with its proxy, and Redis as the control. */
 import { RedisCluster } from '../../bench/support/redis-cluster.ts';
 import { startCacheNode } from '../../test/harness/cache-node.ts';
 import { ClusterProcesses } from '../../test/harness/cluster-processes.ts';
 import { startRedisServer } from '../../test/harness/redis-server.ts';
 import { WireClient } from '../../test/harness/wire-client.ts';
 
-/** `oneShard` is a proxy whose clients begin in a namespace with all keys in one shard. */
+/** `oneShard` is a proxy whose clients start in a one-shard namespace. */
 export const TARGETS = ['node', 'proxy', 'oneShard', 'redis', 'cluster', 'redisCluster'] as const;
 export type Target = (typeof TARGETS)[number];
 
 export interface Servers extends AsyncDisposable {
-  /** The first is where a program begins. */
+  /** A program connects to the first port. */
   readonly ports: Readonly<Record<Target, readonly number[]>>;
-  /** Deletes all keys of the cluster that is behind the proxy, too. */
+  /** Deletes all keys of the cluster, which the proxies share. */
   emptyCluster(): Promise<void>;
 }
 
@@ -21,7 +21,7 @@ export async function startServers(): Promise<Servers> {
   const node = stack.use(await startCacheNode());
   const redis = stack.use(await startRedisServer());
   const cluster = stack.use(await ClusterProcesses.start({ nodes: 3, replicas: 1 }));
-  // A proxy that has just started has not said yet that it knows such namespaces.
+  // Before the proxies start: a new proxy has not yet reported that it supports such namespaces.
   await cluster.ask('namespace.create', { tenant: 'default', name: 'jobs', oneShard: true });
   const proxy = await cluster.startProxy();
   const oneShard = await cluster.startProxy('--namespace', 'default/jobs');

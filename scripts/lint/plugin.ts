@@ -1,11 +1,11 @@
 /**
- * Two oxlint rules that hold the architecture of `architecture.ts`:
+ * Two oxlint rules that enforce `architecture.ts`:
  *
- * - `architecture/floors`: imports between the folders of `src` only run down.
- * - `architecture/seam`: outside the real-process files, no clock, timer, randomness, network or
- *   disk but through the `Runtime` that was passed in.
+ * - `architecture/floors`: imports between the folders of `src` point only to lower layers.
+ * - `architecture/seam`: outside the real-process files, clocks, timers, randomness, network and
+ *   disk are used only through the `Runtime` that was passed in.
  *
- * Tests are free of both: they start real parts, and use the simulator as their world.
+ * Tests are exempt from both: they start real components, and use the simulator.
  */
 import { isBuiltin } from 'node:module';
 import { posix, relative, sep } from 'node:path';

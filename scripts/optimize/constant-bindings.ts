@@ -98,7 +98,7 @@ class Chunk {
 
 const nameOf = (name: ModuleExportName): string => ('name' in name ? name.name : name.value);
 
-/** In any scope, and with all names of a pattern: too many only cost speed. */
+/** Ignores scopes, and takes all names of a pattern: a false positive only costs speed. */
 function assignedNames(code: string, program: Program): Set<string> {
   const names = new Set<string>();
   const note = ({ type, start, end }: Span & { readonly type: string }): void => {

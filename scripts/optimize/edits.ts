@@ -1,4 +1,4 @@
-/** Replacing parts of a program's text by their positions in its syntax tree. */
+/** Edits source text by syntax tree positions. */
 import { parseSync, type Program } from 'oxc-parser';
 
 export interface Edit {

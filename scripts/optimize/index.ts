@@ -1,8 +1,6 @@
 /**
- * Two rewrites of the bundled request path, after which V8 compiles it to faster code. The sources also run
- * without them.
- *
- * Reading order: `plain-fields.ts`, `constant-bindings.ts`, `edits.ts`.
+ * Two rewrites of the bundled request path that let V8 compile it to faster code: `plain-fields.ts`
+ * and `constant-bindings.ts`. The sources also run without them.
  */
 import { normalizePath, type Plugin } from 'vite';
 import { withConstantBindings } from './constant-bindings.ts';

@@ -1,4 +1,4 @@
-/** Circles of imports: groups of files in which each file leads to all the others. */
+/** Import cycles: groups of files in which each file reaches all the others. */
 
 /** What each file imports. */
 export type Imports = ReadonlyMap<string, readonly string[]>;
@@ -8,13 +8,13 @@ export interface Arrow {
   readonly to: string;
 }
 
-/** All circles, the largest first (Tarjan's strongly connected components). */
+/** All cycles, largest first (Tarjan's strongly connected components). */
 export function circlesOf(imports: Imports): ReadonlyArray<readonly string[]> {
   const order = new Map<string, number>();
   const path: string[] = [];
   const circles: string[][] = [];
 
-  /** @returns the place in `order` of the first file on the path that this one leads to */
+  /** @returns the low link: the lowest `order` of a file on the path that this one reaches */
   function visit(file: string): number {
     const place = order.size;
     order.set(file, place);
@@ -37,8 +37,8 @@ export function circlesOf(imports: Imports): ReadonlyArray<readonly string[]> {
 }
 
 /**
- * Imports whose removal leaves no circle of more than `filesMax` files. Each is the one that helps
- * most after those before it, which is the shortest way where one or two are enough.
+ * Imports whose removal leaves no cycle of more than `filesMax` files. The choice is greedy, which
+ * works well when one or two are enough.
  */
 export function arrowsToRemove(
   imports: Imports,
@@ -58,7 +58,7 @@ export function arrowsToRemove(
           from,
           nexts.filter((next) => next !== to),
         );
-        // Pairs of files that lead to each other: fewer with each file that leaves a circle.
+        // The number of mutually reachable pairs, which falls as files leave a cycle.
         const pairs = circlesOf(without).reduce((sum, { length }) => sum + length ** 2, 0);
         if (best === undefined || pairs < best.pairs) best = { arrow: { from, to }, pairs };
       }

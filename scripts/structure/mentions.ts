@@ -3,10 +3,10 @@ import { posix } from 'node:path';
 import type { Sources } from './sources.ts';
 
 /**
- * One line for each file in a comment that is not there. A comment names it as it is seen from the
- * file's own folder, or from one above.
+ * One line for each file that a comment names but that does not exist. A name is resolved from the
+ * commenting file's folder, or from any folder above it.
  *
- * @param exists tells of a path from the repository's root
+ * @param exists takes a path from the repository's root
  */
 export function wrongMentions(
   sources: Sources,

@@ -1,4 +1,4 @@
-/** What each file of `src` says of others, in its imports and its comments. Tests are left out. */
+/** The references between the files of `src`, in imports and comments. Tests are omitted. */
 import { globSync, readFileSync } from 'node:fs';
 import { join, posix, sep } from 'node:path';
 import { parseSync } from 'oxc-parser';
@@ -7,11 +7,11 @@ import { isTest } from '../lint/architecture.ts';
 export interface Source {
   /** The files that it imports, types included. */
   readonly imports: readonly string[];
-  /** The files whose exports it passes on. */
+  /** The files that it re-exports from. */
   readonly exports: readonly string[];
-  /** What it takes from its imports, by the names that they have there. */
+  /** The imported names, as they are exported. */
   readonly names: ReadonlySet<string>;
-  /** Files, and folders with a `/` at the end, in its comments, as they stand there. */
+  /** The files and folders (ending in `/`) that its comments name, as written. */
   readonly mentions: readonly string[];
 }
 
@@ -20,7 +20,7 @@ export type Sources = ReadonlyMap<string, Source>;
 
 const MENTION = /`([\w./-]+(?:\.(?:tsx?|js|md|json|yaml)|\/))`/g;
 
-/** @param root of the repository */
+/** @param root the repository */
 export function readSources(root: string): Sources {
   const paths = globSync('src/**/*.{ts,tsx}', { cwd: root })
     .map((path) => path.split(sep).join('/'))

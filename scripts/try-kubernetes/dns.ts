@@ -1,6 +1,6 @@
 /**
- * The DNS of a Kubernetes cluster, as pods meet it: a name is there as long as its pod is, and answers are
- * kept for a while, those that there is no such name, too.
+ * A model of cluster DNS: a name exists for as long as its pod does, and answers are cached for a
+ * while, including negative ones.
  */
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -9,7 +9,7 @@ const PORT = 53;
 const HEADER_BYTES = 12;
 const TYPE_A = 1;
 const KEPT_MS = 5000;
-/** An answer to a query, and that there is no such name. */
+/** The header flags of a normal answer, and of NXDOMAIN. */
 const FLAGS = { found: 0x8580, missing: 0x8583 };
 
 export class ClusterDns {
@@ -19,7 +19,7 @@ export class ClusterDns {
     { readonly addresses: readonly string[]; readonly atMs: number }
   >();
 
-  /** @param addressesOf none: there is no such name */
+  /** @param addressesOf returns no addresses for an unknown name */
   constructor(addressesOf: (name: string) => readonly string[]) {
     this.#addressesOf = addressesOf;
   }
@@ -52,14 +52,14 @@ export class ClusterDns {
     const question = query.subarray(HEADER_BYTES, at + 5);
     const isOfAddress = query.readUInt16BE(at + 1) === TYPE_A;
     const addresses = this.#find(labels.join('.').toLowerCase());
-    const told = isOfAddress ? addresses : [];
+    const answers = isOfAddress ? addresses : [];
     const header = Buffer.alloc(HEADER_BYTES);
     query.copy(header, 0, 0, 2);
     header.writeUInt16BE(addresses.length > 0 ? FLAGS.found : FLAGS.missing, 2);
     header.writeUInt16BE(1, 4);
-    header.writeUInt16BE(told.length, 6);
-    const records = told.map((address) => {
-      // The name is that of the question; it is good for no time, as the answer is kept here.
+    header.writeUInt16BE(answers.length, 6);
+    const records = answers.map((address) => {
+      // The name points to the question. The TTL is 0, because the answer is cached here.
       const start = [0xc0, HEADER_BYTES, 0, TYPE_A, 0, 1, 0, 0, 0, 0, 0, 4];
       return Buffer.from([...start, ...address.split('.').map(Number)]);
     });

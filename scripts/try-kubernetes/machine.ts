@@ -10,10 +10,10 @@ import { ClusterDns } from './dns.ts';
 
 export const NAMESPACE = 'default';
 const DOMAIN = `${NAMESPACE}.svc.cluster.local`;
-/** Where the DNS and the API server are. */
+/** The address of the DNS and the API server. */
 const HOST = '10.99.0.1';
 const RESOLV = `search ${DOMAIN} svc.cluster.local cluster.local\nnameserver ${HOST}\noptions ndots:5\n`;
-/** Hides what the real machine has there. */
+/** A tmpfs is mounted here, which hides the real machine's files. */
 const SCRATCH = '/run';
 
 export function run(command: string, ...args: readonly string[]): void {
@@ -21,17 +21,17 @@ export function run(command: string, ...args: readonly string[]): void {
   if (status !== 0) throw new Error(`${[command, ...args].join(' ')}: ${stderr}`);
 }
 
-/** A pod, as others see it. */
+/** A pod's entry in the DNS. */
 export interface Reachable {
   readonly name: string;
-  /** The Service that names it. */
+  /** Its headless Service. */
   readonly service: string;
   readonly address: string;
 }
 
 export class Machine {
   readonly directory = `${SCRATCH}/cachectl`;
-  /** Files of an account, as each pod has them. */
+  /** The service account files that each pod mounts. */
   readonly account = `${this.directory}/account`;
   readonly api = new KubernetesApi();
   readonly pods = new Map<string, Reachable>();
@@ -60,7 +60,7 @@ export class Machine {
     return RESOLV;
   }
 
-  /** By the name of a pod below its Service, or of the Service: also of those that are not ready. */
+  /** Resolves the name of a pod or of its Service, including pods that are not ready. */
   #find(name: string): readonly string[] {
     const found = [...this.pods.values()].filter((pod) =>
       [`${pod.name}.${pod.service}.${DOMAIN}`, `${pod.service}.${DOMAIN}`].includes(name),
@@ -78,7 +78,7 @@ export class Machine {
     writeFileSync(`${this.account}/namespace`, NAMESPACE);
   }
 
-  /** A network namespace with an address that no pod has had before. */
+  /** Creates a network namespace with an address that no pod has had before. */
   join(namespace: string): string {
     const number = ++this.#addresses;
     const address = `10.99.${number >> 8}.${number & 255}`;

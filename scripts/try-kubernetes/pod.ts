@@ -1,6 +1,6 @@
 /**
- * One pod: a network namespace, and a folder in which its container finds what the manifest gives it. The
- * command, its variables, its user, its probes and its hook are those of the manifest.
+ * One pod: a network namespace, and a chroot with the files that the manifest mounts. The command,
+ * environment, user, probes and hook come from the manifest.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -52,12 +52,12 @@ export type ProbeKind = 'startupProbe' | 'livenessProbe' | 'readinessProbe';
 
 const CHECKOUT = join(import.meta.dirname, '../..');
 const OF_SYSTEM = ['bin', 'sbin', 'lib', 'lib64', 'usr', 'proc', 'dev'];
-const WORDS_MAX = 4000;
+const OUTPUT_LENGTH_MAX = 4000;
 const ACCOUNT = 'var/run/secrets/kubernetes.io/serviceaccount';
 
 let namespaces = 0;
 
-/** What came of a command, and what it said beside its output. */
+/** The exit code, stdout and stderr of a command. */
 export interface Ran {
   readonly exit: number | null;
   readonly out: string;
@@ -69,7 +69,7 @@ export const wordsOf = ({ out, words }: Ran): string => `${out}${words}`.trim();
 export class Pod {
   readonly name: string;
   readonly address: string;
-  /** What the container has written last. */
+  /** The end of the container's output. */
   words = '';
   readonly #machine: Machine;
   readonly #spec: PodSpec;
@@ -77,7 +77,7 @@ export class Pod {
   readonly #namespace = `pod-${++namespaces}`;
   readonly #environment: Readonly<Record<string, string>>;
   #child: ChildProcess | undefined;
-  /** Whatever ends it now, it is not to be started again. */
+  /** Once set, the container is not restarted, whatever ends it. */
   isStopping = false;
 
   /** @param volume outlives the pod */
@@ -150,7 +150,7 @@ export class Pod {
     writeFileSync(place, text);
   }
 
-  /** As the container's user, in its network and its folder. */
+  /** Runs as the container's user, in its network namespace and chroot. */
   #spawn(command: readonly string[]): ChildProcess {
     const { runAsUser, runAsGroup } = this.#spec.securityContext;
     const within = ['ip', 'netns', 'exec', this.#namespace];
@@ -166,7 +166,7 @@ export class Pod {
   start(): void {
     const child = this.#spawn(['cachectl', ...this.#spec.containers[0].args]);
     const keep = (chunk: Buffer): void => {
-      this.words = (this.words + String(chunk)).slice(-WORDS_MAX);
+      this.words = (this.words + String(chunk)).slice(-OUTPUT_LENGTH_MAX);
     };
     child.stdout?.on('data', keep);
     child.stderr?.on('data', keep);
@@ -189,7 +189,7 @@ export class Pod {
     return ran;
   }
 
-  /** What the kubelet would find; a probe that there is not is passed. */
+  /** Runs a probe as the kubelet would. A probe that is not defined passes. */
   async passes(kind: ProbeKind): Promise<boolean> {
     const container = this.#spec.containers[0];
     const probe = container[kind];
@@ -204,7 +204,9 @@ export class Pod {
     }
   }
 
-  /** Looks as often as the manifest says, and returns once the kubelet would restart the container. */
+  /**
+   * Probes at the manifest's interval, and returns once the kubelet would restart the container.
+   */
   async untilFoundDead(): Promise<void> {
     const { periodSeconds = 10, failureThreshold = 3 } =
       this.#spec.containers[0].livenessProbe ?? {};
@@ -215,7 +217,7 @@ export class Pod {
     }
   }
 
-  /** The hook, SIGTERM, and SIGKILL where the grace is over. */
+  /** Runs the preStop hook and sends SIGTERM, with SIGKILL after the grace period. */
   async stop(): Promise<string> {
     this.isStopping = true;
     const { terminationGracePeriodSeconds = 30, containers } = this.#spec;
@@ -232,7 +234,7 @@ export class Pod {
     return said;
   }
 
-  /** The machine is gone: nothing answers at its address. */
+  /** Simulates the loss of its machine: nothing answers at its address. */
   async vanish(): Promise<void> {
     this.isStopping = true;
     this.#leaveNetwork();

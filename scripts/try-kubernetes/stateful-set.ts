@@ -1,4 +1,4 @@
-/** A StatefulSet: pods that come back under their names, each time with another address. */
+/** A StatefulSet: pods that are recreated under the same name, each time with a new address. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,12 +15,12 @@ export interface StatefulSetManifest {
 }
 
 const READY_MS = 240_000;
-const LOOK_MS = 200;
+const POLL_MS = 200;
 
 export class StatefulSet {
   readonly name: string;
   readonly pods: Pod[] = [];
-  /** Containers that a kubelet would have started anew, and why they had ended. */
+  /** The containers that a kubelet would have restarted, with their last output. */
   readonly restarts: string[] = [];
   readonly #machine: Machine;
   readonly #manifest: StatefulSetManifest;
@@ -31,7 +31,7 @@ export class StatefulSet {
     this.name = manifest.metadata.name;
   }
 
-  /** Those that are new begin together, and those that go end together. */
+  /** New pods start in parallel, and removed pods stop in parallel. */
   async scale(replicas = this.#manifest.spec.replicas): Promise<readonly string[]> {
     await this.#machine.api.kubectl(`scale statefulset ${this.name} --replicas ${replicas}`);
     while (this.pods.length < replicas) this.#start(this.pods.length);
@@ -52,7 +52,7 @@ export class StatefulSet {
     void this.#watch(pod);
   }
 
-  /** The kubelet: starts a container anew that has ended, or fails its probe. */
+  /** Acts as the kubelet: restarts a container that has exited, or fails its liveness probe. */
   async #watch(pod: Pod): Promise<void> {
     for (;;) {
       await pod.untilFoundDead();
@@ -65,13 +65,13 @@ export class StatefulSet {
   }
 
   async #stop(pod: Pod): Promise<string> {
-    // Others find it by its name until it has ended.
+    // Its name resolves until it has exited.
     const words = await pod.stop();
     this.#machine.pods.delete(pod.name);
     return words;
   }
 
-  /** As `kubectl rollout restart`: the last first, and the next once that one is ready. */
+  /** Like `kubectl rollout restart`: in reverse order, waiting for readiness after each pod. */
   async restart(): Promise<void> {
     for (const [ordinal, pod] of [...this.pods.entries()].toReversed()) {
       await this.#stop(pod);
@@ -80,7 +80,7 @@ export class StatefulSet {
     }
   }
 
-  /** Their machines are gone, all at once. */
+  /** Loses the machines of these pods at once. */
   async lose(...ordinals: readonly number[]): Promise<void> {
     const lost = ordinals.map((ordinal) => this.pods[ordinal]);
     for (const { name } of lost) this.#machine.pods.delete(name);
@@ -91,7 +91,7 @@ export class StatefulSet {
     for (const ordinal of ordinals) this.#start(ordinal);
   }
 
-  /** Waits until all pods pass. */
+  /** Waits until all pods pass the probe. */
   async until(kind: ProbeKind): Promise<void> {
     const endMs = performance.now() + READY_MS;
     for (;;) {
@@ -101,7 +101,7 @@ export class StatefulSet {
         const pod = this.pods[passed.indexOf(false)];
         throw new Error(`${pod.name} does not pass its ${kind}:\n${pod.words}`);
       }
-      await sleep(LOOK_MS);
+      await sleep(POLL_MS);
     }
   }
 }

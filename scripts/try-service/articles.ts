@@ -1,4 +1,4 @@
-/** A database of articles that can be slow and fail, and knows when it did. */
+/** A database of articles with adjustable latency and failures, which records its reads. */
 import { createServer, type IncomingMessage } from 'node:http';
 import { once } from 'node:events';
 import { json } from 'node:stream/consumers';
@@ -40,7 +40,7 @@ export class Articles implements AsyncDisposable {
     return articles;
   }
 
-  /** Reads of this article that were under way at some time between these. */
+  /** The reads of this article that overlap the interval. */
   queries(id: string, fromMs: number, toMs: number): readonly Query[] {
     return this.#queries.filter((one) => one.id === id && one.toMs >= fromMs && one.fromMs <= toMs);
   }
@@ -49,7 +49,7 @@ export class Articles implements AsyncDisposable {
     return this.#queries.length;
   }
 
-  /** Undefined: it fails. */
+  /** Undefined for an injected failure. */
   async #answer(request: IncomingMessage): Promise<object | undefined> {
     const id = (request.url ?? '').slice(1);
     const fromMs = performance.now();

@@ -1,4 +1,6 @@
-/** What `examples/service/database.js` offers, over a database that all processes share: see `articles.ts`. */
+/**
+ * Replaces `examples/service/database.js` with a client of the shared database in `articles.ts`.
+ */
 export async function openArticles() {
   const url = process.env['ARTICLES'] ?? '';
   const ask = async (id: string, init?: RequestInit): Promise<{ article?: unknown }> => {

@@ -1,4 +1,4 @@
-/** Processes of `examples/service`, behind something that sends requests only to those that take them. */
+/** Processes of `examples/service`, behind a round-robin load balancer. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ export class ServiceProcesses implements AsyncDisposable {
   readonly #all: Process[] = [];
   #next = 0;
 
-  /** @param env what the example is told */
+  /** @param env the example's configuration */
   constructor(env: NodeJS.ProcessEnv) {
     this.#env = { ...process.env, PORT: '0', ...env };
   }
@@ -37,7 +37,7 @@ export class ServiceProcesses implements AsyncDisposable {
     return fetch(`${one.url}${path}`, init);
   }
 
-  /** Starts one, takes the oldest out of use, and ends it in order. */
+  /** Starts a new process, takes the oldest out of rotation, and stops it gracefully. */
   async replaceOldest(): Promise<void> {
     await this.start();
     const oldest = this.#all.shift();

@@ -1,4 +1,4 @@
-/** Has a service of `examples/service` use this checkout's client, and the database of `npm run try -- service`. */
+/** Makes `examples/service` use this checkout's client and the trial's database. */
 import { registerHooks } from 'node:module';
 
 const REPLACED = new Map([
