@@ -1,6 +1,6 @@
 /**
- * The calls by which simulated clients use the store of the peer that leads: over the same port,
- * and with the same client, as nodes and administrators.
+ * The RPC methods through which simulated clients use the leader's store. They use the same port
+ * and the same RPC client as nodes and administrators.
  */
 import { z } from 'zod';
 import { CachectlError, revisionSchema } from '../../../model/index.ts';
@@ -50,7 +50,7 @@ export type CommitCall = z.infer<typeof commitCall>;
 export type CommitAnswer = z.infer<typeof commitAnswer>;
 export type ReadAnswer = z.infer<typeof readAnswer>;
 
-/** Served by each peer, while it leads. */
+/** Each peer serves these while it is the leader. */
 export function storeCalls({ store }: MetaPeer, timeoutMs: number): CallTable {
   return new Map([
     [

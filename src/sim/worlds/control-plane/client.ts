@@ -1,4 +1,4 @@
-/** A client of the store: reads, and commits that expect what it has seen. */
+/** A client of the store: reads, and commits that are conditional on what it has read. */
 import { asRevision, type Revision } from '../../../model/index.ts';
 import type { KeyChange, Entry } from '../../../meta/index.ts';
 import type { RpcOutcome } from '../../../base/rpc/index.ts';
@@ -25,7 +25,7 @@ const groupOf = (key: string): string => key.slice(0, 1);
 const PAIRS = { a: ['a/1', 'a/2'], b: ['b/1', 'b/2'] } as const;
 
 export class StoreClient extends SequentialClient<StoreRequest, StoreInput, StoreOutput> {
-  /** By key, as far as it is known. */
+  /** The last known version of each key. */
   readonly #seen = new Map<string, Version>();
   #writes = 0;
 
@@ -117,7 +117,7 @@ export class StoreClient extends SequentialClient<StoreRequest, StoreInput, Stor
     return { call, input: { kind: 'commit', compares, changes }, group };
   }
 
-  /** A value that nobody has written before. */
+  /** Puts a unique value. */
   #put(key: string): KeyChange & { kind: 'put' } {
     this.#writes += 1;
     return { kind: 'put', key, value: `${this.options.name}-${this.#writes}` };

@@ -1,4 +1,4 @@
-/** How meta peers of the simulator have their metadata in its stores. */
+/** Connects simulated meta peers to a simulated external store. */
 import {
   connectStore,
   type ExternalKeeping,
@@ -11,13 +11,13 @@ import { STORE_MEMBERS, type ControlOptions } from './scenario.ts';
 
 const PACE = { delayMsMax: 4 };
 
-/** An etcd or a ZooKeeper, of three members. */
+/** An etcd or a ZooKeeper with three members. */
 export class SimulatedStore {
   readonly #kind: 'etcd' | 'zookeeper';
   readonly #etcd = new EtcdData();
   readonly #zooKeeper = new ZooKeeperData();
 
-  /** @param seed every second one has a ZooKeeper */
+  /** @param seed even seeds get etcd, and odd ones ZooKeeper */
   constructor(seed: number) {
     this.#kind = seed % 2 === 0 ? 'etcd' : 'zookeeper';
   }

@@ -1,14 +1,12 @@
 /**
- * The control plane in the simulator: real meta peers (Raft, store, controller, one port), nodes
- * that are the real membership code without a cache, clients over real RPC, and watchers.
+ * The control plane in the simulator: real meta peers (Raft, store and controller), nodes that run
+ * the real membership code without a cache, RPC clients and watchers.
  *
- * Reading order:
- * - What all promise: `promises.ts`.
- * - What the store promises: `store-model.ts`, `tenant-model.ts`, `judge.ts`, `revisions.ts` and
- *   `watcher.ts`.
- * - Who uses it: `calls.ts` with `sequential-client.ts`, `client.ts`, `tenant-client.ts`, and `node.ts`.
- * - `scenario.ts` (what may happen) with `requests.ts`, `lost-disk.ts` and `external-keeping.ts`.
- * - `world.ts`: what leases promise, and how it is put together.
+ * Its oracles check that no two nodes hold a lease as primary of one shard, that the store and the
+ * tenant API are linearizable, and that watches miss nothing. The same world also runs on a
+ * simulated etcd or ZooKeeper.
+ *
+ * Start with `promises.ts` (the invariants), `scenario.ts` and `world.ts`.
  */
 export {
   controlPlaneWorld,

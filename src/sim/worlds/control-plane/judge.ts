@@ -1,10 +1,10 @@
-/** Whether what clients were told has one order that explains it all. */
+/** Checks a history of client operations for linearizability. */
 import { checkLinearizable } from '../../checkers/linearizability.ts';
 import { explainViolation } from '../../checkers/linearizability-explain.ts';
 import type { Model, Operation } from '../../checkers/linearizability-model.ts';
 import { OracleViolation } from '../../kernel/simulation.ts';
 
-/** @throws {OracleViolation} where there is none, or none is found in time */
+/** @throws {OracleViolation} if it is not linearizable, or the search budget is exhausted */
 export function judge<State, Input, Output>(
   history: ReadonlyArray<Operation<Input, Output>>,
   model: Model<State, Input, Output>,

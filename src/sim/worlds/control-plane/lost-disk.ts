@@ -1,7 +1,7 @@
 /**
- * What becomes of a meta peer whose disk is lost: the operator of the world takes it out of the group
- * and adds it anew, as docs/operations.md has it. One disk is lost in a run at most, since of three
- * peers no more may be without what they have said.
+ * A simulated operator that replaces a meta peer whose disk is lost: it removes the peer from the
+ * group and adds it again, as docs/operations.md describes. A run loses at most one disk, since a
+ * group of three tolerates only one peer that has forgotten its votes and entries.
  */
 import type { MetaPeer } from '../../../meta/index.ts';
 import type { RaftCore } from '../../../raft/core.ts';
@@ -9,14 +9,14 @@ import type { SimProcess } from '../../kernel/process.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 import { META_PEERS } from './scenario.ts';
 
-const LOOK_US = 1_000_000;
+const POLL_US = 1_000_000;
 const TIMEOUT_MS = 2000;
 
 interface Host {
   readonly simulation: Simulation;
-  /** Where the meta peers listen. */
+  /** The port of the meta peers. */
   readonly port: number;
-  /** The core of a process that runs. */
+  /** The Raft core of a running process. */
   coreOf(process: SimProcess): RaftCore | undefined;
   leading(): { readonly process: SimProcess; readonly peer: MetaPeer } | undefined;
 }
@@ -30,23 +30,23 @@ export class LostDisk {
     this.#host = host;
   }
 
-  /** To be told of each meta peer that is about to open its data. */
+  /** Call before each meta peer opens its data. */
   opens(process: SimProcess): void {
     if (process.life === 1 || process.disk.bytesUsed > 0 || this.#process === process) return;
     this.#process = process;
-    this.#look();
+    this.#poll();
   }
 
   /** Whether the group can do without this peer from now on. */
   isSpare(process: SimProcess): boolean {
     const { simulation } = this.#host;
     const peers = META_PEERS.map((name) => simulation.processNamed(name));
-    // Where it has not started yet nobody has been told of its disk.
+    // A wiped peer that has not restarted yet has not been reported to `opens`.
     const lost = this.#process ?? peers.find((peer) => peer?.disk.bytesUsed === 0);
     return lost === undefined || lost === process || this.#votes(lost);
   }
 
-  /** Whether it is known to all who may lead that the peer counts, with the disk that it has now. */
+  /** Whether a committed, non-joint configuration has the peer as a voter with its new disk. */
   #votes(lost: SimProcess): boolean {
     const { simulation, coreOf } = this.#host;
     const id = coreOf(lost)?.id;
@@ -58,11 +58,11 @@ export class LostDisk {
     });
   }
 
-  #look(): void {
+  #poll(): void {
     const { simulation } = this.#host;
-    simulation.schedule(LOOK_US, 'operator', () => {
+    simulation.schedule(POLL_US, 'operator', () => {
       this.#bringBack();
-      this.#look();
+      this.#poll();
     });
   }
 

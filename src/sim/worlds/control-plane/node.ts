@@ -1,6 +1,6 @@
 /**
- * A node without a cache: the membership code of a real one, over the real wire. It holds leases and
- * the map, and says that its copies are whole, so that the controller has something to decide.
+ * A node without a cache: the real membership code over the real protocol. It holds leases and the
+ * shard map, and reports its copies as caught up, so that the controller can fail over.
  */
 import {
   nodeIdOfName,
@@ -31,7 +31,7 @@ const MEMORY_BYTES = 64 * 1024 * 1024;
 
 export class SimNode {
   readonly id: NodeId;
-  /** Counts sleep, as that of a real node. */
+  /** Includes suspended time, like a real node's clock. */
   readonly #clock: Clock;
   readonly #link: MetaLink;
   readonly #freezes = new Freezes();
@@ -92,15 +92,12 @@ export class SimNode {
     return this.#link.mapEpoch;
   }
 
-  /** By its own clock, now. */
+  /** Whether the lease is valid now, by the node's own clock. */
   get hasLease(): boolean {
     return this.#link.lease.isHeld(this.#clock.monotonicUs());
   }
 
-  /**
-   * The shards that it is the primary of by the map that it has, and does not hold commands back
-   * for.
-   */
+  /** The shards that it is the primary of in its own map, except those frozen for a move. */
   get primaryOf(): ShardId[] {
     return this.#map.shards
       .filter(({ id, primary }) => primary === this.id && this.#freezes.frozenBy(id) === undefined)

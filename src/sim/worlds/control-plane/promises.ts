@@ -1,4 +1,4 @@
-/** What the worlds of the control plane promise, and the situations that they must have been in. */
+/** The invariants and the coverage points of the control plane worlds. */
 import type { Oracle } from '../../runner/world.ts';
 import type { Keeper } from './scenario.ts';
 
@@ -40,7 +40,7 @@ const POINTS = [
   'control: a peer that lost its disk votes again',
 ] as const;
 
-/** Where the metadata are in an etcd, these do not come about. */
+/** Points that cannot be reached with an external store. */
 const OF_DISKS: ReadonlySet<string> = new Set<(typeof POINTS)[number]>([
   'control: a peer that runs takes a snapshot in place of its state',
   'control: a peer stops because of its disk',

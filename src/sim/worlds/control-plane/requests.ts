@@ -1,4 +1,4 @@
-/** Whose the operations of a scenario are, and what is asked once the faults are over. */
+/** Assigns a scenario's operations to clients, and defines the probes that follow healing. */
 import type { StoreRequest } from './client.ts';
 import type { ControlOperation, TenantRequest } from './scenario.ts';
 
@@ -11,7 +11,7 @@ export const isRequest = (operation: ControlOperation): operation is StoreReques
 export const isOfTenant = (operation: ControlOperation): operation is TenantRequest =>
   operation.kind === 'tenant';
 
-/** Ids that no drawn operation has. */
+/** Above the ids of all generated operations. */
 const PROBE_ID = 1_000_000;
 
 export function probes(client: number): StoreRequest[] {

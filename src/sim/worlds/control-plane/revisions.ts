@@ -1,7 +1,7 @@
 /**
- * What revisions promise, from what clients and watchers were told and what the peers hold: each
- * value was put at one revision, whoever says so; commits that follow each other have revisions
- * that do; and two peers at one revision hold the same.
+ * Checks revisions, from the replies to clients and from the peers' states: every observer sees a
+ * value at the same revision, a commit that starts after another has returned gets no lower
+ * revision, and two peers at one revision have the same data.
  */
 import type { Entry, StoreView } from '../../../meta/index.ts';
 import { OracleViolation } from '../../kernel/simulation.ts';
@@ -19,7 +19,7 @@ export class Revisions {
   readonly #states = new Map<number, readonly Entry[]>();
   readonly #putAt = new Map<string, number>();
 
-  /** A peer has come to this revision. */
+  /** Records a peer's state at its current revision. */
   reached(peer: string, view: StoreView): void {
     const entries = view.list('');
     const known = this.#states.get(view.revision);
@@ -31,12 +31,12 @@ export class Revisions {
     }
   }
 
-  /** What the peers held; undefined where none was seen at that revision. */
+  /** The peers' state at a revision; undefined if none was observed at it. */
   stateAt(revision: number): readonly Entry[] | undefined {
     return this.#states.get(revision);
   }
 
-  /** Somebody was told that `value`, which is written once, was put at `revision`. */
+  /** Records that a client saw `value`, which is written only once, at `revision`. */
   told(value: string, revision: number): void {
     const known = this.#putAt.get(value) ?? revision;
     this.#putAt.set(value, known);
@@ -53,7 +53,7 @@ export class Revisions {
     }
   }
 
-  /** All is told. */
+  /** Call at the end of the run. */
   checkOrder(): void {
     const byReturn = this.acknowledged.toSorted((a, b) => a.returnedAt - b.returnedAt);
     const byCall = this.acknowledged.toSorted((a, b) => a.calledAt - b.calledAt);

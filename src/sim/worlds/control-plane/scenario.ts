@@ -1,4 +1,4 @@
-/** What a scenario of the control plane may contain, and how one is drawn from a seed. */
+/** The schema of control plane scenarios, and their generation from a seed. */
 import { z } from 'zod';
 import { LEASE_TIMES } from '../../../model/index.ts';
 import {
@@ -21,24 +21,26 @@ const one = { ...base, key };
 
 export const controlOperation = z.discriminatedUnion('kind', [
   z.strictObject({ ...base, kind: z.literal('read'), group }),
-  /** Where it is absent. */
+  /** Only if the key is absent. */
   z.strictObject({ ...one, kind: z.literal('create') }),
-  /** Where it is still as the client saw it last. */
+  /** Only if the key is unchanged since the client last saw it. */
   z.strictObject({ ...one, kind: z.literal('update') }),
   z.strictObject({ ...one, kind: z.literal('put') }),
-  /** Where it is there. */
+  /** Only if the key exists. */
   z.strictObject({ ...one, kind: z.literal('remove') }),
-  /** Puts two keys where both are as they were seen last. */
+  /** Puts two keys if both are unchanged since the client last saw them. */
   z.strictObject({ ...base, kind: z.literal('pair'), group }),
-  /** Deletes all of the group. */
+  /** Deletes all keys of the group. */
   z.strictObject({ ...base, kind: z.literal('sweep'), group }),
-  /** Asks the leader to forget the history but for the last so many revisions. */
+  /** Compacts the history, keeping the last `keep` revisions. */
   z.strictObject({ ...base, kind: z.literal('compact'), keep: count }),
-  /** Asks the admin API to have a node's shards go elsewhere, or to let it have some again. */
+  /** Drains or undrains a node through the admin API. */
   z.strictObject({ ...base, kind: z.enum(['drain', 'undrain']), node: z.string() }),
-  /** Asks the leader to hand over. */
+  /** Transfers the leadership. */
   z.strictObject({ ...base, kind: z.literal('transfer') }),
-  /** Has the admin API do something about a tenant; `seen`: where it is still as it was seen last. */
+  /**
+   * A tenant operation of the admin API. `-seen` makes it conditional on the last seen revision.
+   */
   z.strictObject({
     ...base,
     kind: z.literal('tenant'),
@@ -51,21 +53,21 @@ export const controlOptions = z.strictObject({
   electionTimeoutMs: z.int().min(2),
   heartbeatIntervalMs: z.int().min(1),
   snapshotChunkBytes: z.int().min(1),
-  /** A peer takes a snapshot after so many entries. */
+  /** A peer takes a snapshot after this many entries. */
   snapshotEveryEntries: z.int().min(1),
   trailingEntries: count,
-  /** How much history watches are served from. */
+  /** The number of revisions kept for watches. */
   historyRevisionsMax: z.int().min(1),
   callTimeoutMs: z.int().min(1),
   leaseMs: z.int().min(10),
   marginMs: z.int().min(0),
   shards: z.int().min(1).max(64),
   replicas: z.int().min(0).max(8),
-  /** One watcher each. */
+  /** Key prefixes, with one watcher each. */
   watched: z.array(z.string()).readonly(),
   /**
-   * Leaders do not wait longer on busy machines. No promise may rest on that wait, and it outlasts the
-   * faults in which a mistake would show.
+   * Disables the leader's adaptive timeouts. No invariant may depend on them, and they outlast the
+   * faults that would expose a bug.
    */
   isImpatient: z.boolean().optional(),
 });
@@ -88,7 +90,7 @@ export const CONTROL_FAULTS = {
 
 const TIMING = { warmUpMs: 8000, faultsMs: 12_000, convergeMs: 90_000 } as const;
 
-/** Names tell what a process runs. */
+/** The first letter of a process's name gives its role. */
 export const META_PEERS = ['m1', 'm2', 'm3'] as const;
 export const STORE_MEMBERS = ['e1', 'e2', 'e3'] as const;
 export const isStoreMember = (name: string): boolean => name.startsWith('e');
@@ -99,36 +101,36 @@ export const isTenantClient = (name: string): boolean => name.startsWith('t');
 const CLIENTS = 3;
 const NODES_DEFAULT = 3;
 const OPERATIONS_A_CLIENT = 30;
-/** One client asks for nothing but what an administrator does. */
+/** One client sends only administrative operations. */
 const ADMINISTRATOR = CLIENTS;
 const ADMINISTRATION_MAX = 6;
 const TENANT_CLIENTS = 2;
 const OPERATIONS_A_TENANT_CLIENT = 20;
-/** Ids that no operation of another client has. */
+/** Above the ids of the other clients' operations. */
 const TENANT_ID = 10_000;
 const CUT_OFFS_MAX = 2;
-/** Ids that no fault drawn by the swarm has. */
+/** Above the ids of the swarm's faults. */
 const CUT_OFF_ID = 100_000;
-/** Nor one of those. */
+/** Separate id ranges for the other targeted faults. */
 const LOST_DISK_ID = 200_000;
 const ISLAND_ID = 300_000;
-/** What the margin of leases covers is a tenth, on either side. */
+/** The lease margin covers a drift of 10% in either direction. */
 export const DRIFT_PPM_MAX = 95_000;
 
-/** Who has the metadata: the peers, on their disks, or a store. */
+/** Where the metadata is stored: on the peers' disks, or in an external store. */
 export type Keeper = 'peers' | 'store';
 
 export const WORLD_NAMES = { peers: 'control-plane', store: 'external-store' } as const;
 
 const isOfDisk = (kind: string): boolean => kind.startsWith('disk');
 
-/** What is drawn where peers have no data of their own. */
+/** With an external store the peers have no data, so there are no disk faults. */
 export const EXTERNAL_FAULTS = {
   ...CONTROL_FAULTS,
   kinds: CONTROL_FAULTS.kinds.filter((kind) => !isOfDisk(kind)),
 };
 
-/** @param peersWished meta peers and nodes together */
+/** @param peersWished the total number of meta peers and nodes */
 export function drawControlScenario(
   seed: number,
   peersWished?: number,
@@ -152,7 +154,7 @@ export function drawControlScenario(
     seed,
     timing: TIMING,
     peers,
-    // Calls have no checksum of their own, as Raft's messages do: they rely on TCP's.
+    // Unlike Raft messages, RPC calls have no checksum of their own and rely on TCP's.
     network: { ...drawNetwork(seed), bitFlip: NEVER, replay: NEVER },
     disk: drawDisk(seed),
     options: drawOptions(seed, nodes),
@@ -173,7 +175,7 @@ export function drawControlScenario(
   };
 }
 
-/** In every second run clocks part as fast as leases must bear. */
+/** In half of the runs, clocks drift almost as much as leases must tolerate. */
 function driftFar(seed: number, peers: readonly PeerSettings[]): PeerSettings[] {
   const stream = new Stream(seed, 'control: drift');
   if (stream.chance([1, 2], 0)) return [...peers];
@@ -184,8 +186,8 @@ function driftFar(seed: number, peers: readonly PeerSettings[]): PeerSettings[] 
 }
 
 /**
- * What leases are for: a node that is heard no more while its lease lasts, as often as not when the
- * leader that granted it is lost, too.
+ * Tests leases: a node is isolated while it holds one. In half of the cases the leader that granted
+ * it is isolated too.
  */
 function drawCutOffs(seed: number, nodes: readonly string[]): Fault[] {
   const stream = new Stream(seed, 'control: cut off');
@@ -210,8 +212,8 @@ function drawCutOffs(seed: number, nodes: readonly string[]): Fault[] {
 }
 
 /**
- * What a leader asks the store for: it reaches one node alone, for so long that the rest go on without
- * the two.
+ * Tests the leader's checks with the store: it is partitioned together with one node, for long
+ * enough that the others continue without both.
  */
 function drawIsland(seed: number, nodes: readonly string[]): Fault[] {
   const draws = new Stream(seed, 'control: island').sequence(0);
@@ -224,8 +226,8 @@ function drawIsland(seed: number, nodes: readonly string[]): Fault[] {
 }
 
 /**
- * What the identity of disks is for: a meta peer that comes back without what it had acknowledged. As
- * often as not the others are one that was behind, and one that is cut off meanwhile with all there is.
+ * Tests disk identities: a meta peer restarts without the entries that it had acknowledged. In half
+ * of the cases one other peer lags, and the third, which has all entries, is isolated.
  */
 function drawLostDisk(seed: number): Fault[] {
   const draws = new Stream(seed, 'control: lost disk').sequence(0);
@@ -266,7 +268,7 @@ function drawOptions(seed: number, nodes: number): ControlOptions {
     callTimeoutMs: draws.between(500, 2500),
     ...draws.pick([
       { leaseMs: LEASE_TIMES.leaseMs, marginMs: LEASE_TIMES.marginMs },
-      // Long enough for a leader to be lost, and another one to act, while a lease is held.
+      // Long enough for a new leader to be elected and act while a lease is still held.
       { leaseMs: 3000, marginMs: 300 },
     ]),
     shards: draws.pick([1, 3, 4]),
@@ -340,7 +342,7 @@ function drawAdministration(seed: number, nodes: number): ControlOperation[] {
   });
 }
 
-/** `client` counts the clients of tenants alone. */
+/** `client` numbers the tenant clients separately from the store clients. */
 function drawTenantOperations(seed: number): ControlOperation[] {
   const stream = new Stream(seed, 'control: tenants');
   const paceMs = stream.between(50, 800, 0);

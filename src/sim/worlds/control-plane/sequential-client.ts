@@ -1,9 +1,9 @@
 /**
- * A client that is a process of its own with the real RPC client: it carries out its operations one
- * after another, and remembers what it was told.
+ * A client process that uses the real RPC client. It executes its operations one at a time, and
+ * records their history.
  *
- * A write of which nobody knows what came is part of the history as such, and the client goes on;
- * what was surely not done is done again until it has an outcome.
+ * A write with an unknown outcome is recorded as such, and the client moves on. An operation that
+ * certainly had no effect is retried.
  */
 import { RpcClient } from '../../../base/rpc/index.ts';
 import type { Address, Runtime } from '../../../base/runtime/index.ts';
@@ -21,14 +21,14 @@ export interface SequentialClientOptions<Request> {
 }
 
 interface Attempt<Input> {
-  /** What the operation is about: histories are judged key by key. */
+  /** Histories are checked separately for each key. */
   readonly key: string;
   readonly input: Input;
   readonly calledAt: number;
 }
 
 const CONNECT_TIMEOUT_MS = 500;
-/** After a refusal, so that a group without a leader is not flooded. */
+/** The delay after a refusal, so that a group without a leader is not flooded. */
 const RETRY_MS = 100;
 
 export abstract class SequentialClient<
@@ -48,10 +48,10 @@ export abstract class SequentialClient<
     this.#waiting = [...options.operations];
   }
 
-  /** Sends one; `begin` comes first, and then one of `finish`, `lose` and `again`. */
+  /** Sends a request. It must call `begin`, and later one of `finish`, `lose` and `again`. */
   protected abstract attempt(request: Request): void;
 
-  /** Whether it is of no interest that nobody knows what came of it. */
+  /** Whether the operation is a read, which the history omits if its outcome is unknown. */
   protected abstract isRead(input: Input): boolean;
 
   /** Operations that have no outcome yet. */
@@ -59,7 +59,7 @@ export abstract class SequentialClient<
     return this.#waiting.length + (this.#current === undefined ? 0 : 1);
   }
 
-  /** The program of its process: goes on where its life before has ended. */
+  /** The program of its process. After a restart it continues with the next operation. */
   run(runtime: Runtime): void {
     this.#forgetCurrent();
     this.#runtime = runtime;
@@ -102,13 +102,13 @@ export abstract class SequentialClient<
     this.#next();
   }
 
-  /** Nobody knows what came of it. */
+  /** Ends the current operation with an unknown outcome. */
   protected lose(): void {
     this.#forgetCurrent();
     this.#next();
   }
 
-  /** Surely nothing came of it. */
+  /** Retries an operation that certainly had no effect. */
   protected again(request: Request): void {
     this.#current = undefined;
     this.#waiting.unshift(request);

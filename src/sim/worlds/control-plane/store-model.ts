@@ -1,14 +1,13 @@
 /**
- * What clients are told of a group of keys, as an object that the linearizability checker can play
- * through. Every value is written once, so a version is known by its value, and the model needs no
- * revisions: those are compared with each other by `revisions.ts`.
+ * The linearizability model of a group of keys. Every value is written only once, so a value
+ * identifies its version, and the model needs no revisions. `revisions.ts` checks those.
  */
 import type { KeyChange } from '../../../meta/index.ts';
 import type { Model, Operation } from '../../checkers/linearizability-model.ts';
 
 export type Values = ReadonlyMap<string, string>;
 
-/** A key must hold `expected` (undefined: be absent), or be present whatever it holds. */
+/** The key must hold `expected` (undefined: be absent), or must exist with any value. */
 export type ModelCompare =
   | { readonly key: string; readonly expected: string | undefined }
   | { readonly key: string; readonly isPresent: true };
@@ -44,8 +43,8 @@ export const storeModel: Model<Values, StoreInput, StoreOutput> = {
     }
     const failed = input.compares.filter((compare) => !holds(compare, state));
     if (output?.kind === 'conflict') {
-      const told = failed.map(({ key }) => [key, state.get(key)] as const);
-      return failed.length > 0 && JSON.stringify(told) === JSON.stringify(output.failed)
+      const actual = failed.map(({ key }) => [key, state.get(key)] as const);
+      return failed.length > 0 && JSON.stringify(actual) === JSON.stringify(output.failed)
         ? [state]
         : IMPOSSIBLE;
     }
@@ -79,13 +78,13 @@ export const storeModel: Model<Values, StoreInput, StoreOutput> = {
   },
 
   describeOutput(_input, output) {
-    if (output.kind === 'read') return `returned ${wordsOf(output.values)}`;
+    if (output.kind === 'read') return `returned ${formatValues(output.values)}`;
     if (output.kind === 'committed') return 'committed';
     return `conflict: ${output.failed.map(([key, held]) => `${key} is ${held ?? 'absent'}`).join(', ')}`;
   },
 
   describeState(state) {
-    return `holds ${wordsOf(state)}`;
+    return `holds ${formatValues(state)}`;
   },
 };
 
@@ -105,10 +104,10 @@ function changed(state: Values, changes: readonly KeyChange[]): Values {
 }
 
 function keyOf(values: Values): string {
-  return wordsOf(values);
+  return formatValues(values);
 }
 
-function wordsOf(values: Values): string {
+function formatValues(values: Values): string {
   const sorted = [...values].sort(([a], [b]) => (a < b ? -1 : 1));
   return sorted.length === 0
     ? 'nothing'

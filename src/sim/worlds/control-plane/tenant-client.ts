@@ -1,6 +1,4 @@
-/**
- * An administrator of tenants, which has the real admin API create, show, change and delete them.
- */
+/** A client that creates, shows, updates and deletes tenants through the real admin API. */
 import { z } from 'zod';
 import {
   asRevision,
@@ -23,13 +21,13 @@ const shownAnswer = z.object({
 });
 
 const QUOTAS_EACH = 1_000_000;
-/** Guards a call that knows of no version: no tenant is of this revision. */
+/** The guard for a tenant that was never seen: no tenant has this revision. */
 const NEVER = { maxQps: 0, revision: asRevision(0) };
 
 export class TenantClient extends SequentialClient<TenantRequest, TenantInput, TenantOutput> {
-  /** Tells the client from others, so that its quotas are nobody else's. */
+  /** Makes its quotas distinct from those of other clients. */
   readonly #number: number;
-  /** The version of each tenant that was seen last. */
+  /** The last seen version of each tenant. */
   readonly #seen = new Map<string, Version>();
   #writes = 0;
 
@@ -85,7 +83,7 @@ export class TenantClient extends SequentialClient<TenantRequest, TenantInput, T
     }
   }
 
-  /** One that no other write gives. */
+  /** A unique quota. */
   #quota(): number {
     this.#writes += 1;
     return (this.#number + 1) * QUOTAS_EACH + this.#writes;
@@ -111,11 +109,11 @@ export class TenantClient extends SequentialClient<TenantRequest, TenantInput, T
   }
 }
 
-/** What the error says of the tenant; undefined where it says that nothing was done. */
+/** The refusal that an error stands for; undefined if it says nothing about the tenant. */
 function refusalIn({ code, details }: CachectlError): TenantOutput | undefined {
   if (code === 'ERR_CACHECTL_EXISTS') return { kind: 'refused', why: 'exists' };
   if (code === 'ERR_CACHECTL_NOT_FOUND') return { kind: 'refused', why: 'absent' };
-  // Others that changed other records all the time are not what the guard is about.
+  // A conflict with `attempts` comes from contention on other records, not from the guard.
   const isStale = code === 'ERR_CACHECTL_CONFLICT' && details?.['attempts'] === undefined;
   return isStale ? { kind: 'refused', why: 'changed' } : undefined;
 }

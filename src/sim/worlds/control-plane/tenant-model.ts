@@ -1,14 +1,13 @@
 /**
- * What administrators are told of one tenant, as an object that the linearizability checker can play
- * through. Each write gives it a quota that no other write gives, so a version is known by its quota,
- * and a guard by a revision is one by the quota that was seen with it.
+ * The linearizability model of one tenant. Each write sets a unique quota, so a quota identifies
+ * its version, and a revision guard becomes a guard on the quota seen with it.
  */
 import type { Model, Operation } from '../../checkers/linearizability-model.ts';
 
 export type TenantInput =
   | { readonly kind: 'show' }
   | { readonly kind: 'create'; readonly maxQps: number }
-  /** `seen`: only where it still is so; undefined: in any case. */
+  /** `seen`: the quota that the tenant must still have; undefined: unconditional. */
   | { readonly kind: 'update'; readonly maxQps: number; readonly seen: number | undefined }
   | { readonly kind: 'delete'; readonly seen: number | undefined };
 
@@ -19,7 +18,7 @@ export type TenantOutput =
 
 export type TenantOperation = Operation<TenantInput, TenantOutput>;
 
-/** Undefined: there is none. */
+/** The tenant's quota; undefined if it does not exist. */
 type State = number | undefined;
 
 const REFUSED = { exists: 'refused: exists', absent: 'refused: none', changed: 'refused: changed' };

@@ -1,9 +1,9 @@
 /**
- * Somebody who follows a prefix, from peer to peer as they come and go, and keeps a copy of what is
- * there by what it is told alone.
+ * A watcher of a key prefix. It moves from peer to peer, and maintains a copy of the keys from the
+ * events that it receives.
  *
- * Checked with each telling: order, nothing twice, and that the copy is what the peers hold at that
- * revision; at the end: that nothing which was acknowledged to anyone is missing.
+ * Each batch of events is checked for order and duplicates, and the copy must equal the peers'
+ * state at that revision. At the end, no acknowledged write may be missing.
  */
 import { asRevision, type Revision } from '../../../model/index.ts';
 import type { Entry, MetadataStore, Watch, WatchEvent } from '../../../meta/index.ts';
@@ -16,22 +16,22 @@ export interface WatcherOptions {
   readonly number: number;
   readonly prefix: string;
   readonly revisions: Revisions;
-  /** Peers that can be watched at now. */
+  /** The peers that can serve a watch now. */
   readonly hosts: () => ReadonlyArray<readonly [SimProcess, MetadataStore]>;
 }
 
-/** Before it turns to another peer when the one it had is gone. */
+/** The delay before it moves to another peer after losing one. */
 const TURN_US = 30_000;
-/** So often it leaves a peer that serves it well. */
+/** The probability, per batch, that it leaves a healthy peer. */
 const LEAVES = [1, 15] as const;
 
 export class StoreWatcher {
   readonly #options: WatcherOptions;
   readonly #copy = new Map<string, Pick<Entry, 'value' | 'modRevision'>>();
-  readonly #heard = new Set<string>();
-  /** Revisions that it read instead of being told of them: after the first, through the second. */
+  readonly #received = new Set<string>();
+  /** The revision ranges `(from, to]` that it skipped with a full read after a compaction. */
   readonly #gaps: Array<readonly [number, number]> = [];
-  #told: Revision = asRevision(0);
+  #revision: Revision = asRevision(0);
   #host: SimProcess | undefined;
   #watch: Watch | undefined;
   #turns = 0;
@@ -40,7 +40,7 @@ export class StoreWatcher {
     this.#options = options;
   }
 
-  /** Turns to a peer; to another one than now, where there is another. */
+  /** Starts to watch at a peer; a different one, if there is one. */
   turn(): void {
     this.#watch?.cancel();
     this.#watch = undefined;
@@ -54,44 +54,44 @@ export class StoreWatcher {
       return;
     }
     const [process, store] = simulation.stream('watchers').pick(from, number, this.#turns);
-    const isMoving = this.#host !== undefined && this.#host !== process && this.#told > 0;
+    const isMoving = this.#host !== undefined && this.#host !== process && this.#revision > 0;
     simulation.sometimes(isMoving, 'control: a watch goes on at another peer');
     this.#host = process;
     const turn = this.#turns;
     process.enter(process.life, 'watch', () => {
       if (turn !== this.#turns) return;
-      this.#watch = store.watch(prefix, this.#told, {
-        onEvents: (revision, events) => this.#hear(revision, events),
-        onCompacted: (revision) => this.#readAnew(store, revision),
+      this.#watch = store.watch(prefix, this.#revision, {
+        onEvents: (revision, events) => this.#receive(revision, events),
+        onCompacted: (revision) => this.#resync(store, revision),
       });
     });
   }
 
-  /** The process that it may be watching at has ended. */
+  /** Call when any process ends. */
   ended(process: SimProcess): void {
     if (process !== this.#host) return;
     this.#watch = undefined;
     this.#turnLater();
   }
 
-  /** What it does not know yet of what `view` holds, in words; undefined: it knows all. */
+  /** Describes how its copy lags `entries`; undefined if they are equal. */
   pending(entries: readonly Entry[]): string | undefined {
     const { prefix } = this.#options;
-    const wanted = wordsOf(entries.filter(({ key }) => key.startsWith(prefix)));
-    if (wanted === this.#words()) return undefined;
-    return `the watcher of '${prefix}' at ${this.#host?.name ?? 'no peer'} is at revision ${this.#told}`;
+    const wanted = formatEntries(entries.filter(({ key }) => key.startsWith(prefix)));
+    if (wanted === this.#formatCopy()) return undefined;
+    return `the watcher of '${prefix}' at ${this.#host?.name ?? 'no peer'} is at revision ${this.#revision}`;
   }
 
-  /** All that was acknowledged has been heard of. */
+  /** Checks that it has received every acknowledged put. */
   checkComplete(): void {
     const { prefix, revisions } = this.#options;
     for (const { revision, changes } of revisions.acknowledged) {
-      if (revision > this.#told || this.#gaps.some(([a, b]) => revision > a && revision <= b)) {
+      if (revision > this.#revision || this.#gaps.some(([a, b]) => revision > a && revision <= b)) {
         continue;
       }
       for (const change of changes) {
         if (change.kind !== 'put' || !change.key.startsWith(prefix)) continue;
-        if (this.#heard.has(`${revision} ${change.key} ${change.value}`)) continue;
+        if (this.#received.has(`${revision} ${change.key} ${change.value}`)) continue;
         this.#violates(`never received ${change.key} ${change.value} at revision ${revision}`);
       }
     }
@@ -104,15 +104,15 @@ export class StoreWatcher {
     });
   }
 
-  #hear(revision: Revision, events: readonly WatchEvent[]): void {
+  #receive(revision: Revision, events: readonly WatchEvent[]): void {
     const { prefix, simulation, number } = this.#options;
-    let last: number = this.#told;
+    let last: number = this.#revision;
     const keys = new Set<string>();
     for (const event of events) {
       const { key, modRevision } = event;
       if (!key.startsWith(prefix)) this.#violates(`receives ${key}`);
       if (modRevision > last) keys.clear();
-      if (modRevision < last || modRevision <= this.#told || keys.has(key)) {
+      if (modRevision < last || modRevision <= this.#revision || keys.has(key)) {
         this.#violates(`receives ${key} at revision ${modRevision} after ${last}`);
       }
       keys.add(key);
@@ -123,22 +123,22 @@ export class StoreWatcher {
         continue;
       }
       this.#copy.set(key, { value: event.value, modRevision });
-      this.#heard.add(`${modRevision} ${key} ${event.value}`);
+      this.#received.add(`${modRevision} ${key} ${event.value}`);
     }
     if (last !== revision)
       this.#violates(`receives revision ${revision} with changes up to ${last}`);
-    this.#told = revision;
+    this.#revision = revision;
     this.#compare();
     const isLeaving = simulation.stream('watchers').chance(LEAVES, number, this.#turns, revision);
     if (isLeaving) this.turn();
   }
 
-  #readAnew(store: MetadataStore, compactRevision: Revision): void {
+  #resync(store: MetadataStore, compactRevision: Revision): void {
     const { simulation, prefix } = this.#options;
     simulation.reachable('control: a watch has fallen out of the history');
-    if (compactRevision <= this.#told) {
+    if (compactRevision <= this.#revision) {
       this.#violates(
-        `is told that ${compactRevision} was compacted, but is already at ${this.#told}`,
+        `is told that ${compactRevision} was compacted, but is already at ${this.#revision}`,
       );
     }
     const turn = this.#turns;
@@ -149,31 +149,32 @@ export class StoreWatcher {
         return;
       }
       if (outcome.revision < compactRevision) this.#violates(`reads revision ${outcome.revision}`);
-      this.#gaps.push([this.#told, outcome.revision]);
-      this.#told = outcome.revision;
+      this.#gaps.push([this.#revision, outcome.revision]);
+      this.#revision = outcome.revision;
       this.#copy.clear();
       for (const { key, value, modRevision } of outcome.entries) {
         this.#copy.set(key, { value, modRevision });
       }
       this.#compare();
-      this.#watch = store.watch(prefix, this.#told, {
-        onEvents: (revision, events) => this.#hear(revision, events),
-        onCompacted: (revision) => this.#readAnew(store, revision),
+      this.#watch = store.watch(prefix, this.#revision, {
+        onEvents: (revision, events) => this.#receive(revision, events),
+        onCompacted: (revision) => this.#resync(store, revision),
       });
     });
   }
 
-  /** Compares the copy with what the peers held at that revision, where any was seen at it. */
+  /** Compares the copy with the peers' state at its revision, if that was observed. */
   #compare(): void {
     const { prefix, revisions } = this.#options;
-    const entries = revisions.stateAt(this.#told);
+    const entries = revisions.stateAt(this.#revision);
     if (entries === undefined) return;
-    if (wordsOf(entries.filter(({ key }) => key.startsWith(prefix))) === this.#words()) return;
-    this.#violates(`differs from the peers at revision ${this.#told}`);
+    if (formatEntries(entries.filter(({ key }) => key.startsWith(prefix))) === this.#formatCopy())
+      return;
+    this.#violates(`differs from the peers at revision ${this.#revision}`);
   }
 
-  #words(): string {
-    return wordsOf([...this.#copy].map(([key, version]) => ({ key, ...version })));
+  #formatCopy(): string {
+    return formatEntries([...this.#copy].map(([key, version]) => ({ key, ...version })));
   }
 
   #violates(message: string): never {
@@ -181,7 +182,9 @@ export class StoreWatcher {
   }
 }
 
-function wordsOf(entries: ReadonlyArray<Pick<Entry, 'key' | 'value' | 'modRevision'>>): string {
+function formatEntries(
+  entries: ReadonlyArray<Pick<Entry, 'key' | 'value' | 'modRevision'>>,
+): string {
   return entries
     .map(({ key, value, modRevision }) => `${key} ${value} ${modRevision}`)
     .sort()

@@ -1,6 +1,6 @@
 /**
- * The world of the control plane: three meta peers, some nodes and clients, each a process with a
- * clock of its own, under all faults; and an oracle for each thing that the cluster rests on.
+ * The control plane world: three meta peers, some nodes and clients, each a process with its own
+ * clock, under all faults. An oracle checks each invariant that the cluster depends on.
  */
 import {
   asRevision,
@@ -67,12 +67,12 @@ const numberOf = (name: string): number => Number(name.slice(1)) - 1;
 
 const isMetaPeer = (name: string): boolean => META_PEERS.some((peer) => peer === name);
 
-/** One life of a meta peer. */
+/** One incarnation of a meta peer. */
 interface Running {
-  /** Once it is open. */
+  /** Set once it has opened. */
   peer: MetaPeer | undefined;
   core: Pick<RaftCore, 'role' | 'term'> | undefined;
-  /** Where the peers have the metadata. */
+  /** Undefined with an external store. */
   raft: RaftCore | undefined;
   wasLeading: boolean;
   revision: number;
@@ -92,7 +92,7 @@ class ControlPlaneSubject implements Subject {
   readonly #watchers: StoreWatcher[];
   readonly #addresses: readonly Address[];
   readonly #bootstrap: ReadonlyMap<string, Address>;
-  /** Who was seen to be primary with a lease, when it was last looked at. */
+  /** Whether each node was a primary with a lease at its last step. */
   readonly #hadLease = new Map<SimProcess, boolean>();
   readonly #nodeStates = new Map<NodeId, { readonly state: string; readonly bootId: string }>();
   readonly #primaries = new Map<ShardId, NodeId | null>();
@@ -157,7 +157,7 @@ class ControlPlaneSubject implements Subject {
     );
   }
 
-  /** The cluster is there, and every node has its part in it. */
+  /** The shard map exists, and every node has a lease. */
   isReady(): boolean {
     const nodes = [...this.#nodes.values()];
     const hasMap = (this.#leadingPeer()?.state.map.shards.length ?? 0) > 0;
@@ -181,7 +181,7 @@ class ControlPlaneSubject implements Subject {
 
   healed(core: readonly SimProcess[]): void {
     this.#supervisor.healed(core);
-    // Each client does more, so that what was done before is no excuse.
+    // New operations prove that the healed system makes progress.
     this.#clients.forEach((client, number) => {
       for (const probe of probes(number)) client.add(probe);
     });
@@ -210,9 +210,9 @@ class ControlPlaneSubject implements Subject {
 
   afterStep(process: SimProcess): void {
     const running = this.#running.get(process);
-    if (running?.peer !== undefined) this.#lookAtPeer(process, running, running.peer);
+    if (running?.peer !== undefined) this.#observePeer(process, running, running.peer);
     const node = this.#nodes.get(process);
-    if (node !== undefined) this.#lookAtNode(process, node);
+    if (node !== undefined) this.#observeNode(process, node);
   }
 
   ended(process: SimProcess): void {
@@ -278,8 +278,8 @@ class ControlPlaneSubject implements Subject {
     return undefined;
   }
 
-  #lookAtPeer(process: SimProcess, running: Running, peer: MetaPeer): void {
-    if (this.#keeper === 'store') this.#lookAtRole(process, running, peer);
+  #observePeer(process: SimProcess, running: Running, peer: MetaPeer): void {
+    if (this.#keeper === 'store') this.#observeRole(process, running, peer);
     const view = peer.store.view();
     if (view.revision !== running.revision) {
       running.revision = view.revision;
@@ -296,10 +296,10 @@ class ControlPlaneSubject implements Subject {
       this.#simulation.signal('leading', process);
     }
     running.wasLeading = peer.isLeading;
-    if (peer.isLeading) this.#lookAtCluster(process, running, peer);
+    if (peer.isLeading) this.#observeCluster(process, running, peer);
   }
 
-  #lookAtCluster(process: SimProcess, running: Running, { state }: MetaPeer): void {
+  #observeCluster(process: SimProcess, running: Running, { state }: MetaPeer): void {
     const { changes } = state;
     if (changes.nodes !== running.nodesSeen) {
       running.nodesSeen = changes.nodes;
@@ -327,8 +327,8 @@ class ControlPlaneSubject implements Subject {
     }
   }
 
-  /** A lease begins or goes on only in a step of its node: it is enough to look then. */
-  #lookAtNode(process: SimProcess, node: SimNode): void {
+  /** A lease starts or is renewed only in a step of its node, so checking then is enough. */
+  #observeNode(process: SimProcess, node: SimNode): void {
     const hasLease = node.hasLease && node.primaryOf.length > 0;
     const hadLease = this.#hadLease.get(process) ?? false;
     this.#hadLease.set(process, hasLease);
@@ -350,7 +350,7 @@ class ControlPlaneSubject implements Subject {
     }
   }
 
-  /** Does nothing, or cannot know that its lease is over: both of its clocks have stood still. */
+  /** Whether the node is suspended, or both its clocks stopped and hid the expiry of its lease. */
   #isMisled({ isAsleep, clock }: SimProcess): boolean {
     const { leaseMs, marginMs } = this.#scenario.options;
     const leaseUs = ((leaseMs - marginMs) * 1000) / (1 - DRIFT_PPM_MAX / 1_000_000);
@@ -477,14 +477,14 @@ class ControlPlaneSubject implements Subject {
     );
   }
 
-  /** A peer without a disk has no reason to. */
+  /** A peer with an external store has no disk, and so no valid reason to stop. */
   #gaveUp(process: SimProcess, error: Error): void {
     if (this.#keeper === 'peers') this.#supervisor.gaveUp(process, error);
     else throw new OracleViolation('no-exception', `${process.name} stops: ${error.message}`);
   }
 
-  /** What an observer says of a peer with a log of its own. */
-  #lookAtRole(process: SimProcess, running: Running, peer: MetaPeer): void {
+  /** Tracks the role of a peer with an external store, which has no Raft observer. */
+  #observeRole(process: SimProcess, running: Running, peer: MetaPeer): void {
     const { role, term } = peer.raftStatus();
     if (role === running.core?.role && term === running.core.term) return;
     running.core = { role, term };
@@ -506,7 +506,7 @@ class ControlPlaneSubject implements Subject {
     }
   }
 
-  /** Whoever drained nodes wants them back: without any, there would be nowhere to put shards. */
+  /** Undrains all nodes after healing; otherwise shards might have nowhere to go. */
   #undrain(): void {
     const process = this.leader();
     const peer = this.#leadingPeer();
@@ -552,7 +552,7 @@ function setDraining(peer: MetaPeer, node: string, kind: 'drain' | 'undrain'): v
   peer.call(`node.${kind}`, { node }, ADMIN_TIMEOUT_MS, () => {});
 }
 
-/** Rules to be played by in place of the right ones, to prove the oracles. */
+/** Injected bugs: rules that replace the correct ones, to test the oracles. */
 export interface ControlMistakes {
   readonly rules?: Partial<ControllerRules>;
   readonly leaseRules?: Partial<LeaseRules>;
@@ -561,7 +561,7 @@ export interface ControlMistakes {
 }
 
 export const controlPlaneWorld = controlPlaneWorldWith({});
-/** The same with the metadata in an etcd or a ZooKeeper, whose members are troubled, too. */
+/** The same world with the metadata in an etcd or a ZooKeeper, whose members have faults too. */
 export const externalStoreWorld = controlPlaneWorldWith({}, 'store');
 
 export function controlPlaneWorldWith(

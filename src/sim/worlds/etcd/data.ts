@@ -1,4 +1,4 @@
-/** What the members of a simulated etcd agree on: as much of it as cachectl asks for. */
+/** The shared state of a simulated etcd, with only the operations that cachectl uses. */
 import { z } from 'zod';
 
 const compareSchema = z.object({ key: z.string(), mod_revision: z.string() });
@@ -18,16 +18,15 @@ interface Stored {
   readonly revision: number;
 }
 
-/** An answer of the JSON gateway. */
+/** A response of the JSON gateway. */
 export interface EtcdAnswer {
   readonly status: number;
   readonly body: object;
 }
 
 export class EtcdData {
-  /** Why it takes no writes: as the real one says it. */
+  /** If set, writes fail with the real etcd's error for this condition. */
   refusal: 'full' | 'forbidden' | undefined;
-  /** Its release. */
   version = '3.4.23';
   #revision = 1;
   #values = new Map<string, Stored>();
@@ -59,7 +58,7 @@ export class EtcdData {
     this.#values.clear();
   }
 
-  /** A backup: what it returns puts everything back to what it is now. */
+  /** Takes a backup, and returns a function that restores it. */
   save(): () => void {
     const values = new Map(this.#values);
     const revision = this.#revision;

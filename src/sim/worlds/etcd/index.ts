@@ -1,3 +1,3 @@
-/** An etcd in the simulator, reached by the program's own client: `member.ts` over `data.ts`. */
+/** A simulated etcd, reached through the production client. Start with `member.ts`. */
 export { EtcdData } from './data.ts';
 export { ETCD_PORT, runEtcdMember, type EtcdPace } from './member.ts';

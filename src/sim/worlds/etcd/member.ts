@@ -1,7 +1,6 @@
 /**
- * A member of a simulated etcd. It carries a request out at any moment between its arrival and the
- * answer, also where nobody waits for that any more: so answers are lost after writes, and writes come
- * late.
+ * A member of a simulated etcd. It executes a request at a random time between its arrival and the
+ * response, even if the client has gone. So a write can lose its response, or apply late.
  */
 import { z } from 'zod';
 import { OutputBuffer, type Connection, type Runtime } from '../../../base/runtime/index.ts';
@@ -13,7 +12,7 @@ const rangeSchema = z.object({ key: z.string() });
 const END_OF_HEAD = '\r\n\r\n';
 
 export interface EtcdPace {
-  /** What a request takes, at most. */
+  /** The maximum latency of a request. */
   delayMsMax: number;
 }
 
@@ -36,7 +35,7 @@ export function runEtcdMember(
       onConnection: (connection) =>
         serve(connection, (path, body, done) =>
           soon(() => {
-            const answer = carryOut(data, path, body === '' ? undefined : JSON.parse(body));
+            const answer = execute(data, path, body === '' ? undefined : JSON.parse(body));
             soon(() => done(answer));
           }),
         ),
@@ -44,7 +43,7 @@ export function runEtcdMember(
   );
 }
 
-function carryOut(data: EtcdData, path: string, body: unknown): EtcdAnswer {
+function execute(data: EtcdData, path: string, body: unknown): EtcdAnswer {
   if (path === '/version') return { status: 200, body: { etcdserver: data.version } };
   if (path === '/v3/kv/range') return data.range(rangeSchema.parse(body).key);
   if (path === '/v3/kv/txn') return data.transact(transactionSchema.parse(body));

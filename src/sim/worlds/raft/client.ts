@@ -1,9 +1,9 @@
 /**
- * Clients of the simulated group. Each carries out its operations one after another, and asks
- * again, of another peer, until it knows the outcome: sessions make that safe for changes.
+ * A client of the simulated Raft group. It executes its operations one at a time, and retries at
+ * other peers until it knows the outcome. Sessions make that safe for writes.
  *
- * Clients are not processes of the simulation: what lies between them and a peer is a delay, and
- * the chance that a request or an answer is lost.
+ * Clients are not simulated processes: their path to a peer is only a random delay, and a request
+ * or a reply is lost if the peer is down.
  */
 import type { SessionAnswer, SessionCommand } from '../../../raft/index.ts';
 import type {
@@ -16,11 +16,11 @@ import type { Simulation } from '../../kernel/simulation.ts';
 import { decodeRegisterAnswer, encodeRegisterCommand } from './machine.ts';
 import type { RaftOperation } from './scenario.ts';
 
-/** What a client may ask of a peer that runs. Each calls back later, or never. */
+/** The operations of a running peer. Each calls back later, or never. */
 export interface PeerService {
-  /** Proposes a command in a session; without an answer where it was refused. */
+  /** Proposes a command in a session. The answer is undefined if it was refused. */
   propose(command: SessionCommand, done: (answer: SessionAnswer | undefined) => void): void;
-  /** Reads a register with linearizability; `false` where that was refused. */
+  /** A linearizable read of a register; `false` if it was refused. */
   read(key: string, done: (found: { readonly value: string | undefined } | false) => void): void;
 }
 
@@ -31,17 +31,17 @@ export interface ClientOptions {
   readonly number: number;
   readonly operations: readonly RegisterRequest[];
   readonly timeoutMs: number;
-  /** Stays with a peer that answers. */
+  /** Whether it keeps using a peer for as long as that answers. */
   readonly stays: boolean;
   /** Peers to ask; some may be down. */
   readonly peers: readonly SimProcess[];
-  /** What a process serves now; undefined where it is down or not open yet. */
+  /** Undefined if the process is down, or has not opened yet. */
   readonly serviceOf: (process: SimProcess) => PeerService | undefined;
   readonly onSessionLost: () => void;
 }
 
 const LATENCY_US_MAX = 2000;
-/** After a refusal, so that a group without a leader is not flooded. */
+/** The delay after a refusal, so that a group without a leader is not flooded. */
 const RETRY_US = 60_000;
 
 export class RaftClient {
@@ -51,9 +51,9 @@ export class RaftClient {
   #session: number | undefined;
   #serial = 0;
   #attempts = 0;
-  /** Has answered the last request. */
+  /** The peer that answered the last request. */
   #lastGood: SimProcess | undefined;
-  /** The operation under way, and when it was begun. */
+  /** The operation in progress, and its call time. */
   #current: { readonly request: RegisterRequest; readonly calledAt: number } | undefined;
 
   constructor(options: ClientOptions) {
@@ -76,7 +76,7 @@ export class RaftClient {
     if (this.#current === undefined && this.#waiting.length === 1) this.#next();
   }
 
-  /** What it has called and not heard the outcome of is part of the history, too. */
+  /** The history, including the operation in progress with an unknown outcome. */
   get wholeHistory(): readonly RegisterOperation[] {
     if (this.#current === undefined) return this.history;
     const { request, calledAt } = this.#current;
@@ -95,7 +95,7 @@ export class RaftClient {
     });
   }
 
-  /** Asks one peer, and another when no answer comes in time. */
+  /** Sends to one peer, and to another if no answer comes in time. */
   #attempt(request: RegisterRequest): void {
     const { simulation, peers, timeoutMs, number } = this.#options;
     const attempt = (this.#attempts += 1);
@@ -124,7 +124,7 @@ export class RaftClient {
     simulation.schedule(latencyUs(0), 'client', () => {
       const service = this.#options.serviceOf(peer);
       if (service === undefined) return;
-      // What is asked is fixed now: a peer that is paused hears of it later.
+      // Build the command now, because a paused peer receives the request later.
       const command = request.kind === 'read' ? undefined : this.#commandFor(request);
       peer.enter(peer.life, 'request', () => this.#ask(service, request, command, answer));
     });
@@ -157,7 +157,7 @@ export class RaftClient {
     return { kind: 'command', session, serial, answeredThrough: serial - 1, bytes };
   }
 
-  /** @returns whether the operation under way has come to its end */
+  /** @returns whether the current operation has completed */
   #takeAnswer(kind: 'write' | 'cas' | 'delete', answer: SessionAnswer): boolean {
     switch (answer.kind) {
       case 'opened':

@@ -1,9 +1,8 @@
 /**
- * Raft in the simulator: the peers that run in production, over a virtual network and disks that
- * forget; clients with sessions; changes of the group; and every promise of Raft as an oracle that
- * looks at each step of each peer.
+ * Raft in the simulator: the production peers on a virtual network and faulty disks, with client
+ * sessions and membership changes. Raft's safety properties are checked at every step of every
+ * peer, and the clients' history is checked for linearizability at the end.
  *
- * Reading order: `raft/judge/promises.ts`, `machine.ts` and `client.ts` (who uses the group),
- * `scenario.ts` (what may happen), `points.ts` (what must), `world.ts`.
+ * Start with `scenario.ts` and `world.ts`.
  */
 export { raftWorld, raftWorldWith, type RaftMistakes } from './world.ts';

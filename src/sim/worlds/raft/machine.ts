@@ -1,6 +1,6 @@
 /**
  * The state machine of the simulated group: named registers. It keeps a digest of its whole
- * history, so that two peers that have applied the same index can be compared by one number.
+ * history, so that two peers at the same applied index can be compared by one number.
  */
 import type { StateMachine } from '../../../raft/index.ts';
 import { hashBytes, mix } from '../../kernel/keyed-random.ts';
@@ -9,7 +9,7 @@ import type { RegisterInput, RegisterOutput } from '../../checkers/linearizabili
 type Change = Exclude<RegisterInput, { kind: 'read' }>;
 
 export interface RegisterCommand {
-  /** Tells operations apart: two commands are equal only where one was proposed twice. */
+  /** Identifies the operation: two commands are equal only if one was proposed twice. */
   readonly tag: number;
   readonly key: string;
   readonly input: Change;
@@ -30,7 +30,7 @@ export function encodeRegisterCommand({ tag, key, input }: RegisterCommand): Uin
   }
 }
 
-/** What `RegisterMachine.apply` has answered to a command of this kind. */
+/** Decodes the result of `RegisterMachine.apply` for a command of this kind. */
 export function decodeRegisterAnswer(kind: Change['kind'], answer: Uint8Array): RegisterOutput {
   const isYes = answer[0] === 1;
   if (kind === 'cas') return { kind, swapped: isYes };
@@ -44,10 +44,10 @@ export class RegisterMachine implements StateMachine {
   readonly #registers = new Map<string, string>();
   readonly #onApply: (index: number, digest: number, tag: number) => void;
   #digest = 0;
-  /** What the last snapshot was made of. */
+  /** The digest at the last snapshot. */
   digestSaved = 0;
 
-  /** @param onApply told after each command, with the digest of all applied so far, and its tag */
+  /** @param onApply called after each command, with the digest so far and the command's tag */
   constructor(onApply: (index: number, digest: number, tag: number) => void) {
     this.#onApply = onApply;
   }
@@ -72,7 +72,7 @@ export class RegisterMachine implements StateMachine {
     this.digestSaved = this.#digest;
     const registers = [...this.#registers].map(([key, value]) => `${key} ${value}`);
     const bytes = encoder.encode([String(this.#digest), ...registers].join('\n'));
-    // In pieces, as a large state would come.
+    // In two pieces, like a large state.
     const half = bytes.length >> 1;
     return [bytes.slice(0, half), bytes.slice(half)];
   }

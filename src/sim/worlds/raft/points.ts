@@ -1,4 +1,4 @@
-/** The situations that a campaign of the Raft world must have been in. */
+/** The coverage points of the Raft world. */
 export const RAFT_POINTS = [
   'raft: a second leader is elected',
   'raft: a candidate is not elected',

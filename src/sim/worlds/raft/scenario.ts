@@ -1,4 +1,4 @@
-/** What a scenario of the Raft world may contain, and how one is drawn from a seed. */
+/** The schema of Raft scenarios, and their generation from a seed. */
 import { z } from 'zod';
 import {
   drawDisk,
@@ -28,40 +28,42 @@ const administration = { id: count, client: count, thinkMs: count };
 export const raftOperation = z.discriminatedUnion('kind', [
   z.strictObject({ ...register, kind: z.literal('read') }),
   z.strictObject({ ...register, kind: z.literal('write'), value }),
-  /** Sets the key where it holds `expected`; without it, where it is absent. */
+  /** Sets the key if it holds `expected`; without `expected`, if it is absent. */
   z.strictObject({ ...register, kind: z.literal('cas'), value, expected: value.optional() }),
   z.strictObject({ ...register, kind: z.literal('delete') }),
-  /** Asks the leader for these members. */
+  /** Asks the leader for this membership. */
   z.strictObject({ ...administration, kind: z.literal('change'), voters: names, learners: names }),
-  /** Asks the leader to hand over to `to`, or to whom it likes. */
+  /** Transfers the leadership to `to`, or to a peer of the leader's choice. */
   z.strictObject({ ...administration, kind: z.literal('transfer'), to: z.string().optional() }),
-  /** Proposes so many commands at once to the leader, and does not wait for them. */
+  /** Proposes `count` commands at once to the leader, and does not wait for them. */
   z.strictObject({ ...administration, kind: z.literal('burst'), count: z.int().min(1).max(100) }),
-  /** Asks a peer for a snapshot of its state. */
+  /** Makes a peer take a snapshot. */
   z.strictObject({ ...administration, kind: z.literal('snapshot'), peer: z.string() }),
 ]);
 
 export const raftOptions = z.strictObject({
-  /** The first so many peers are the voters of a new group; the others wait to be added. */
+  /** The number of initial voters; the other peers wait to be added. */
   voters: z.int().min(1).max(9),
   electionTimeoutMs: z.int().min(2),
   heartbeatIntervalMs: z.int().min(1),
   messageBytesMax: z.int().min(1),
   inflightMessagesMax: z.int().min(1),
   snapshotChunkBytes: z.int().min(1),
-  /** A peer takes a snapshot after so many entries. */
+  /** A peer takes a snapshot after this many entries. */
   snapshotEveryEntries: z.int().min(1),
   trailingEntries: count,
   segmentBytesMax: z.int().min(512),
   /** How long a client waits before it asks another peer. */
   clientTimeoutMs: z.int().min(1),
-  /** Clients stay with a peer as long as it answers; else each request goes to another one. */
+  /** Whether clients keep using a peer that answers, instead of a random one per request. */
   clientsStay: z.boolean(),
-  /** After convergence, one follower that does not hear the leader must not depose it. */
+  /**
+   * Whether to check, after convergence, that a follower cut off from the leader cannot depose it.
+   */
   provesStability: z.boolean(),
-  /** How many commands are proposed to a leader just as it is cut off: most are never committed. */
+  /** The number of commands proposed to a leader as it is isolated; most are never committed. */
   burstWhenCutOff: count.max(100),
-  /** Reads are asked of all peers around each election, beside what clients ask. */
+  /** Whether extra reads go to all peers after each election. */
   readsAtElections: z.boolean(),
 });
 
@@ -93,7 +95,7 @@ const TIMING = { warmUpMs: 3000, faultsMs: 6000, convergeMs: 60_000 } as const;
 const CLIENTS = 3;
 const OPERATIONS_A_CLIENT = 40;
 const KEYS = ['a', 'b', 'c', 'd'] as const;
-/** One client asks for nothing but changes of the group itself. */
+/** One client sends only administrative operations. */
 const ADMINISTRATOR = CLIENTS;
 const ADMINISTRATION_MAX = 10;
 
@@ -125,8 +127,8 @@ export function drawRaftScenario(seed: number, peersWished: number | undefined):
 }
 
 /**
- * Raft survives a disk that has lost entries where the others have them: one disk in a run, in a
- * group that can spare one and does not change.
+ * Raft survives a corrupt disk only if other peers have the entries. So a run keeps at most one
+ * such fault, and only in a fixed group of at least three voters.
  */
 function survivable(faults: readonly Fault[], voters: number): Fault[] {
   const isDamage = ({ kind }: Fault): boolean =>
@@ -135,7 +137,7 @@ function survivable(faults: readonly Fault[], voters: number): Fault[] {
   return faults.filter((fault) => !isDamage(fault) || (fault === first && voters >= 3));
 }
 
-/** Bounds so tight that they are met, each in some of the runs. */
+/** Each limit is set low enough to be reached in some of the runs. */
 function drawOptions(seed: number, voters: number): RaftOptions {
   const draws = new Stream(seed, 'raft: options').sequence(0);
   const isRare = (): boolean => draws.chance([1, 4]);

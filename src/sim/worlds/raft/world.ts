@@ -1,6 +1,6 @@
 /**
- * The world of Raft: peers with their real log, snapshots and transport over the simulated
- * runtime, clients with sessions, membership changes, and all oracles.
+ * The Raft world: peers with their real log, snapshots and transport on the simulated runtime,
+ * clients with sessions, membership changes, and all oracles.
  */
 import type { RaftCore } from '../../../raft/core.ts';
 import type { Effects, Input, RaftEvent } from '../../../raft/effects.ts';
@@ -29,10 +29,10 @@ import type { RaftOperation, RaftOptions, RaftScenario } from './scenario.ts';
 const CLUSTER = asClusterId('sim');
 const PORT = 7500;
 
-/** What was lost before the network became calm is sent again within this time. */
+/** Packets lost before the network became calm are retransmitted within this time. */
 const ARRIVAL_MS = 3000;
 
-/** How long a leader is watched. */
+/** How long the leader must stay stable. */
 const STABLE_ELECTION_TIMEOUTS = 6;
 
 const UNDISTURBED = {
@@ -48,10 +48,10 @@ const ORACLES: readonly Oracle[] = [
   { name: 'linearizability', promise: 'the results that clients see are linearizable' },
 ];
 
-/** One life of a peer. */
+/** One incarnation of a peer. */
 interface Running {
   readonly machine: RegisterMachine;
-  /** Once it is open. */
+  /** Set once it has opened. */
   peer: RaftPeer | undefined;
   core: RaftCore | undefined;
 }
@@ -122,18 +122,18 @@ class RaftSubject implements Subject {
     );
   }
 
-  /** A majority of every configuration that may be in force, or everyone. */
+  /** A majority of every configuration that may be in force, or all peers. */
   core(draws: Draws): readonly SimProcess[] {
     const { usable } = this.#supervisor;
     const some = usable.filter(() => draws.chance([2, 3]));
-    // A peer that has lost entries elects only who has them: that may need the others.
+    // A peer that lost entries votes only for one that has them, so all peers may be needed.
     const isDiskLost = usable.length < this.#simulation.processes.length;
     if (draws.chance([1, 2]) || this.#hasDamage || isDiskLost) return usable;
     const isIn = (peer: PeerId): boolean => some.some(({ name }) => name === peer);
     const configurations: Configuration[] = [];
     for (const process of usable) {
       const core = this.#running.get(process)?.core;
-      // One that is down may know of a configuration that nobody else does.
+      // A peer that is down may be the only one that knows of some configuration.
       if (core === undefined) return usable;
       configurations.push(core.log.configuration, core.log.configurationBefore);
     }
@@ -145,7 +145,7 @@ class RaftSubject implements Subject {
 
   healed(core: readonly SimProcess[]): void {
     this.#supervisor.healed(core);
-    // Each client does more, so that what was done before is no excuse.
+    // New operations prove that the healed group makes progress.
     for (const [number, client] of this.#clients.entries()) {
       for (const probe of probes(number)) client.add(probe);
     }
@@ -171,7 +171,7 @@ class RaftSubject implements Subject {
   }
 
   afterStep(): void {
-    // All that there is to see is seen at each step of a core, which is more often.
+    // The checks run at each step of a Raft core, which is more often.
   }
 
   ended(process: SimProcess): void {
@@ -180,7 +180,7 @@ class RaftSubject implements Subject {
     this.#simulation.note(process, process.hasPower ? 'killed' : 'power lost');
   }
 
-  /** A group that is whole keeps its leader, though one follower no longer hears it. */
+  /** Checks that a healthy group keeps its leader when one follower stops hearing from it. */
   settle(): number {
     const { options } = this.#scenario;
     const { network, processes } = this.#simulation;
@@ -268,7 +268,7 @@ class RaftSubject implements Subject {
     };
   }
 
-  /** Soon after an election, and when the leader before it may still believe to lead. */
+  /** Reads from all peers soon after an election, when the old leader may still think it leads. */
   #readEverywhere(): void {
     const draws = this.#simulation.stream('readers').sequence(this.#leaders);
     const { electionTimeoutMs } = this.#scenario.options;
@@ -362,11 +362,11 @@ class RaftSubject implements Subject {
     for (const message of effects.messages) {
       if (message.kind === 'timeoutNow') this.#handedTo.add(message.to);
     }
-    for (const event of effects.events) this.#tell(process, core, event);
+    for (const event of effects.events) this.#onEvent(process, core, event);
   }
 
-  /** Notes transitions for reports, calls out signals for faults, counts points. */
-  #tell(process: SimProcess, core: RaftCore, event: RaftEvent): void {
+  /** Records transitions for reports, emits signals for faults, and counts coverage points. */
+  #onEvent(process: SimProcess, core: RaftCore, event: RaftEvent): void {
     const simulation = this.#simulation;
     switch (event.kind) {
       case 'role':
@@ -513,10 +513,10 @@ function membersOf({ voters, votersOutgoing, learners }: Configuration): string 
   return `${from}${voters.join(' ')}${learners.length === 0 ? '' : ` (${learners.join(' ')})`}`;
 }
 
-/** What no client opens its session with. */
+/** Above the nonces of the clients' sessions. */
 const BURST_NONCE = 1_000_000;
 
-/** Ids that no drawn operation has. */
+/** Above the ids of all generated operations. */
 const PROBE_ID = 1_000_000;
 
 function probes(client: number): RegisterRequest[] {
@@ -528,7 +528,7 @@ function probes(client: number): RegisterRequest[] {
   ];
 }
 
-/** Rules to be played by in place of the right ones: historical mistakes, to prove the oracles. */
+/** Injected bugs: rules that replace the correct ones with historical bugs, to test the oracles. */
 export interface RaftMistakes {
   readonly rules?: Partial<Rules>;
   readonly sessionRules?: Partial<SessionRules>;

@@ -1,11 +1,11 @@
 /**
- * Notices a call that goes on when its time is up, by the clock of the process that it is of. It
- * holds nothing against the client for what the process itself has slept through, or was paused for.
+ * Detects a call that outlasts its timeout, on the clock of its process. Time for which the process
+ * was suspended or paused does not count.
  */
 import type { Timer, Timers } from '../../../base/runtime/index.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 
-/** Timers may be this late, and what they begin may take as long again. */
+/** The allowance for a late timer, and again for the work that it starts. */
 const LATE_MS = 100;
 
 export class Deadline {
@@ -20,7 +20,7 @@ export class Deadline {
     this.#onOverdue = onOverdue;
   }
 
-  /** From now on the call has so long. */
+  /** Restarts the deadline, `milliseconds` from now. */
   set(milliseconds: number): void {
     this.clear();
     const { heldUpUs } = this.#process;
@@ -30,12 +30,12 @@ export class Deadline {
       else this.#onOverdue();
     };
     this.#timer = this.#timers.after(milliseconds + LATE_MS, () => {
-      // A process that is slow has its timers come together.
+      // A second timer, because in a slow process overdue timers fire together.
       this.#timer = this.#timers.after(LATE_MS, check);
     });
   }
 
-  /** It is over, or waits for somebody else than the cache. */
+  /** Call when the call has ended, or waits for something other than the cache. */
   clear(): void {
     this.#timer?.cancel();
   }

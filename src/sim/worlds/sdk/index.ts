@@ -1,11 +1,11 @@
 /**
- * Services in the simulated cluster: processes that use the client as services do, and the origin
- * behind them.
+ * Services in the simulated cluster: processes that use the real SDK in front of a simulated origin
+ * database, while they and the cluster have faults.
  *
- * Reading order: `types.ts` (what they are given and what they tell), `process.ts`, `reads.ts` and
- * `origin.ts`. The world `sdk` has them in a cluster under all faults: `scenario.ts` (what may happen),
- * `judge.ts` and `deadline.ts` (what they are promised), `world.ts`, and `mutants.ts` (mistakes that it
- * must notice).
+ * Every value carries the id of its write, so the checker can compare each read with the origin's
+ * history. It checks for stale and expired values, timeouts, retry budgets and write-behind.
+ *
+ * Start with `process.ts`, `judge.ts` and `world.ts`.
  */
 export { SDK_MUTANTS } from './mutants.ts';
 export { sdkWorld } from './world.ts';

@@ -1,6 +1,6 @@
 /**
- * Judges what services were told by what the origin and the clocks know. A violation is kept until
- * the world asks for it, since it is found within promises of a process.
+ * Checks the results of services' calls against the origin's history and the clocks. A violation is
+ * found inside a process's promises, so it is stored until the world asks for it.
  */
 import type { CacheStats } from '../../../sdk/index.ts';
 import type { SimProcess } from '../../kernel/process.ts';
@@ -16,13 +16,13 @@ import type {
   ServiceSettings,
 } from './types.ts';
 
-/** The near cache's promise: see `sdk/reads/near-cache.ts`. */
+/** The near cache's limit on staleness: see `sdk/reads/near-cache.ts`. */
 const NEAR_US_MAX = 3_000_000;
-/** A replica that is further behind refuses: see `cacheNodeOptions`. */
+/** A replica with more lag refuses reads: see `cacheNodeOptions`. */
 const REPLICA_US_MAX = 5_000_000;
-/** What timers and slow clocks of a process may add to what it measures. */
+/** The allowance for late timers and slow clocks in what a process measures. */
 const SLACK = 1.3;
-/** The client's promise: a tenth of its calls is tried again, and one in twenty reads asked twice. */
+/** The client's budgets: it retries at most one call in ten, and hedges one read in twenty. */
 const RETRY_SHARE = 0.1;
 const RETRIES_SAVED = 20;
 const HEDGE_SHARE = 0.05;
@@ -34,11 +34,11 @@ export interface JudgeOptions {
   /** Cache nodes. */
   readonly nodes: readonly SimProcess[];
   readonly origin: () => Origin;
-  /** What nodes have written to a key. */
+  /** The writes that nodes have applied to a key. */
   readonly effectsOf: (key: string) => readonly Effect[];
   /**
-   * Of two services' writes behind that come closer to each other, either may be the last one: where the
-   * cache was away for both, their ages are compared over a slow network.
+   * If two services' write-behinds are closer than this, either may win: when neither could reach
+   * the cache, their ages are compared over a slow network.
    */
   readonly writesApartMs: number;
 }
@@ -47,21 +47,23 @@ export class Judge implements ServiceListener {
   violation: OracleViolation | undefined;
   readonly #options: JudgeOptions;
   readonly #loads = new Map<number, LoadRecord>();
-  /** By load: when a reader first had its value from the cache. */
+  /** By load: when a reader first got its value from the cache. */
   readonly #foundUs = new Map<number, number>();
-  /** By key: writes whose callers were told that they are done. */
+  /** By key: the acknowledged writes. */
   readonly #done = new Map<string, CallRecord[]>();
-  /** By key: the last write behind that was accepted, and not given up. */
+  /** By key: the last write-behind that was accepted, and not abandoned. */
   readonly #accepted = new Map<string, CallRecord>();
-  /** By write: all that were written behind, accepted or not. */
+  /** By write id: all write-behinds, accepted or not. */
   readonly #behind = new Map<string, CallRecord>();
-  /** Services that have ended with what they had kept to write later. */
+  /** Services that have died without a journal, and so lost their pending writes. */
   readonly #forgetful = new Set<string>();
-  /** A service has ended, perhaps before it could tell the cache what the origin has. */
+  /**
+   * Whether a service has died, perhaps before it updated the cache after a write to the origin.
+   */
   #hasEnded = false;
-  /** When a shard went to a copy that may lack what was acknowledged. */
+  /** The times of failovers, which may lose acknowledged writes. */
   readonly #failoversUs: number[] = [];
-  /** How far wall clocks of nodes have ever been apart. */
+  /** The largest skew so far between the nodes' wall clocks. */
   #wallsApartUs = 0;
 
   constructor(options: JudgeOptions) {
@@ -74,12 +76,12 @@ export class Judge implements ServiceListener {
 
   onCall(call: CallRecord): void {
     this.#options.simulation.reachable(`sdk: a call is ${call.outcome}`);
-    this.#lookAtClocks();
+    this.#recordClockSkew();
     if (call.kind === 'read' || call.kind === 'get') {
       const isNothing = call.kind === 'get' && call.outcome === 'absent';
       if (call.outcome === 'failed' || isNothing) return;
-      if (this.#accepted.has(call.key)) this.#judgeReadBehind(call);
-      else this.#judgeRead(call);
+      if (this.#accepted.has(call.key)) this.#checkReadBehind(call);
+      else this.#checkRead(call);
     } else if (call.kind === 'behind') {
       if (call.write !== undefined) this.#behind.set(call.write, call);
       if (call.outcome === 'written') this.#accept(call);
@@ -102,7 +104,7 @@ export class Judge implements ServiceListener {
     this.#failoversUs.push(this.#options.simulation.queue.nowUs);
   }
 
-  /** With its process ends what it has kept to write later, but for what is in its journal. */
+  /** A service that dies loses its pending write-behinds, unless it has a journal. */
   ended(service: string): void {
     this.#hasEnded = true;
     if (this.#options.settings.journal === true) return;
@@ -120,12 +122,12 @@ export class Judge implements ServiceListener {
     }
   }
 
-  /** Keys that were written behind. */
+  /** The keys that have an accepted write-behind. */
   get keysBehind(): string[] {
     return [...this.#accepted.keys()];
   }
 
-  /** Once nothing waits to be written. */
+  /** Call once no write is pending. */
   judgeWritesBehind(): void {
     for (const [key, call] of this.#accepted) {
       const last = this.#options.origin().history(key).at(-1)?.write ?? '';
@@ -135,7 +137,7 @@ export class Judge implements ServiceListener {
     }
   }
 
-  /** Of several services' writes the one counts that began last. */
+  /** Among writes of several services, the one that began last wins. */
   #accept(call: CallRecord): void {
     const before = this.#accepted.get(call.key);
     const isLater =
@@ -145,38 +147,41 @@ export class Judge implements ServiceListener {
     if (isLater) this.#accepted.set(call.key, call);
   }
 
-  /** Whether this write was over, or made by the same service before, when the accepted one began. */
+  /** Whether `write` had ended, or the same service had made it, before the accepted one began. */
   #isOlder(write: string, accepted: CallRecord): boolean {
     const [service] = write.split('.');
     const other = this.#behind.get(write);
-    // One that was started anew knows its earlier writes by their age alone.
+    // After a restart, a service can order its earlier writes only by their age.
     if (service === accepted.service && !this.#hasEnded) {
       if (numberOf(write) >= numberOf(accepted.write ?? '')) return false;
-      // Another service may have taken it for the newest, and brought it in place of its own.
+      // Another service may have taken it for the newest, and saved it instead of its own.
       const isShared = [...this.#behind.values()].some(
         (call) => call.key === accepted.key && call.service !== service,
       );
       return !(isShared && this.#mayHaveLostOrder(other ?? accepted));
     }
-    // Its service has ended in the middle of it.
+    // Unless it is the initial value, its service died during the call.
     if (other === undefined) return write === FIRST_WRITE;
     const { writesApartMs } = this.#options;
     const apartUs = accepted.atUs - other.endedUs;
     if (apartUs <= writesApartMs * 1000 + this.#wallsApartUs) return false;
-    // What it had sent to the origin may have come there after its end.
+    // A save that the service had sent may have reached the origin after its death.
     if (this.#forgetful.has(service)) return false;
     return !this.#mayHaveLostOrder(other);
   }
 
-  /** Whether the cache may have lost which writes came after this one: a failover may, unless a quorum has it. */
+  /**
+   * Whether the cache may have lost the order of later writes, as in a failover without quorum
+   * acks.
+   */
   #mayHaveLostOrder({ atUs }: CallRecord): boolean {
     const { settings, nodes } = this.#options;
     if (misledUntilUs(nodes) > atUs) return true;
     return settings.tenant !== 'quorum' && this.#failoversUs.some((failedUs) => failedUs >= atUs);
   }
 
-  /** What is written behind is read once the origin has it all. */
-  #judgeReadBehind({ service, key, write }: CallRecord): void {
+  /** Write-behind keys are read only after the origin has all writes. */
+  #checkReadBehind({ service, key, write }: CallRecord): void {
     const { settings, nodes } = this.#options;
     const last = this.#options.origin().history(key).at(-1)?.write;
     const mayLose = settings.tenant !== 'quorum' && this.#failoversUs.length > 0;
@@ -188,7 +193,7 @@ export class Judge implements ServiceListener {
     );
   }
 
-  #judgeRead(read: CallRecord): void {
+  #checkRead(read: CallRecord): void {
     const history = this.#options.origin().history(read.key);
     const seen = placeOf(read, history);
     const what = `${read.service} read ${read.write ?? 'nothing'} (${read.outcome}) at ${read.key}`;
@@ -204,10 +209,10 @@ export class Judge implements ServiceListener {
       this.#violated('old-value', `${what}, ${message} ${agoMs} ms before`);
       return;
     }
-    this.#judgeAge(read, what);
+    this.#checkAge(read, what);
   }
 
-  /** Whether the value may still be there though the write was done. */
+  /** Whether the read may return the older value although the write was acknowledged. */
   #isExcused(write: CallRecord, read: CallRecord): boolean {
     const { settings, nodes } = this.#options;
     const isNear = settings.nearTtlMs > 0;
@@ -216,13 +221,13 @@ export class Judge implements ServiceListener {
     const isOfReplica = settings.hedge && read.kind === 'get';
     if (isOfReplica && read.askedUs < write.endedUs + REPLICA_US_MAX * SLACK) return true;
     if (misledUntilUs(nodes) > write.atUs) return true;
-    // What was loaded later than the write was stored later, too: that no failover brings back.
+    // A value loaded after the write was also stored after it, so a failover cannot explain it.
     const load = this.#loads.get(read.load);
     if (load !== undefined && load.endedUs > write.endedUs) return false;
     return this.#failoversUs.some((atUs) => atUs >= write.atUs && atUs <= read.endedUs);
   }
 
-  #judgeAge(read: CallRecord, what: string): void {
+  #checkAge(read: CallRecord, what: string): void {
     const storedUs =
       this.#loads.get(read.load)?.endedUs ??
       this.#done.get(read.key)?.find(({ write }) => write === read.write)?.endedUs;
@@ -230,7 +235,7 @@ export class Judge implements ServiceListener {
     const { ttlMs, graceMs, timeoutMs, nearTtlMs } = this.#options.settings;
     // It may be stored as late as the client's timeout allows.
     const livesUs = (ttlMs + graceMs + timeoutMs) * 1000 * SLACK;
-    // A near cache hears that a value it got by `GET` has ended as of any other change.
+    // A near cache learns that a value from `GET` has expired only by an invalidation.
     const nearUs = nearTtlMs > 0 && read.kind === 'get' ? NEAR_US_MAX * SLACK : 0;
     const ageUs = read.askedUs - storedUs;
     const lateUs = Math.max(0, this.#filledUs(read) - storedUs - timeoutMs * 1000);
@@ -239,7 +244,9 @@ export class Judge implements ServiceListener {
     this.#violated('expired', `${what}, ${Math.round(ageUs / 1000)} ms after it was stored`);
   }
 
-  /** For how long both clocks of the reader have stood still since then: its near cache cannot know of that. */
+  /**
+   * How long both of the reader's clocks were stopped since then, which its near cache cannot see.
+   */
   #missedUs({ service, outcome }: CallRecord, sinceUs: number): number {
     if (outcome !== 'near') return 0;
     const lapses = this.#options.simulation.processNamed(service)?.clock.lapses ?? [];
@@ -249,9 +256,9 @@ export class Judge implements ServiceListener {
   }
 
   /**
-   * When a node first stored what the read's load has brought; 0: no load has. Its time begins then, which
-   * is after the client's timeout where the request was held up, or the node was. What a primary without
-   * replicas writes is not seen: that was stored when it was first found, at the latest.
+   * When a node first stored the value of the read's load; 0 if there was no load. The TTL starts
+   * then, which can be after the client's timeout if the request or the node stalled. Writes of a
+   * primary without replicas are not observed, so the first hit serves as an upper bound.
    */
   #filledUs({ key, load, outcome, endedUs }: CallRecord): number {
     if (load === 0) return 0;
@@ -261,8 +268,8 @@ export class Judge implements ServiceListener {
     return stored?.atUs ?? this.#foundUs.get(load) ?? 0;
   }
 
-  /** The time when a value ends goes from node to node, each with a wall clock of its own. */
-  #lookAtClocks(): void {
+  /** Expiry times are replicated as wall times, so clock skew between nodes can extend a TTL. */
+  #recordClockSkew(): void {
     const walls = this.#options.nodes.map(({ clock }) => clock.wallUs());
     const apartUs = Math.max(...walls) - Math.min(...walls);
     this.#wallsApartUs = Math.max(this.#wallsApartUs, apartUs);
@@ -273,7 +280,7 @@ export class Judge implements ServiceListener {
   }
 }
 
-/** The place of what was read in the order of writes; -1: the origin never had it. */
+/** The index of the value read in the key's history; -1 if the origin never had it. */
 function placeOf({ write, endedUs }: CallRecord, history: readonly AppliedWrite[]): number {
   if (write !== undefined) return history.findLastIndex((each) => each.write === write);
   return history.findLastIndex(({ value, atUs }) => value === undefined && atUs <= endedUs);

@@ -1,7 +1,6 @@
 /**
- * How the reads of a process were answered, and what it asked nodes for, as its client tells on
- * `node:diagnostics_channel`. The channels are those of the whole thread; whose message it is follows
- * from whose code runs.
+ * Observes the reads and commands of a process's client on `node:diagnostics_channel`. The channels
+ * are shared by the whole thread, so each message is attributed to the active process.
  */
 import { CHANNELS, type Messages, type ReadOutcome } from '../../../sdk/channels.ts';
 import type { SimClock } from '../../kernel/clock.ts';
@@ -20,23 +19,23 @@ export type CommandMessage = Messages['call'];
 
 export interface ClientListener {
   onRead(message: ReadMessage): void;
-  /** The same message at its end as at its beginning. */
+  /** `onCommandEnd` receives the same message object. */
   onCommand?(message: CommandMessage): void;
   onCommandEnd?(message: CommandMessage): void;
 }
 
 const listeners = new WeakMap<SimProcess, ClientListener>();
 
-/** From now on; in place of an earlier listener of the process. */
+/** Replaces any earlier listener of the process. */
 export function listenToClient(process: SimProcess, listener: ClientListener): void {
-  // Each does nothing but the first time.
-  CHANNELS.read.unsubscribe(tellRead);
-  CHANNELS.read.subscribe(tellRead);
+  // Unsubscribing first keeps one subscription, however often this is called.
+  CHANNELS.read.unsubscribe(dispatchRead);
+  CHANNELS.read.subscribe(dispatchRead);
   if (listener.onCommand !== undefined) {
-    CHANNELS.call.start.unsubscribe(tellCommand);
-    CHANNELS.call.start.subscribe(tellCommand);
-    CHANNELS.call.asyncEnd.unsubscribe(tellCommandEnd);
-    CHANNELS.call.asyncEnd.subscribe(tellCommandEnd);
+    CHANNELS.call.start.unsubscribe(dispatchCommand);
+    CHANNELS.call.start.subscribe(dispatchCommand);
+    CHANNELS.call.asyncEnd.unsubscribe(dispatchCommandEnd);
+    CHANNELS.call.asyncEnd.subscribe(dispatchCommandEnd);
   }
   listeners.set(process, listener);
 }
@@ -46,22 +45,22 @@ const listenerNow = (): ClientListener | undefined => {
   return process === undefined ? undefined : listeners.get(process);
 };
 
-// oxlint-disable typescript/no-unsafe-type-assertion -- as `sdk/channels.ts` says they are published
-const tellRead = (message: unknown): void => listenerNow()?.onRead(message as ReadMessage);
-const tellCommand = (message: unknown): void => {
+// oxlint-disable typescript/no-unsafe-type-assertion -- `sdk/channels.ts` defines the message types
+const dispatchRead = (message: unknown): void => listenerNow()?.onRead(message as ReadMessage);
+const dispatchCommand = (message: unknown): void => {
   listenerNow()?.onCommand?.(message as CommandMessage);
 };
-const tellCommandEnd = (message: unknown): void => {
+const dispatchCommandEnd = (message: unknown): void => {
   listenerNow()?.onCommandEnd?.(message as CommandMessage);
 };
 // oxlint-enable typescript/no-unsafe-type-assertion
 
-/** What clocks of a process may be off. */
+/** The allowance for clock drift. */
 const DRIFT = 1.05;
 
 /**
- * How reads of one process have ended. Who asks for a key may join a read of it that is under way, so an
- * answer may be as old as that one.
+ * The outcomes of a process's reads. A caller may join a read of the same key that is in flight, so
+ * its result can be as old as that read.
  */
 export class Flights {
   readonly #last = new Map<string, ReadMessage & { readonly askedUs: number }>();
@@ -71,12 +70,12 @@ export class Flights {
     this.#last.set(message.key, { ...message, askedUs });
   }
 
-  /** Since when the cache had been asked by the read of the key that has just ended. */
+  /** When the read of this key that has just ended first asked the cache. */
   askedUsOf(key: string): number {
     return this.#last.get(key)?.askedUs ?? Infinity;
   }
 
-  /** How the last read of the key was answered. */
+  /** The outcome of the last read of the key. */
   outcomeOf(key: string): CallOutcome {
     const message = this.#last.get(key);
     if (message?.isStale === true) return 'stale';

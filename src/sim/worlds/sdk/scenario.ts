@@ -1,4 +1,4 @@
-/** What a scenario of the cluster with services may contain, and how one is drawn from a seed. */
+/** The schema of SDK scenarios, and their generation from a seed. */
 import { z } from 'zod';
 import { drawFaults, drawPeers, type FaultProfile } from '../../runner/draw.ts';
 import { Stream } from '../../kernel/keyed-random.ts';
@@ -21,7 +21,7 @@ export const SDK_WORLD = 'sdk';
 const count = z.int().min(0);
 const share = z.number().min(0).max(1);
 
-/** `ServiceSettings`, of all services alike. */
+/** `ServiceSettings`, shared by all services. */
 const serviceSchema = z.strictObject({
   tenant: z.string(),
   reading: z.enum(['leases', 'single-flight', 'none']),
@@ -42,7 +42,7 @@ const originSchema = z.strictObject({
   latencyMs: count,
   capacity: z.int().min(1),
   failures: share,
-  /** It is down meanwhile, in milliseconds since faults may come. */
+  /** When the origin is down, in milliseconds since the start of the fault phase. */
   outages: z.array(z.strictObject({ atMs: count, forMs: count })).readonly(),
 });
 
@@ -50,9 +50,9 @@ export const sdkOptions = z.strictObject({
   ...clusterOptions.shape,
   service: serviceSchema,
   origin: originSchema,
-  /** That all services read and write, and as many that each alone writes behind. */
+  /** The number of shared keys, and of each service's write-behind keys. */
   serviceKeys: z.int().min(1),
-  /** The same keys are written behind by all services. */
+  /** Whether all services use the same write-behind keys. */
   sharesBehind: z.boolean().optional(),
 });
 
@@ -74,7 +74,7 @@ export type SdkScenario = Scenario<SdkOptions, SdkOperation>;
 export type CallOperation = z.infer<typeof callOperation>;
 
 export const isService = (name: string): boolean => name.startsWith('s');
-/** Operations of services have clients of their own. */
+/** Services have their own range of client numbers. */
 const SERVICE_CLIENT = 100;
 const serviceClient = (name: string): number => SERVICE_CLIENT + Number(name.slice(1));
 const isCall = (operation: SdkOperation): operation is CallOperation => operation.kind === 'call';
@@ -82,7 +82,7 @@ const isCall = (operation: SdkOperation): operation is CallOperation => operatio
 export const callsOf = ({ operations }: SdkScenario, name: string): CallOperation[] =>
   operations.filter(isCall).filter(({ client }) => client === serviceClient(name));
 
-/** The name under which a key's writes have one order. */
+/** The cache key of a call. Write-behind keys are separate, and by default private to a service. */
 export function keyOf(
   { call, key }: Pick<CallOperation, 'call' | 'key'>,
   service: string,
@@ -92,7 +92,7 @@ export function keyOf(
   return sharesBehind === true ? `behind:${key}` : `behind:${service}:${key}`;
 }
 
-/** What is left without services. */
+/** The scenario without its services. */
 export function clusterPart(scenario: SdkScenario): ClusterScenario {
   const {
     service: _service,
@@ -114,17 +114,17 @@ export function clusterPart(scenario: SdkScenario): ClusterScenario {
 const SERVICES_MAX = 4;
 const REPLICA_PORT = 7401;
 const CALLS_A_SERVICE = 200;
-/** Ids that nothing else has. */
+/** Above all other ids. */
 const CALL_ID = 10_000_000;
 const FAULT_ID = 400_000;
-/** So that services have faults of their own. */
+/** A seed offset, so that the services' faults are independent of the cluster's. */
 const FAULT_SEED = 0x1_0000_0000;
 const SERVICE_FAULTS = [
   ...(['cut', 'isolate', 'slowLinks', 'reset', 'halfOpen', 'crash', 'pause', 'slow'] as const),
   ...(['clock', 'sleep'] as const),
 ];
 
-/** The cluster of the same seed with one of its clients, and services beside it. */
+/** The cluster scenario of the same seed, with only one of its clients, plus services. */
 export function drawSdkScenario(seed: number, peersWished?: number): SdkScenario {
   const cluster = drawCommonScenario(seed, peersWished);
   const stream = new Stream(seed, 'sdk: services');
@@ -163,7 +163,7 @@ function drawServiceFaults(
 }
 
 function drawOptions(seed: number, { options: drawn, timing }: ClusterScenario): SdkOptions {
-  // Services may do whatever they like.
+  // Services have no quotas.
   const { quotas: _quotas, ...options } = drawn;
   const draws = new Stream(seed, 'sdk: options').sequence(0);
   const hasShortLives = draws.chance([1, 2]);
@@ -201,7 +201,7 @@ function drawOptions(seed: number, { options: drawn, timing }: ClusterScenario):
   };
 }
 
-/** How often what is done. Hedged reads need many that are quick before. */
+/** The mix of calls. Hedging starts only after many fast reads. */
 const MANY_READS = ['read', 'read', 'read', 'read', 'read', 'get'] as const;
 const MANY_GETS = ['read', 'get', 'get', 'get', 'get', 'get', 'get', 'get', 'get'] as const;
 const WRITES = ['aside', 'aside', 'through', 'behind', 'delete'] as const;
@@ -227,7 +227,7 @@ function drawCalls(
       id: CALL_ID + client * CALLS_A_SERVICE + i,
       client,
       kind: 'call',
-      // Some come together.
+      // Some calls start at the same time.
       thinkMs: draws.chance([1, 4]) ? 0 : draws.between(0, paceMs),
       key: draws.below(serviceKeys),
       call: draws.pick(draws.chance(writes) ? WRITES : hedge ? MANY_GETS : MANY_READS),

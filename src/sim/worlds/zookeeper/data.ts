@@ -1,13 +1,13 @@
 /**
- * What the members of a simulated ZooKeeper agree on: transactions in one order. Each member applies them
- * when it comes to it, and answers reads by what it has applied.
+ * The shared state of a simulated ZooKeeper: a log of committed transactions. Each member applies
+ * them with its own lag, and serves reads from what it has applied.
  */
 import type { ZooKeeperOperation } from '../../../meta/external/zookeeper-codec.ts';
 import { FAULTS } from '../../../meta/external/zookeeper-codec.ts';
 
 interface Node {
   readonly bytes: Uint8Array;
-  /** Begins at 0 again where the node was deleted and made anew. */
+  /** Restarts at 0 if the node is deleted and created again. */
   readonly version: number;
 }
 
@@ -33,7 +33,7 @@ export class ZooKeeperData {
     return this.#committed[index];
   }
 
-  /** All of them or none. */
+  /** Atomic: all operations apply, or none. */
   commit(operations: readonly ZooKeeperOperation[]): readonly Outcome[] {
     const outcomes = this.#latest.apply(operations);
     if (outcomes.every(({ fault }) => fault === FAULTS.none)) this.#committed.push(operations);

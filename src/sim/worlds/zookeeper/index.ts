@@ -1,6 +1,3 @@
-/**
- * A ZooKeeper in the simulator, reached by the program's own client: `member.ts` over `data.ts`, with
- * `requests.ts` for the bytes.
- */
+/** A simulated ZooKeeper, reached through the production client. Start with `member.ts`. */
 export { ZooKeeperData } from './data.ts';
 export { runZooKeeperMember, ZOOKEEPER_PORT } from './member.ts';

@@ -1,7 +1,7 @@
 /**
- * A member of a simulated ZooKeeper. It carries out the requests of a session in their order, and those of
- * different ones when it comes to them. A read is answered by what the member has applied, which may be old;
- * after a transaction it is at least as new as that.
+ * A member of a simulated ZooKeeper. It executes the requests of one session in order, and those of
+ * different sessions in any order. A read is served from the member's own state, which may be
+ * stale, but includes every transaction that went through this member.
  */
 import { OutputBuffer, type Connection, type Runtime } from '../../../base/runtime/index.ts';
 import { FAULTS } from '../../../meta/external/zookeeper-codec.ts';
@@ -18,7 +18,7 @@ import {
 
 export const ZOOKEEPER_PORT = 2181;
 
-/** What a member is behind the others, at most, while nobody asks it for a transaction. */
+/** The maximum lag of a member that receives no transactions. */
 const LAG_MS_MAX = 500;
 const SESSION_MS = 10_000;
 const VERSION_WORD = 'srvr';
@@ -39,7 +39,7 @@ export function runZooKeeperMember(
     within(LAG_MS_MAX, follow);
   };
   follow();
-  const carryOut = (request: Request): Uint8Array => {
+  const execute = (request: Request): Uint8Array => {
     const { xid } = request;
     if (request.kind === 'other') return encodeReply(xid, FAULTS.none);
     if (request.kind === 'read') {
@@ -61,7 +61,7 @@ export function runZooKeeperMember(
       onConnection: (connection) =>
         serve(connection, (request, done) =>
           within(delayMsMax / 2, () => {
-            const reply = carryOut(request);
+            const reply = execute(request);
             within(delayMsMax / 2, () => done(reply));
           }),
         ),
@@ -80,13 +80,13 @@ function serve(connection: Connection, handle: Handle): void {
     if (isOpen) connection.destroy();
     isOpen = false;
   };
-  const carryOutFirst = (): void => {
+  const executeFirst = (): void => {
     const [first] = waiting;
     if (first === undefined) return;
     handle(first, (reply) => {
       if (isOpen) send(connection, reply);
       waiting.shift();
-      carryOutFirst();
+      executeFirst();
     });
   };
   connection.start({
@@ -104,7 +104,7 @@ function serve(connection: Connection, handle: Handle): void {
         received = received.subarray(4 + length);
         if (hasSession) waiting.push(decodeRequest(frame));
         else send(connection, encodeSession(SESSION_MS));
-        if (hasSession && waiting.length === 1) carryOutFirst();
+        if (hasSession && waiting.length === 1) executeFirst();
         hasSession = true;
       }
     },

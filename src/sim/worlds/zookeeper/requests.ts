@@ -48,11 +48,11 @@ function decodeOperation(type: number, reader: ByteReader): ZooKeeperOperation {
   }
   const version = reader.uint32() | 0;
   if (type === TYPES.delete) return { kind: 'delete', path };
-  invariant(type === TYPES.check, 'a transaction has operations that cachectl knows');
+  invariant(type === TYPES.check, 'a transaction has an unknown operation');
   return { kind: 'check', path, version };
 }
 
-/** A session, which lasts for as long as was asked for. */
+/** The reply that opens a session with the given timeout. */
 export function encodeSession(timeoutMs: number): Uint8Array {
   const writer = new ByteWriter();
   writer.uint32(0);
@@ -103,7 +103,7 @@ function writeHeader(writer: ByteWriter, type: number, isLast: boolean): void {
   writer.uint32(-1);
 }
 
-/** 68 bytes, of which cachectl reads the version. */
+/** A `Stat` of 68 bytes, of which cachectl reads only the version. */
 function writeStat(writer: ByteWriter, version: number): void {
   for (let number = 0; number < 17; number++) writer.uint32(number === 8 ? version : 0);
 }
