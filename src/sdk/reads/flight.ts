@@ -52,6 +52,8 @@ export class Flight {
   /** Whether the result came from the cache. */
   isHit = false;
   isStale = false;
+  /** Queries sent to the cache. Each counts only after the synchronous code that started it. */
+  queries = 0;
   readonly #host: FlightHost;
   readonly #options: FillOptions<unknown>;
   readonly #fill: Fill<Payload>;
@@ -109,9 +111,7 @@ export class Flight {
 
   async #checkOutdated(): Promise<boolean> {
     // A load without a token proves nothing. Its result is shared only while the cache is down.
-    if (this.#tokenCheck === undefined) {
-      return !this.isHit && (await this.#host.values.isReachable(this.key));
-    }
+    if (this.#tokenCheck === undefined) return this.#host.values.isReachable(this.key);
     const [isTokenValid, areTagsCurrent] = await Promise.all([
       this.#tokenCheck,
       this.#host.values.tags.areCurrent(this.#tags).catch(() => false),
@@ -229,6 +229,7 @@ export class Flight {
   async #find(): Promise<FillInput<Payload>> {
     const { key, settings } = this;
     const { values, loading, saving } = this.#host;
+    queueMicrotask(() => this.queries++);
     const finding = values.leases.get(key, {
       graceMs: settings.graceMs,
       windowMs: this.#windowMs(),

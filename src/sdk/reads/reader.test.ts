@@ -434,3 +434,50 @@ test('one client loads for all after a tag was invalidated', async () => {
     await settled(world, clients[round].invalidateTags(['t']));
   }
 });
+
+const CACHED_STATES = {
+  hit: { value: 'old', options: { ttl: '1m' } },
+  absent: { value: undefined, options: { negativeTtl: '1m' } },
+  stale: { value: 'old', options: { ttl: '10ms', grace: '1m', softTimeout: '50ms' } },
+} as const;
+
+test.each(
+  Object.entries(CACHED_STATES).flatMap(([state, cached]) =>
+    ['key', 'tag'].map((target) => ({ state, target, ...cached })),
+  ),
+)(
+  'a read after another client invalidated the $target shares no earlier $state reply',
+  async ({ target, value, options }) => {
+    const world = createWorld();
+    const connections: Connection[] = [];
+    const network: ClientRuntime['network'] = {
+      connect: (address, { onConnect, onError }) =>
+        world.runtime.network.connect(address, {
+          onConnect: (connection) => {
+            connections.push(connection);
+            onConnect(connection);
+          },
+          onError,
+        }),
+    };
+    const reader = await settled(world, CacheClient.connect({ ...world.runtime, network }, SEEDS));
+    const writer = await settled(world, CacheClient.connect(world.runtime, SEEDS));
+    const read = (source: string | undefined) =>
+      reader.getOrSet({
+        ...{ key: 'k', tags: ['t'], ...options },
+        load: () => answerAfter(world, 100, () => source),
+      });
+    await settled(world, read(value));
+    await pass(world, 20);
+
+    for (const connection of connections) connection.pause();
+    const before = read(value);
+    await pass(world, 5);
+    const invalidation = target === 'key' ? writer.delete('k') : writer.invalidateTags(['t']);
+    await settled<unknown>(world, invalidation);
+    const after = [read('new'), read('new')];
+    for (const connection of connections) connection.resume();
+
+    expect(await settled(world, Promise.all([before, ...after]))).toEqual([value, 'new', 'new']);
+  },
+);

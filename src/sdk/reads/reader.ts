@@ -96,10 +96,14 @@ export class Reader {
   ): Promise<unknown> {
     if (this.#isClosed) throw closedError();
     let flight = this.#join(key, options, settings, onAsked);
-    // Another process may have invalidated the key between the start of that load and this call.
-    const isLate = flight.hasBegunLoading;
+    const { queries, hasBegunLoading } = flight;
     let payload = await resultOf(flight, options.signal);
-    if (isLate && (await flight.isOutdated()) && !this.#isClosed) {
+    // A query or load that began before this call may have missed another process's invalidation.
+    // The next flight begins after this call, so one more is enough, and late callers share it.
+    const isSuspect = flight.isHit
+      ? flight.queries === queries
+      : hasBegunLoading && (await flight.isOutdated());
+    if (isSuspect && !this.#isClosed) {
       flight = this.#join(key, options, settings, undefined);
       payload = await resultOf(flight, options.signal);
     }
