@@ -81,6 +81,8 @@ export interface MetaPeerOptions {
   readonly name: string;
   /** The cachectl version, reported in the peer's identity. */
   readonly version?: string;
+  /** Its zone and machine, if configured. Reported in its identity, for `sim capture`. */
+  readonly location?: { readonly zone: string | undefined; readonly machine: string | undefined };
   /** The group's name. Connections and data from another group are refused. */
   readonly cluster: string;
   readonly listen: Address;
@@ -519,6 +521,7 @@ export class MetaPeer {
       const body = {
         ...this.#membership.identity(),
         ...versioned,
+        ...this.#options.location,
         featureVersion: FEATURE_VERSION,
         certificate: certificateDatesOf(this.runtime.network.tls),
       };

@@ -62,6 +62,12 @@ spec:
             - name: CACHECTL_PEERS
               value: >-
                 cachectl-meta-0=cachectl-meta-0.cachectl-meta:7500,cachectl-meta-1=cachectl-meta-1.cachectl-meta:7500,cachectl-meta-2=cachectl-meta-2.cachectl-meta:7500
+            # For cachectl sim capture.
+            - name: CACHECTL_MACHINE
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
+            - name: CACHECTL_ZONE
+              valueFrom:
+                { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - { name: CACHECTL_DATA_DIR, value: /data }
             - { name: CACHECTL_HTTP, value: '0.0.0.0:7580' }
             - { name: CACHECTL_INITIAL_NODES, value: '3' }

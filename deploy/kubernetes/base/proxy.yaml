@@ -52,6 +52,12 @@ spec:
                 name: CACHECTL_META,
                 value: 'cachectl-meta-0.cachectl-meta:7500,cachectl-meta-1.cachectl-meta:7500,cachectl-meta-2.cachectl-meta:7500',
               }
+            # For cachectl sim capture.
+            - name: CACHECTL_MACHINE
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
+            - name: CACHECTL_ZONE
+              valueFrom:
+                { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - { name: CACHECTL_MAX_INPUT, value: 64mb }
             - { name: CACHECTL_MAX_UNREAD, value: 64mb }
             - { name: CACHECTL_HTTP, value: '0.0.0.0:7680' }

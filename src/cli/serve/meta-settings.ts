@@ -59,6 +59,16 @@ export const metaSettings = {
       'interfaces for a host name), or 127.0.0.1:7500.',
   ),
   http: setting(address, undefined, 'Address of the HTTP API and the console. Default: disabled.'),
+  zone: setting(
+    nodeSettings.zone.kind,
+    undefined,
+    'Availability zone of the peer, for `sim capture`. Default: that of a node on the same host.',
+  ),
+  machine: setting(
+    nodeSettings.machine.kind,
+    undefined,
+    'Machine of the peer, for `sim capture`. Default: that of a node on the same host.',
+  ),
   peers: setting(
     peers,
     undefined,

@@ -15,7 +15,6 @@ const {
   'data-dir': _dataDirectory,
   'max-downtime': _maxDowntime,
   weight: _weight,
-  machine: _machine,
   'announce-replication-port': _announceReplicationPort,
   'replication-port': _replicationPort,
   'replica-port': _replicaPort,
@@ -56,6 +55,7 @@ export const proxySettings = {
   ),
   meta: { ...nodeSettings.meta, summary: 'Meta peers of the cluster.' },
   zone: { ...nodeSettings.zone, summary: 'Availability zone of the proxy.' },
+  machine: { ...nodeSettings.machine, summary: 'Machine of the proxy. Default: the host name.' },
 };
 
 export type ProxySettingValues = Values<typeof proxySettings>;

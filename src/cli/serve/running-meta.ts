@@ -98,6 +98,7 @@ export function metaOptionsOf(values: MetaSettingValues, version: string): MetaP
   return {
     name,
     version,
+    location: { zone: values.zone, machine: values.machine },
     listen,
     token,
     joinToken,
