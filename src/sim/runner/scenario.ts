@@ -45,6 +45,8 @@ const disk = z.strictObject({
 const peer = z.strictObject({
   name: z.string().regex(/^[a-z][a-z0-9-]{0,30}$/, 'a name is a to z, 0 to 9 and -, at most 31'),
   zone: z.string(),
+  /** The machine that a node reports for placement. Default: its name. */
+  machine: z.string().optional(),
   driftPpm,
   clockOffsetUs: microseconds,
   timerLatenessUsMax: microseconds,

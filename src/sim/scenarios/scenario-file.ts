@@ -150,9 +150,10 @@ function becalm(scenario: Scenario): Scenario {
   const still = { shape: 'uniform', minUs: 500, spreadUs: 500 } as const;
   return {
     ...scenario,
-    peers: scenario.peers.map(({ name, zone }) => ({
+    peers: scenario.peers.map(({ name, zone, machine }) => ({
       name,
       zone,
+      ...(machine !== undefined && { machine }),
       driftPpm: 0,
       clockOffsetUs: 0,
       timerLatenessUsMax: 0,

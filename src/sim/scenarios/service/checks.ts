@@ -1,9 +1,11 @@
 /** Semantic checks of a scenario whose fields are individually valid. */
 import { CachectlError } from '../../../model/errors.ts';
+import { hasFeature } from '../../../model/features.ts';
 import { checkedGuardrail } from '../../../model/guardrail.ts';
 import { liveSettingFault } from '../../../model/live-settings.ts';
 import { formatDuration, formatSize } from '../../../model/quantities.ts';
 import { DEFAULT_NAMESPACE, DEFAULT_TENANT } from '../../../model/tenant.ts';
+import { LEASE_RANGE_MS } from '../../../model/timing.ts';
 import { isNode, isProxy } from '../../worlds/cluster/scenario.ts';
 import { parseExpectation, WHOLE } from './expectation.ts';
 import { LIMITS } from './limits.ts';
@@ -18,6 +20,7 @@ const MIB = 1024 * KIB;
 /** Yields the problems in file order. */
 export function* problemsOf(service: ServiceFile): Generator<Problem> {
   yield* topologyProblems(service);
+  yield* placementProblems(service);
   for (const [name, tenant] of Object.entries(service.tenants)) yield* tenantProblems(name, tenant);
   yield* trafficProblems(service);
   for (const [i, step] of service.timeline.entries()) {
@@ -48,6 +51,27 @@ function* topologyProblems({ cluster, lasts }: ServiceFile): Generator<Problem> 
   if (lasts < lastsMsMin || lasts > lastsMsMax) {
     const range = `${formatDuration(lastsMsMin)} and ${formatDuration(lastsMsMax)}`;
     yield { path: ['lasts'], words: `must be between ${range}, the limits of a scenario` };
+  }
+}
+
+function* placementProblems(service: ServiceFile): Generator<Problem> {
+  const { zones, lease, featureVersion } = service.cluster;
+  const all = members(service);
+  for (const { name, zone, machine } of all) {
+    const path = ['cluster', 'placement', name];
+    yield* unknown([...path, 'zone'], 'zone', zone, zones);
+    const first = all.find((other) => other.machine === machine);
+    if (first === undefined || first.zone === zone) continue;
+    const words = `is in zone ${zone}, but shares its machine with ${first.name} in zone ${first.zone}`;
+    yield { path, words };
+  }
+  if (lease === undefined) return;
+  const path = ['cluster', 'lease'];
+  const { min, max } = LEASE_RANGE_MS;
+  if (lease < min || lease > max) {
+    yield { path, words: `must be between ${formatDuration(min)} and ${formatDuration(max)}` };
+  } else if (!hasFeature(featureVersion, 'leaseLength')) {
+    yield { path, words: `cannot be set at feature version ${featureVersion}` };
   }
 }
 
@@ -129,6 +153,9 @@ function* stepProblems(service: ServiceFile, step: Step): Generator<Problem> {
     case 'remove':
       yield* whoProblems(service, 'node', step.node);
       break;
+    case 'transfer-leader':
+      yield* whoProblems(service, 'to', step.to);
+      break;
     case 'failover':
       if (step.shard >= cluster.shards)
         yield { path: ['shard'], words: `must be between 0 and ${cluster.shards - 1}` };
@@ -165,6 +192,7 @@ function* whoProblems(
   const known = members(service).map(({ name }) => name);
   const choices = new Map([
     ['zone', cluster.zones],
+    ['machine', [...new Set(members(service).map(({ machine }) => machine))]],
     ['traffic', Object.keys(traffic)],
     ['producers', Object.keys(queues)],
     ['workers', Object.keys(queues)],

@@ -229,7 +229,8 @@ export class Clients {
         const [atUs, tookUs] = [sinceBeginUs(startUs), this.#nowUs() - startUs];
         const shard = shardOfKey(key, service.cluster.shards, home);
         const isAnswered = error === undefined || isRefusal(error);
-        recorder.commands.push({ group, tenant, atUs, tookUs, shard, isAnswered });
+        const message = error instanceof Error ? error.message : undefined;
+        recorder.commands.push({ group, tenant, atUs, tookUs, shard, isAnswered, error: message });
         health.observe({
           client: process.name,
           series,
@@ -237,7 +238,7 @@ export class Clients {
           calledAtUs: startUs,
           isProxied: workload.via === 'proxies',
           mayQueue: true,
-          error: error instanceof Error ? error.message : undefined,
+          error: message,
         });
       },
     };

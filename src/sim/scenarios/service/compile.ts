@@ -71,17 +71,28 @@ export function compile({ service, raw }: ReadServiceFile, seed: number): Servic
         atMs: step.at,
       })),
     ),
-    operations: service.timeline.flatMap((step, i) =>
-      (STEPS.get(step.do)?.operations?.(step, names) ?? []).map(
-        ({ afterMs = 0, ...doing }, part): ServiceOperation => ({
-          ...doing,
-          id: i * PARTS_MAX + part,
-          client: 0,
-          atMs: step.at + afterMs,
-        }),
+    operations: [
+      ...leaseChange(service),
+      ...service.timeline.flatMap((step, i) =>
+        (STEPS.get(step.do)?.operations?.(step, names) ?? []).map(
+          ({ afterMs = 0, ...doing }, part): ServiceOperation => ({
+            ...doing,
+            id: i * PARTS_MAX + part,
+            client: 0,
+            atMs: step.at + afterMs,
+          }),
+        ),
       ),
-    ),
+    ],
   };
+}
+
+function leaseChange({ cluster: { lease }, timeline }: ServiceFile): ServiceOperation[] {
+  if (lease === undefined) return [];
+  const id = timeline.length * PARTS_MAX;
+  return [
+    { kind: 'ask', method: 'meta.set-lease', body: { leaseMs: lease }, id, client: 0, atMs: 0 },
+  ];
 }
 
 export const WATCHER = /^c\d+$/;
@@ -95,8 +106,10 @@ function peersOf(service: ServiceFile, seed: number): PeerSettings[] {
     { name: OPERATOR, zone: NO_ZONE },
     ...clientsOf(service).map(({ name, zone = NO_ZONE }) => ({ name, zone })),
   ];
+  const { placement } = service.cluster;
   return names.map(({ name, zone }, i) => ({
     name,
+    ...(placement[name]?.machine !== undefined && { machine: placement[name].machine }),
     zone: service.cluster.tellsZones ? zone : NO_ZONE,
     driftPpm: stream.between(-DRIFT_PPM, DRIFT_PPM, i),
     clockOffsetUs: stream.between(0, 1_000_000, i, 1),

@@ -44,7 +44,9 @@ export class Operator {
 
   ask(operation: Asked, triesLeft = TRIES_MAX): void {
     if (operation.kind === 'ask') {
-      this.#call(operation.method, operation.body, () => this.#again(operation, triesLeft));
+      // A transfer to the current leader is refused. A retry would undo a later election.
+      const retries = operation.method === 'meta.transfer-leader' ? 0 : triesLeft;
+      this.#call(operation.method, operation.body, () => this.#again(operation, retries));
       return;
     }
     this.#call(

@@ -30,6 +30,8 @@ export interface RecordedCommand {
   readonly tookUs: number;
   /** Whether the shard replied. A rejection counts as a reply. */
   readonly isAnswered: boolean;
+  /** The error message, if it failed or was rejected. */
+  readonly error?: string | undefined;
 }
 
 export interface RecordedLoad {

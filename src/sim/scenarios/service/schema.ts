@@ -14,6 +14,8 @@ export const SERVICE_FILE_VERSION = 2;
 
 const zones = z.array(nameSchema).min(1).max(LIMITS.zones, pastLimit(LIMITS.zones, 'zones'));
 
+const place = z.strictObject({ zone: nameSchema.optional(), machine: nameSchema.optional() });
+
 const cluster = z.strictObject({
   peers: about(
     z.union([z.literal(1), z.literal(3), z.literal(5)], { error: 'is 1, 3 or 5' }),
@@ -26,6 +28,10 @@ const cluster = z.strictObject({
     'b',
     'c',
   ]),
+  placement: about(
+    z.record(z.string().regex(/^[mnx][1-9]\d?$/, "must be a name such as 'n1'"), place),
+    'The `zone` and `machine` of meta peers, nodes and proxies, such as { x1: { zone: b, machine: h1 } }. Default: round-robin zones, and a machine each.',
+  ).default({}),
   zoneLatency: about(
     duration,
     'One-way latency added between processes in different zones.',
@@ -41,6 +47,10 @@ const cluster = z.strictObject({
     size,
     'Size of the replication backlog that a primary keeps for disconnected replicas.',
   ).prefault('1mb'),
+  lease: about(
+    duration,
+    "Length of the nodes' leases from the start of the traffic, as set by `meta set-lease`. Default: 1s.",
+  ).optional(),
   featureVersion: about(
     z.int().min(FIRST_FEATURE_VERSION).max(FEATURE_VERSION),
     'Cluster feature version. At 1, nodes stop serving when there is no meta leader.',

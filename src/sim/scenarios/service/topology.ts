@@ -8,6 +8,8 @@ type Topology = Pick<ServiceFile, 'cluster' | 'timeline' | 'traffic' | 'queues'>
 export interface Member {
   readonly name: string;
   readonly zone: string;
+  /** Its own name, unless the scenario places it on a machine. */
+  readonly machine: string;
 }
 
 /** A process of a traffic group or of a queue. */
@@ -28,17 +30,19 @@ const PREFIXES = { traffic: 's', producers: 'p', workers: 'w' } as const;
 export function members({ cluster, timeline }: Pick<Topology, 'cluster' | 'timeline'>): Member[] {
   const late = timeline.filter((step) => step.do === 'add-node').length;
   return [
-    ...numbered('m', cluster.peers, cluster.zones),
-    ...numbered('n', cluster.nodes + late, cluster.zones),
-    ...numbered('x', cluster.proxies, cluster.zones),
+    ...numbered('m', cluster.peers, cluster),
+    ...numbered('n', cluster.nodes + late, cluster),
+    ...numbered('x', cluster.proxies, cluster),
   ];
 }
 
-function numbered(letter: string, many: number, zones: readonly string[]): Member[] {
-  return Array.from({ length: many }, (_, i) => ({
-    name: `${letter}${i + 1}`,
-    zone: zones[i % zones.length],
-  }));
+function numbered(letter: string, many: number, cluster: Topology['cluster']): Member[] {
+  const { zones, placement } = cluster;
+  return Array.from({ length: many }, (_, i) => {
+    const name = `${letter}${i + 1}`;
+    const { zone = zones[i % zones.length], machine = name } = placement[name] ?? {};
+    return { name, zone, machine };
+  });
 }
 
 export function clientsOf({ traffic, queues }: Pick<Topology, 'traffic' | 'queues'>): Client[] {
@@ -79,7 +83,8 @@ export function namesOf(service: Topology, who: string | readonly string[]): str
       ({ zone }) => zone !== undefined && `zone:${zone}` === selector,
     );
     const inRole = clients.filter(({ role, of }) => `${role}:${of}` === selector);
-    return [...inZone, ...inRole].map(({ name }) => name);
+    const onMachine = started.filter(({ machine }) => `machine:${machine}` === selector);
+    return [...inZone, ...onMachine, ...inRole].map(({ name }) => name);
   });
   return [...new Set(names)];
 }

@@ -124,7 +124,7 @@ export function cacheNodeOptions(
       name,
       zone,
       weight: 1,
-      machine: name,
+      machine: peers.find((peer) => peer.name === name)?.machine ?? name,
       announceHost: name,
       replicationPort: REPLICATION_PORT,
       version: '0',

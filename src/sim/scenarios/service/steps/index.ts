@@ -18,6 +18,7 @@ import {
   addNode,
   drain,
   failover,
+  transferLeader,
   rebalance,
   remove,
   stop,
@@ -32,7 +33,7 @@ import type { AnyStep } from './step.ts';
 
 const table = [
   ...[crash, stop, pause, sleep, isolate, partition, slowNetwork, slowNode, slowDisk, fullDisk],
-  ...[addNode, drain, undrain, remove, rebalance, failover],
+  ...[addNode, drain, undrain, remove, rebalance, failover, transferLeader],
   ...[tenant, config, expire, burst, origin],
 ] as const;
 const [first, ...others] = table.map(({ schema }) => schema);

@@ -75,6 +75,13 @@ export const failover = stepKind({
   draw: ({ fc, shards }) => ({ shard: fc.integer({ min: 0, max: shards - 1 }) }),
 });
 
+export const transferLeader = stepKind({
+  do: 'transfer-leader',
+  about: 'A meta peer becomes the leader, unless it already is.',
+  fields: { to: z.string().regex(/^m[1-5]$/, "must be a meta peer such as 'm1'") },
+  operations: ({ to }) => ask('meta.transfer-leader', { to }),
+});
+
 export const tenant = stepKind({
   do: 'tenant',
   about: "A tenant's limits change.",
