@@ -1,84 +1,83 @@
+/**
+ * The tests run in three phases, each after the one before has ended, so that a test on the real clock
+ * never competes with one that only computes. The path of a file decides its phase.
+ */
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { LongestFirst } from './scripts/test-order.ts';
+import { ALL_TAG, IS_ALL } from './test/harness/effort.ts';
 
-// Some tests compute for seconds; a machine that does other work as well takes many times that.
-const patience = {
-  testTimeout: 300_000,
-  hookTimeout: 300_000,
-  expect: { poll: { timeout: 60_000 } },
-};
-const setupFiles = ['scripts/test-seed.ts'];
-/** Tests of the client start servers, too. */
+type Options = NonNullable<TestProjectInlineConfiguration['test']>;
+
+const cores = availableParallelism();
 const globalSetup = 'scripts/test-program.ts';
-const shared = {
-  // With more process tests at once, nodes would miss their leases, which last a second.
-  maxWorkers: 3,
-  // A process for each file would spend a third of the time on loading the same modules.
-  isolate: false,
-  // Node.js loads the sources itself. Vite's loader makes each import a getter, which slows hot loops.
-  experimental: { viteModuleRunner: false, nodeLoader: false },
-  globalSetup,
-  setupFiles,
-  ...patience,
-};
+const CHECKS = 'scripts/checks.test.ts';
+const besideSources = (kind: string) => `{src,scripts,bench}/**/*${kind}.test.ts`;
 
-// What processes remember of those before them is none of the user's here.
+/** Deterministic and CPU-bound. */
+const COMPUTE = { sequence: { groupOrder: 0 }, maxWorkers: cores } satisfies Options;
+/** Real sockets and processes. These tests also wait, so there is one more worker than cores. */
+const PROCESSES = {
+  sequence: { groupOrder: 1 },
+  maxWorkers: Math.min(cores + 1, 8),
+  globalSetup,
+} satisfies Options;
+/** One file at a time, in a process of its own, with the real lease. */
+const TIMING = {
+  sequence: { groupOrder: 2 },
+  maxWorkers: 1,
+  isolate: true,
+  globalSetup,
+} satisfies Options;
+
+const project = (name: string, phase: Options, options: Options) => ({
+  test: {
+    name,
+    // A process for each file would spend a third of the time on loading the same modules.
+    isolate: false,
+    // Node.js loads the sources itself. Vite's loader makes each import a getter, which slows hot loops.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    setupFiles: ['scripts/test-seed.ts'],
+    // Some tests compute for seconds, and many times as long on a busy machine.
+    testTimeout: 300_000,
+    hookTimeout: 300_000,
+    expect: { poll: { timeout: 60_000 } },
+    ...phase,
+    ...options,
+  },
+});
+
+// Keeps the state files of started processes out of the user's home.
 process.env['XDG_STATE_HOME'] = join(import.meta.dirname, '.cache/state');
 
 export default defineConfig({
   test: {
+    // In the order in which they start.
     projects: [
-      {
-        // The only project of `npm test -- --quick`.
-        test: {
-          name: 'unit',
-          include: ['{src,scripts,bench}/**/*.test.ts'],
-          exclude: ['src/sim/**', '**/*.slow.test.ts'],
-          ...shared,
-        },
-      },
-      {
-        test: {
-          name: 'slow',
-          include: ['{src,scripts,bench}/**/*.slow.test.ts'],
-          exclude: ['src/sim/**'],
-          ...shared,
-        },
-      },
-      {
-        test: {
-          name: 'simulation',
-          include: ['src/sim/**/*.test.ts'],
-          // The garbage collector settings of `cachectl sim run`, explained in bin/cachectl.js.
-          execArgv: [
-            '--min-semi-space-size=64',
-            '--max-semi-space-size=64',
-            '--external-memory-accounted-in-global-limit',
-          ],
-          ...shared,
-        },
-      },
-      {
-        test: {
-          name: 'processes',
-          include: ['test/**/*.test.ts'],
-          exclude: ['test/timing/sketch-memory.test.ts'],
-          ...shared,
-        },
-      },
-      {
-        // What looks at its whole process.
-        test: {
-          name: 'alone',
-          include: ['test/timing/sketch-memory.test.ts'],
-          maxWorkers: 1,
-          sequence: { groupOrder: 1 },
-          setupFiles,
-          ...patience,
-        },
-      },
+      project('checks', COMPUTE, { include: [CHECKS] }),
+      project('simulation', COMPUTE, {
+        include: ['src/sim/**/*.test.ts'],
+        exclude: [besideSources('.io')],
+        // The garbage collector settings of `cachectl sim run`, explained in bin/cachectl.js.
+        execArgv: [
+          '--min-semi-space-size=64',
+          '--max-semi-space-size=64',
+          '--external-memory-accounted-in-global-limit',
+        ],
+      }),
+      project('slow', COMPUTE, { include: [besideSources('.slow')], exclude: ['src/sim/**'] }),
+      project('unit', COMPUTE, {
+        include: [besideSources('')],
+        exclude: [CHECKS, 'src/sim/**', besideSources('.{slow,io}')],
+      }),
+      project('processes', PROCESSES, {
+        include: ['test/**/*.test.ts', besideSources('.io')],
+        exclude: ['test/timing/**', ...(IS_ALL ? [] : ['test/external/**'])],
+      }),
+      project('timing', TIMING, { include: ['test/timing/**/*.test.ts'] }),
     ],
+    ...(IS_ALL ? {} : { testNamePattern: `^(?!.*${ALL_TAG})` }),
     sequence: { sequencer: LongestFirst },
   },
 });

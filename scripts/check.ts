@@ -1,7 +1,11 @@
-/**
- * `npm run check`: everything about the code that can be known without running it. Ends with 1
- * where any of it fails; all of it runs all the same.
- */
-import { runChecks } from './checks.ts';
+/** `npm run check`: runs every static check, and exits with 1 if any fails. */
+import { CHECKS, runCheck } from './checks.ts';
 
-process.exitCode = (await runChecks()).failed.length === 0 ? 0 : 1;
+for (const check of CHECKS) {
+  const startedMs = performance.now();
+  const colors = process.stdout.isTTY ? { FORCE_COLOR: '1' } : {};
+  const { isOk, findings } = await runCheck(check, colors);
+  const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
+  console.log(`${findings}check: ${check.name} ${isOk ? 'ok' : 'FAILED'} (${seconds} s)`);
+  if (!isOk) process.exitCode = 1;
+}

@@ -48,6 +48,7 @@ const vitest = await createVitest(
     maxWorkers: 1,
     testTimeout: TEST_MS_MAX,
     include: ['{src,scripts,bench}/**/*.test.ts'],
+    exclude: ['scripts/checks.test.ts'],
   },
   {
     plugins: [

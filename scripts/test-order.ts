@@ -1,17 +1,21 @@
 /**
- * Orders test files by kind. Process tests come first, because their nodes would miss their leases
- * next to simulations. Unit tests come last, because short files keep all workers busy until the end.
- * Within a kind, Vitest starts with the files that were slowest in the last run, or else the largest.
+ * Starts the long test files of each phase first, so that short ones keep all workers busy until its
+ * end. Within a kind, Vitest starts with the files that were slowest in the last run, or else the largest.
  */
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-const PROJECTS = ['processes', 'simulation', 'slow', 'unit'];
+const PROJECTS = ['checks', 'simulation', 'slow', 'unit', 'processes', 'timing'];
+/** The longest come last in this list. */
+const LONG = ['/test/processes/', '/test/external/', '/test/differential/', '/test/conformance/'];
 
-const placeOf = ({ project }: TestSpecification): number => PROJECTS.indexOf(project.name);
+const projectRank = ({ project }: TestSpecification): number => PROJECTS.indexOf(project.name);
+const lengthRank = ({ moduleId }: TestSpecification): number =>
+  LONG.findIndex((folder) => moduleId.includes(folder));
 
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const sorted = await super.sort(files);
-    return sorted.toSorted((one, other) => placeOf(one) - placeOf(other));
+    return (await super.sort(files)).toSorted(
+      (one, other) => projectRank(one) - projectRank(other) || lengthRank(other) - lengthRank(one),
+    );
   }
 }

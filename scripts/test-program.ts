@@ -1,6 +1,6 @@
 /**
- * What tests and measurements of real processes start: the program as a package has it. Made anew
- * where a source has changed since.
+ * The one build that tests and benchmarks start: the program as it is in a package. It is rebuilt
+ * when a source has changed.
  */
 import { cpSync, globSync, mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,8 +24,13 @@ function isStale(): boolean {
   );
 }
 
+/** Child processes inherit it, so they do not replace the build while tests are using it. */
+const BUILT = 'CACHECTL_TEST_BUILT';
+
 export async function setup(): Promise<void> {
-  if (!isStale()) return;
+  const isCurrent = process.env[BUILT] === installed || !isStale();
+  process.env[BUILT] = installed;
+  if (isCurrent) return;
   rmSync(installed, { recursive: true, force: true });
   mkdirSync(installed, { recursive: true });
   for (const path of ['bin', 'package.json']) {

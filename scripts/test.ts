@@ -1,34 +1,65 @@
 /**
- * `npm test`: the static checks, and beside them every test. `npm test -- PART…` runs only the test files
- * whose path has one of the parts in it. `--quick` leaves out all but the unit tests.
- * The last line says how much passed and failed.
+ * `npm test`: the static checks and the tests that fit the time budget. The last line has the totals.
+ *
+ * - `--quick`: only the static checks and the unit tests.
+ * - `--all`: also the long searches and the tests of optional programs.
+ * - `PART… [-t NAME]`: all tests whose path contains one of the parts, and whose title matches NAME.
  */
 import { relative } from 'node:path';
+import { parseArgs } from 'node:util';
 import { startVitest, type TestModule } from 'vitest/node';
-import { runChecks } from './checks.ts';
 
 /** A test that loops for ever cannot be stopped from within; the run as a whole can. */
 const TESTS_MS_MAX = 75 * 60_000;
 
 const SLOWEST_SHOWN = 10;
+/** By `groupOrder` in vitest.config.ts. */
+const PHASES = ['compute', 'processes', 'timing'];
 
-const args = process.argv.slice(2);
-const isQuick = args.includes('--quick');
-const parts = args.filter((arg) => arg !== '--quick');
+function readArguments() {
+  try {
+    return parseArgs({
+      allowPositionals: true,
+      options: {
+        quick: { type: 'boolean', default: false },
+        all: { type: 'boolean', default: false },
+        name: { type: 'string', short: 't' },
+      },
+    });
+  } catch (error) {
+    console.error(`${String(error)}\nUsage: npm test -- [--quick] [--all] [PART…] [-t NAME]`);
+    return process.exit(2);
+  }
+}
+
+const { values: flags, positionals: parts } = readArguments();
+const isSelection = parts.length > 0 || flags.name !== undefined;
+process.env['CACHECTL_TEST_ALL'] ??= flags.all || isSelection ? 'yes' : 'no';
+// It reads that variable when it is loaded.
+const { ALL_TAG, IS_ALL } = await import('../test/harness/effort.ts');
+
 const durations: Array<{ path: string; seconds: number }> = [];
-const total = { passed: 0, failed: 0, skipped: 0 };
-const checks = parts.length === 0 ? runChecks(true) : undefined;
+/** When each phase ended, in seconds since the start. */
+const phaseEnds = new Map<string, number>();
+const total = { passed: 0, failed: 0, skipped: 0, leftToAll: 0 };
 
-function printSlowest(): void {
+function printTimes(): void {
   if (durations.length <= 1) return;
   const slowest = durations.toSorted((one, other) => other.seconds - one.seconds);
   console.log('\nSlowest files:');
   for (const { path, seconds } of slowest.slice(0, SLOWEST_SHOWN)) {
     console.log(`${seconds.toFixed(1).padStart(7)} s  ${relative(process.cwd(), path)}`);
   }
+  const ends = Array.from(phaseEnds, ([phase, seconds]) => `${phase} ${seconds.toFixed(0)} s`);
+  console.log(`Phases ended after: ${ends.join(', ')}`);
 }
 
 function finish(): never {
+  if (total.leftToAll > 0) {
+    console.log(
+      `\n\`npm test -- --all\` also runs test/external and ${total.leftToAll} more tests.`,
+    );
+  }
   const skipped = total.skipped > 0 ? `, ${total.skipped} skipped` : '';
   console.log(`\n${total.passed} passed, ${total.failed} failed${skipped}`);
   process.exit(total.failed === 0 ? 0 : 1);
@@ -43,8 +74,9 @@ function count(testModule: TestModule): void {
   for (const test of testModule.children.allTests()) {
     const { state } = test.result();
     if (state === 'passed') total.passed += 1;
-    else if (state === 'skipped') total.skipped += 1;
-    else total.failed += 1;
+    else if (state !== 'skipped') total.failed += 1;
+    else if (!IS_ALL && test.fullName.includes(ALL_TAG)) total.leftToAll += 1;
+    else total.skipped += 1;
   }
 }
 
@@ -66,7 +98,8 @@ setTimeout(() => {
 
 const vitest = await startVitest(parts, {
   watch: false,
-  ...(isQuick ? { project: ['unit'] } : {}),
+  ...(flags.quick ? { project: ['checks', 'unit'] } : {}),
+  ...(flags.name === undefined ? {} : { testNamePattern: flags.name }),
   reporters: [
     'default',
     {
@@ -75,6 +108,7 @@ const vitest = await startVitest(parts, {
         running.delete(testModule.moduleId);
         count(testModule);
         printFailures(testModule);
+        phaseEnds.set(PHASES[testModule.project.config.sequence.groupOrder], process.uptime());
         durations.push({
           path: testModule.moduleId,
           seconds: testModule.diagnostic().duration / 1000,
@@ -84,13 +118,7 @@ const vitest = await startVitest(parts, {
   ],
 });
 total.failed += vitest.state.getUnhandledErrors().length;
-const checked = await checks;
-printSlowest();
-if (checked !== undefined) {
-  total.passed += checked.passed;
-  total.failed += checked.failed.length;
-  for (const name of checked.failed) console.log(`check: ${name} FAILED, as said above`);
-}
+printTimes();
 // Nothing run is no success: a mistyped part, or a pattern that matches no file.
 if (total.passed + total.failed === 0) total.failed = 1;
 await vitest.close();

@@ -5,9 +5,8 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { installed, setup } from '../../scripts/test-program.ts';
 
-/** As a package has it. Vitest puts it there before the tests; what measures does so here. */
 export const cachectlBin = join(installed, 'bin', 'cachectl.js');
-if (process.env['VITEST'] === undefined) await setup();
+await setup();
 
 export interface Started extends AsyncDisposable {
   readonly process: ChildProcess;

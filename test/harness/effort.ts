@@ -1,11 +1,24 @@
 /**
- * How many times the runs of `npm test` a search does. There they are enough for the mistakes that it
- * was written for; `npm run campaign` looks for others.
+ * How much the tests do. `npm test` has a time budget; `npm test -- --all` and CI run everything.
+ *
+ * To leave a test or a `describe` to `--all`, put `@all` in its title. To leave only some of its cases
+ * or runs, use `sampled` or `IS_ALL`. Keep one test of each mechanism in the default run.
  */
+export const ALL_TAG = '@all';
+
+/** False only in the budgeted runs: `npm test` without a path, and `--quick`. */
+export const IS_ALL = process.env['CACHECTL_TEST_ALL'] !== 'no';
+
+/** All items with `--all`; otherwise every `step`th, starting with the first. */
+export function sampled<Item>(items: readonly Item[], step: number): Item[] {
+  return items.filter((_, index) => IS_ALL || index % step === 0);
+}
+
+/** The multiplier for the runs of a search. `npm run campaign` raises it to look for new bugs. */
 export const EFFORT = Number(process.env['CACHECTL_TEST_EFFORT'] ?? 1);
 
 /**
  * Whether `npm run campaign` is running the tests. It runs each file that mentions this once, so such a
- * file can leave its expensive cases and most of its fixed seeds out of `npm test`.
+ * file can leave cases to it that are too expensive even for `--all`.
  */
 export const IS_CAMPAIGN = EFFORT > 1;

@@ -1,4 +1,4 @@
-/** Changes that are not records in the store. `http/server.test.ts` checks the event of every operation. */
+/** Changes that are not records in the store. `http/server.io.test.ts` checks the event of every operation. */
 import { expect, test } from 'vitest';
 import { StubNode } from '../test-support.ts';
 import { PEER_CHANGES } from './peers.ts';

@@ -1,0 +1,9 @@
+/** The static checks. As tests they take a worker of the compute phase, and end before the next phase. */
+import { expect, test } from 'vitest';
+import { CHECKS, runCheck } from './checks.ts';
+
+test.each(CHECKS)('$name', { timeout: 900_000 }, async (check) => {
+  // The type-aware part of the linter is written in Go, and would take every core.
+  const { isOk, findings } = await runCheck(check, { GOMAXPROCS: '1' });
+  expect(isOk, findings).toBe(true);
+});
