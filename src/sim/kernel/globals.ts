@@ -73,6 +73,11 @@ export function withBannedGlobalsAsync<T>(body: (unbanned: Unbanned) => Promise<
       restore();
     }
   };
+  return exclusively(run);
+}
+
+/** Starts `run` once all earlier runs that replace globals have ended. */
+export function exclusively<T>(run: () => Promise<T>): Promise<T> {
   const result = last.then(run);
   last = result.catch(() => {});
   return result;

@@ -62,6 +62,8 @@ export class SimProcess {
   callbackUs = 0;
   /** The total duration of completed pauses, during which its clock kept running. */
   heldUpUs = 0;
+  /** Wraps each of its callbacks, for a program that needs a context. */
+  around: ((run: () => void) => void) | undefined;
   readonly #simulation: Simulation;
   readonly #settings: ProcessSettings;
   readonly #lateness: Stream;
@@ -276,7 +278,8 @@ export class SimProcess {
 
   #call(what: string, run: () => void): void {
     if (this.callbackUs > 0) this.#busyUntilUs = this.#simulation.queue.nowUs + this.callbackUs;
-    this.#simulation.step(this, what, run);
+    const { around } = this;
+    this.#simulation.step(this, what, around === undefined ? run : around.bind(undefined, run));
   }
 
   /** Ends the current callback, and returns the time that it took. */

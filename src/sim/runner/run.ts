@@ -113,7 +113,15 @@ export function runScenarioAsync<Options, Op extends ScenarioOperation>(
 }
 
 /** Yields whenever promises must settle, and at the end of each slice. */
-type Resumable<Result> = Generator<'promises' | 'slice', Result, undefined>;
+export type Resumable<Result> = Generator<'promises' | 'slice', Result, undefined>;
+
+/** The steps of a run, for a caller that settles promises itself. No global is banned. */
+export function stepsOfRun<Options, Op extends ScenarioOperation>(
+  world: Pick<World<Options, Op>, 'build'>,
+  scenario: Scenario<Options, Op>,
+): Resumable<RunResult> {
+  return new Run(world, scenario, {}).steps();
+}
 
 class Run<Options, Op extends ScenarioOperation> {
   readonly #scenario: Scenario<Options, Op>;
@@ -123,7 +131,11 @@ class Run<Options, Op extends ScenarioOperation> {
   #sliceEnd = SLICE_STEPS;
   readonly #stepsMax: number;
 
-  constructor(world: World<Options, Op>, scenario: Scenario<Options, Op>, trace: TraceOptions) {
+  constructor(
+    world: Pick<World<Options, Op>, 'build'>,
+    scenario: Scenario<Options, Op>,
+    trace: TraceOptions,
+  ) {
     const { seed, network } = scenario;
     const simulation = new Simulation({ seed, network, trace });
     this.#scenario = scenario;

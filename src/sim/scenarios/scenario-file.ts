@@ -120,6 +120,12 @@ function serviceFile(source: Source, worlds: readonly World[], without?: string)
   const read = readServiceFile(source, without);
   const { service } = read;
   const { title, seed } = service;
+  if (service.instances !== undefined) {
+    source.fail(
+      ['instances'],
+      'needs your code: run the scenario with simulate(scenario, { service })',
+    );
+  }
   const world = worldNamed(SERVICE_WORLD, worlds, (message) => source.fail(['version'], message));
   const resolve = (forSeed: number): Scenario => compile(read, forSeed);
   return { title, world, seed, service, resolve };

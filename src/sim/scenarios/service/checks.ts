@@ -11,7 +11,7 @@ import { parseExpectation, WHOLE } from './expectation.ts';
 import { LIMITS } from './limits.ts';
 import { unknown, type Problem } from './problem.ts';
 import type { ServiceFile, Step } from './schema.ts';
-import { endOf, members, namesOf } from './topology.ts';
+import { endOf, instancesOf, members, namesOf } from './topology.ts';
 import { trafficProblems } from './traffic-checks.ts';
 
 const KIB = 1024;
@@ -189,7 +189,7 @@ function* whoProblems(
   who: string | readonly string[],
 ): Generator<Problem> {
   const { cluster, traffic, queues } = service;
-  const known = members(service).map(({ name }) => name);
+  const known = [...members(service).map(({ name }) => name), ...instancesOf(service)];
   const choices = new Map([
     ['zone', cluster.zones],
     ['machine', [...new Set(members(service).map(({ machine }) => machine))]],
@@ -203,7 +203,7 @@ function* whoProblems(
       const all = (choices.get(kind) ?? []).map((name) => `${kind}:${name}`).join(', ');
       const hint = all === '' ? 'the scenario has none' : `expected one of ${all}`;
       yield { path: [field], words: `nothing matches '${selector}'; ${hint}` };
-    } else if (/^[mnx]\d+$/.test(selector) && !known.includes(selector)) {
+    } else if (/^[mnxi]\d+$/.test(selector) && !known.includes(selector)) {
       yield {
         path: [field],
         words: `there is no ${selector}; expected one of ${known.join(', ')}`,

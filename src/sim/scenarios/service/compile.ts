@@ -12,7 +12,7 @@ import type { ReadServiceFile } from './service-file.ts';
 import { serviceFileSchema, type ServiceFile } from './schema.ts';
 import { STEPS } from './steps/index.ts';
 import type { Names } from './steps/step.ts';
-import { clientsOf, members, namesOf, watchedTenants } from './topology.ts';
+import { clientsOf, instancesOf, members, namesOf, watchedTenants } from './topology.ts';
 
 export const SERVICE_WORLD = 'service';
 
@@ -31,7 +31,7 @@ export type ServiceScenario = Scenario<Raw, ServiceOperation>;
 
 const CONVERGE_MS = 90_000;
 /** Each step gets a contiguous range of this many ids. */
-const PARTS_MAX = 100;
+export const PARTS_MAX = 100;
 /** The zone of processes that have none, or do not report it. */
 const NO_ZONE = 'none';
 /** Maximum background clock drift, well within what leases tolerate. */
@@ -105,6 +105,7 @@ function peersOf(service: ServiceFile, seed: number): PeerSettings[] {
     ...watchedTenants(service).map((_, i) => ({ name: `c${i + 1}`, zone: NO_ZONE })),
     { name: OPERATOR, zone: NO_ZONE },
     ...clientsOf(service).map(({ name, zone = NO_ZONE }) => ({ name, zone })),
+    ...instancesOf(service).map((name) => ({ name, zone: NO_ZONE })),
   ];
   const { placement } = service.cluster;
   return names.map(({ name, zone }, i) => ({

@@ -205,6 +205,10 @@ export const serviceFileSchema = z.strictObject({
   teaches: about(z.string().max(2000), 'What the scenario demonstrates.').optional(),
   seed: about(z.int().min(0), 'The only seed to run, unless you give another.').optional(),
   lasts: about(duration, 'Duration of the traffic.').prefault('10s'),
+  instances: about(
+    upTo(1, LIMITS.groupProcesses, 'instances'),
+    'Instances of your own code, named i1, i2 and so on. Only for `simulate` with a `service`, where the default is 3.',
+  ).optional(),
   manifest: manifest.optional(),
   cluster: cluster.prefault({}),
   tenants: z.record(nameSchema, tenant).default({}),

@@ -3,7 +3,7 @@ import { DEFAULT_TENANT } from '../../../model/tenant.ts';
 import { isMetaPeer, isNode, isProxy } from '../../worlds/cluster/scenario.ts';
 import type { ServiceFile, Step } from './schema.ts';
 
-type Topology = Pick<ServiceFile, 'cluster' | 'timeline' | 'traffic' | 'queues'>;
+type Topology = Pick<ServiceFile, 'cluster' | 'timeline' | 'traffic' | 'queues' | 'instances'>;
 
 export interface Member {
   readonly name: string;
@@ -62,6 +62,10 @@ export function clientsOf({ traffic, queues }: Pick<Topology, 'traffic' | 'queue
   ];
 }
 
+/** The processes that run a user's own code. */
+export const instancesOf = ({ instances = 0 }: Pick<Topology, 'instances'>): string[] =>
+  Array.from({ length: instances }, (_, i) => `i${i + 1}`);
+
 const KINDS = new Map([
   ['nodes', isNode],
   ['peers', isMetaPeer],
@@ -76,6 +80,7 @@ export function namesOf(service: Topology, who: string | readonly string[]): str
   const clients = clientsOf(service);
   const names = [who].flat().flatMap((selector): string[] => {
     if (selector === 'leader') return ['@leader'];
+    if (selector === 'instances') return instancesOf(service);
     const isOfKind = KINDS.get(selector);
     if (isOfKind !== undefined) return started.map(({ name }) => name).filter(isOfKind);
     if (!selector.includes(':')) return [selector];

@@ -19,7 +19,7 @@ const SDK_ONLY = [
 
 export function* trafficProblems(service: ServiceFile): Generator<Problem> {
   const { traffic, queues } = service;
-  if (Object.keys({ ...traffic, ...queues }).length === 0) {
+  if (Object.keys({ ...traffic, ...queues }).length === 0 && service.instances === undefined) {
     yield { path: ['traffic'], words: 'is missing or empty: nothing would be measured' };
   }
   for (const [name, group] of Object.entries(traffic)) {

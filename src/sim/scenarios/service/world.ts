@@ -49,7 +49,7 @@ const SAMPLE_US = 100_000;
 /** The largest cluster needs 12 events per millisecond when idle, and a replicated call about 15. */
 const STEPS_MAX = { perMs: 25, perCall: 30 };
 
-class ServiceSubject implements Subject {
+export class ServiceSubject implements Subject {
   readonly extraStepsMax: number;
   readonly #simulation: Simulation;
   readonly #scenario: ServiceScenario;
@@ -99,6 +99,10 @@ class ServiceSubject implements Subject {
       hooks,
     );
     separateZones(simulation, service);
+  }
+
+  get origin(): Clients['origin'] {
+    return this.#clients.origin;
   }
 
   start(): void {

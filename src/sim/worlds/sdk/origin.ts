@@ -77,7 +77,7 @@ export class Origin {
       hasFailed: false,
     };
     this.#listener.onLoad?.(load);
-    return this.#request(process, {
+    return this.request(process, {
       carryOut: () => {
         const value = this.history(key).at(-1)?.value;
         load.lookedUs = queue.nowUs;
@@ -96,7 +96,7 @@ export class Origin {
 
   /** All of them at one time. Where it rejects, they may have taken place all the same. */
   save(process: SimProcess, writes: readonly OriginWrite[]): Promise<void> {
-    return this.#request(process, {
+    return this.request(process, {
       carryOut: () => {
         const atUs = this.#simulation.queue.nowUs;
         for (const { write, key, value } of writes) {
@@ -109,7 +109,8 @@ export class Origin {
     });
   }
 
-  #request<Result>(
+  /** Queues any request. `carryOut` runs at the moment at which it takes effect. */
+  request<Result>(
     process: SimProcess,
     request: { carryOut(): Result; ended(hasFailed: boolean): void },
   ): Promise<Result> {
