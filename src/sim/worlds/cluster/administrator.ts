@@ -1,6 +1,6 @@
 /**
- * The administrator: a process of its own that asks the leader for what people ask for, one thing
- * after another, whatever comes of it; and in the end lets go on what was paused.
+ * A simulated administrator process. It sends admin calls to the meta leader one at a time,
+ * ignoring failures, and resumes paused moves when the fault phase ends.
  */
 import { z } from 'zod';
 import { RpcClient, type RpcOutcome } from '../../../base/rpc/index.ts';
@@ -12,44 +12,44 @@ export interface AdministratorOptions {
   readonly simulation: Simulation;
   readonly addresses: readonly Address[];
   readonly operations: readonly AdminOperation[];
-  /** Whether drained nodes are needed in the end. */
+  /** Whether to undrain nodes after the fault phase, because some tenants need their replicas. */
   readonly undrains: boolean;
-  /** Carries out what is asked of processes, not of the leader. */
+  /** Executes the operations that start or stop a process, which are not admin calls. */
   perform(operation: Extract<AdminOperation, { kind: 'join' | 'stop' }>): void;
 }
 
 const TIMEOUT_MS = 2000;
 const CONNECT_TIMEOUT_MS = 500;
-const TIDY_MS = 500;
+const CLEANUP_INTERVAL_MS = 500;
 
 export class Administrator {
   readonly #options: AdministratorOptions;
   readonly #waiting: AdminOperation[];
-  #isTidying = false;
+  #isCleaningUp = false;
 
   constructor(options: AdministratorOptions) {
     this.#options = options;
     this.#waiting = [...options.operations];
   }
 
-  /** The program of its process: goes on where its life before has ended. */
+  /** The process's entry point. After a restart it continues with the remaining operations. */
   run(runtime: Runtime): void {
     const { addresses } = this.#options;
     const client = new RpcClient(runtime, { addresses, connectTimeoutMs: CONNECT_TIMEOUT_MS });
     this.#work(runtime, client);
-    this.#tidy(runtime, client);
+    this.#cleanUp(runtime, client);
   }
 
-  /** Asks for nothing more, lets go on what is paused, and takes drained nodes back. */
+  /** Stops issuing operations, resumes paused moves, and undrains nodes if `undrains` is set. */
   tidyUp(): void {
-    this.#isTidying = true;
+    this.#isCleaningUp = true;
   }
 
   #work(runtime: Runtime, client: RpcClient): void {
     const [operation] = this.#waiting;
     if (operation === undefined) return;
     runtime.timers.after(operation.thinkMs, () => {
-      if (this.#isTidying) return;
+      if (this.#isCleaningUp) return;
       this.#waiting.shift();
       this.#ask(client, operation, () => this.#work(runtime, client));
     });
@@ -99,10 +99,10 @@ export class Administrator {
     }
   }
 
-  #tidy(runtime: Runtime, client: RpcClient): void {
-    runtime.timers.after(TIDY_MS, () => {
-      this.#tidy(runtime, client);
-      if (!this.#isTidying) return;
+  #cleanUp(runtime: Runtime, client: RpcClient): void {
+    runtime.timers.after(CLEANUP_INTERVAL_MS, () => {
+      this.#cleanUp(runtime, client);
+      if (!this.#isCleaningUp) return;
       client.call('move.list', {}, TIMEOUT_MS, (outcome) => {
         for (const move of bodyOf(outcome, movesBody)?.moves ?? []) {
           if (move.isPaused) client.call('move.resume', { move: move.id }, TIMEOUT_MS, () => {});
@@ -118,12 +118,12 @@ export class Administrator {
   }
 
   #note(method: string, body: unknown, outcome: RpcOutcome): void {
-    const words = outcome.ok ? 'done' : outcome.error.message;
-    this.#options.simulation.note(undefined, `${method} ${JSON.stringify(body)}: ${words}`);
+    const result = outcome.ok ? 'done' : outcome.error.message;
+    this.#options.simulation.note(undefined, `${method} ${JSON.stringify(body)}: ${result}`);
   }
 }
 
-/** What is looked at of the answers. */
+/** The response fields that the administrator reads. */
 const planBody = z.object({ plan: z.int() });
 const movesBody = z.object({ moves: z.array(z.object({ id: z.int(), isPaused: z.boolean() })) });
 const nodesBody = z.object({

@@ -1,6 +1,7 @@
 /**
- * Follows what the group of meta peers has decided, by whichever peer has applied it first: who is
- * dead, who leads which shard, how far each move is. Tells the ledger, and calls it out.
+ * Follows the meta group's decisions, as applied by whichever peer is first: node liveness, shard
+ * primaries and move phases. Forwards them to the ledger, and emits notes, signals and coverage
+ * points.
  */
 import {
   asEpoch,
@@ -19,10 +20,10 @@ import type { Simulation } from '../../kernel/simulation.ts';
 import type { Ledger } from './ledger.ts';
 import type { Handover } from './shard-judge.ts';
 
-/** Something that the meta peers have decided, with the nodes that it is about. */
+/** A decision committed by the meta group. */
 export interface Decision {
   readonly kind: 'down' | 'up' | Handover['kind'] | 'move';
-  /** The node that died or came back, or that the shard is given to. */
+  /** The node that went down or came back, or that the shard is assigned to. */
   readonly node: string | undefined;
   readonly words: string;
 }
@@ -50,24 +51,24 @@ export class Chronicle {
     this.#processOf = processOf;
   }
 
-  /** A peer has taken a step. */
+  /** Called after each step of a meta peer. */
   stepped(process: SimProcess, peer: MetaPeer): void {
     const { state } = peer;
     if (state.revision <= this.#revision) return;
     this.#revision = state.revision;
-    // A peer may apply several commits at once. Who was dead when the map changed is what counts.
+    // One step may apply several commits. What matters is who was down when the map changed.
     const mapRevision = state.revisionOf(METADATA_KEYS.epoch);
-    this.#lookAtNodes(process, peer, mapRevision);
+    this.#observeNodes(process, peer, mapRevision);
     if (state.map.epoch !== this.#mapEpoch) {
       this.#mapEpoch = state.map.epoch;
-      this.#lookAtShards(process, peer);
+      this.#observeShards(process, peer);
     }
-    this.#lookAtNodes(process, peer, Infinity);
-    for (const move of state.moves.values()) this.#lookAtMove(process, move);
+    this.#observeNodes(process, peer, Infinity);
+    for (const move of state.moves.values()) this.#observeMove(process, move);
   }
 
-  /** @param revisionMax those are left for later that were changed after it */
-  #lookAtNodes(process: SimProcess, { state }: MetaPeer, revisionMax: number): void {
+  /** @param revisionMax nodes changed after this revision are left for a later call */
+  #observeNodes(process: SimProcess, { state }: MetaPeer, revisionMax: number): void {
     const simulation = this.#simulation;
     let down = 0;
     for (const { id, name, state: now, bootId } of state.nodes.values()) {
@@ -91,7 +92,7 @@ export class Chronicle {
     simulation.sometimes(down > 1, 'cluster: two nodes are dead at one time');
   }
 
-  #lookAtShards(process: SimProcess, peer: MetaPeer): void {
+  #observeShards(process: SimProcess, peer: MetaPeer): void {
     const simulation = this.#simulation;
     const losers = new Set<NodeId | null>();
     for (const shard of peer.state.map.shards) {
@@ -127,14 +128,14 @@ export class Chronicle {
     simulation.sometimes(losers.size > 1, 'cluster: shards of two nodes fail over in one commit');
   }
 
-  #lookAtMove(process: SimProcess, move: Move): void {
+  #observeMove(process: SimProcess, move: Move): void {
     const { id, phase, from, to, shard, reason, error = '' } = move;
     if (this.#phases.get(id) === phase) return;
     this.#phases.set(id, phase);
     const simulation = this.#simulation;
     const [source, target] = [from, to].map((node) => this.#processOf(node));
-    const way = `${source?.name ?? 'nobody'} to ${target?.name ?? 'nobody'}`;
-    const words = `move ${id} (${reason}) of shard ${shard} from ${way}: ${phase} ${error}`;
+    const route = `${source?.name ?? 'nobody'} to ${target?.name ?? 'nobody'}`;
+    const words = `move ${id} (${reason}) of shard ${shard} from ${route}: ${phase} ${error}`;
     simulation.note(process, words.trim());
     this.#onDecision({ kind: 'move', node: target?.name, words: words.trim() });
     simulation.sometimes(phase === 'aborted', 'cluster: a move is aborted');
@@ -151,7 +152,7 @@ export class Chronicle {
   }
 }
 
-/** What has given the shard its epoch: by the receipts, since a peer may apply several at once. */
+/** The handovers between two epochs. Read from the receipts, since one step may apply several. */
 function handoversOf(
   { store }: MetaPeer,
   before: Shard,

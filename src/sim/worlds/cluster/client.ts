@@ -1,10 +1,9 @@
 /**
- * A client of the cache: a process of its own with the SDK's router, which carries out its
- * operations one after another and remembers what it was told.
+ * A simulated cache client: a process that runs its operations one at a time through the SDK's
+ * router, and records each outcome.
  *
- * What was surely not carried out is tried again. A write of which nobody knows what came ends the
- * use of its key: the client goes on with another one in its place. So it does when it is started
- * again after its process has ended.
+ * Calls that were definitely not executed are retried. A write with an unknown outcome retires its
+ * key, and the client continues with a fresh one. A restart does the same for writes in flight.
  */
 import type { CachectlError } from '../../../model/index.ts';
 import type { Reply } from '../../../base/resp/index.ts';
@@ -26,14 +25,14 @@ export interface ClientOptions {
   readonly simulation: Simulation;
   readonly name: string;
   readonly number: number;
-  /** The tenant that it is of. */
+  /** The client's tenant. */
   readonly account: Account;
   readonly seeds: readonly Address[];
   readonly operations: readonly DataOperation[];
   readonly timeoutMs: number;
-  /** Written before all else. */
+  /** How many keys to write before the first operation. */
   readonly keys: number;
-  /** Whether others may have filled the nodes: then a write that is refused for that is over. */
+  /** Whether other clients may fill the nodes. If so, a write refused with OOM is not retried. */
   readonly mayBeFull: boolean;
   /** All clients, by number. */
   readonly clients: readonly DataClient[];
@@ -45,11 +44,11 @@ export interface ClientOptions {
     calledAtUs: number;
     error: string | undefined;
   }): void;
-  /** To be told of each call, and of what was refused for want of connections. */
+  /** Notified of each call, and of connections refused by a quota. */
   readonly quotas: Pick<QuotaJudge, 'called' | 'refusedConnection'> | undefined;
 }
 
-/** One key, with all that was asked of it. */
+/** The history of one key. */
 export interface KeyRecord {
   readonly key: string;
   readonly keyId: string;
@@ -60,31 +59,31 @@ export interface KeyRecord {
 
 interface Task {
   readonly thinkMs: number;
-  /** It is tried again until it is done, or so often. */
+  /** Remaining attempts. */
   triesLeft: number;
   /** Calls `end` once. */
   attempt(end: (isDone: boolean) => void): void;
 }
 
 const CONNECT_TIMEOUT_MS = 1000;
-/** For clients that run long scripts: a node may be silent for as long. */
-const PATIENT_TIMEOUT_MS = 10_000;
+/** For clients that run long scripts, during which a node does not respond. */
+const SCRIPT_TIMEOUT_MS = 10_000;
 const RETRY_MS = 60;
 const TRIES_MAX = 4;
 const CALLS_MAX = 1000;
 const PADDING = 'x'.repeat(8192);
 
-/** Writes, and then takes its time. */
+/** Writes, then spins for a given number of iterations. */
 const SLOW_WRITE =
   'redis.call(ARGV[2], KEYS[1], unpack(ARGV, 3)) for _ = 1, tonumber(ARGV[1]) do end return 1';
 
-/** The same, by a script that is given a key of another slot, too. */
-const besideAnother = ([command, name, ...rest]: readonly string[]): string[] => [
+/** Wraps a write in a script that also declares a key of another slot. */
+const inCrossSlotScript = ([command, name, ...rest]: readonly string[]): string[] => [
   ...['EVAL', 'return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))', '2', name, `other ${name}`],
   ...[command, ...rest],
 ];
 
-/** Errors that an answer of a node was: nothing was carried out. */
+/** Errors that a node replied with, so the command was not executed. */
 const REFUSALS: ReadonlySet<string> = new Set([
   'ERR_CACHECTL_SERVER',
   'ERR_CACHECTL_AUTH',
@@ -100,17 +99,17 @@ export class DataClient {
   readonly records: KeyRecord[] = [];
   readonly #options: ClientOptions;
   readonly #waiting: Task[];
-  /** By the key's number: the one in use. */
+  /** The key currently in use for each key number. */
   readonly #current = new Map<number, KeyRecord>();
   #isBusy = false;
   #isOpen = false;
-  /** The numbers of the keys that writes are under way to. */
+  /** The numbers of the keys with a write in flight. */
   readonly #writing = new Set<number>();
   #runtime: Runtime | undefined;
   #router: Router | undefined;
   #timeoutMs = 0;
   #writes = 0;
-  /** What the last call that failed was told. */
+  /** The error of the last failed call. */
   lastError = 'no error yet';
 
   constructor(options: ClientOptions) {
@@ -136,7 +135,7 @@ export class DataClient {
     return this.left <= this.#options.operations.length;
   }
 
-  /** The program of its process: goes on where its life before has ended. */
+  /** The process's entry point. After a restart it continues with the remaining operations. */
   run(runtime: Runtime): void {
     this.#runtime = runtime;
     this.#isBusy = false;
@@ -144,9 +143,9 @@ export class DataClient {
     for (const key of this.#writing) this.#current.delete(key);
     this.#writing.clear();
     const { seeds, account, operations } = this.#options;
-    const isPatient = operations.some(({ kind }) => kind === 'scripts');
-    const connectTimeoutMs = isPatient ? PATIENT_TIMEOUT_MS : CONNECT_TIMEOUT_MS;
-    this.#timeoutMs = isPatient ? PATIENT_TIMEOUT_MS : this.#options.timeoutMs;
+    const runsScripts = operations.some(({ kind }) => kind === 'scripts');
+    const connectTimeoutMs = runsScripts ? SCRIPT_TIMEOUT_MS : CONNECT_TIMEOUT_MS;
+    this.#timeoutMs = runsScripts ? SCRIPT_TIMEOUT_MS : this.#options.timeoutMs;
     this.#router = new Router(runtime, {
       seeds,
       connectTimeoutMs,
@@ -168,12 +167,12 @@ export class DataClient {
     });
   }
 
-  /** Adds an operation after all others, to be tried until it is done. */
+  /** Appends an operation that is retried until it succeeds. */
   insist(operation: DataOperation): void {
     this.#add(this.#task(operation, Infinity));
   }
 
-  /** Reads all keys that it has ever written, to be tried until it is done. */
+  /** Reads every key that it has ever written, retrying each read until it succeeds. */
   readAll(): void {
     for (const record of this.records) {
       const attempt: Task['attempt'] = (end) => this.#read(record, end);
@@ -245,10 +244,10 @@ export class DataClient {
   ): void {
     const value = operation.kind === 'delete' ? undefined : this.#newValue(operation.bytes);
     const isShared = this.account.slot !== undefined && operation.key % 2 === 1;
-    this.#track(operation.key, value, isShared ? besideAnother : (args) => args, end);
+    this.#track(operation.key, value, isShared ? inCrossSlotScript : (args) => args, end);
   }
 
-  /** Not waiting for one before the next is sent. */
+  /** Sends all scripts without waiting for replies. */
   #runScripts(
     { key: first, count, eachMs }: Extract<DataOperation, { kind: 'scripts' }>,
     end: (isDone: boolean) => void,
@@ -274,9 +273,9 @@ export class DataClient {
   }
 
   /**
-   * Has a key written, and remembers what came of it.
+   * Writes a key and records the outcome.
    *
-   * @param argsOf what is sent, given the command that writes
+   * @param argsOf turns the write command into the request to send
    */
   #track(
     number: number,
@@ -362,6 +361,6 @@ export class DataClient {
 
 type Outcome =
   | { readonly kind: 'reply'; readonly reply: Reply }
-  /** Surely not carried out. */
+  /** Definitely not executed. */
   | { readonly kind: 'refused'; readonly isFull: boolean }
   | { readonly kind: 'unknown' };

@@ -1,7 +1,7 @@
 /**
- * Whether the cluster is what it is to be: everyone has the map and a lease, every shard has its
- * primary and all copies that it can have, nothing is moved or held back; and then, whether copies
- * are equal.
+ * Checks whether the cluster has converged: every node has the current map and a lease, every shard
+ * has a primary and as many replicas as possible, and nothing is moving or frozen. Also compares
+ * the replicas' contents with their primaries'.
  */
 import {
   isMoveOver,
@@ -20,8 +20,8 @@ import type { SimProcess } from '../../kernel/process.ts';
 
 interface Hosts {
   readonly living: readonly SimProcess[];
-  /** Those that may be given shards. */
-  readonly takers: readonly SimProcess[];
+  /** The nodes that may be assigned shards. */
+  readonly eligible: readonly SimProcess[];
 }
 
 export class Convergence {
@@ -36,7 +36,7 @@ export class Convergence {
     this.#byId = byId;
   }
 
-  /** What `living` nodes lack to serve all shards, with all copies that they can have. */
+  /** Why the `living` nodes have not converged yet, or undefined if they have. */
   pending({ state }: MetaPeer, living: readonly SimProcess[]): string | undefined {
     const { settings, map } = state;
     if (settings === undefined || map.shards.length === 0) return 'there is no shard map';
@@ -48,19 +48,19 @@ export class Convergence {
       if (cluster.routing.map.epoch !== map.epoch) return `${process.name} has an old map`;
     }
     const moving = [...state.moves.values()].find((move) => !isMoveOver(move));
-    if (moving !== undefined) return this.#moveInWords(moving);
-    const willing = [...state.nodes.values()]
+    if (moving !== undefined) return this.#describeMove(moving);
+    const accepting = [...state.nodes.values()]
       .filter(takesShards)
       .map(({ id }) => this.#byId.get(id));
-    const takers = living.filter((process) => willing.includes(process));
+    const eligible = living.filter((process) => accepting.includes(process));
     for (const shard of map.shards) {
-      const missing = this.#shardPending(shard, settings.replicas + 1, { takers, living });
+      const missing = this.#shardPending(shard, settings.replicas + 1, { eligible, living });
       if (missing !== undefined) return `shard ${shard.id} ${missing}`;
     }
     return undefined;
   }
 
-  #moveInWords({ id, phase, shard, from, to }: Move): string {
+  #describeMove({ id, phase, shard, from, to }: Move): string {
     const [source, target] = [from, to].map((node) => this.#byId.get(node));
     const cluster = target === undefined ? undefined : this.#nodes.get(target)?.cluster;
     const held = cluster?.replication.held(shard);
@@ -68,39 +68,39 @@ export class Convergence {
       held === undefined
         ? 'which holds nothing'
         : `which is ${held.isWhole ? 'whole' : 'not whole'} at ${held.backlog.end}, ${held.copiedBytes} bytes copied`;
-    const way = `from ${source?.name ?? 'nobody'} to ${target?.name ?? 'nobody'}, ${copy}`;
-    return `move ${id} of shard ${shard} is ${phase} ${way}`;
+    const route = `from ${source?.name ?? 'nobody'} to ${target?.name ?? 'nobody'}, ${copy}`;
+    return `move ${id} of shard ${shard} is ${phase} ${route}`;
   }
 
-  #shardPending(shard: Shard, copies: number, { takers, living }: Hosts): string | undefined {
+  #shardPending(shard: Shard, copies: number, { eligible, living }: Hosts): string | undefined {
     const members = replicaSet(shard).map((id) => this.#byId.get(id));
     const primary = this.#byId.get(shard.primary);
     if (primary === undefined) return 'has no primary';
     if (shard.learners.length > 0) return 'has learners';
-    const ahead = this.#nodes.get(primary)?.cluster?.replication.held(shard.id);
-    // Nodes that are drained keep what has nowhere else to go.
-    const wanted = Math.min(copies, takers.length);
-    const onTakers = takers.filter((process) => members.includes(process));
-    if (onTakers.length < wanted) return `has ${onTakers.length} copies of ${wanted}`;
+    const atPrimary = this.#nodes.get(primary)?.cluster?.replication.held(shard.id);
+    // A draining node keeps the shards that have nowhere else to go.
+    const wanted = Math.min(copies, eligible.length);
+    const onEligible = eligible.filter((process) => members.includes(process));
+    if (onEligible.length < wanted) return `has ${onEligible.length} copies of ${wanted}`;
     if (members.length > copies) return `has ${members.length} copies of ${copies}`;
-    if (members.length > onTakers.length && takers.length >= copies) return 'is not drained';
+    if (members.length > onEligible.length && eligible.length >= copies) return 'is not drained';
     for (const process of members) {
       if (process === undefined || !living.includes(process)) return 'has a copy on a dead node';
       const cluster = this.#nodes.get(process)?.cluster;
       const held = cluster?.replication.held(shard.id);
       if (held?.isWhole !== true || held.isClearing) return `is not whole at ${process.name}`;
-      if (held.backlog.end !== ahead?.backlog.end) return `is behind at ${process.name}`;
+      if (held.backlog.end !== atPrimary?.backlog.end) return `is behind at ${process.name}`;
       if (held.isFrozen || cluster?.routing.duties[shard.id] === DUTY.frozen) return 'is frozen';
     }
     return undefined;
   }
 
-  /** The first copy among these processes that differs from its primary, in words. */
+  /** Describes the first replica on these processes that differs from its primary. */
   difference({ state }: MetaPeer, living: readonly SimProcess[]): string | undefined {
     const shardBySlot = shardsBySlot(state.map.shards);
     const nodes = living.flatMap((process) => this.#nodes.get(process) ?? []);
     for (const node of nodes) node.beginBatch();
-    // What has ended by one clock has ended for all: a copy may be ahead of another in that.
+    // Compare at the latest clock, so that all nodes agree on which keys have expired.
     const nowMs = Math.max(...nodes.map(({ engine }) => engine.nowMs));
     const digests = new Map(
       living.flatMap((process) => {

@@ -1,32 +1,32 @@
 /**
- * What a node has of a shard: parts of its stream, each written by the primary of one epoch, and
- * where it ends. A copy has an effect where it has that epoch's part, and the part reaches so far.
+ * How much of a shard's replication stream a node has: one part per epoch, and the end offset. A
+ * copy contains an effect if it has that epoch's part and the part reaches the effect's offset.
  */
 import type { NodeId, ShardId } from '../../../model/index.ts';
 import type { HeldShard, StreamPosition } from '../../../node/replication/index.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 
 export interface Extent {
-  /** Each with the offset at which it begins. */
+  /** The epoch and start offset of each part. */
   readonly parts: readonly StreamPosition[];
   readonly end: number;
 }
 
-/** What a process had at some moment. */
+/** A snapshot of one process's extent. */
 export interface Copy extends Extent {
   readonly node: NodeId;
   readonly process: SimProcess;
   readonly life: number;
 }
 
-/** All nodes, as only someone sees who looks into them at once. */
+/** The simulator's global view of all nodes. */
 export interface NodesView {
   nowUs(): number;
-  /** The whole copies of nodes that run. */
+  /** The complete copies on running nodes. */
   copiesOf(shard: ShardId): Copy[];
-  /** Whether the meta peers have declared it dead. */
+  /** Whether the meta group has declared the node dead. */
   isDown(node: NodeId): boolean;
-  /** Whether it was told to end in order. */
+  /** Whether the process was asked to shut down gracefully. */
   isStopping(process: SimProcess): boolean;
 }
 
@@ -41,13 +41,13 @@ export function has({ parts, end }: Extent, { epoch, offset }: StreamPosition): 
   return offset <= (parts.at(index + 1)?.offset ?? end);
 }
 
-/** Whether it ends in a later epoch, or later in the same. */
+/** Whether `one` ends in a later epoch, or at a higher offset in the same epoch. */
 export function isFurther(one: Extent, other: Extent): boolean {
   const epoch = one.parts.at(-1)?.epoch ?? 0;
   const otherEpoch = other.parts.at(-1)?.epoch ?? 0;
   return epoch === otherEpoch ? one.end > other.end : epoch > otherEpoch;
 }
 
-/** Whether the process has not ended since. */
+/** Whether the process incarnation that held the copy is still alive. */
 export const livesStill = ({ process, life }: Copy): boolean =>
   process.life === life && process.status !== 'down';

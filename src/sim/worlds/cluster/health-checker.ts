@@ -66,9 +66,9 @@ const FAILING_US = 3_000_000;
 /** After a longer pause between calls, the next failure may have another cause. */
 const PAUSE_US_MAX = 1_000_000;
 /** Longer than any call of a streak takes. */
-const FORGOTTEN_US = 12_000_000;
-const LOOK_US = 100_000;
-const CALM_LOOK_US = 500_000;
+const STREAK_EXPIRY_US = 12_000_000;
+const POLL_US = 100_000;
+const CALM_POLL_US = 500_000;
 
 const CLUSTER_ERROR = /\b(?:NOREPLICAS|CLUSTERDOWN) |outcome unknown, the command/;
 /** Replies that show that the node is reached, and that the tenant or the call is at fault. */
@@ -80,11 +80,11 @@ export class HealthChecker {
   readonly #simulation: Simulation;
   readonly #cluster: CheckedCluster;
   readonly #streaks = new Map<string, Streak>();
-  /** By the last leader. */
+  /** As of the last leader. */
   #shards: readonly Shard[] = [];
   #calmUntilUs = Infinity;
-  #calmLookAtUs = 0;
-  /** The first one. It is thrown by the checker's own event, not inside the client. */
+  #nextCalmPollUs = 0;
+  /** The first violation. It is thrown from the checker's own event, not inside the client. */
   #violation: string | undefined;
 
   constructor(simulation: Simulation, cluster: CheckedCluster) {
@@ -99,9 +99,9 @@ export class HealthChecker {
     const firstFaultMs = Math.min(...faults.map(({ atMs, on }) => (on === undefined ? atMs : 0)));
     if (isLossy || !isReady) this.disturb();
     this.#calmUntilUs = Math.min(this.#calmUntilUs, nowUs + firstFaultMs * 1000);
-    // The last copies of the warm-up have yet to be reported.
-    this.#calmLookAtUs = nowUs + CALM_LOOK_US;
-    this.#look();
+    // The warm-up's last full syncs have yet to be reported.
+    this.#nextCalmPollUs = nowUs + CALM_POLL_US;
+    this.#poll();
   }
 
   /** From now on `status` may have a reason to complain. */
@@ -186,15 +186,15 @@ export class HealthChecker {
     return this.#isCut(one, other) || links.some((it) => it.extraUs > 0 || it.bytesPerMs > 0);
   }
 
-  #look(): void {
+  #poll(): void {
     this.check();
-    this.#simulation.schedule(LOOK_US, 'health', () => this.#look());
+    this.#simulation.schedule(POLL_US, 'health', () => this.#poll());
     const peer = this.#cluster.leadingPeer();
     if (peer === undefined || this.#cluster.leader()?.status !== 'running') return;
     this.#shards = peer.state.map.shards;
     const { nowUs } = this.#simulation.queue;
     for (const [key, { lastUs }] of this.#streaks) {
-      if (nowUs - lastUs > FORGOTTEN_US) this.#streaks.delete(key);
+      if (nowUs - lastUs > STREAK_EXPIRY_US) this.#streaks.delete(key);
     }
     const long = [...this.#streaks.values()].filter(
       ({ firstUs, healthyAtUs }) => healthyAtUs === undefined && nowUs - firstUs >= FAILING_US,
@@ -202,8 +202,8 @@ export class HealthChecker {
     if (long.length > 0 && readStatus(peer).health === 'healthy') {
       for (const streak of long) streak.healthyAtUs = nowUs;
     }
-    if (nowUs < this.#calmLookAtUs || nowUs >= this.#calmUntilUs) return;
-    this.#calmLookAtUs = nowUs + CALM_LOOK_US;
+    if (nowUs < this.#nextCalmPollUs || nowUs >= this.#calmUntilUs) return;
+    this.#nextCalmPollUs = nowUs + CALM_POLL_US;
     if (this.#lacksResources(peer)) this.disturb();
     else this.#expectHealthy(peer);
   }

@@ -1,18 +1,14 @@
 /**
- * The whole cluster in the simulator: real meta peers, real cache nodes with replication, moves and
- * failover, clients over the SDK's router, and an administrator.
+ * The whole cluster in the simulator: the real meta peers and cache nodes, with replication, moves
+ * and failover, driven by simulated clients and an administrator.
  *
- * Reading order:
- * - What is promised: `key-history.ts` (to clients), `shard-judge.ts` (when a write may be lost) with
- *   `copies.ts` and `streams.ts`, `only-primaries.ts` with `misled.ts`, and `quota-judge.ts`. `ledger.ts`
- *   and `chronicle.ts` tell the judges what really happened; `judged-node.ts` is what they see of a node.
- * - What operators are told: `health-checker.ts`.
- * - Who uses it: `client.ts` with `key-commands.ts`, `job-client.ts` with `queue.ts` and `job-stream.ts`, `tracked-keys.ts`, `replies/conversation.ts` with `replies/questions.ts` and
- *   `replies/line.ts`, `probes.ts`, `administrator.ts` and `tenants.ts`.
- * - `workloads/`: quotas behind proxies, full memory, large collections and ACL changes.
- * - `scenario.ts` with `outages.ts` (what may happen), `points.ts` (what must) with `node-situations.ts`,
- *   `oracles.ts`, `parts.ts`, `convergence.ts`, `without-peer.ts` and `world.ts` (how it is put together).
- * - `mutants.ts`: mistakes that it must notice.
+ * Clients record every call and its outcome. After each step, the ledger inspects the nodes and the
+ * chronicle inspects the meta peers, so the checkers know where each write really is and what was
+ * decided. They use this to tell a loss that a failover receipt allows from one that breaks a
+ * guarantee. `mutants.ts` injects known bugs to show that the checkers catch them.
+ *
+ * Start with `world.ts` (the wiring), `scenario.ts` (the operations and faults of a run) and
+ * `shard-judge.ts` (when a write may be lost).
  */
 export { CLUSTER_MUTANTS } from './mutants.ts';
 export { clusterWorld, clusterWorldWith } from './world.ts';

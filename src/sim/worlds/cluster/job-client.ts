@@ -1,4 +1,7 @@
-/** What clients have in common that put jobs into a key and take them out: their calls, and what is noted of them. */
+/**
+ * Base class for clients that add jobs to a key and consume them. Sends their calls and tracks
+ * their writes.
+ */
 import type { CachectlError } from '../../../model/index.ts';
 import type { Reply } from '../../../base/resp/index.ts';
 import type { Address, Runtime } from '../../../base/runtime/index.ts';
@@ -17,9 +20,9 @@ export interface JobOptions {
   readonly seeds: readonly Address[];
   readonly timeoutMs: number;
   readonly quotas: Pick<QuotaJudge, 'called'> | undefined;
-  /** Whether jobs are put in now. */
+  /** Whether jobs may be added now. */
   isOpen(): boolean;
-  /** Whether no more are coming. */
+  /** Whether no more jobs will be added. */
   isOver(): boolean;
   onAcknowledged(write: TrackedWrite, key: string): void;
 }
@@ -30,11 +33,11 @@ const CALLS_MAX = 10;
 
 export type Outcome =
   | { readonly kind: 'reply'; readonly reply: Reply }
-  /** Surely not carried out. */
+  /** Definitely not executed. */
   | { readonly kind: 'refused' }
   | { readonly kind: 'unknown' };
 
-/** Why a write may not be missing by the time of a read; undefined where it may. */
+/** Why a read must see a write, or undefined if the write may have been lost by then. */
 export type WhyKept = (write: TrackedWrite, read: KeyRead) => string | undefined;
 
 export abstract class JobClient {
@@ -50,16 +53,16 @@ export abstract class JobClient {
     this.#keyId = `${options.account.number}/${this.key}`;
   }
 
-  /** The program of its process, beside others. */
+  /** Starts the client. It shares its process with other clients. */
   abstract run(runtime: Runtime): void;
 
-  /** Why it is not done; undefined: all jobs are taken. */
+  /** Why it has not finished, or undefined once all jobs are consumed. */
   abstract get pending(): string | undefined;
 
-  /** What is wrong, once it is done. */
+  /** The violation, if any. Valid once the client has finished. */
   abstract fault(whyKept: WhyKept): string | undefined;
 
-  /** Calls back with connections of its own. */
+  /** Opens a dedicated router, retrying until it connects. */
   protected withRouter(runtime: Runtime, use: (router: Router) => void): void {
     const { seeds, account } = this.options;
     const credentials = account.number === 0 ? undefined : { tenant: account.name, secret: 'any' };

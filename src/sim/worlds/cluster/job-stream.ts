@@ -1,12 +1,13 @@
 /**
- * A stream of jobs, as services have them: a client's process adds jobs, a group's consumer is given them, says when
- * each is done and trims what is behind, and somebody reads all of them as they come. Each has a connection.
+ * A job queue on a stream. A producer adds jobs, a consumer group reads, acknowledges and trims
+ * them, and a plain reader tails the stream. Each has its own connection.
  *
- * Promise: each job that was acknowledged is given to the group, and read. The group is given none twice as a new
- * one. Only a failover that was allowed to lose the write, or the taking, excuses it.
+ * Guarantee: every acknowledged job reaches both the group and the reader, and the group never gets
+ * a job as new twice. The only exception is a failover that was allowed to lose the write or the
+ * delivery.
  *
- * Ids go by clocks. Where a failover has lost the newest ones, a job may get an id below theirs: who has had one
- * of those, however late, and goes by ids passes it over.
+ * Entry ids come from clocks. After a failover loses the newest entries, a job may get a lower id
+ * than theirs, and a consumer that has seen one of the lost ids skips it.
  */
 import type { Reply } from '../../../base/resp/index.ts';
 import type { Runtime } from '../../../base/runtime/index.ts';
@@ -30,7 +31,7 @@ interface Job {
 
 interface Entry {
   readonly id: string;
-  /** Undefined: it was trimmed. */
+  /** Undefined if the entry was trimmed. */
   readonly job: string | undefined;
 }
 
@@ -38,17 +39,17 @@ export class JobStream extends JobClient {
   readonly #added = new Map<string, Job>();
   /** The ids of the added jobs that may not have been both taken and read yet. */
   readonly #needed = new Map<string, string>();
-  /** When each was given to the group as a new one. */
-  readonly #given = new Map<string, TrackedWrite[]>();
+  /** Each job's deliveries to the group as a new entry. */
+  readonly #deliveries = new Map<string, TrackedWrite[]>();
   readonly #taken = new Set<string>();
   readonly #read = new Set<string>();
-  /** The ids that somebody has gone on to, each with the number of its job. */
+  /** The ids that a consumer has advanced to, each with its job number. */
   readonly #reached: Array<{ readonly id: string; readonly number: number }> = [];
   #jobs = 0;
   #isAdding = false;
   #readUpTo = LOWEST;
   #takenUpTo = LOWEST;
-  /** When nothing was left for the group, and for who reads. */
+  /** The final empty reads of the group and of the plain reader. */
   #emptied: KeyRead | undefined;
   #ended: KeyRead | undefined;
 
@@ -60,7 +61,7 @@ export class JobStream extends JobClient {
     this.#isAdding = false;
     this.withRouter(runtime, (router) => this.#add(runtime, router));
     this.withRouter(runtime, (router) => this.#join(runtime, router));
-    this.withRouter(runtime, (router) => this.#readOn(runtime, router));
+    this.withRouter(runtime, (router) => this.#tail(runtime, router));
   }
 
   get pending(): string | undefined {
@@ -69,10 +70,10 @@ export class JobStream extends JobClient {
   }
 
   #add(runtime: Runtime, router: Router): void {
-    const goOn = (): void => void runtime.timers.after(PACE_MS, () => this.#add(runtime, router));
+    const next = (): void => void runtime.timers.after(PACE_MS, () => this.#add(runtime, router));
     if (this.options.isOver()) return;
     if (!this.options.isOpen()) {
-      goOn();
+      next();
       return;
     }
     const job = `${this.options.name}.${(this.#jobs += 1)}`;
@@ -86,18 +87,18 @@ export class JobStream extends JobClient {
         this.#added.set(job, { write, id });
         this.#needed.set(job, id);
       }
-      goOn();
+      next();
     });
   }
 
-  /** The group may be there, or have gone with its node. */
+  /** The group may already exist, or may have been lost with its node. */
   #join(runtime: Runtime, router: Router): void {
     const request = ['XGROUP', 'CREATE', this.key, GROUP, '0', 'MKSTREAM'];
-    this.call(router, request, () => this.#takeOver(runtime, router));
+    this.call(router, request, () => this.#claimPending(runtime, router));
   }
 
-  /** Does first what was given out, and of which nobody has heard since. */
-  #takeOver(runtime: Runtime, router: Router): void {
+  /** First claims the entries that were delivered but never acknowledged. */
+  #claimPending(runtime: Runtime, router: Router): void {
     const isLast = this.options.isOver() && !this.#isAdding;
     const calledAtUs = this.options.simulation.queue.nowUs;
     const request = ['XAUTOCLAIM', this.key, GROUP, CONSUMER, '0', '0-0', 'COUNT', '10'];
@@ -108,14 +109,14 @@ export class JobStream extends JobClient {
       }
       const entries = isList(outcome.reply) ? entriesIn(outcome.reply[1]) : [];
       if (entries.length > 0) {
-        this.#finish(router, entries, () => this.#takeOver(runtime, router));
+        this.#finish(router, entries, () => this.#claimPending(runtime, router));
       } else {
         this.#take(runtime, router, isLast ? calledAtUs : undefined);
       }
     });
   }
 
-  /** @param lastFromUs since when no more can come; undefined: some may */
+  /** @param lastFromUs the time since which no job can be added, or undefined if one still can */
   #take(runtime: Runtime, router: Router, lastFromUs: number | undefined): void {
     const write = this.newWrite(undefined);
     const request = ['XREADGROUP', 'GROUP', GROUP, CONSUMER, 'COUNT', '1', 'BLOCK', WAIT];
@@ -128,32 +129,32 @@ export class JobStream extends JobClient {
       for (const { job } of entries) {
         if (job === undefined) continue;
         this.acknowledge(write);
-        this.#given.set(job, [...(this.#given.get(job) ?? []), write]);
+        this.#deliveries.set(job, [...(this.#deliveries.get(job) ?? []), write]);
       }
       if (entries.length > 0) {
         this.#finish(router, entries, () => this.#take(runtime, router, undefined));
       } else if (lastFromUs !== undefined) {
         this.#emptied = this.#seenFrom(lastFromUs);
       } else {
-        runtime.timers.after(1, () => this.#takeOver(runtime, router));
+        runtime.timers.after(1, () => this.#claimPending(runtime, router));
       }
     });
   }
 
-  /** Says that the entries are done, and trims those that all have had. */
-  #finish(router: Router, entries: readonly Entry[], goOn: () => void): void {
+  /** Acknowledges the entries, and trims those that both consumers have seen. */
+  #finish(router: Router, entries: readonly Entry[], next: () => void): void {
     for (const { id, job } of entries) {
       if (job !== undefined) this.#taken.add(job);
       this.#takenUpTo = later(this.#takenUpTo, id);
       this.#reach({ id, job });
     }
     this.call(router, ['XACK', this.key, GROUP, ...entries.map(({ id }) => id)], () => {
-      if (this.#isAdding) goOn();
-      else this.call(router, ['XTRIM', this.key, 'MINID', this.#neededFrom()], goOn);
+      if (this.#isAdding) next();
+      else this.call(router, ['XTRIM', this.key, 'MINID', this.#neededFrom()], next);
     });
   }
 
-  /** The first id that somebody has not had yet, for all that is known. */
+  /** The lowest id that a consumer may not have seen yet. */
   #neededFrom(): string {
     let first = compare(this.#readUpTo, this.#takenUpTo) < 0 ? this.#readUpTo : this.#takenUpTo;
     for (const [job, id] of this.#needed) {
@@ -163,7 +164,7 @@ export class JobStream extends JobClient {
     return first;
   }
 
-  #readOn(runtime: Runtime, router: Router): void {
+  #tail(runtime: Runtime, router: Router): void {
     const isLast = this.options.isOver() && !this.#isAdding;
     const calledAtUs = this.options.simulation.queue.nowUs;
     const request = ['XREAD', 'BLOCK', WAIT, 'STREAMS', this.key, this.#readUpTo];
@@ -180,8 +181,8 @@ export class JobStream extends JobClient {
         this.#ended = this.#seenFrom(calledAtUs);
         return;
       }
-      const restMs = outcome.kind === 'reply' ? 1 : PACE_MS;
-      runtime.timers.after(restMs, () => this.#readOn(runtime, router));
+      const delayMs = outcome.kind === 'reply' ? 1 : PACE_MS;
+      runtime.timers.after(delayMs, () => this.#tail(runtime, router));
     });
   }
 
@@ -189,7 +190,7 @@ export class JobStream extends JobClient {
     this.#reached.push({ id, number: job === undefined ? this.#jobs : numberOf(job) });
   }
 
-  /** Whether somebody has gone on beyond its id by an earlier job. */
+  /** Whether an earlier job has already advanced a consumer past this id. */
   #isBehind(job: string, id: string): boolean {
     const own = numberOf(job);
     return this.#reached.some((other) => other.number < own && compare(id, other.id) <= 0);
@@ -200,7 +201,7 @@ export class JobStream extends JobClient {
   }
 
   fault(whyKept: WhyKept): string | undefined {
-    for (const [job, [first, second]] of this.#given) {
+    for (const [job, [first, second]] of this.#deliveries) {
       if (second === undefined) continue;
       const { calledAtUs, returnedAtUs = calledAtUs } = second;
       const why = whyKept(first, { calledAtUs, returnedAtUs, value: job });
@@ -219,7 +220,7 @@ export class JobStream extends JobClient {
   }
 }
 
-/** What a read of one stream has brought. */
+/** The entries in the reply to a single-stream read. */
 function entriesOfOne(reply: Reply): Entry[] {
   const [stream] = isList(reply) ? reply : [];
   return isList(stream) ? entriesIn(stream[1]) : [];

@@ -1,12 +1,12 @@
-/** What the judges look at in a cache node. */
+/** The part of a cache node that the checkers inspect. */
 import type { Engine } from '../../../engine/index.ts';
 import type { Cluster } from '../../../node/index.ts';
 
 export interface JudgedNode {
   readonly engine: Engine;
-  /** Undefined: the node stands alone. */
+  /** Undefined for a standalone node. */
   readonly cluster: Cluster | undefined;
   readonly stats: { readonly evicted: number };
-  /** Has it look at its clock. */
+  /** Makes the node read its clock. */
   beginBatch(): void;
 }

@@ -1,24 +1,26 @@
 /**
- * How clients use a key: as one type or another, so that whatever befalls nodes also befalls collections.
+ * The commands with which clients read and write keys of each type, so that faults exercise
+ * collections as well as strings.
  *
- * A collection keeps all that was written since it was deleted, and its newest value is the key's.
+ * A collection keeps everything written since it was last deleted. Its newest element counts as the
+ * key's value.
  */
 import type { Reply } from '../../../base/resp/index.ts';
 
 export type KeyType = 'string' | 'hash' | 'list' | 'set' | 'sorted-set' | 'stream';
 
-/** The one of a hash that holds the value. */
+/** The hash or stream field that holds the value. */
 export const FIELD = 'field';
 const TYPES: readonly KeyType[] = [
   ...(['string', 'list', 'hash', 'sorted-set', 'string', 'set', 'stream'] as const),
 ];
 
-/** By the number that a client gives to a key. */
+/** The type of a key, given its number. */
 export function typeOf(key: number): KeyType {
   return TYPES[key % TYPES.length];
 }
 
-/** What tells the value: see `valueIn`. */
+/** The command that reads a key. `valueIn` parses its reply. */
 export function readingOf(key: string, type: KeyType): string[] {
   switch (type) {
     case 'string':
@@ -38,11 +40,11 @@ export function readingOf(key: string, type: KeyType): string[] {
 
 export const isList = (reply: Reply): reply is Reply[] => Array.isArray(reply);
 
-/** The value that a reply to `readingOf` tells; undefined: there is none. */
+/** The value in a reply to `readingOf`, or undefined if the key is missing. */
 export function valueIn(reply: Reply): string | undefined {
   if (reply instanceof Uint8Array) return Buffer.from(reply).toString('latin1');
   if (!isList(reply)) return undefined;
-  // An entry of a stream has an id and a field, too.
+  // Skip the id and field name of a stream entry.
   const values = reply
     .map(valueIn)
     .flatMap((value) => (value?.includes('.') === true ? value : []));
@@ -53,7 +55,7 @@ export function valueIn(reply: Reply): string | undefined {
   );
 }
 
-/** @param value undefined: it is to be deleted */
+/** @param value undefined to delete the key */
 export function writingOf(key: string, type: KeyType, value: string | undefined): string[] {
   if (value === undefined) return type === 'hash' ? ['HDEL', key, FIELD] : ['DEL', key];
   switch (type) {
@@ -72,7 +74,7 @@ export function writingOf(key: string, type: KeyType, value: string | undefined)
   }
 }
 
-/** Clients number what they write: `client.number.padding`. */
+/** Values have the form `client.number.padding`. */
 function numberIn(value: string): number {
   return Number(value.split('.', 2)[1]);
 }

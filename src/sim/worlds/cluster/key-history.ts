@@ -1,25 +1,24 @@
 /**
- * Judges what clients of a cache were told about one key.
+ * Checks the history of reads and writes of one key.
  *
- * A key is written by one client, one write after another, each with a value of its own; so writes
- * have an order, and a read tells which of them it saw. Promise: a read sees the last write that was
- * acknowledged before the read began, or a later one. Less than that means that acknowledged writes
- * were lost, and each of those must be one that the system had said may be lost.
+ * A key has a single writer, which writes distinct values sequentially, so each read identifies the
+ * write that it saw. Guarantee: a read sees the last write acknowledged before the read began, or a
+ * later one. Otherwise acknowledged writes were lost, and the system must have allowed each loss.
  *
- * A write of which nobody knows what came may be carried out at any later time: so it must be the
- * last of its key, and its client goes on with another one.
+ * A write with an unknown outcome may take effect at any later time. It must therefore be the last
+ * write of its key, and the client continues with another key.
  *
- * Nothing expires and nothing is evicted in these worlds, so a miss is a value like any other: it is
- * what a key has before its first write and after a deletion.
+ * Nothing expires or is evicted in these worlds, so a miss is an ordinary value: the one before the
+ * first write and after a deletion.
  */
 
 export interface KeyWrite {
-  /** Undefined: a deletion. */
+  /** Undefined for a deletion. */
   readonly value: string | undefined;
   readonly calledAtUs: number;
-  /** Undefined: not known to have been carried out. */
+  /** Undefined unless the write was acknowledged. */
   returnedAtUs: number | undefined;
-  /** Surely not carried out. */
+  /** Definitely not executed. */
   isRefused: boolean;
 }
 
@@ -35,9 +34,8 @@ export interface KeyFault {
 }
 
 /**
- * @param whyKept why this write may not be lost by the time of this read; undefined where the system
- *   had said that it may
- * @returns the first promise that a read has broken; undefined where all hold
+ * @param whyKept why this read must see this write, or undefined if the loss was allowed
+ * @returns the first violation, or undefined if there is none
  */
 export function judgeKey<Write extends KeyWrite>(
   key: string,
@@ -45,14 +43,14 @@ export function judgeKey<Write extends KeyWrite>(
   reads: readonly KeyRead[],
   whyKept: (write: Write, read: KeyRead) => string | undefined,
 ): KeyFault | undefined {
-  const carriedOut = writes.filter(({ isRefused }) => !isRefused);
+  const unrefused = writes.filter(({ isRefused }) => !isRefused);
   for (const read of reads) {
-    const seen = latestMatch(carriedOut, read);
+    const seen = latestMatch(unrefused, read);
     if (seen === undefined) {
       const sentence = `${key} was read as ${shown(read.value)}, which was never written`;
       return { kind: 'unknown-value', sentence };
     }
-    for (const write of carriedOut.slice(seen + 1)) {
+    for (const write of unrefused.slice(seen + 1)) {
       if (write.returnedAtUs === undefined || write.returnedAtUs >= read.calledAtUs) continue;
       const why = whyKept(write, read);
       if (why === undefined) continue;
@@ -65,7 +63,7 @@ export function judgeKey<Write extends KeyWrite>(
   return undefined;
 }
 
-/** The last write that explains the read; -1: none did, it saw the key as it was at first. */
+/** The index of the last write that explains the read, or -1 if it saw the initial state. */
 function latestMatch(writes: readonly KeyWrite[], read: KeyRead): number | undefined {
   for (let index = writes.length - 1; index >= 0; index--) {
     const { value, calledAtUs } = writes[index];

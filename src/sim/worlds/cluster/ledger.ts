@@ -1,6 +1,6 @@
 /**
- * What really happened to writes, as only someone sees who looks into all nodes at once: after each
- * step of a node it reads what its shards have come to, and tells the judge of each shard.
+ * The ground truth about writes. After each step of a node, the ledger inspects the node's shards
+ * and reports the changes to each shard's checker.
  */
 import type { NodeId, ShardId } from '../../../model/index.ts';
 import type { HeldShard } from '../../../node/replication/index.ts';
@@ -13,14 +13,14 @@ import { DRIFT_PPM_MAX } from './scenario.ts';
 import type { JudgedNode } from './judged-node.ts';
 import { ShardJudge, type Lead } from './shard-judge.ts';
 
-/** A shard of a node when it was looked at last. */
+/** The last observed state of a shard on a node. */
 interface Seen {
   readonly held: HeldShard;
   readonly end: number;
   readonly epoch: number;
   readonly isWhole: boolean;
   readonly lead: Lead | undefined;
-  /** The copy when it was whole last, where it has been kept since. */
+  /** The last complete extent, if the node has kept that data since. */
   readonly kept: Extent | undefined;
   readonly epochMin: number;
   readonly history: HeldShard['history'];
@@ -81,7 +81,7 @@ export class Ledger implements NodesView {
 
   #copyOf(process: SimProcess, held: HeldShard): Copy {
     const node = this.#ids.get(process);
-    invariant(node !== undefined, 'only nodes have copies');
+    invariant(node !== undefined, 'a process that holds a shard has no node id');
     const { parts, end } = extentOf(held);
     return { node, process, life: process.life, parts, end };
   }
@@ -95,7 +95,7 @@ export class Ledger implements NodesView {
     for (const judge of this.#judges) judge?.declaredDead(node);
   }
 
-  /** A node has taken a step. */
+  /** Called after each step of a node. */
   stepped(process: SimProcess, node: JudgedNode, isOpen: boolean): void {
     const { cluster } = node;
     if (cluster === undefined) return;
@@ -105,7 +105,7 @@ export class Ledger implements NodesView {
       const known = last?.held === held ? last : undefined;
       let lead = known?.lead;
       if (known === undefined || isChanged(held, known)) {
-        lead = this.#look(process, held, known);
+        lead = this.#observe(process, held, known);
         seen[held.id] = {
           held,
           lead,
@@ -122,9 +122,9 @@ export class Ledger implements NodesView {
     }
   }
 
-  /** To be told while what it had is still there. */
+  /** Must be called while the process's state is still available. */
   ended(process: SimProcess): void {
-    // It may have been killed in the middle of a step, with what it wrote in it acknowledged.
+    // It may have been killed mid-step, after acknowledging writes from that step.
     const node = this.#nodes.get(process);
     if (node !== undefined) this.stepped(process, node, node.cluster?.isOpenNow() === true);
     this.#seen[process.id] = undefined;
@@ -134,11 +134,11 @@ export class Ledger implements NodesView {
     }
   }
 
-  /** @returns as what it leads the shard, where it does */
-  #look(process: SimProcess, held: HeldShard, known: Seen | undefined): Lead | undefined {
+  /** @returns the node's lead, if it is the shard's primary */
+  #observe(process: SimProcess, held: HeldShard, known: Seen | undefined): Lead | undefined {
     const { id, epoch, backlog, history } = held;
     const { streams } = this.judgeOf(id);
-    if (known !== undefined) this.#callOut(held, known);
+    if (known !== undefined) this.#reportCoverage(held, known);
     if (held.role === 'replica' && held.isWhole) this.#checkFreshness(process, held);
     let lead: Lead | undefined;
     if (held.role === 'primary') {
@@ -163,7 +163,7 @@ export class Ledger implements NodesView {
     return lead;
   }
 
-  /** @throws {OracleViolation} where a replica is further behind than it says */
+  /** @throws {OracleViolation} if a replica is staler than it reports */
   #checkFreshness(process: SimProcess, held: HeldShard): void {
     const { id, history, backlog, freshAtUs } = held;
     const clockUs = this.#nodes.get(process)?.cluster?.clockUs() ?? 0;
@@ -171,14 +171,16 @@ export class Ledger implements NodesView {
     const freshUs = this.nowUs() - staleUs / (1 - DRIFT_PPM_MAX / 1_000_000);
     const position = { epoch: history.epoch, offset: backlog.end };
     const lacked = this.judgeOf(id).streams.lackedAt(position, freshUs);
-    // By its own clock, or by what a primary said that did not know that it was none.
+    // A clock that stood still, here or on a replaced primary, excuses the wrong report.
     if (lacked === undefined || misledUntilUs(this.#simulation.processes) > freshUs) return;
-    const [behind, says] = [this.nowUs() - lacked.atUs, staleUs].map((us) => Math.round(us / 1000));
-    const sentence = `${process.name} says that its copy of shard ${id} is ${says} ms behind, and it is ${behind} ms`;
+    const [behind, reported] = [this.nowUs() - lacked.atUs, staleUs].map((us) =>
+      Math.round(us / 1000),
+    );
+    const sentence = `${process.name} says that its copy of shard ${id} is ${reported} ms behind, and it is ${behind} ms`;
     throw new OracleViolation('staleness', sentence);
   }
 
-  #callOut(held: HeldShard, known: Seen): void {
+  #reportCoverage(held: HeldShard, known: Seen): void {
     const { role, epoch, epochMin, isWhole, history, followers, backlog } = held;
     const simulation = this.#simulation;
     if (role === 'primary') {

@@ -1,13 +1,13 @@
 /**
- * Nodes whose clocks have both stood still while their machine slept. Such a one cannot know of it,
- * and takes itself for a primary until its lease has run out by its own clock: that much the system
- * does not promise.
+ * Nodes whose monotonic and wall clocks both stopped while their machine was suspended. Such a node
+ * cannot detect the gap, and acts as primary until its lease expires by its own clock. The system
+ * makes no guarantee for that window.
  */
 import type { SimProcess } from '../../kernel/process.ts';
 import type { KeyRead, KeyWrite } from './key-history.ts';
 import { LEASE_US_MAX } from './scenario.ts';
 
-/** Until when any of them may have acted so. */
+/** The latest time at which any process may have acted on such an expired lease. */
 export function misledUntilUs(processes: readonly SimProcess[]): number {
   let lastUs = -Infinity;
   for (const { clock } of processes)
@@ -15,7 +15,7 @@ export function misledUntilUs(processes: readonly SimProcess[]): number {
   return lastUs + LEASE_US_MAX;
 }
 
-/** Whether the process may have answered this call so. */
+/** Whether the process may have answered this call on such an expired lease. */
 export function mayHaveMisled({ clock }: SimProcess, call: KeyRead | KeyWrite): boolean {
   const { calledAtUs, returnedAtUs = Infinity } = call;
   return clock.lapses.some(

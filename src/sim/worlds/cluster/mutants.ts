@@ -1,6 +1,6 @@
 /**
- * Mistakes that systems of this kind have made, each as the rule that it got wrong: everything else
- * is the real program. The oracles must notice each of them.
+ * Known bugs of systems like this one. Each mutant replaces a rule in the otherwise unchanged
+ * program, and the oracles must catch it.
  */
 import { asEpoch } from '../../../model/index.ts';
 import type { HeldShard } from '../../../node/replication/index.ts';
@@ -9,9 +9,9 @@ import type { ClusterMistakes } from './parts.ts';
 
 export interface ClusterMutant {
   readonly name: string;
-  /** What the mistake is. */
+  /** Describes the injected bug. */
   readonly mistake: string;
-  /** Who made it, or what it is known by. */
+  /** Where this bug has occurred, or its common name. */
   readonly seenIn: string;
   readonly mistakes: ClusterMistakes;
 }

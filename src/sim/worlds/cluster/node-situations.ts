@@ -1,21 +1,21 @@
-/** Calls out what nodes come to: points that campaigns must reach, and signals that faults wait for. */
+/** Watches the nodes, and emits coverage points and the signals that trigger faults. */
 import { DUTY, type Cluster } from '../../../node/index.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 
-/** What is looked at in a cache node. */
+/** The part of a cache node that is watched. */
 interface WatchedNode {
   readonly cluster: Cluster | undefined;
   readonly stats: { readonly errorsByCode: ReadonlyMap<string, number> };
 }
 
-/** A node when it was last looked at. */
+/** The last observed state of a node. */
 interface Seen {
   isOpen: boolean;
   stoodStillUs: number;
-  /** The shards that it held back. */
+  /** The ids of its frozen shards. */
   frozen: string;
-  /** How often it has told clients that the cluster is down. */
+  /** How many CLUSTERDOWN errors it has returned. */
   refusals: number;
 }
 
@@ -34,12 +34,12 @@ export class NodeSituations {
     this.#leader = leader;
   }
 
-  /** A node has taken a step. */
+  /** Called after each step of a node. */
   stepped(process: SimProcess, node: WatchedNode, isOpen: boolean): void {
     const { cluster } = node;
     if (cluster === undefined) return;
     const seen = (this.#seen[process.id] ??= unseen(0));
-    this.#lookAtRefusals(seen, node);
+    this.#observeRefusals(seen, node);
     const wasOpen = seen.isOpen;
     seen.isOpen = isOpen;
     if (wasOpen && !isOpen && cluster.routing.duties.includes(DUTY.primary)) {
@@ -48,27 +48,27 @@ export class NodeSituations {
     if (isOpen && !cluster.hasLeader() && cluster.routing.duties.includes(DUTY.primary)) {
       this.#simulation.reachable('cluster: a primary serves without a leader');
     }
-    this.#lookAtSleep(seen, process, cluster, isOpen);
-    this.#lookAtFreezes(seen, process, cluster);
+    this.#observeSleep(seen, process, cluster, isOpen);
+    this.#observeFreezes(seen, process, cluster);
   }
 
-  /** To be told of each node that has ended. */
+  /** Called when a node's process ends. */
   forget(process: SimProcess): void {
     this.#seen[process.id] = unseen(this.#seen[process.id]?.stoodStillUs ?? 0);
   }
 
-  #lookAtRefusals(seen: Seen, { stats, cluster }: WatchedNode): void {
+  #observeRefusals(seen: Seen, { stats, cluster }: WatchedNode): void {
     const refusals = stats.errorsByCode.get('CLUSTERDOWN') ?? 0;
     if (refusals === seen.refusals) return;
     seen.refusals = refusals;
-    // One that has just started knows of nobody, and says so.
+    // A node that has just started has no map and refuses everything, which does not count.
     this.#simulation.sometimes(
       cluster?.routing.map.epoch !== 0,
       'cluster: a client is told that the cluster is down',
     );
   }
 
-  #lookAtSleep(seen: Seen, { clock }: SimProcess, { routing }: Cluster, isOpen: boolean): void {
+  #observeSleep(seen: Seen, { clock }: SimProcess, { routing }: Cluster, isOpen: boolean): void {
     if (clock.stoodStillUs === seen.stoodStillUs) return;
     seen.stoodStillUs = clock.stoodStillUs;
     if (!routing.duties.includes(DUTY.primary)) return;
@@ -76,7 +76,11 @@ export class NodeSituations {
     this.#simulation.reachable(`cluster: a primary wakes, ${point}`);
   }
 
-  #lookAtFreezes(seen: Seen, process: SimProcess, { routing, states, replication }: Cluster): void {
+  #observeFreezes(
+    seen: Seen,
+    process: SimProcess,
+    { routing, states, replication }: Cluster,
+  ): void {
     let frozen = '';
     for (const held of replication.shards) {
       if (held.isFrozen && held.role === 'primary' && states.isReady(held.id))
@@ -97,9 +101,9 @@ export class NodeSituations {
       this.#simulation.reachable('cluster: a shard is held back');
       this.#simulation.signal('frozen', process);
     }
-    const letGo = before.split(' ').find((id) => id !== '' && !frozen.includes(`${id} `));
+    const unfrozen = before.split(' ').find((id) => id !== '' && !frozen.includes(`${id} `));
     this.#simulation.sometimes(
-      letGo !== undefined && routing.duties[Number(letGo)] === DUTY.primary,
+      unfrozen !== undefined && routing.duties[Number(unfrozen)] === DUTY.primary,
       'cluster: a shard is let go on',
     );
   }

@@ -1,8 +1,8 @@
 /**
- * The oracle of one primary: two nodes never serve one shard at the same true time.
+ * The one-primary oracle: two nodes never serve the same shard at the same true time.
  *
- * They can come to do so only by a step of one of them, with which it begins to serve the shard. So a
- * node is compared with the others when it begins, and not again while it goes on.
+ * An overlap can only begin with a step in which one of them starts serving the shard. So a node is
+ * compared with the others only when it starts serving.
  */
 import { DUTY, type Cluster } from '../../../node/index.ts';
 import type { SimProcess } from '../../kernel/process.ts';
@@ -13,7 +13,7 @@ import { LEASE_US_MAX } from './scenario.ts';
 export class OnlyPrimaries {
   readonly #simulation: Simulation;
   readonly #nodes: ReadonlyMap<SimProcess, JudgedNode>;
-  /** By process and shard: 1 where the node serves it, and nobody else did when it began. */
+  /** By process and shard: 1 if the node serves the shard and no other did when it started. */
   readonly #compared: Array<Uint8Array | undefined> = [];
 
   constructor(simulation: Simulation, nodes: ReadonlyMap<SimProcess, JudgedNode>) {
@@ -21,7 +21,7 @@ export class OnlyPrimaries {
     this.#nodes = nodes;
   }
 
-  /** @throws {OracleViolation} where another node serves what this one has begun to serve */
+  /** @throws {OracleViolation} if another node serves a shard that this one has started serving */
   stepped(process: SimProcess, cluster: Cluster, isOpen: boolean): void {
     if (!isOpen || this.#isMisled(process)) {
       this.forget(process);
@@ -39,12 +39,12 @@ export class OnlyPrimaries {
     }
   }
 
-  /** To be told of each node that has ended. */
+  /** Called when a node's process ends. */
   forget(process: SimProcess): void {
     this.#compared[process.id] = undefined;
   }
 
-  /** 0 while both have to be compared again: the other one serves it, and cannot know better. */
+  /** Returns 0 to compare again later: another node serves the shard, but is excused for now. */
   #compare(process: SimProcess, { routing }: Cluster, shard: number): 0 | 1 {
     let compared: 0 | 1 = 1;
     for (const [other, { cluster }] of this.#nodes) {
@@ -63,7 +63,9 @@ export class OnlyPrimaries {
     return compared;
   }
 
-  /** Does nothing, or cannot know that its lease is over: both of its clocks have stood still. */
+  /**
+   * Whether the process is suspended, or cannot know its lease expired because its clocks stopped.
+   */
   #isMisled({ isAsleep, clock }: SimProcess): boolean {
     return isAsleep || clock.wasMisled(this.#simulation.queue.nowUs, LEASE_US_MAX);
   }

@@ -1,4 +1,4 @@
-/** Draws faults of the control plane, under which nodes serve on the promises of witnesses. */
+/** Generates control-plane outages, during which nodes serve on their witnesses' promises. */
 import type { Fault } from '../../faults/index.ts';
 import { Stream, type Draws } from '../../kernel/keyed-random.ts';
 
@@ -8,9 +8,9 @@ interface Cast {
   readonly faultsMs: number;
 }
 
-/** Ids that no other fault has. */
+/** The start of an id range that no other fault uses. */
 const OUTAGE_ID = 700_000;
-/** Each phase of a move, and of a failover. */
+/** The signals for each phase of a move and of a failover. */
 const PHASES = [
   ...['copyingLeader', 'switchingLeader', 'frozen', 'droppingLeader', 'doneLeader'],
   ...['nodeDown', 'failover'],
@@ -19,7 +19,7 @@ const PHASES = [
 const between = (some: readonly string[], others: readonly string[]): string[] =>
   some.flatMap((one) => others.map((other) => `${one}~${other}`));
 
-/** In half of the runs. */
+/** Returns no faults in half of the runs. */
 export function drawOutages(seed: number, cast: Cast): Fault[] {
   const stream = new Stream(seed, 'cluster: outages');
   if (stream.chance([1, 2], 0)) return [];
@@ -47,16 +47,16 @@ function drawOutage(draws: Draws, { peers, nodes, faultsMs }: Cast): Fault[] {
     }
     case 'unreachable':
       return [{ ...cut, links: between(nodes, peers) }];
-    // Primaries together with their replicas.
+    // Isolates primaries together with their replicas.
     case 'island':
       return [{ ...cut, links: between(island, [...peers, ...rest]) }];
-    // They still reach the witnesses that the leader fences.
+    // The nodes can still reach the witnesses that the leader fences.
     case 'unheard':
       return [{ ...cut, links: between(island, peers) }];
   }
 }
 
-/** When the feature version is raised, in runs that begin with the first; undefined in the others. */
+/** When to raise the feature version, or undefined if the run starts at the newest one. */
 export function drawFinalizeMs(seed: number): number | undefined {
   const draws = new Stream(seed, 'cluster: finalize').sequence(0);
   return draws.chance([1, 6]) ? draws.between(0, 2000) : undefined;

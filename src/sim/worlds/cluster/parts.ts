@@ -1,4 +1,4 @@
-/** The programs under test, as this world sets them up: a meta peer, and a cache node. */
+/** Configures the programs under test: the meta peers and the cache nodes. */
 import {
   asShardId,
   FEATURE_VERSION,
@@ -25,7 +25,7 @@ import type { Address, Clock, Runtime } from '../../../base/runtime/index.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 import { isMetaPeer, isNode, type ClusterScenario } from './scenario.ts';
 
-/** Rules to be played by in place of the right ones, to prove the oracles. */
+/** Injected bugs: rules that replace the correct ones, to test the oracles. */
 export interface ClusterMistakes {
   readonly rules?: Partial<ControllerRules>;
   readonly leaseRules?: Partial<LeaseRules>;
@@ -33,7 +33,7 @@ export interface ClusterMistakes {
   readonly replicationRules?: Partial<ReplicationRules>;
   readonly routingRules?: Partial<RoutingRules>;
   readonly nodeRules?: Partial<NodeRules> | undefined;
-  /** What nodes take for their machine's clock. */
+  /** Replaces the clock that nodes read. */
   readonly clockOf?: (clock: Clock) => Clock;
 }
 
@@ -41,11 +41,11 @@ const CLUSTER = 'sim';
 const META_PORT = 7500;
 const NODE_PORT = 7400;
 const REPLICATION_PORT = 17_400;
-/** Longer than a lease: scripts may take as long as some tenants need. */
+/** Longer than a lease, since some tenants need scripts to run that long. */
 const SCRIPT_MS_MAX = 10_000;
 const SEGMENT_BYTES_MAX = 64 * 1024;
 
-/** Where clients reach a node. */
+/** A node's client address. */
 export const nodeAddress = (host: string): Address => ({ host, port: NODE_PORT });
 
 const metaAddress = (host: string): Address => ({ host, port: META_PORT });
@@ -95,7 +95,7 @@ export const PROCESS_FACTS: ProcessFacts = {
   version: 'sim',
 };
 
-/** A process that cannot start is a mistake in the simulation. */
+/** A process that fails to start is a bug in the simulation. */
 export function expectStarted(error?: Error): void {
   if (error !== undefined) throw error;
 }
@@ -142,9 +142,9 @@ export function cacheNodeOptions(
 }
 
 /**
- * By the first map, whose slots stay: `shardSlots` the other way round.
+ * The inverse of `shardSlots`. Valid for every map, since a shard's slots never change.
  *
- * @param home the slot that all keys of the tenant are kept in, where they are
+ * @param home the slot that holds all of the tenant's keys, if it has one
  */
 export function shardOfKey(key: string, shards: number, home?: number): ShardId {
   const bytes = Buffer.from(key);

@@ -1,4 +1,4 @@
-/** The situations that a campaign of the cluster must have been in. */
+/** The coverage points that a campaign of the cluster world must reach. */
 export const CLUSTER_POINTS = [
   'cluster: a node is declared dead',
   'cluster: a node that was dead comes back with its memory',

@@ -1,9 +1,9 @@
-/** What each client does once faults are over, to be tried until it is done. */
+/** The operations that each client retries after the fault phase until they succeed. */
 import type { DataOperation } from './scenario.ts';
 
-/** Ids that no drawn operation has. */
+/** The start of an id range that no generated operation uses. */
 const PROBE_ID = 1_000_000;
-/** Nor do they write these. */
+/** A key number that no generated operation writes. */
 const PROBE_KEY = 1000;
 
 export function probes(client: number): DataOperation[] {

@@ -1,10 +1,9 @@
 /**
- * A queue of jobs in a list, as services have them: a client's process puts jobs in one by one, and takes
- * them out by `BLPOP`, which waits for them. Two connections do that at once.
+ * A job queue on a list. One connection pushes jobs one at a time, while another blocks on `BLPOP`.
  *
- * Promise: each job that was acknowledged is taken once. A job that nobody has got, and one that was got
- * twice, need a failover that was allowed to lose the write or the taking. A taking of which nobody knows
- * what came may have taken a job with it.
+ * Guarantee: every acknowledged job is popped exactly once. A lost or duplicated job requires a
+ * failover that was allowed to lose the push or the pop. Each pop with an unknown outcome may
+ * account for one missing job.
  */
 import type { Reply } from '../../../base/resp/index.ts';
 import type { Runtime } from '../../../base/runtime/index.ts';
@@ -14,72 +13,70 @@ import { isList, valueIn } from './key-commands.ts';
 import type { KeyRead } from './key-history.ts';
 import type { TrackedWrite } from './shard-judge.ts';
 
-/** In seconds, as `BLPOP` has it. */
+/** The `BLPOP` timeout, in seconds. */
 const WAIT = '0.1';
 
 export class Queue extends JobClient {
-  readonly #puts = new Map<string, TrackedWrite>();
-  readonly #takings = new Map<string, TrackedWrite[]>();
+  readonly #pushes = new Map<string, TrackedWrite>();
+  readonly #pops = new Map<string, TrackedWrite[]>();
   #jobs = 0;
-  /** Takings of which nobody knows what came. */
+  /** The number of pops with an unknown outcome. */
   #unknown = 0;
-  /** Whether one was under way when the process ended. */
-  #isTaking = false;
-  #isPutting = false;
-  /** When it was found empty for good. */
+  /** Whether a pop is in flight. If the process ends, its outcome is unknown. */
+  #isPopping = false;
+  #isPushing = false;
+  /** The final read that found the queue empty. */
   #emptied: KeyRead | undefined;
 
   constructor(options: JobOptions) {
     super(options, 'queue');
   }
 
-  /** The program of its process, beside others. */
   run(runtime: Runtime): void {
-    if (this.#isTaking) this.#unknown += 1;
-    this.#isTaking = false;
-    this.#isPutting = false;
-    this.withRouter(runtime, (router) => this.#put(runtime, router));
-    this.withRouter(runtime, (router) => this.#take(runtime, router));
+    if (this.#isPopping) this.#unknown += 1;
+    this.#isPopping = false;
+    this.#isPushing = false;
+    this.withRouter(runtime, (router) => this.#push(runtime, router));
+    this.withRouter(runtime, (router) => this.#pop(runtime, router));
   }
 
-  /** Why it is not done; undefined: all jobs are taken. */
   get pending(): string | undefined {
     return this.#emptied === undefined ? `${this.key} has not been emptied yet` : undefined;
   }
 
-  #put(runtime: Runtime, router: Router): void {
-    const goOn = (): void => void runtime.timers.after(PACE_MS, () => this.#put(runtime, router));
+  #push(runtime: Runtime, router: Router): void {
+    const next = (): void => void runtime.timers.after(PACE_MS, () => this.#push(runtime, router));
     if (this.options.isOver()) return;
     if (!this.options.isOpen()) {
-      goOn();
+      next();
       return;
     }
     const job = `${this.options.name}.${(this.#jobs += 1)}`;
     const write = this.newWrite(job);
-    this.#isPutting = true;
+    this.#isPushing = true;
     this.call(router, ['RPUSH', this.key, job], (outcome) => {
-      this.#isPutting = false;
+      this.#isPushing = false;
       if (outcome.kind === 'reply') {
         this.acknowledge(write);
-        this.#puts.set(job, write);
+        this.#pushes.set(job, write);
       }
-      goOn();
+      next();
     });
   }
 
-  #take(runtime: Runtime, router: Router): void {
-    const isLast = this.options.isOver() && !this.#isPutting;
+  #pop(runtime: Runtime, router: Router): void {
+    const isLast = this.options.isOver() && !this.#isPushing;
     const write = this.newWrite(undefined);
-    this.#isTaking = true;
-    // Lists of several slots, where all keys are in one shard.
+    this.#isPopping = true;
+    // Block on lists in several slots if the tenant keeps all its keys in one shard.
     const others = this.account.slot === undefined ? [] : [`${this.key}:urgent`];
     this.call(router, ['BLPOP', ...others, this.key, WAIT], (outcome) => {
-      this.#isTaking = false;
+      this.#isPopping = false;
       const job = outcome.kind === 'reply' ? jobIn(outcome.reply) : undefined;
       if (outcome.kind === 'unknown') this.#unknown += 1;
       if (job !== undefined) {
         this.acknowledge(write);
-        this.#takings.set(job, [...(this.#takings.get(job) ?? []), write]);
+        this.#pops.set(job, [...(this.#pops.get(job) ?? []), write]);
         this.options.simulation.sometimes(
           (write.returnedAtUs ?? 0) > write.calledAtUs + 50_000,
           'cluster: a client gets what it has waited for',
@@ -90,27 +87,27 @@ export class Queue extends JobClient {
         return;
       }
       runtime.timers.after(outcome.kind === 'reply' ? 1 : PACE_MS, () =>
-        this.#take(runtime, router),
+        this.#pop(runtime, router),
       );
     });
   }
 
   /**
-   * @param whyKept why a write may not be missing by the time of a read; undefined where it may
-   * @returns what is wrong
+   * @param whyKept why a read must see a write, or undefined if the loss was allowed
+   * @returns the violation, if any
    */
   fault(whyKept: (write: TrackedWrite, read: KeyRead) => string | undefined): string | undefined {
     const emptied = this.#emptied;
     if (emptied === undefined) return undefined;
-    for (const [job, takings] of this.#takings) {
-      const [first, second] = takings;
-      if (takings.length === 1) continue;
+    for (const [job, pops] of this.#pops) {
+      const [first, second] = pops;
+      if (pops.length === 1) continue;
       const { calledAtUs, returnedAtUs = calledAtUs } = second;
       const why = whyKept(first, { calledAtUs, returnedAtUs, value: job });
       if (why !== undefined) return `${job} was taken from ${this.key} twice: ${why}`;
     }
-    const missing = [...this.#puts]
-      .filter(([job]) => !this.#takings.has(job))
+    const missing = [...this.#pushes]
+      .filter(([job]) => !this.#pops.has(job))
       .map(([job, write]) => ({ job, why: whyKept(write, emptied) }))
       .filter(({ why }) => why !== undefined);
     if (missing.length <= this.#unknown) return undefined;

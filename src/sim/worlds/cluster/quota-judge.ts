@@ -1,8 +1,10 @@
 /**
- * Whether tenants have what their quotas promise, as only someone sees who looks into all nodes at
- * once: while a tenant as a whole is inside its quota, nothing of it is evicted where its node has
- * room, and while it is far below, none of its calls is refused. Nor is a connection, unless one node
- * has just had a whole equal part of them: as one has that was paused, where all who tried meanwhile wait.
+ * Checks tenant quotas against cluster-wide usage.
+ *
+ * - While a tenant is within its memory quota, a node with free memory evicts none of its keys.
+ * - While it is far below its rate quota, none of its calls is refused.
+ * - The same holds for connections, unless one node recently had a full equal share of them, as
+ *   happens when a paused node resumes with a backlog of connection attempts.
  */
 import type { Cluster } from '../../../node/index.ts';
 import type { SimProcess } from '../../kernel/process.ts';
@@ -10,15 +12,18 @@ import type { JudgedNode } from './judged-node.ts';
 import { isNode, isProxy } from './scenario.ts';
 import { OracleViolation, type Simulation } from '../../kernel/simulation.ts';
 
-/** Inside: what nodes count at different times adds up to a little more than there is. */
-const INSIDE = 0.9;
-/** Far below. */
-const HALF = 0.5;
-/** A node that is fuller evicts for itself. */
+/**
+ * The fraction that counts as within a quota. Nodes sample at different times, so their sum
+ * overshoots.
+ */
+const WITHIN_QUOTA = 0.9;
+/** The fraction that counts as far below a quota. */
+const FAR_BELOW_QUOTA = 0.5;
+/** Above this fill level, a node may evict for its own sake. */
 const NODE_FULL = 0.6;
 const SECOND_US = 1_000_000;
-/** A client hears within it that it was refused, or has given up. */
-const HEARD_US = 3 * SECOND_US;
+/** Within this time a client either learns that it was refused, or times out. */
+const REFUSAL_DELAY_US = 3 * SECOND_US;
 
 type Tenants = Cluster['tenants'];
 type TenantState = ReturnType<Tenants['all']> extends Iterable<infer State> ? State : never;
@@ -31,11 +36,11 @@ interface Seen {
 export class QuotaJudge {
   readonly #simulation: Simulation;
   readonly #nodes: ReadonlyMap<SimProcess, JudgedNode>;
-  /** What each node had counted of a tenant when it was looked at last. */
+  /** Each node's last observed counters for a tenant. */
   readonly #seen = new WeakMap<TenantState, Seen>();
-  /** When clients of a tenant have called, of late. */
+  /** By tenant: the times of its calls in the last second. */
   readonly #calls = new Map<string, number[]>();
-  /** By tenant: when one node last had an equal part of its connections. */
+  /** By tenant: when a node last had a full equal share of its connections. */
   readonly #crowdedAtUs = new Map<string, number>();
 
   constructor(simulation: Simulation, nodes: ReadonlyMap<SimProcess, JudgedNode>) {
@@ -51,25 +56,25 @@ export class QuotaJudge {
     while (calls[0] < nowUs - SECOND_US) calls.shift();
   }
 
-  /** A client was told so. */
+  /** Called when a client's connection is refused by the quota. */
   refusedConnection(tenant: string): void {
     const crowdedAtUs = this.#crowdedAtUs.get(tenant) ?? -Infinity;
-    if (this.#simulation.queue.nowUs < crowdedAtUs + HEARD_US) return;
+    if (this.#simulation.queue.nowUs < crowdedAtUs + REFUSAL_DELAY_US) return;
     let connections = 0;
     let connectionsMax = Infinity;
     for (const state of this.#statesOf(tenant)) {
       connections += state.connections;
       connectionsMax = state.record.maxConnections ?? Infinity;
     }
-    if (connections >= HALF * connectionsMax) return;
+    if (connections >= FAR_BELOW_QUOTA * connectionsMax) return;
     const message = `it has ${connections} connections of ${connectionsMax}`;
     throw new OracleViolation('quotas', `a connection of tenant ${tenant} is refused: ${message}`);
   }
 
-  /** A node has taken a step. */
+  /** Called after each step of a node. */
   stepped({ name }: SimProcess, { cluster, engine, stats }: JudgedNode): void {
     for (const tenant of cluster?.tenants.all() ?? []) {
-      if (tenant.connections >= tenant.connectionsMax) this.#lookAtCrowd(tenant);
+      if (tenant.connections >= tenant.connectionsMax) this.#observeConnections(tenant);
       if (stats.evicted === 0 && tenant.refused === 0) continue;
       const now = { evicted: evictedOf(tenant), refused: tenant.refused };
       const before = this.#seen.get(tenant) ?? { evicted: 0, refused: 0 };
@@ -81,7 +86,7 @@ export class QuotaJudge {
     }
   }
 
-  #lookAtCrowd({ record, connections }: TenantState): void {
+  #observeConnections({ record, connections }: TenantState): void {
     const { name, maxConnections = Infinity } = record;
     const servers = this.#simulation.processes.filter(
       (process) => isNode(process.name) || isProxy(process.name),
@@ -94,7 +99,7 @@ export class QuotaJudge {
     const { name, maxMemoryBytes = Infinity } = record;
     let bytes = 0;
     for (const { account } of this.#statesOf(name)) bytes += account.ownBytes;
-    if (bytes >= INSIDE * maxMemoryBytes) return;
+    if (bytes >= WITHIN_QUOTA * maxMemoryBytes) return;
     const message = `it has ${bytes} bytes of ${maxMemoryBytes}, and the node has room`;
     throw new OracleViolation('quotas', `${node} evicts a key of tenant ${name}: ${message}`);
   }
@@ -102,7 +107,7 @@ export class QuotaJudge {
   #checkRefusal(node: string, { record }: TenantState): void {
     const { name, maxQps = Infinity } = record;
     const calls = this.#calls.get(name)?.length ?? 0;
-    if (calls >= HALF * maxQps) return;
+    if (calls >= FAR_BELOW_QUOTA * maxQps) return;
     const message = `it has made ${calls} in a second, and may make ${maxQps}`;
     throw new OracleViolation('quotas', `${node} refuses a call of tenant ${name}: ${message}`);
   }

@@ -1,4 +1,4 @@
-/** What a scenario of the whole cluster may contain, and how one is drawn from a seed. */
+/** The schema of cluster scenarios, and their generation from a seed. */
 import { z } from 'zod';
 import { FEATURE_VERSION, FIRST_FEATURE_VERSION, LEASE_TIMES } from '../../../model/index.ts';
 import {
@@ -16,13 +16,13 @@ import { drawFinalizeMs, drawOutages } from './outages.ts';
 const count = z.int().min(0);
 const base = { id: count, client: count, thinkMs: count };
 const node = z.string();
-/** One of the keys that a client writes, by its number. */
+/** The number of one of a client's keys. */
 const key = count;
 
 export const clusterOperation = z.discriminatedUnion('kind', [
   z.strictObject({ ...base, kind: z.literal('set'), key, bytes: count }),
   z.strictObject({ ...base, kind: z.literal('delete'), key }),
-  /** Writes of several keys in one go, each by a script that takes so long. */
+  /** Writes several keys concurrently, each with a script that runs for `eachMs`. */
   z.strictObject({
     ...base,
     kind: z.literal('scripts'),
@@ -32,30 +32,30 @@ export const clusterOperation = z.discriminatedUnion('kind', [
   }),
   /** Reads a key of another client of the same tenant. */
   z.strictObject({ ...base, kind: z.literal('get'), owner: count, key }),
-  // What follows is asked for by the administrator.
+  // The remaining operations are the administrator's.
   z.strictObject({ ...base, kind: z.literal('drain'), node }),
   z.strictObject({ ...base, kind: z.literal('undrain'), node }),
   z.strictObject({ ...base, kind: z.literal('remove'), node }),
   z.strictObject({ ...base, kind: z.literal('rebalance') }),
-  /** A planned switch. */
+  /** A planned switchover. */
   z.strictObject({ ...base, kind: z.literal('failover'), shard: count }),
-  /** Pauses the oldest move under way. */
+  /** Pauses the oldest active move. */
   z.strictObject({ ...base, kind: z.literal('pause') }),
   z.strictObject({ ...base, kind: z.literal('resume') }),
   z.strictObject({ ...base, kind: z.literal('abort') }),
   z.strictObject({ ...base, kind: z.literal('transfer') }),
   /** Raises the feature version. */
   z.strictObject({ ...base, kind: z.literal('finalize') }),
-  /** Starts a node that has not been there yet. */
+  /** Starts a node for the first time. */
   z.strictObject({ ...base, kind: z.literal('join'), node }),
-  /** A node is stopped in order, and started again later. */
+  /** Shuts a node down gracefully, and restarts it later. */
   z.strictObject({ ...base, kind: z.literal('stop'), node, restartMs: count }),
 ]);
 
-/** What is promised to the writes of a tenant; see `TENANTS`. */
+/** A tenant's durability guarantee. See `ACCOUNTS` in `tenants.ts`. */
 const promise = z.enum(['default', 'quorum', 'bounded', 'replica']);
 
-/** What each tenant may use. */
+/** The quotas of each tenant. */
 const quotas = z.strictObject({
   maxMemoryBytes: z.int().min(1),
   maxQps: z.int().min(1),
@@ -77,25 +77,25 @@ export const clusterOptions = z.strictObject({
   replicas: z.int().min(0).max(4),
   memoryBytes: z.int().min(1024 * 1024),
   backlogBytes: z.int().min(1),
-  /** One step of a copy looks into so many index buckets. */
+  /** The number of index buckets that one step of a full sync scans. */
   walkBuckets: z.int().min(1),
-  /** Each client writes so many before faults begin. */
+  /** The number of keys that each client writes before the fault phase. */
   keys: z.int().min(1),
-  /** By client: the tenant that it is of. */
+  /** The tenant of each client. */
   tenants: z.array(promise).readonly(),
-  /** Without them tenants may use all that there is. */
+  /** If absent, tenants are unlimited. */
   quotas: quotas.optional(),
   /** All tenants but the default one keep their keys in one shard each. */
   oneShard: z.literal(true).optional(),
-  /** That the cluster is created with. Absent: the newest. */
+  /** The cluster's initial feature version. Defaults to the newest. */
   featureVersion: z.int().min(FIRST_FEATURE_VERSION).max(FEATURE_VERSION).optional(),
   /** Nodes that are started by `join` only. */
   lateNodes: z.array(z.string()).readonly(),
-  /** Clients also keep what they read, and are told of changes: `CLIENT TRACKING`, or with `BCAST`. */
+  /** Clients also cache what they read, using `CLIENT TRACKING` in default or `BCAST` mode. */
   tracking: z.enum(['default', 'broadcast']).optional(),
-  /** The port of each node where clients read from its copies. Absent: there is none. */
+  /** Each node's port for replica reads, if any. */
   replicaPort: z.int().min(1).max(65_535).optional(),
-  /** Run beside the clients, each in a tenant of its own. */
+  /** Extra workloads, each in its own tenant. */
   workloads: z.array(z.enum(WORKLOAD_NAMES)).readonly().optional(),
 });
 
@@ -112,7 +112,7 @@ export type AdminOperation = Exclude<ClusterOperation, DataOperation>;
 export const isData = (operation: ClusterOperation): operation is DataOperation =>
   ['set', 'delete', 'scripts', 'get'].includes(operation.kind);
 
-/** Beyond it, a tenant `bounded` is acknowledged no more while no replica has caught up. */
+/** The `bounded` tenant's `maxUnreplicated`: writes are refused once replication lags this much. */
 export const BOUND_MS = 300;
 
 export const CLUSTER_FAULTS = {
@@ -134,7 +134,7 @@ export const CLUSTER_FAULTS = {
 
 const TIMING = { warmUpMs: 10_000, faultsMs: 6000, convergeMs: 90_000 } as const;
 
-/** Names tell what a process runs. */
+/** The first letter of a process's name gives its role. */
 const META_PEERS = ['m1', 'm2', 'm3'] as const;
 const ADMINISTRATOR = 'a1';
 export const isMetaPeer = (name: string): boolean => name.startsWith('m');
@@ -148,29 +148,29 @@ const OPERATIONS_A_CLIENT = 60;
 const ADMINISTRATION_MAX = 8;
 const NODES_MIN = 3;
 const NODES_MAX = 9;
-/** Ids that no fault drawn by the swarm has. */
+/** Id ranges that the swarm's faults do not use. */
 const AIMED_ID = 100_000;
 const REPLACED_ID = 200_000;
 const LATE_ID = 300_000;
 const UNAWARE_ID = 500_000;
-/** Nor any other operation. */
+/** Id ranges that no other operation uses. */
 const SCRIPTS_ID = 600_000;
 const FINALIZE_ID = 610_000;
-/** How a machine stalls that others need, too: for most of the time, and never for long. */
+/** Models an oversubscribed machine: stalled most of the time, but never for long. */
 export const STALLS = 9;
 export const STALL_MS = 200;
 export const STALL_EVERY_MS = 300;
-/** What the margin of leases covers is a tenth, on either side. */
+/** The lease margin covers a drift of 10% in either direction. */
 export const DRIFT_PPM_MAX = 95_000;
-/** For how long a node may take itself for a primary after it has heard nothing new. */
+/** The longest true time for which a node may act as primary without a lease renewal. */
 export const LEASE_US_MAX =
   ((LEASE_TIMES.leaseMs - LEASE_TIMES.marginMs) * 1000) / (1 - DRIFT_PPM_MAX / 1_000_000);
 
 /**
- * In some runs clients run long scripts, and in others they track keys: there all that happens is planned,
- * since a node that is not heard cannot tell them of changes.
+ * Some runs have long scripts, and others have key tracking. Tracking runs have no faults, because
+ * an unreachable node cannot send invalidations.
  *
- * @param peersWished meta peers and nodes together
+ * @param peersWished the total number of meta peers and nodes
  */
 export function drawClusterScenario(seed: number, peersWished?: number): ClusterScenario {
   const scenario = drawCommonScenario(seed, peersWished);
@@ -193,7 +193,7 @@ export function drawClusterScenario(seed: number, peersWished?: number): Cluster
   };
 }
 
-/** The control plane fails in some runs, and in some the feature version is raised meanwhile. */
+/** Adds control-plane outages to some runs, and a feature version upgrade to some. */
 function withOutages(scenario: ClusterScenario): ClusterScenario {
   const { seed, peers, options, operations } = scenario;
   if (isUnawareAlone(seed)) return scenario;
@@ -210,7 +210,7 @@ function withOutages(scenario: ClusterScenario): ClusterScenario {
   };
 }
 
-/** What other worlds have in them, too. */
+/** The base scenario, which other worlds build on too. */
 export function drawCommonScenario(seed: number, peersWished?: number): ClusterScenario {
   const nodes = drawNodeCount(seed, peersWished);
   const numbered = (letter: string, many: number): string[] =>
@@ -218,8 +218,8 @@ export function drawCommonScenario(seed: number, peersWished?: number): ClusterS
   const nodeNames = numbered('n', nodes);
   const proxies = new Stream(seed, 'cluster: proxies').chance([1, 3], 0) ? ['x1'] : [];
   const names = [...META_PEERS, ...nodeNames, ...numbered('c', CLIENTS), ADMINISTRATOR, ...proxies];
-  const peers = driftFar(seed, drawPeers(seed, names, 3));
-  const troubled = peers.filter(({ name }) => !isClient(name) && name !== ADMINISTRATOR);
+  const peers = withMaxDrift(seed, drawPeers(seed, names, 3));
+  const faultable = peers.filter(({ name }) => !isClient(name) && name !== ADMINISTRATOR);
   const options = drawOptions(seed, nodeNames);
   const unaware = drawUnaware(seed, nodeNames);
   return {
@@ -235,7 +235,7 @@ export function drawCommonScenario(seed: number, peersWished?: number): ClusterS
     faults: isUnawareAlone(seed)
       ? unaware
       : [
-          ...drawFaults(seed, { peers: troubled, faultsMs: TIMING.faultsMs, ...CLUSTER_FAULTS }),
+          ...drawFaults(seed, { peers: faultable, faultsMs: TIMING.faultsMs, ...CLUSTER_FAULTS }),
           ...drawAimed(seed, nodeNames),
           ...drawReplaced(seed, nodeNames),
           ...drawLate(seed, nodeNames),
@@ -256,8 +256,8 @@ function drawNodeCount(seed: number, peersWished: number | undefined): number {
     : stream.between(NODES_MIN, 5, 2);
 }
 
-/** In every third run clocks part as fast as leases must bear. */
-function driftFar(seed: number, peers: readonly PeerSettings[]): PeerSettings[] {
+/** In a third of the runs, clocks drift as fast as leases must tolerate. */
+function withMaxDrift(seed: number, peers: readonly PeerSettings[]): PeerSettings[] {
   const stream = new Stream(seed, 'cluster: drift');
   if (stream.chance([2, 3], 0)) return [...peers];
   return peers.map((peer, i) => ({
@@ -267,8 +267,8 @@ function driftFar(seed: number, peers: readonly PeerSettings[]): PeerSettings[] 
 }
 
 /**
- * What failovers are about: primaries that die, alone or two at a time; that are heard by clients and
- * replicas and no more by the leader; whose replicas are not equally far.
+ * Faults that target failover: primaries that die alone or in pairs, that reach clients and
+ * replicas but not the leader, or whose replicas lag by different amounts.
  */
 function drawAimed(seed: number, nodes: readonly string[]): Fault[] {
   const stream = new Stream(seed, 'cluster: aimed');
@@ -282,8 +282,8 @@ function drawAimed(seed: number, nodes: readonly string[]): Fault[] {
 }
 
 /**
- * What a primary that was replaced does harm by: what it had sent is on its way still when its
- * successor writes, or it comes back with writes that its successor never had.
+ * Faults that let a replaced primary do harm: its frames are still in flight when its successor
+ * writes, or it returns with writes that its successor never had.
  */
 function drawReplaced(seed: number, nodes: readonly string[]): Fault[] {
   const draws = new Stream(seed, 'cluster: replaced').sequence(0);
@@ -305,7 +305,7 @@ function drawReplaced(seed: number, nodes: readonly string[]): Fault[] {
   ];
 }
 
-/** A primary's last heartbeats are heard at once, and answered late. */
+/** A primary's last heartbeats arrive promptly, but the responses are delayed. */
 function drawLate(seed: number, nodes: readonly string[]): Fault[] {
   const draws = new Stream(seed, 'cluster: late').sequence(0);
   if (draws.chance([3, 4])) return [];
@@ -323,10 +323,10 @@ function drawLate(seed: number, nodes: readonly string[]): Fault[] {
 }
 
 /**
- * A node is replaced and does not know it, nor does one of its replicas. The leader does not reach the
- * node, whose machine stalls again and again with its clocks, so that its lease seems to last longer.
- * What replicas answer comes late, and one that was asked is told nothing more: the old primary is all
- * that it hears.
+ * A primary is replaced, and neither it nor one of its replicas finds out. The primary is cut off
+ * from the leader, and its machine stalls repeatedly with its clocks stopped, which stretches its
+ * lease. The replicas' responses to the leader are delayed, and one replica is cut off after it was
+ * queried, so it hears only from the old primary.
  */
 function drawUnaware(seed: number, nodes: readonly string[]): Fault[] {
   const draws = new Stream(seed, 'cluster: unaware').sequence(0);
@@ -352,7 +352,7 @@ function drawUnaware(seed: number, nodes: readonly string[]): Fault[] {
   return faults.map((fault, i) => ({ ...fault, id: UNAWARE_ID + i }));
 }
 
-/** In every eighth run nothing else happens: few of these would do any harm beside other faults. */
+/** In an eighth of the runs these are the only faults, since other faults usually mask them. */
 const isUnawareAlone = (seed: number): boolean =>
   new Stream(seed, 'cluster: unaware alone').chance([1, 8], 0);
 
@@ -376,7 +376,7 @@ function drawAimedShape(draws: Draws, nodes: readonly string[]): Fault[] {
     case 'pause':
       return [{ ...when, kind: 'pause', peer, forMs }];
     case 'unheard': {
-      // Its last writes are on their way when the others are asked how far they are.
+      // Its last writes are still in flight when the leader asks the replicas for their offsets.
       const extraUs = draws.between(20_000, 500_000);
       const links = draws.some(others, [2, 3]).map((name) => `${peer}~${name}`);
       const unheard = META_PEERS.map((name) => `${peer}~${name}`);
@@ -385,7 +385,7 @@ function drawAimedShape(draws: Draws, nodes: readonly string[]): Fault[] {
       return links.length === 0 ? [cut] : [slow, cut];
     }
     case 'apart': {
-      // One replica is behind, and the other is not heard in time when the primary dies.
+      // One replica lags, and the other is briefly unreachable when the primary dies.
       const deathMs = when.atMs + draws.between(400, 2000);
       const third = draws.pick(others);
       return [
@@ -425,8 +425,8 @@ function drawOptions(seed: number, nodes: readonly string[]): ClusterOptions {
     walkBuckets: draws.pick([1, 4, 512]),
     keys: draws.between(4, 12),
     tenants,
-    // More than twice what clients hold and do, so that no tenant is ever near them. There are none in
-    // every fourth run.
+    // The quotas are over twice what clients use, so no tenant gets near them. A quarter of the
+    // runs have none.
     ...(seed % 4 === 1 ? {} : { quotas: drawnQuotas(nodes) }),
     lateNodes: late === 0 ? [] : nodes.slice(-late),
   };
@@ -442,8 +442,8 @@ function drawDataOperations(seed: number, { keys, tenants }: ClusterOptions): Cl
   const stream = new Stream(seed, 'cluster: operations');
   const paceMs = stream.between(20, 250, 0);
   const bytesMax = stream.pick([20, 20, 500, 4000], 1);
-  // So that two streams that parted have the same offsets, as where a service writes records alike.
-  const areAlike = stream.chance([1, 3], 3);
+  // Equal-sized values give diverged streams the same offsets, as with fixed-size records.
+  const isFixedSize = stream.chance([1, 3], 3);
   const operations: ClusterOperation[] = [];
   for (let client = 0; client < CLIENTS; client += 1) {
     const owners = tenants.flatMap((of, number) => (of === tenants[client] ? [number] : []));
@@ -454,13 +454,14 @@ function drawDataOperations(seed: number, { keys, tenants }: ClusterOptions): Cl
       const kind = draws.pick(['set', 'set', 'set', 'delete', 'get', 'get'] as const);
       if (kind === 'get') operations.push({ ...common, kind, owner: draws.pick(owners) });
       else if (kind === 'delete') operations.push({ ...common, kind });
-      else operations.push({ ...common, kind, bytes: areAlike ? 20 : draws.between(0, bytesMax) });
+      else
+        operations.push({ ...common, kind, bytes: isFixedSize ? 20 : draws.between(0, bytesMax) });
     }
   }
   return operations;
 }
 
-/** In every fourth run clients keep nodes busy, with scripts that together or alone outlast a lease. */
+/** In a quarter of the runs, clients send scripts that outlast a lease, alone or together. */
 function withScripts(
   seed: number,
   { keys }: ClusterOptions,
@@ -490,7 +491,7 @@ function drawAdministration(
   const amount = stream.between(0, ADMINISTRATION_MAX, 0);
   const first = CLIENTS * OPERATIONS_A_CLIENT;
   const common = (i: number, thinkMs: number) => ({ id: first + i, client: CLIENTS, thinkMs });
-  // A node that is never drained is left, whatever happens.
+  // Most nodes are never drained, so the shards always have somewhere to go.
   const drainable = nodes.slice(0, Math.max(1, Math.floor(nodes.length / 3)));
   const joins = lateNodes.map((name, i): ClusterOperation => {
     const thinkMs = stream.between(100, 1500, 1, i);

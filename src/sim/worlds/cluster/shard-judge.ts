@@ -30,75 +30,75 @@ import { mayHaveMisled } from './misled.ts';
 import { BOUND_MS, DRIFT_PPM_MAX, LEASE_US_MAX, type Promised } from './scenario.ts';
 import { ShardStreams, type Place } from './streams.ts';
 
-/** A write of a client, with what became of it. */
+/** A client's write and its fate. */
 export interface TrackedWrite extends KeyWrite {
   readonly promised: Promised;
   readonly keyId: string;
-  /** Undefined: it is not acknowledged, or nobody saw where it went. */
+  /** Undefined if the write is unacknowledged, or was not observed in the stream. */
   place: Place | undefined;
-  /** A primary has served without it. */
+  /** Set once a primary has served without this write. */
   loss: Loss | undefined;
 }
 
 interface Loss {
   readonly atUs: number;
-  /** Of the first primary that served without it. */
+  /** The epoch of the first primary that served without the write. */
   readonly epoch: Epoch;
-  /** Why it was not allowed; undefined: it was. */
+  /** Why the loss is a violation, or undefined if it was allowed. */
   readonly fault: string | undefined;
 }
 
-/** A process leads the shard in an epoch. */
+/** One process's tenure as the shard's primary, for one epoch. */
 export interface Lead {
   readonly process: SimProcess;
   readonly epoch: Epoch;
-  /** What it began with. Of a copy that was being made anew, also what it was before. */
+  /** The data that it started with. If it was in a full sync, this includes its previous data. */
   readonly extents: readonly Extent[];
-  /** When it was seen last that might have served; undefined: it never has. */
+  /** When it was last seen able to serve, or undefined if it never was. */
   servedAtUs: number | undefined;
 }
 
-/** A commit that gave the shard an epoch. */
+/** A commit that gave the shard a new epoch. */
 export interface Handover {
   readonly epoch: Epoch;
-  /** `renewed`: the same node again, with its memory or without. */
+  /** `renewed`: the same node remains primary, with or without its data. */
   readonly kind: 'failover' | 'switch' | 'renewed';
   readonly oldPrimary: NodeId | null;
-  /** What its receipt says; undefined where it bounds nothing. */
+  /** The loss bound in the receipt, or undefined if it has none. */
   readonly msAtRisk?: number;
-  /** Which start of the node that is primary from then on. */
+  /** The boot id of the new primary. */
   readonly bootId: string | undefined;
 }
 
-/** A copy of a node that was declared dead, and may come back with it. */
+/** The copy on a node that was declared dead, but may come back with its data. */
 interface AwaitedCopy extends Copy {
   readonly deadSinceUs: number;
 }
 
-/** What was known at the moment of the commit. */
-interface JudgedHandover extends Handover {
+/** A handover with the state at the moment of its commit. */
+interface RecordedHandover extends Handover {
   readonly atUs: number;
-  /** When the primary before was seen last that might have served; undefined: it never has. */
+  /** When the previous primary was last seen able to serve, or undefined if it never was. */
   readonly endedAtUs: number | undefined;
-  /** What living members had to keep. */
+  /** The copies that live members had to keep. */
   readonly keepers: readonly Copy[];
-  /** What they had so long before that the leader knows of it. */
-  readonly told: readonly Copy[];
+  /** The same members' copies from long enough ago that the leader knows of them. */
+  readonly reported: readonly Copy[];
   /**
-   * What the living had that were declared dead so short a time ago that they are waited for, or have come
-   * back since. One that is stopped does not come back.
+   * The copies on nodes that were declared dead but still run, and are either still waited for or
+   * back. Excludes nodes that are shutting down.
    */
   readonly awaited: readonly Copy[];
   /** The copies of members that were declared dead, still run, and are within the failover wait. */
   readonly owing: readonly Copy[];
 }
 
-/** What the judge allows for: batches, the distance between two looks, and clocks that run slow. */
+/** Tolerances for batching, the interval between observations, and slow clocks. */
 const SLACK = { boundMs: 150, receiptMs: 100, receiptShare: (2 * DRIFT_PPM_MAX) / 1_000_000 };
-/** For so long a node that was declared dead is surely waited for, by whatever clock. */
+/** The minimum time for which the leader waits for a dead node, allowing for clock drift. */
 const AWAITED_US = 0.8 * GONE_AFTER_MS * 1000;
-/** What a node has had for so long the leader knows, as long as it takes the node for alive. */
-const TOLD_US = 1000 * (heldMs(LEASE_TIMES) + busyMs(LEASE_TIMES) + 400);
+/** After this time the leader knows of a node's data, provided that it considers the node alive. */
+const REPORTED_US = 1000 * (heldMs(LEASE_TIMES) + busyMs(LEASE_TIMES) + 400);
 
 export class ShardJudge {
   readonly streams = new ShardStreams();
@@ -106,20 +106,20 @@ export class ShardJudge {
   readonly lost: TrackedWrite[] = [];
   readonly #shard: ShardId;
   readonly #nodes: NodesView;
-  /** Primary, replicas, and those that were replicas and have not left yet. */
+  /** The primary, the replicas, and former replicas that have not left yet. */
   #members: readonly NodeId[] = [];
   #primary: NodeId | null = null;
   #primaryLostAtUs = -Infinity;
-  /** The most that each member has had. */
-  readonly #had = new Map<SimProcess, Copy>();
-  /** The same, each time that it was seen to be more. */
+  /** The furthest copy that each member has had. */
+  readonly #furthest = new Map<SimProcess, Copy>();
+  /** The history of `#furthest`. */
   readonly #seen: Array<{ readonly copy: Copy; readonly atUs: number }> = [];
   readonly #awaited = new Map<SimProcess, AwaitedCopy>();
   readonly #leads: Lead[] = [];
-  readonly #handovers: JudgedHandover[] = [];
+  readonly #handovers: RecordedHandover[] = [];
   /** Acknowledged writes that every primary since has had. */
   #kept: Array<{ readonly write: TrackedWrite; readonly place: Place }> = [];
-  /** That the shard is to have, the primary included. */
+  /** The shard's target number of copies, including the primary. */
   #copiesWanted = 1;
 
   constructor(shard: ShardId, nodes: NodesView) {
@@ -127,7 +127,7 @@ export class ShardJudge {
     this.#nodes = nodes;
   }
 
-  /** @throws {OracleViolation} where fewer have it than its tenant was promised, or it is lost */
+  /** @throws {OracleViolation} if the write has fewer copies than guaranteed, or is already lost */
   acknowledged(write: TrackedWrite, copiesWanted: number): void {
     const place = this.streams.find(write.keyId, write);
     write.place = place;
@@ -135,7 +135,7 @@ export class ShardJudge {
     if (place === undefined) return;
     if (write.promised === 'quorum') this.#checkQuorum(write, place);
     if (write.promised === 'bounded') this.#checkBound(write, place);
-    this.#lookAtMembers();
+    this.#recordMembers();
     const without = this.#leads.find(
       (lead) => lead.servedAtUs !== undefined && this.#lacks(lead, place),
     );
@@ -168,52 +168,52 @@ export class ShardJudge {
   }
 
   membersChanged(shard: Shard): void {
-    this.#lookAtMembers();
+    this.#recordMembers();
     const members = replicaSet(shard);
     const leaving = this.#members.filter((id) => shard.learners.includes(id));
     this.#primary = shard.primary;
     this.#members = [...members, ...leaving];
-    this.#lookAtMembers();
-    for (const [process, copy] of this.#had) {
+    this.#recordMembers();
+    for (const [process, copy] of this.#furthest) {
       const isReleased = !this.#members.includes(copy.node) && this.#isKeptBy(members, copy);
-      if (isReleased) this.#had.delete(process);
+      if (isReleased) this.#furthest.delete(process);
     }
     for (const [process, copy] of this.#awaited) {
-      const isHeld = [...this.#had.values()].some(
+      const isHeld = [...this.#furthest.values()].some(
         (other) => members.includes(other.node) && livesStill(other),
       );
       if (!members.includes(copy.node) && isHeld) this.#awaited.delete(process);
     }
   }
 
-  /** Whether a majority of the members has all of the copy that a quorum was promised. */
+  /** Whether every quorum write in the copy is also on a majority of the members. */
   #isKeptBy(members: readonly NodeId[], copy: Copy): boolean {
-    const copies = [...this.#had.values()].filter(({ node }) => members.includes(node));
+    const copies = [...this.#furthest.values()].filter(({ node }) => members.includes(node));
     return this.#kept.every(({ write, place }) => {
       if (write.promised !== 'quorum' || !has(copy, place)) return true;
       return copies.filter((other) => has(other, place)).length > members.length / 2;
     });
   }
 
-  /** Remembers what they have, so that they must keep it. */
-  #lookAtMembers(): void {
+  /** Records the members' copies, which they must keep from now on. */
+  #recordMembers(): void {
     for (const copy of this.#nodes.copiesOf(this.#shard)) this.lookAt(copy);
   }
 
   lookAt(copy: Copy): void {
     if (!this.#members.includes(copy.node) || this.#nodes.isDown(copy.node)) return;
-    const before = this.#had.get(copy.process);
+    const before = this.#furthest.get(copy.process);
     if (before?.life === copy.life && !isFurther(copy, before)) return;
-    this.#had.set(copy.process, copy);
+    this.#furthest.set(copy.process, copy);
     this.#seen.push({ copy, atUs: this.#nodes.nowUs() });
   }
 
   declaredDead(node: NodeId): void {
     const deadSinceUs = this.#nodes.nowUs();
     if (node === this.#primary) this.#primaryLostAtUs = deadSinceUs;
-    for (const [process, copy] of this.#had) {
+    for (const [process, copy] of this.#furthest) {
       if (copy.node !== node) continue;
-      this.#had.delete(process);
+      this.#furthest.delete(process);
       this.#awaited.set(process, { ...copy, deadSinceUs });
     }
   }
@@ -221,19 +221,20 @@ export class ShardJudge {
   handedOver(handover: Handover): void {
     const { epoch, kind, bootId, oldPrimary } = handover;
     const last = this.#handovers.at(-1);
-    // Where a node is given the shard again before it has led, what it lacks was lost the first time.
+    // If a node is assigned the shard again before it has led, any loss belongs to the first
+    // handover.
     const isAgain = kind === 'renewed' && last !== undefined && last.bootId === bootId;
     if (isAgain && !this.#leads.some((lead) => lead.epoch === last.epoch)) {
       this.#handovers.push({ ...last, epoch });
       return;
     }
-    this.#lookAtMembers();
-    // One may begin to lead in an epoch that others have passed already.
+    this.#recordMembers();
+    // A node may start leading in an epoch that has already been superseded.
     const served = this.#leads.flatMap((lead) =>
       lead.epoch < epoch && lead.servedAtUs !== undefined ? [lead.servedAtUs] : [],
     );
     const endedAtUs = served.length === 0 ? undefined : Math.max(...served);
-    const keepers = [...this.#had.values()].filter(
+    const keepers = [...this.#furthest.values()].filter(
       (copy) => copy.node !== oldPrimary && livesStill(copy),
     );
     const atUs = this.#nodes.nowUs();
@@ -249,14 +250,15 @@ export class ShardJudge {
         this.#members.includes(copy.node) &&
         isAwaited(copy, Math.max(copy.deadSinceUs, this.#primaryLostAtUs)),
     );
-    const early = this.#seen.filter((seen) => seen.atUs < atUs - TOLD_US);
-    const told = keepers.flatMap(
+    const early = this.#seen.filter((seen) => seen.atUs < atUs - REPORTED_US);
+    const reported = keepers.flatMap(
       ({ process, life }) =>
         early.findLast(({ copy }) => copy.process === process && copy.life === life)?.copy ?? [],
     );
-    this.#handovers.push({ ...handover, atUs, endedAtUs, keepers, told, awaited, owing });
+    this.#handovers.push({ ...handover, atUs, endedAtUs, keepers, reported, awaited, owing });
     if (kind !== 'failover') return;
-    // Its stream parts from its successor's, even where that one has just died and nobody knows it yet.
+    // The old primary's stream diverges from its successor's, even if the successor has just died
+    // unnoticed.
     for (const [process, { node }] of this.#awaited) {
       if (node === oldPrimary) this.#awaited.delete(process);
     }
@@ -266,10 +268,10 @@ export class ShardJudge {
     this.#leads.push(lead);
   }
 
-  /** The shard's primary may serve now. */
+  /** Called whenever the shard's primary is able to serve. */
   served(lead: Lead): void {
     const isFirst = lead.servedAtUs === undefined;
-    // One that is killed in a long turn has been seen further ahead, and so has what it sent by then.
+    // A process killed during a long step was observed at a later time, as was what it had sent.
     lead.servedAtUs = Math.max(lead.servedAtUs ?? -Infinity, this.#nodes.nowUs());
     if (!isFirst) return;
     const lost = this.#kept.filter(({ place }) => this.#lacks(lead, place));
@@ -279,8 +281,8 @@ export class ShardJudge {
   }
 
   /**
-   * Whether it leads without the write. Who has a part of an earlier lead's epoch began with all that this
-   * one had, also where its stream says no more than that.
+   * Whether the lead lacks the write. A lead with a part from an earlier lead's epoch has all the
+   * data that the earlier lead started with, even if its history does not list it.
    */
   #lacks({ epoch, extents }: Lead, place: Place): boolean {
     if (epoch <= place.epoch || extents.some((extent) => has(extent, place))) return false;
@@ -293,28 +295,28 @@ export class ShardJudge {
     const fault = this.#faultOf(write, place, lead);
     write.loss = { atUs: this.#nodes.nowUs(), epoch: lead.epoch, fault };
     this.lost.push(write);
-    // Whether others are lost only a read can tell.
+    // A write without its own effect is known to be lost only when a read misses it.
     if (fault === undefined || place.kind !== 'own') return;
     throw new OracleViolation('no-loss', `${this.#nameOf(write)} is lost: ${fault}`);
   }
 
-  /** Why the write must not be lost by this lead; undefined: it may be. */
+  /** Why this lead must not lose the write, or undefined if it may. */
   #faultOf({ promised, calledAtUs }: TrackedWrite, place: Place, lead: Lead): string | undefined {
     const { epoch, process } = lead;
     const led = `${process.name} leads shard ${this.#shard} without it since epoch ${epoch}`;
     const handover = this.#handovers.find((each) => each.epoch === epoch);
     if (handover === undefined) return `${led}, which nobody decided`;
-    const { kind, keepers, told, awaited, owing } = handover;
+    const { kind, keepers, reported, awaited, owing } = handover;
     if (kind === 'switch') return `${led}, by a planned switch`;
     const isEmpty = lead.extents.every(({ parts }) => parts.every((part) => part.epoch >= epoch));
     const living = isEmpty ? [...keepers, ...awaited].find((copy) => has(copy, place)) : undefined;
     if (living !== undefined) return `${led}, empty, though ${living.process.name} lives with it`;
-    if (promised === 'quorum' && this.#wasObeyed(place, handover)) {
+    if (promised === 'quorum' && this.#wasAcceptedAfterFailover(place, handover)) {
       return `${led}, and a quorum took it from the primary before after that was decided`;
     }
     const owingReplicas = owing.filter(({ node }) => node !== handover.oldPrimary);
     const obliged = {
-      default: told,
+      default: reported,
       bounded: [...keepers, ...owingReplicas],
       replica: [...keepers, ...owing],
       quorum: [...keepers, ...owing],
@@ -327,25 +329,25 @@ export class ShardJudge {
     return why && `${led}, by a ${kind}, though ${why}`;
   }
 
-  /** Whether members that lived at a failover have taken it since then, as many as make a quorum. */
-  #wasObeyed(place: Place, { kind, atUs, keepers }: JudgedHandover): boolean {
+  /** Whether enough members for a quorum accepted the old primary's write after the failover. */
+  #wasAcceptedAfterFailover(place: Place, { kind, atUs, keepers }: RecordedHandover): boolean {
     if (kind !== 'failover' || place.kind !== 'own' || place.atUs <= atUs) return false;
     const having = this.streams.holdersOf(place);
-    const obeying = keepers.filter((copy) => livesStill(copy) && having.includes(copy.process));
-    return obeying.length >= Math.max(1, Math.floor(this.#copiesWanted / 2));
+    const accepting = keepers.filter((copy) => livesStill(copy) && having.includes(copy.process));
+    return accepting.length >= Math.max(1, Math.floor(this.#copiesWanted / 2));
   }
 
-  /** Why the read must not miss the write; undefined: it may. */
+  /** Why the read must not miss the write, or undefined if it may. */
   faultOfMiss(write: TrackedWrite, read: KeyRead): string | undefined {
     const { place, loss } = write;
     if (place === undefined) return 'nobody knows where it was';
-    // A deletion that found nothing leaves no effect which tells whose answer it had.
+    // A deletion of a missing key leaves no effect that shows which node answered it.
     const calls = place.kind !== 'own' && write.value === undefined ? [read, write] : [read];
-    const isOfTheMisled = this.#leads.some(
+    const isFromStalePrimary = this.#leads.some(
       ({ epoch, process }) =>
         epoch < place.epoch && calls.some((call) => mayHaveMisled(process, call)),
     );
-    if (isOfTheMisled) return undefined;
+    if (isFromStalePrimary) return undefined;
     if (loss !== undefined && loss.atUs <= read.returnedAtUs) return loss.fault;
     return 'every primary since has had it';
   }
@@ -356,21 +358,20 @@ export class ShardJudge {
   }
 
   /**
-   * A receipt says how long before the old primary's end the oldest write was that may be lost. It goes
-   * by what that primary and its successor have told of the time: not so where the clocks of one have
-   * stood still.
+   * Checks the receipt's bound on how long before the old primary's end a lost write was made. The
+   * bound relies on the clocks of that primary and its successor, so it is void if either stopped.
    */
   #beyondReceipt(
     calledAtUs: number,
     { kind, epoch, atUs }: Place,
-    { endedAtUs, msAtRisk, atUs: decidedAtUs }: JudgedHandover,
+    { endedAtUs, msAtRisk, atUs: decidedAtUs }: RecordedHandover,
     successor: SimProcess,
   ): string | undefined {
     if (endedAtUs === undefined) return undefined;
     const writer = this.#leads.findLast((lead) => lead.epoch === epoch)?.process;
     const wasMisled = (at: number): boolean => writer?.clock.wasMisled(at, LEASE_US_MAX) === true;
     if (wasMisled(endedAtUs) || wasMisled(atUs)) return undefined;
-    // The part that nobody saw may end with later writes, which were never acknowledged.
+    // The unobserved part may end with later writes that were never acknowledged.
     const earliestUs = kind === 'unseen' ? Math.min(calledAtUs, atUs) : atUs;
     if (earliestUs > endedAtUs) return 'it was acknowledged when the lease of its primary was over';
     if (msAtRisk === undefined) return undefined;

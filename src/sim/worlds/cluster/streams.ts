@@ -1,4 +1,6 @@
-/** All that the primaries of one shard have ever written, and how far each process has had it. */
+/**
+ * Everything that the primaries of one shard have written, and how much of it each process has had.
+ */
 import type { Epoch } from '../../../model/index.ts';
 import { EDIT, JournalReader } from '../../../engine/index.ts';
 import { EffectReader } from '../../../node/replication/effects.ts';
@@ -7,9 +9,9 @@ import type { SimProcess } from '../../kernel/process.ts';
 import { FIELD } from './key-commands.ts';
 import type { KeyWrite } from './key-history.ts';
 
-/** One change of a key. Its position is the end of it. */
+/** One change to a key. Its position is the offset at which it ends. */
 export interface Effect extends StreamPosition {
-  /** Undefined: nobody saw what was written up to there. */
+  /** Undefined for a range of the stream that was not observed. */
   readonly keyId: string | undefined;
   readonly value: string | undefined;
   readonly atUs: number;
@@ -20,8 +22,9 @@ export interface Effect extends StreamPosition {
 /** Where a write is in the stream. */
 export interface Place extends StreamPosition {
   /**
-   * `own`: there is its effect. `before`: it deleted what was not there, and rests on the effect
-   * before it. `unseen`: it is there or further ahead, since the stream was not kept.
+   * - `own`: the position of the write's effect.
+   * - `before`: the write deleted a missing key, and depends on the key's previous effect.
+   * - `unseen`: the write is at or before this position, in a range that was not observed.
    */
   readonly kind: 'own' | 'before' | 'unseen';
   readonly atUs: number;
@@ -30,7 +33,7 @@ export interface Place extends StreamPosition {
 export class ShardStreams {
   readonly #byEpoch = new Map<Epoch, Effect[]>();
   readonly #byKey = new Map<string, Effect[]>();
-  /** The last part that nobody saw. */
+  /** The last unobserved range. */
   #unseen: Effect | undefined;
   /** By epoch. */
   readonly #reached = new Map<Epoch, Map<SimProcess, number>>();
@@ -53,7 +56,7 @@ export class ShardStreams {
         this.#add({ epoch, offset, atUs, latestUs, keyId, value });
       }
     }
-    // Nobody follows, or others' effects have taken its place in the backlog since.
+    // There are no followers, or the backlog has been overwritten since.
     if (offset < backlog.end) {
       this.#unseen = {
         epoch,
@@ -79,11 +82,11 @@ export class ShardStreams {
       if (effects[i].atUs >= calledAtUs && effects[i].value === value) since.push(effects[i]);
     }
     const own = since.at(0);
-    // Of what several clients take from a queue, nobody can tell whose is which.
+    // Pops from the same queue are indistinguishable.
     const isSure = value !== undefined || since.length === 1;
     if (own !== undefined) return placeOf(own, isSure ? 'own' : 'unseen');
     const before = value === undefined ? effects.at(-1) : undefined;
-    // What a deletion rests on may be in a part that nobody saw, too.
+    // The effect that a deletion depends on may be in an unobserved range too.
     const fromUs = Math.min(calledAtUs, before?.atUs ?? Infinity);
     if (this.#unseen !== undefined && this.#unseen.atUs >= fromUs) {
       return placeOf(this.#unseen, 'unseen');
@@ -95,7 +98,7 @@ export class ShardStreams {
     return this.#byKey.get(keyId) ?? [];
   }
 
-  /** An effect from before `beforeUs` that is the first of its epoch which a copy at this position lacks. */
+  /** The first effect of an epoch that a copy at this position lacks, if older than `beforeUs`. */
   lackedAt(position: StreamPosition, beforeUs: number): Effect | undefined {
     for (const [epoch, effects] of this.#byEpoch) {
       if (epoch < position.epoch) continue;
@@ -106,14 +109,14 @@ export class ShardStreams {
     return undefined;
   }
 
-  /** The process has, or has had, the stream of that epoch up to there. */
+  /** Records that the process has had the epoch's stream up to this offset. */
   reached(process: SimProcess, { epoch, offset }: StreamPosition): void {
     let reached = this.#reached.get(epoch);
     if (reached === undefined) this.#reached.set(epoch, (reached = new Map<SimProcess, number>()));
     if (offset > (reached.get(process) ?? -1)) reached.set(process, offset);
   }
 
-  /** Those that have had it as a part of that epoch's stream. */
+  /** The processes that have had the epoch's stream up to this offset. */
   holdersOf({ epoch, offset }: StreamPosition): SimProcess[] {
     const reached = [...(this.#reached.get(epoch) ?? [])];
     return reached.filter(([, end]) => end >= offset).map(([process]) => process);
@@ -131,7 +134,7 @@ function placeOf({ epoch, offset, atUs }: Effect, kind: Place['kind']): Place {
   return { epoch, offset, atUs, kind };
 }
 
-/** Searched from the end, where it is as a rule. */
+/** Searches from the end, where the effect usually is. */
 function firstAfter(effects: readonly Effect[], offset: number): Effect | undefined {
   let first = effects.length;
   while (first > 0 && effects[first - 1].offset > offset) first -= 1;
@@ -147,7 +150,7 @@ function changeAt(reader: EffectReader, bytes: Buffer): Pick<Effect, 'keyId' | '
 
 const edits = new JournalReader();
 
-/** What was written into a collection: see `key-commands.ts`. */
+/** The value that an edit wrote to a collection. See `key-commands.ts`. */
 function elementIn(bytes: Buffer, start: number, length: number): string | undefined {
   edits.begin(bytes, start, start + length);
   let value: string | undefined;
@@ -163,10 +166,10 @@ function elementIn(bytes: Buffer, start: number, length: number): string | undef
   return value;
 }
 
-/** What streams have instead of elements begins with its kind, up to this: an entry, or what a group knows. */
+/** A stream element (an entry or group state) starts with a kind byte no greater than this. */
 const KIND_MAX = 4;
 
-/** What a client has written into an entry: its only value, at the end. */
+/** The client's value in a stream entry, which is at the entry's end. */
 function entryIn(element: string): string | undefined {
   return element.startsWith('\0') ? /c\d+\.\d+(?:\.x*)?$/.exec(element)?.[0] : undefined;
 }

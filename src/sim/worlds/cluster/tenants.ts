@@ -1,4 +1,4 @@
-/** The tenants of this world, each with another promise to its writes. */
+/** The tenants of this world, each with a different durability guarantee. */
 import type { z } from 'zod';
 import {
   checkedGuardrail,
@@ -13,17 +13,17 @@ import {
 import type { KeyChange, MetaPeer } from '../../../meta/index.ts';
 import { BOUND_MS, type ClusterOptions, type Promised } from './scenario.ts';
 
-/** A tenant, as it is created. The default tenant is there anyhow. */
+/** A tenant to create. The default tenant always exists. */
 export interface Account {
   readonly name: string;
-  /** Its own, and that of its only key space. */
+  /** The number of the tenant and of its only namespace. */
   readonly number: number;
-  /** All its keys are kept in this slot; absent: each in its own. */
+  /** The slot that holds all its keys. If absent, keys are hashed as usual. */
   readonly slot?: number;
-  /** By what its writes are judged. */
+  /** The guarantee that its writes are checked against. */
   readonly promised: Promised;
   readonly settings: z.input<typeof tenantSettingsSchema>;
-  /** By name, as people write them; all are enforced. Absent: it has none. */
+  /** Guardrail values by rule name, in CLI syntax. All are enforced. */
   readonly guardrails?: Readonly<Record<string, string>>;
 }
 
@@ -46,7 +46,7 @@ const ACCOUNTS: Readonly<Record<Promised, Account>> = {
   replica: { name: 'replica', number: 3, promised: 'replica', settings: { ack: 'replica' } },
 };
 
-/** By client. */
+/** The account of each client. */
 export const accountsOf = ({
   tenants,
   quotas,
@@ -66,8 +66,8 @@ function slotOf(name: string): number {
 const TIMEOUT_MS = 2000;
 
 /**
- * Writes down those that are missing, at the peer that leads, and quotas of the default tenant. They
- * have no secret.
+ * Commits the missing tenants, without secrets, and the default tenant's quotas. Call on the
+ * leader.
  */
 export function createTenants({ state, store }: MetaPeer, accounts: readonly Account[]): void {
   const { settings } = state;

@@ -1,7 +1,7 @@
 /**
- * A stock client that keeps what it has read until it is told that it has changed: `CLIENT TRACKING` in
- * RESP3, one connection a node. It judges itself: no value is to be kept for longer after a newer one was
- * acknowledged than a node that was replaced may take to learn of it.
+ * A client-side cache using `CLIENT TRACKING` in RESP3, with one connection per node. It checks
+ * itself: once a newer value is acknowledged, the old one may stay cached only for as long as a
+ * replaced primary can take to notice that it was replaced.
  */
 import { readingOf, valueIn } from './key-commands.ts';
 import {
@@ -29,21 +29,21 @@ interface TrackedKeysOptions {
   readonly name: string;
   readonly nodes: readonly Address[];
   readonly mode: 'default' | 'broadcast';
-  /** All that there is to read now. */
+  /** The keys that can currently be read. */
   records(): readonly KeyRecord[];
 }
 
-const LOOK_MS = 20;
+const POLL_MS = 20;
 const RETRY_MS = 100;
-/** A node looks ten times a second whether it still hears of everything; and messages take their time. */
-const KEPT_US_MAX = LEASE_US_MAX + 300_000;
+/** The slack covers the node's 100 ms check interval and message latency. */
+const STALE_US_MAX = LEASE_US_MAX + 300_000;
 
 const isList = (reply: Reply): reply is Reply[] => Array.isArray(reply);
 
-/** What is known by one connection: gone with it. */
+/** A connection with its cached values, which are dropped when it closes. */
 class Line {
   readonly host: string;
-  readonly kept = new Map<string, { readonly record: KeyRecord; readonly value: string }>();
+  readonly cached = new Map<string, { readonly record: KeyRecord; readonly value: string }>();
   readonly #parser = new ReplyParser();
   readonly #waiting: Array<(reply: Reply) => void> = [];
   readonly #connection: Connection;
@@ -79,12 +79,15 @@ class Line {
   #forget(push: Reply): void {
     if (!isList(push) || replyText(push[0]) !== 'invalidate') return;
     const [, keys] = push;
-    if (!isList(keys)) this.kept.clear();
-    else for (const key of keys) this.kept.delete(replyText(key) ?? '');
+    if (!isList(keys)) this.cached.clear();
+    else for (const key of keys) this.cached.delete(replyText(key) ?? '');
   }
 }
 
-/** For a process of this name, where the scenario has clients track keys: those of the default tenant. */
+/**
+ * The tracking client of a process, if the scenario has tracking. It reads the default tenant's
+ * keys.
+ */
 export function trackedKeysOf(
   simulation: Simulation,
   { options, peers }: ClusterScenario,
@@ -105,7 +108,7 @@ export function trackedKeysOf(
 export class TrackedKeys {
   readonly #options: TrackedKeysOptions;
   readonly #lines = new Map<string, Line>();
-  /** Who has answered for a key last. */
+  /** The last known node for each key. */
   readonly #hosts = new Map<string, string>();
   #next = 0;
 
@@ -113,11 +116,11 @@ export class TrackedKeys {
     this.#options = options;
   }
 
-  /** To be called in each life of its process. */
+  /** Called on every start of the process. */
   run(runtime: Runtime): void {
     this.#lines.clear();
     for (const address of this.#options.nodes) this.#connect(runtime, address);
-    this.#goOn(runtime);
+    this.#poll(runtime);
   }
 
   #connect(runtime: Runtime, address: Address): void {
@@ -139,13 +142,13 @@ export class TrackedKeys {
     });
   }
 
-  #goOn(runtime: Runtime): void {
-    runtime.timers.after(LOOK_MS, () => {
-      for (const { host, kept } of this.#lines.values()) {
-        for (const { record, value } of kept.values()) this.#judge(host, record, value);
+  #poll(runtime: Runtime): void {
+    runtime.timers.after(POLL_MS, () => {
+      for (const { host, cached } of this.#lines.values()) {
+        for (const { record, value } of cached.values()) this.#checkCached(host, record, value);
       }
       this.#readNext();
-      this.#goOn(runtime);
+      this.#poll(runtime);
     });
   }
 
@@ -155,28 +158,28 @@ export class TrackedKeys {
     this.#next += 1;
     const record = records[this.#next % records.length];
     const line = this.#lines.get(this.#hosts.get(record.key) ?? '') ?? [...this.#lines.values()][0];
-    if (line.kept.has(record.key)) return;
+    if (line.cached.has(record.key)) return;
     line.ask(readingOf(record.key, record.type), (reply) => {
       const value = valueIn(reply);
       if (reply instanceof ReplyError) {
         const { code, text } = reply;
         if (code === 'MOVED') this.#hosts.set(record.key, text.split(' ')[2].split(':')[0]);
       } else if (value !== undefined) {
-        line.kept.set(record.key, { record, value });
+        line.cached.set(record.key, { record, value });
         this.#options.simulation.reachable('cluster: a client keeps what it has read');
       }
     });
   }
 
-  #judge(host: string, { key, writes }: KeyRecord, value: string): void {
+  #checkCached(host: string, { key, writes }: KeyRecord, value: string): void {
     const { nowUs } = this.#options.simulation.queue;
     const at = writes.findIndex((write) => write.value === value);
     const newer = writes.slice(at + 1).find(({ returnedAtUs }) => returnedAtUs !== undefined);
-    const keptUs = nowUs - (newer?.returnedAtUs ?? nowUs);
-    if (keptUs <= KEPT_US_MAX) return;
+    const staleUs = nowUs - (newer?.returnedAtUs ?? nowUs);
+    if (staleUs <= STALE_US_MAX) return;
     const sentence =
       `${this.#options.name} was not told by ${host} that ${key} has changed: ` +
-      `it has kept '${value.slice(0, 20)}' for ${Math.round(keptUs / 1000)} ms too long`;
+      `it has kept '${value.slice(0, 20)}' for ${Math.round(staleUs / 1000)} ms too long`;
     throw new OracleViolation('told-of-changes', sentence);
   }
 }

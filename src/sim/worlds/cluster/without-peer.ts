@@ -1,4 +1,4 @@
-/** How a failing scenario is made smaller: with one process less. */
+/** Shrinks a failing scenario by removing one process. */
 import { isClient, isNode, type ClusterScenario } from './scenario.ts';
 
 export function withoutPeer(scenario: ClusterScenario, name: string): ClusterScenario | undefined {
@@ -9,7 +9,7 @@ export function withoutPeer(scenario: ClusterScenario, name: string): ClusterSce
   const peers = scenario.peers.filter((peer) => peer.name !== name);
   if (isLastClient) return { ...scenario, peers };
   const lateNodes = scenario.options.lateNodes.filter((late) => late !== name);
-  // So that no tenant's writes are refused for good.
+  // Otherwise some tenants' writes would be refused forever.
   const replicas = Math.min(scenario.options.replicas, nodes.length - 2 - lateNodes.length);
   if (replicas < 0) return undefined;
   const operations = scenario.operations.filter(

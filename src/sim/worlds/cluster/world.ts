@@ -1,6 +1,6 @@
 /**
- * The world of the whole cluster: three meta peers, cache nodes and clients, each a process with a
- * clock of its own, under all faults; and an oracle for each thing that is promised to clients.
+ * The cluster world: three meta peers, cache nodes and clients, each a process with its own clock,
+ * under every kind of fault, with an oracle for each client-facing guarantee.
  */
 import { nodeIdOfName, type NodeId } from '../../../model/index.ts';
 import { openMetaPeer, type MetaPeer } from '../../../meta/index.ts';
@@ -68,26 +68,26 @@ import type { Effect } from './streams.ts';
 import { accountsOf, createTenants, type Account } from './tenants.ts';
 import { withWorkloads, workloadAccounts, workloadBytes, Workloads } from './workloads/index.ts';
 
-/** What a supervisor waits before it starts a process again that has stopped by itself. */
+/** The interval between attempts to create the tenants. */
 const SETUP_US = 100_000;
-/** How often it is looked whether the cluster has converged. */
-const LOOK_US = 20_000;
+/** The interval between convergence checks. */
+const CONVERGENCE_POLL_US = 20_000;
 
-/** One life of a meta peer. */
+/** One incarnation of a meta peer. */
 interface Running {
-  /** Once it is open. */
+  /** Set once the peer has opened. */
   peer: MetaPeer | undefined;
   core: RaftCore | undefined;
   wasLeading: boolean;
 }
 
-/** What another world builds on, which has this one inside. */
+/** Options for worlds that embed this one. */
 export interface ClusterExtras {
-  /** By client: the tenant that it is of; further tenants come after them. */
+  /** The tenant of each client, followed by any further tenants. */
   readonly accounts?: readonly Account[];
-  /** Whether others than its clients may fill the nodes. */
+  /** Whether other clients than this world's may fill the nodes. */
   readonly mayBeFull?: boolean;
-  /** Told of what the meta peers have decided. */
+  /** Called for each decision of the meta group. */
   readonly onDecision?: (decision: Decision) => void;
 }
 
@@ -96,7 +96,7 @@ export class ClusterSubject implements Subject {
   readonly #scenario: ClusterScenario;
   readonly #mistakes: ClusterMistakes;
   readonly #running = new Map<SimProcess, Running>();
-  /** Those that run. */
+  /** The running nodes. */
   readonly nodes = new Map<SimProcess, CacheNode>();
   readonly #ids = new Map<SimProcess, NodeId>();
   readonly #byId = new Map<NodeId | null, SimProcess>();
@@ -117,10 +117,10 @@ export class ClusterSubject implements Subject {
   readonly lostWrites = new Map<TrackedWrite, Account>();
   readonly #supervisor: Supervisor;
   #isReadingAll = false;
-  /** The leader that knows most: one that stood still may seem to lead after its successor. */
+  /** The leader with the highest revision. A paused leader may seem to lead after its successor. */
   #lastLeader: MetaPeer | undefined;
   #leaders = 0;
-  #lookedAtUs = -Infinity;
+  #polledAtUs = -Infinity;
   #missing: string | undefined = 'nobody has looked yet';
 
   constructor(
@@ -153,7 +153,7 @@ export class ClusterSubject implements Subject {
       simulation,
       addresses: metaAddresses(scenario),
       operations: scenario.operations.filter(isAdministration),
-      // Some tenants' writes are refused for good where there are too few copies.
+      // With too few replicas, some tenants' writes would be refused forever.
       undrains: scenario.options.tenants.some((promised) => promised !== 'default'),
       perform: (operation) => this.perform(operation),
     });
@@ -199,7 +199,7 @@ export class ClusterSubject implements Subject {
     this.#setUp();
   }
 
-  /** Every node has its part in it, every copy is there, and clients have written. */
+  /** Whether the cluster has converged and every client has written its keys. */
   isReady(): boolean {
     if (!this.#clients.every(({ isWarm }) => isWarm)) return false;
     const peer = this.leadingPeer();
@@ -227,7 +227,7 @@ export class ClusterSubject implements Subject {
     const nodes = this.#startedNodes();
     const spared = peers.length > 2 && draws.chance([1, 2]) ? draws.pick(peers) : undefined;
     const { replicas, tracking } = this.#scenario.options;
-    // Clients that track keys must be told of changes by each node.
+    // Tracking clients need invalidations from every node.
     const isSpare = nodes.length > replicas + 1 && tracking === undefined;
     const gone = draws.chance([1, 4]) && isSpare ? draws.pick(nodes) : undefined;
     const isLate = (process: SimProcess): boolean => isNode(process.name) && process.life === 0;
@@ -238,7 +238,7 @@ export class ClusterSubject implements Subject {
     this.#supervisor.healed(core);
     this.health.disturb();
     this.#administrator.tidyUp();
-    // Each client does more, so that what was done before is no excuse.
+    // Each client must complete new operations, so that earlier successes cannot hide an outage.
     this.#clients.forEach((client, number) => {
       for (const probe of probes(number)) client.insist(probe);
     });
@@ -246,13 +246,13 @@ export class ClusterSubject implements Subject {
 
   pending(): string | undefined {
     const { nowUs } = this.#simulation.queue;
-    if (nowUs < this.#lookedAtUs + LOOK_US) return this.#missing;
-    this.#lookedAtUs = nowUs;
-    this.#missing = this.#look();
+    if (nowUs < this.#polledAtUs + CONVERGENCE_POLL_US) return this.#missing;
+    this.#polledAtUs = nowUs;
+    this.#missing = this.#findPending();
     return this.#missing;
   }
 
-  #look(): string | undefined {
+  #findPending(): string | undefined {
     for (const { name, left, lastError } of this.#clients) {
       if (left > 0) return `${left} operations of ${name} have no outcome yet (${lastError})`;
     }
@@ -262,7 +262,7 @@ export class ClusterSubject implements Subject {
     const core = this.#supervisor.core.filter(({ name }) => isNode(name));
     const peer = this.leadingPeer();
     if (peer === undefined) return 'no meta peer leads';
-    // The leases that it has given run for a moment yet, and then all may change.
+    // Its leases are still valid for a moment, but then everything may change.
     if (this.leader()?.status !== 'running') return 'the meta leader stands still';
     const missing = this.#convergence.pending(peer, core);
     if (missing !== undefined || this.#isReadingAll) return missing;
@@ -277,12 +277,12 @@ export class ClusterSubject implements Subject {
     const node = this.nodes.get(process);
     if (node === undefined) {
       const running = this.#running.get(process);
-      if (running?.peer !== undefined) this.#lookAtPeer(process, running, running.peer);
+      if (running?.peer !== undefined) this.#observePeer(process, running, running.peer);
       return;
     }
-    // First, since what two primaries write is lost as well.
+    // Checked first, because two primaries also cause lost writes, which would hide the cause.
     const isOpen = node.cluster?.isOpenNow() === true;
-    this.#lookAtNode(process, node, isOpen);
+    this.#observeNode(process, node, isOpen);
     this.#quotas?.stepped(process, node);
     this.#ledger.stepped(process, node, isOpen);
     this.#workloads.stepped(process, node);
@@ -308,8 +308,8 @@ export class ClusterSubject implements Subject {
     this.#workloads.finalChecks();
     const peer = this.#lastLeader;
     if (peer !== undefined) checkReceipts(peer, this.#ledger);
-    const words = peer && this.#convergence.difference(peer, this.#supervisor.core);
-    if (words !== undefined) throw new OracleViolation('equal-copies', words);
+    const problem = peer && this.#convergence.difference(peer, this.#supervisor.core);
+    if (problem !== undefined) throw new OracleViolation('equal-copies', problem);
   }
 
   describe(process: SimProcess): string {
@@ -335,7 +335,7 @@ export class ClusterSubject implements Subject {
     return peer?.isLeading === true ? peer : undefined;
   }
 
-  /** What primaries were seen to write to a key of a tenant. */
+  /** The observed effects on a tenant's key. */
   effectsOf(tenant: string, key: string): readonly Effect[] {
     const account = this.#accounts.find(({ name }) => name === tenant);
     if (account === undefined) return [];
@@ -366,7 +366,7 @@ export class ClusterSubject implements Subject {
     }
   }
 
-  #lookAtPeer(process: SimProcess, running: Running, peer: MetaPeer): void {
+  #observePeer(process: SimProcess, running: Running, peer: MetaPeer): void {
     this.#chronicle.stepped(process, peer);
     if (peer.isLeading && peer.state.revision >= (this.#lastLeader?.state.revision ?? 0)) {
       this.#lastLeader = peer;
@@ -381,12 +381,12 @@ export class ClusterSubject implements Subject {
     running.wasLeading = peer.isLeading;
   }
 
-  #lookAtNode(process: SimProcess, node: CacheNode, isOpen: boolean): void {
+  #observeNode(process: SimProcess, node: CacheNode, isOpen: boolean): void {
     const { cluster, engine } = node;
     if (cluster === undefined) return;
     if (engine.usedBytes > engine.memoryBytes) {
-      const words = `${process.name} uses ${engine.usedBytes} bytes of ${engine.memoryBytes}`;
-      throw new OracleViolation('memory', words);
+      const problem = `${process.name} uses ${engine.usedBytes} bytes of ${engine.memoryBytes}`;
+      throw new OracleViolation('memory', problem);
     }
     this.#situations.stepped(process, node, isOpen);
     this.#onlyPrimaries.stepped(process, cluster, isOpen);
@@ -438,7 +438,7 @@ export class ClusterSubject implements Subject {
     return this.#ledger.judgeOf(shardOfKey(key, this.#scenario.options.shards, slot));
   }
 
-  /** Tenants are created as soon as there is a cluster. */
+  /** Creates the tenants as soon as there is a leader. */
   #setUp(): void {
     this.#simulation.schedule(SETUP_US, 'set up', () => {
       const process = this.leader();
@@ -450,7 +450,7 @@ export class ClusterSubject implements Subject {
     });
   }
 
-  /** Carries out what is asked of processes, not of the leader. */
+  /** Executes the operations that start or stop a process. */
   perform(operation: Extract<AdminOperation, { kind: 'join' | 'stop' }>): void {
     const process = this.#simulation.processNamed(operation.node);
     if (process === undefined) return;

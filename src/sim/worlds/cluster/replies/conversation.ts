@@ -1,7 +1,7 @@
 /**
- * What clients of all kinds do at once, in one process: pipelines, transactions, scripts, subscriptions,
- * silenced replies, leases and tracking, in RESP2 or RESP3. Each reply and each message is looked at:
- * whether it is this client's, and the one that it waits for.
+ * Exercises many client features at once from one process: pipelines, transactions, scripts,
+ * subscriptions, suppressed replies, leases and tracking, in RESP2 or RESP3. Checks that every
+ * reply and push message belongs to this client and is the expected one.
  */
 import type { Address, Runtime } from '../../../../base/runtime/index.ts';
 import type { DataClient } from '../client.ts';
@@ -30,51 +30,51 @@ export interface ConversationOptions {
   readonly number: number;
   readonly account: Account;
   readonly nodes: readonly Address[];
-  /** Whether it may say something now. */
+  /** Whether it may send requests now. */
   isReady(): boolean;
-  /** To be told of each call. */
+  /** Notified of each call. */
   readonly quotas: Pick<QuotaJudge, 'called'> | undefined;
 }
 
 const PACE_MS = 50;
-/** Different shards' keys. */
+/** The number of hash tags, which spread the keys over shards. */
 const TAGS = 6;
 
-/** What one connection is for. In RESP3 one does for all. */
+/** The purpose of a connection. In RESP3, one connection serves both. */
 type Use = 'requests' | 'messages';
 
 export class Conversation {
   readonly #options: ConversationOptions;
   /** Whether it speaks RESP3. */
-  readonly #isNew: boolean;
+  readonly #isResp3: boolean;
   readonly #isTracking: boolean;
   readonly #lines = new Map<string, Line>();
-  /** By tag, and by channel: the node that has its keys, or it, as far as is known. */
+  /** The last known node for each hash tag and channel. */
   readonly #homes = new Map<string, string>();
-  /** By connection: the channels that it has asked for. */
+  /** The subscribed channels of each connection. */
   readonly #channels = new Map<string, Set<string>>();
   #turn = 0;
 
   constructor(options: ConversationOptions) {
     this.#options = options;
-    this.#isNew = options.number % 2 === 1;
+    this.#isResp3 = options.number % 2 === 1;
     this.#isTracking = options.number % 4 === 3;
   }
 
   run(runtime: Runtime): void {
     runtime.timers.after(PACE_MS, () => {
-      if (this.#options.isReady()) this.#say(runtime);
+      if (this.#options.isReady()) this.#sendNext(runtime);
       this.run(runtime);
     });
   }
 
-  #say(runtime: Runtime): void {
+  #sendNext(runtime: Runtime): void {
     const turn = this.#turn++;
     const tag = `{${turn % TAGS}}`;
     const channel = channelOf(tag);
     const line = this.#line(runtime, this.#homeOf(tag, turn), 'requests');
     if (line.isReady) this.#ask(line, this.#questions(Math.floor(turn / TAGS), tag, `${turn}`));
-    const use = this.#isNew ? 'requests' : 'messages';
+    const use = this.#isResp3 ? 'requests' : 'messages';
     const address = this.#homeOf(channel, turn);
     const listener = this.#line(runtime, address, use);
     const channels = this.#channels.get(nameOf(address, use));
@@ -82,7 +82,8 @@ export class Conversation {
     channels.add(channel);
     const question = subscribe(channel);
     const isAnswer = (value: Plain): boolean => {
-      // An earlier request may have been told meanwhile that the shard is elsewhere, and it has come back.
+      // A MOVED reply to an earlier request may have removed the channel, and the shard has since
+      // returned.
       channels.add(channel);
       return question.isAnswer?.(value) === true;
     };
@@ -95,7 +96,9 @@ export class Conversation {
     return nodes.find(({ host }) => host === home) ?? nodes[turn % nodes.length];
   }
 
-  /** Where a tenant has all keys in one shard, a channel is elsewhere than the keys of its tag. */
+  /**
+   * If a tenant keeps all its keys in one shard, a channel and the keys with its tag live apart.
+   */
   #moved([command]: readonly string[], tag: string, host: string, channels: Set<string>): void {
     const isOfChannel = command === 'SSUBSCRIBE' || command === 'SPUBLISH';
     const areTogether = this.#options.account.slot === undefined;
@@ -156,7 +159,7 @@ export class Conversation {
     const { account } = this.#options;
     const isFine = (): boolean => true;
     const auth = account.number === 0 ? [] : ['AUTH', account.name, 'any'];
-    if (!this.#isNew) return auth.length === 0 ? [] : [{ args: auth, isAnswer: isFine }];
+    if (!this.#isResp3) return auth.length === 0 ? [] : [{ args: auth, isAnswer: isFine }];
     return [
       { args: ['HELLO', '3', ...auth], isAnswer: isFine },
       ...(this.#isTracking ? [ask(['CLIENT', 'TRACKING', 'ON'], 'OK')] : []),
@@ -176,7 +179,7 @@ export class Conversation {
   }
 }
 
-/** What the process of a client does beside its operations: with the nodes, and by a proxy if there is one. */
+/** A client's conversations: one with the nodes, and one through the proxies if there are any. */
 export function conversationsOf(
   { peers }: ClusterScenario,
   client: DataClient,
@@ -190,8 +193,8 @@ export function conversationsOf(
     quotas,
     isReady: () => client.isWarm && !isOver(),
   };
-  const addressesOf = (isMeant: (peer: string) => boolean): Address[] =>
-    peers.filter((peer) => isMeant(peer.name)).map((peer) => nodeAddress(peer.name));
+  const addressesOf = (matches: (peer: string) => boolean): Address[] =>
+    peers.filter((peer) => matches(peer.name)).map((peer) => nodeAddress(peer.name));
   return [
     { ...common, name, nodes: addressesOf(isNode) },
     { ...common, name: `${name}-proxied`, nodes: addressesOf(isProxy) },

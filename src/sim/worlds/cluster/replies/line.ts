@@ -1,4 +1,4 @@
-/** A client's connection that knows for each reply which request it answers. */
+/** A client connection that matches each reply to its request and validates it. */
 import {
   encodeRequest,
   PUSH,
@@ -20,21 +20,21 @@ import { isList, isRefusal, plain, type Plain, type Question } from './questions
 export interface LineOptions {
   readonly name: string;
   readonly address: Address;
-  /** Begins each connection. */
+  /** The requests sent first on each connection. */
   readonly greeting: readonly Question[];
-  /** Whether the server may end it with an error that answers no request. */
+  /** Whether the server may close the connection with an unsolicited error. */
   readonly mayBeEnded?: boolean;
-  /** What comes without being asked for; says whether it is for this client. */
+  /** Receives each push message, and returns whether it is meant for this client. */
   isForMe(message: readonly Plain[]): boolean;
-  /** Where the key of a request is now, as a redirection says. */
+  /** Called when a request is redirected to another host. */
   onMoved(question: Question, host: string): void;
   onClose(): void;
 }
 
-/** Its requests would have been answered. */
+/** A connection that is silent for this long with requests in flight is closed. */
 const SILENCE_MS = 6000;
 const WAITING_MAX = 50;
-/** The first word of what comes without being asked for. */
+/** The first element of each kind of push message. */
 const MESSAGES: ReadonlySet<Plain> = new Set([
   ...['smessage', 'message', 'sunsubscribe', 'invalidate', 'lease'],
 ]);
@@ -42,12 +42,12 @@ const MESSAGES: ReadonlySet<Plain> = new Set([
 const REMEMBERED_MAX = 9;
 
 interface Received {
-  /** Undefined for a message. */
+  /** Undefined for a push message. */
   readonly question: Question | undefined;
   readonly value: Plain;
 }
 
-const inWords = ({ question, value }: Received): string =>
+const formatReceived = ({ question, value }: Received): string =>
   `${question === undefined ? '' : `${question.args.join(' ')} -> `}${JSON.stringify(value)}`;
 
 export class Line {
@@ -58,10 +58,10 @@ export class Line {
   readonly #attempt: ConnectAttempt;
   #connection: Connection | undefined;
   #greetingLeft: number;
-  #hasHeard = false;
+  #hasReceived = false;
   #isClosed = false;
-  /** The last replies, for whoever reads of a wrong one. */
-  readonly #before: Received[] = [];
+  /** The most recent replies, included in the report of a wrong one. */
+  readonly #recent: Received[] = [];
 
   constructor(runtime: Runtime, options: LineOptions) {
     this.#options = options;
@@ -74,12 +74,12 @@ export class Line {
     this.#watch(runtime);
   }
 
-  /** Whether it is connected, and not much is under way. */
+  /** Whether the handshake is done and few requests are in flight. */
   get isReady(): boolean {
     return this.#greetingLeft === 0 && this.#waiting.length < WAITING_MAX;
   }
 
-  /** Sends them together. */
+  /** Sends the requests as one pipeline. */
   send(questions: readonly Question[]): void {
     for (const question of questions) {
       encodeRequest(this.#out, question.args);
@@ -99,9 +99,9 @@ export class Line {
   #watch(runtime: Runtime): void {
     runtime.timers.after(SILENCE_MS, () => {
       if (this.#isClosed) return;
-      if (!this.#hasHeard && this.#waiting.length > 0) this.close();
+      if (!this.#hasReceived && this.#waiting.length > 0) this.close();
       else this.#watch(runtime);
-      this.#hasHeard = false;
+      this.#hasReceived = false;
     });
   }
 
@@ -117,14 +117,14 @@ export class Line {
   }
 
   #take(bytes: Uint8Array, start: number, end: number): void {
-    this.#hasHeard = true;
+    this.#hasReceived = true;
     this.#parser.push(bytes, start, end);
     while (!this.#isClosed) {
       const code = this.#parser.next();
       if (code !== PUSH && code !== REPLY) return;
       const { reply } = this.#parser;
       const value = plain(reply);
-      // In RESP2 messages look like replies; in RESP3 a subscription is confirmed by a message.
+      // In RESP2 push messages look like replies. In RESP3 a subscription is confirmed by a push.
       if (isList(value) && MESSAGES.has(value[0])) this.#pushed(value);
       else this.#replied(reply, value);
     }
@@ -146,7 +146,7 @@ export class Line {
       reply instanceof ReplyError && question.takesErrors !== true
         ? isRefusal(reply)
         : question.isAnswer?.(value) === true;
-    if (!isRight) this.#fail(`was answered ${inWords({ question, value })}`);
+    if (!isRight) this.#fail(`was answered ${formatReceived({ question, value })}`);
     this.#remember({ question, value });
     if (reply instanceof ReplyError && reply.code === 'MOVED') {
       this.#options.onMoved(question, reply.text.split(' ')[2].split(':')[0]);
@@ -161,15 +161,15 @@ export class Line {
   }
 
   #remember(received: Received): void {
-    if (this.#before.push(received) > REMEMBERED_MAX) this.#before.shift();
+    if (this.#recent.push(received) > REMEMBERED_MAX) this.#recent.shift();
   }
 
-  #fail(words: string): never {
+  #fail(problem: string): never {
     const { name, address } = this.#options;
-    const before = this.#before.map(inWords).join('; ');
+    const before = this.#recent.map(formatReceived).join('; ');
     throw new OracleViolation(
       'own-replies',
-      `${name} ${words} by ${address.host}; before: ${before}`,
+      `${name} ${problem} by ${address.host}; before: ${before}`,
     );
   }
 }

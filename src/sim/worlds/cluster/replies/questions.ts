@@ -1,26 +1,26 @@
 /**
- * Requests whose replies name them: by keys and values that nobody else uses, or by words that a script
- * gives back. So whoever gets the reply to another request sees it.
+ * Requests with self-identifying replies: they use unique keys and values, or scripts that echo
+ * their arguments. A client can therefore detect a reply that belongs to another request.
  */
 import { replyText, ReplyError, type Reply } from '../../../../base/resp/index.ts';
 
-/** A reply without its types: texts, numbers, nothing, and lists of these. */
+/** A reply reduced to strings, numbers, null and arrays. */
 export type Plain = string | number | null | readonly Plain[];
 
 export interface Question {
   readonly args: readonly string[];
-  /** Whether it may be the reply, where that is no error. Undefined: there is to be none. */
+  /** Validates a non-error reply. Undefined if no reply is expected. */
   readonly isAnswer?: (reply: Plain) => boolean;
-  /** Whether `isAnswer` is given errors, too. */
+  /** Whether errors are passed to `isAnswer` too. */
   readonly takesErrors?: boolean;
 }
 
-/** What a node may say instead of carrying a request out. All else would be a mistake of the client. */
+/** The errors with which a node may refuse a request. Any other error means a client bug. */
 const REFUSALS: ReadonlySet<string> = new Set([
   ...['MOVED', 'CLUSTERDOWN', 'LOADING', 'NOREPLICAS', 'EXECABORT', 'OOM', 'QUOTA'],
 ]);
 
-const NAMES_ITSELF = 'return {KEYS[1], ARGV[1]}';
+const ECHO_SCRIPT = 'return {KEYS[1], ARGV[1]}';
 
 export function plain(reply: Reply): Plain {
   if (typeof reply === 'number' || reply === null) return reply;
@@ -34,14 +34,14 @@ export const isList = (reply: Plain | undefined): reply is readonly Plain[] => A
 const isSame = (reply: Plain, wanted: Plain): boolean =>
   JSON.stringify(reply) === JSON.stringify(wanted);
 
-/** What a proxy says of a request whose node it has lost, or of `WATCH` for a shard that has just moved. */
-const DOUBT = /outcome unknown|has just gone to another node/;
+/** A proxy's errors for a lost node connection, and for `WATCH` on a shard that has just moved. */
+const PROXY_REFUSAL = /outcome unknown|has just gone to another node/;
 
 export function isRefusal({ code, text }: ReplyError): boolean {
-  return REFUSALS.has(code) || DOUBT.test(text);
+  return REFUSALS.has(code) || PROXY_REFUSAL.test(text);
 }
 
-/** Any request of which the reply is known. */
+/** A request with a known reply. */
 export const ask = (args: readonly string[], wanted: Plain): Question => ({
   args,
   isAnswer: (reply) => isSame(reply, wanted),
@@ -60,7 +60,7 @@ export const get = (key: string): Question => ({
 });
 
 export const script = (key: string, word: string): Question =>
-  ask(['EVAL', NAMES_ITSELF, '1', key, word], [key, word]);
+  ask(['EVAL', ECHO_SCRIPT, '1', key, word], [key, word]);
 
 export const publish = (kind: 'PUBLISH' | 'SPUBLISH', channel: string, word: string): Question => ({
   args: [kind, channel, word],
@@ -72,13 +72,13 @@ export const lease = (key: string): Question => ({
   isAnswer: (reply) => isList(reply) && reply.length === 4 && isValueOf(key, reply[1]),
 });
 
-/** Confirmed by a message, in its turn. */
+/** Confirmed by a push message, in request order. */
 export const subscribe = (channel: string): Question => ({
   args: ['SSUBSCRIBE', channel],
   isAnswer: (reply) => isList(reply) && reply[0] === 'ssubscribe' && reply[1] === channel,
 });
 
-/** Requests that are not answered, between others that are. */
+/** Requests with suppressed replies, interleaved with ordinary ones. */
 export const muted = (key: string, word: string): Question[] => [
   { args: ['CLIENT', 'REPLY', 'SKIP'] },
   { args: set(key, word).args },
@@ -89,7 +89,7 @@ export const muted = (key: string, word: string): Question[] => [
   ask(['CLIENT', 'REPLY', 'ON'], 'OK'),
 ];
 
-/** As one: all of it is answered, or none of it is carried out. */
+/** A transaction: either every command is answered, or none is executed. */
 export function transaction(key: string, word: string, isWatched: boolean): Question[] {
   let queued = 0;
   const inside = ({ args }: Question): Question => ({

@@ -28,7 +28,9 @@ const LETTERS = 'abcdefghijklmnopqrstuvwxyz';
 const PACE_MS = 60;
 const CALL_TIMEOUT_MS = 1000;
 const CONNECT_TIMEOUT_MS = 500;
-/** Turns that a round waits for what must not arrive, and after which one that is stuck is given up. */
+/**
+ * How many turns a round listens for forbidden data, and after how many a stuck round is abandoned.
+ */
 const TURNS = { listening: 3, max: 40 };
 /** Written after the server has refused the user. */
 const LATE = 'late';
@@ -139,7 +141,7 @@ class Round {
     this.#probes = new Set([options.server, ...behind].map(probeOf));
   }
 
-  /** @returns false once it is over */
+  /** @returns false once the round is over */
   turn(): boolean {
     const { name, owner } = this.#options;
     if (this.#phase === 'connecting') this.#listen();

@@ -1,8 +1,9 @@
 /**
- * Workloads that some runs of the cluster have beside their clients. Each has a tenant of its own, and
- * checks a promise that ordinary traffic does not put to the test.
+ * Extra workloads that some cluster runs have besides their clients. Each has its own tenant, and
+ * checks a guarantee that ordinary traffic does not exercise: rate quotas behind proxies, atomicity
+ * at full memory, full syncs of large collections, and ACL revocation.
  *
- * Reading order: `workload.ts` (what one is), `workloads.ts` (which a run has), `tenant-connection.ts`,
- * and then `proxied-load.ts`, `full-memory.ts`, `large-collection.ts` and `acl-changes.ts`.
+ * Start with `workload.ts` (the interface) and `workloads.ts` (the table), then `proxied-load.ts`
+ * as the simplest example.
  */
 export { withWorkloads, workloadAccounts, workloadBytes, Workloads } from './workloads.ts';

@@ -33,7 +33,7 @@ const WRITE_MS = 30;
 const LARGE_ELEMENTS = 80;
 /** Up to here it grows quickly, so that a replica that is cut off falls out of the backlog. */
 const QUICK_ELEMENTS = 2 * LARGE_ELEMENTS;
-/** Writes under way at a time, while it grows quickly and afterwards. */
+/** Concurrent writes during quick growth and afterwards. */
 const WRITES = { quick: 6, later: 1 };
 
 /** How to add an element, and how to read all. */
@@ -100,7 +100,7 @@ class LargeCollection extends JobClient implements Workload {
     | undefined;
   #primary: SimProcess | undefined;
   #isLarge = false;
-  /** Replicas that have a part of a full sync beside their old data. */
+  /** Replicas that hold a partial full sync alongside their old data. */
   readonly #resyncing = new Set<SimProcess>();
 
   constructor(host: WorkloadHost) {

@@ -5,14 +5,14 @@ import { Line } from '../replies/line.ts';
 import type { Plain } from '../replies/questions.ts';
 
 export interface TenantConnectionOptions {
-  /** `tenant` or `tenant:user`; any secret is right. */
+  /** `tenant` or `tenant:user`. Any secret is accepted. */
   readonly login: string;
   /** Tried in turn, until one redirects to another. */
   readonly hosts: readonly string[];
   readonly onMessage?: (message: readonly Plain[]) => void;
 }
 
-/** An error is a text that begins with `-`. */
+/** Errors are strings that start with `-`. */
 export const isError = (reply: Plain | undefined, code = ''): reply is string =>
   typeof reply === 'string' && reply.startsWith(`-${code}`);
 

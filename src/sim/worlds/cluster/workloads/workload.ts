@@ -22,7 +22,7 @@ export interface WorkloadHost {
 export interface Workload {
   /** Runs in a client's process, again after each restart. */
   run(runtime: Runtime): void;
-  /** A node has taken a step. */
+  /** Called after each step of a node. */
   stepped?(process: SimProcess, node: JudgedNode): void;
   /** What it still has to do after the faults. */
   readonly pending?: string | undefined;

@@ -47,7 +47,7 @@ const accountOf = (name: WorkloadName, scenario: ClusterScenario): Account => ({
 export const workloadAccounts = (scenario: ClusterScenario): Account[] =>
   namesIn(scenario).map((name) => accountOf(name, scenario));
 
-/** What each node needs for the workloads, beside `memoryBytes`. */
+/** The memory that each node needs for the workloads, in addition to `memoryBytes`. */
 export const workloadBytes = (scenario: ClusterScenario): number =>
   namesIn(scenario).reduce((sum, name) => sum + KINDS[name].memoryBytes, 0);
 
