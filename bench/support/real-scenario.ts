@@ -12,6 +12,7 @@ import { shardOfKey } from '../../src/sim/worlds/cluster/parts.ts';
 import { CALM_NETWORK } from '../../src/sim/kernel/network.ts';
 import { PlainClient } from '../../src/sim/scenarios/service/plain-client.ts';
 import { isRefusal, Recorder, type CallOutcome } from '../../src/sim/scenarios/service/recorder.ts';
+import { RetryPolicy } from '../../src/sim/scenarios/service/retries.ts';
 import type { ServiceFile, Step } from '../../src/sim/scenarios/service/schema.ts';
 import { GroupTraffic, keyOf } from '../../src/sim/scenarios/service/traffic.ts';
 import { transportOf } from '../../src/sim/scenarios/service/transport.ts';
@@ -161,6 +162,7 @@ class RealRun {
     if (group.client === 'sdk') return this.#connectSdk(name, traffic);
     const client = new PlainClient({
       ...{ name, group, traffic, nowUs, route: this.#route(group.via), warms: process === 0 },
+      retries: new RetryPolicy(group, simulation.stream(`retries: ${name}`), process),
       sessions: undefined,
       load: group.loads === true ? async (key) => this.#load(name, key) : undefined,
       onCall: ({ kind }, atUs, outcome) => this.#called(name, atUs, kind === 'read', outcome),

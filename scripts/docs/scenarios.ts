@@ -89,9 +89,10 @@ function limitRows(): string {
     ['Processes of a group, and producers or workers of a queue', LIMITS.groupProcesses],
     ['Keys of a group', LIMITS.keys],
     [
-      `Calls in total; a session call counts as ${CALL_WEIGHTS.sessions}, and a job as ${CALL_WEIGHTS.jobs}`,
+      `Calls in total, with all possible retries; a session call counts as ${CALL_WEIGHTS.sessions}, and a job as ${CALL_WEIGHTS.jobs}`,
       LIMITS.calls,
     ],
+    ['Origin requests of groups with `fanOut`, if every call misses', LIMITS.fanOutRequests],
     ['Calls of a burst', LIMITS.burstCalls],
     ['Run time of a job', formatDuration(LIMITS.workMs)],
     ['Timeline steps', LIMITS.steps],
@@ -153,7 +154,7 @@ ${table(record(namespaces)['additionalProperties'])}
 
 ## origin
 
-The database behind the cache.
+The database behind the cache. It can [collapse under load](simulator.md#an-origin-that-collapses).
 
 ${table(fields['origin'])}
 
@@ -213,7 +214,7 @@ A file past one of these limits is refused with a message that names it. To mode
 |---|---|
 ${limitRows()}
 
-Traffic begins after at most ${formatDuration(LIMITS.warmUpMs)} of warm-up. Keys that are not stored by then start cold, for example behind a slow origin or a low quota. See also [what the simulator does not predict](simulator.md#accuracy).
+Traffic begins after at most ${formatDuration(LIMITS.warmUpMs)} of warm-up. Keys that are not stored by then start cold, for example behind a slow origin or a low quota. Groups with \`loadTimeout\`, \`loadsMax\` or \`fanOut\` warm up without the origin. See also [what the simulator does not predict](simulator.md#accuracy).
 
 ## Shipped scenarios
 

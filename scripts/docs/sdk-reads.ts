@@ -16,6 +16,7 @@ const MEANINGS: Readonly<Record<keyof FillOptions<unknown>, string>> = {
     'A Standard Schema (zod, valibot, arktype and others) for cached values. An invalid value is reloaded.',
   compressAbove: 'Size in bytes from which values are compressed.',
   loadTimeout: 'Time limit for a load. Its `signal` is then aborted, and another client can try.',
+  limitLoad: "Whether the load counts towards the client's [`loadsMax`](#limit-concurrent-loads).",
   signal: "Aborts this caller's wait. The load continues for others.",
 };
 
@@ -114,6 +115,26 @@ const articles = await cache.getOrSetMany({
 
 The keys in the result of \`load\` can be strings or numbers. Values are returned in key order, with \`undefined\` where the source has none. Missing keys are loaded together, up to 1,000 at a time. The options are those of \`getOrSet\`; \`load\` receives the keys and \`{ signal }\`.
 
+## Limit concurrent loads
+
+Fill leases protect the source from many loads of one key. After a flush or an outage, many different keys are missing. If their loads overload the source and time out, nothing is stored, and [the cache never recovers](simulator.md#an-origin-that-collapses). Two options of \`connect\` prevent that:
+
+\`\`\`js
+const cache = await connect({ seeds, loadsMax: 8, loadQueueMax: 200 });
+\`\`\`
+
+The limit covers all loads of one client: \`getOrSet\`, \`read\`, \`getOrSetMany\`, \`wrap\`, stores and namespaces. A batch counts as one load. Set \`loadsMax\` to the concurrent queries that the source handles well, divided by the number of your processes.
+
+| Situation | Result |
+|---|---|
+| The value is cached | It is returned. Hits are never limited. |
+| \`loadsMax\` loads are running | The load waits its turn. The wait counts towards \`loadTimeout\`. |
+| The queue is full, or the load has waited half of its \`loadTimeout\` | \`load\` is not called. The caller gets the stale value if one is within \`grace\`, and otherwise \`ERR_CACHECTL_OVERLOADED\`. Do not retry at once. |
+| A load times out, but ignores its \`signal\` | It keeps its slot until it ends, for at most 30 more seconds, because the source is still working on it. |
+| A loader calls \`getOrSet\` on the same client | Its slot is free while it waits, so nested loads do not deadlock. |
+
+Pass \`limitLoad: false\` for loads that do not use the protected source. The Fastify plugin does so for cached routes; the loads inside their handlers are limited.
+
 ## Invalidation
 
 After you change the source, call \`delete(key)\` or \`invalidateTags(tags)\`. Loads that started earlier cannot store their results, and later reads in any process do not share them, unless that process cannot reach the cache.
@@ -149,6 +170,7 @@ const headers = {
 \`stats()\` counts \`hits\`, \`misses\`, \`loads\`, \`loadFailures\` and \`staleReads\`, and:
 
 - \`valuesUnusable\`: cached values that failed to decode or validate, or lacked a requested tag.
+- \`loadsRejected\`: keys that were not loaded because of \`loadsMax\`. They also count in \`loads\` and \`loadFailures\`.
 - \`fillsOutdated\`: loads that were not stored, because the key changed or the node had [too many tokens](leases.md#stale-writes-are-rejected).
 
 These \`node:diagnostics_channel\` channels are available:

@@ -13,6 +13,9 @@ const MEANINGS: Readonly<Record<keyof CacheOptions, string>> = {
     'If `true`, `connect` resolves even if no seed is reachable, and reads are misses until one is.',
   onReadError: "`'miss'`: a failed read is treated as a missing key. `'throw'`: it rejects.",
   callsPerNodeMax: 'Limit for calls in flight to one node. Further calls fail immediately.',
+  loadsMax:
+    'Limit for [concurrent loads](sdk-reads.md#limit-concurrent-loads) from the source. Further loads wait.',
+  loadQueueMax: 'Limit for loads that wait because of `loadsMax`. Further loads fail immediately.',
   hedge:
     'If `true`, a read slower than the 95th percentile is also sent to a replica, which may lag slightly. Adds at most 5% more reads.',
   zone: "This process' zone, matching the nodes' `--zone`. Replicas in it are preferred.",

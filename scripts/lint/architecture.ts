@@ -74,6 +74,7 @@ export const REAL_RUNTIME = 'src/base/runtime/node/';
 export const PURE_MODULES: Readonly<Record<string, { readonly names: readonly string[] | 'all' }>> =
   {
     'node:assert': { names: 'all' },
+    'node:async_hooks': { names: ['AsyncLocalStorage'] },
     'node:buffer': { names: ['Buffer', 'constants', 'isUtf8', 'isAscii'] },
     'node:crypto': { names: ['createHash', 'createHmac', 'scryptSync', 'timingSafeEqual', 'hash'] },
     'node:diagnostics_channel': { names: 'all' },

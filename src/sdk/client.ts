@@ -131,7 +131,7 @@ export class CacheClient implements AsyncDisposable {
       return overdue?.then(() => this.#calls.ask(key, args)) ?? this.#calls.ask(key, args);
     };
     this.#values = new CachedValues(runtime, ask, settings.callsPerNodeMax);
-    this.#reader = new Reader(runtime, this.#values);
+    this.#reader = new Reader(runtime, this.#values, settings.loadLimit);
     this.#writes = new CacheWrites(runtime, this.#values, this.#reader, settings.timeoutMs);
   }
 
@@ -291,8 +291,8 @@ export class CacheClient implements AsyncDisposable {
    *
    *     const user = await cache.getOrSet({ key: `user:${id}`, load: () => db.user(id), ttl: '5m' });
    *
-   * Rejects with the error of `load`, unless a stale value is within its `grace`, and with
-   * `ERR_CACHECTL_TIMEOUT` if the load exceeds `loadTimeout`.
+   * Rejects with the error of `load`, unless a stale value is within its `grace`, with
+   * `ERR_CACHECTL_TIMEOUT` after `loadTimeout`, and with `ERR_CACHECTL_OVERLOADED` at `loadsMax`.
    */
   getOrSet<Loaded>(
     options: ReadThroughOptions<Loaded> & { readonly codec: Codec<Exclude<Loaded, undefined>> },

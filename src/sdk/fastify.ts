@@ -205,6 +205,8 @@ function find(
     key,
     codec,
     schema,
+    // The handler runs outside this loader, and may itself need a slot for a load.
+    limitLoad: false,
     load: async ({ skip }) => {
       begun.resolve(undefined);
       const answer = await record(reply, scope);

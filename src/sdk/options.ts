@@ -2,6 +2,7 @@
 import { CachectlError } from '../model/errors.ts';
 import { ADDRESS_FORM, parseAddress, parseSize, SIZE_FORM } from '../model/quantities.ts';
 import type { Address } from '../base/runtime/index.ts';
+import { LOAD_QUEUE_MAX, type LoadLimit } from './reads/load-limiter.ts';
 import type { NearSettings } from './reads/near-cache.ts';
 import {
   checkNames,
@@ -35,6 +36,10 @@ export interface CacheOptions {
   readonly onReadError?: 'miss' | 'throw';
   /** Limit for calls in flight to one node. Further calls fail immediately. Default 10,000. */
   readonly callsPerNodeMax?: number;
+  /** Limit for this client's concurrent loads from the source. Further loads wait. Default: none. */
+  readonly loadsMax?: number;
+  /** Limit for loads that wait because of `loadsMax`. Further loads fail immediately. Default 1,000. */
+  readonly loadQueueMax?: number;
   /**
    * Also sends a read to a replica, which may lag slightly, if it is slower than the 95th
    * percentile. Adds at most 5% more reads. Default: false.
@@ -75,6 +80,7 @@ export const DEFAULTS = Object.freeze({
   optional: false,
   onReadError: 'miss',
   callsPerNodeMax: 10_000,
+  loadQueueMax: LOAD_QUEUE_MAX,
   hedge: false,
 } satisfies Partial<CacheOptions>);
 
@@ -88,6 +94,8 @@ const NAMES = Object.keys({
   optional: 1,
   onReadError: 1,
   callsPerNodeMax: 1,
+  loadsMax: 1,
+  loadQueueMax: 1,
   hedge: 1,
   zone: 1,
   hotLag: 1,
@@ -120,6 +128,7 @@ export interface Settings extends RouterSettings {
   readonly onReadError: 'miss' | 'throw';
   readonly hedge: boolean;
   readonly near: NearSettings | undefined;
+  readonly loadLimit: LoadLimit | undefined;
 }
 
 /** @throws {CachectlError} `ERR_CACHECTL_VALUE`, naming the option. */
@@ -148,6 +157,7 @@ export function readOptions(options: CacheOptions): Settings {
     ...(zone === undefined ? {} : { zone }),
     ...(hotLag === undefined ? {} : { hotLagMs: readDuration('hotLag', hotLag) }),
     near,
+    loadLimit: readLoadLimit(options),
     tracks: near !== undefined,
     seeds: readSeeds(options.seeds),
     credentials: secret === undefined ? undefined : { tenant: tenant ?? 'default', secret },
@@ -165,6 +175,18 @@ export function readOptions(options: CacheOptions): Settings {
       options.callsPerNodeMax ?? DEFAULTS.callsPerNodeMax,
     ),
   };
+}
+
+function readLoadLimit({ loadsMax, loadQueueMax }: CacheOptions): LoadLimit | undefined {
+  if (loadsMax === undefined) {
+    if (loadQueueMax === undefined) return undefined;
+    throw new CachectlError('ERR_CACHECTL_VALUE', 'loadQueueMax has no effect without loadsMax');
+  }
+  const queueMax = loadQueueMax ?? DEFAULTS.loadQueueMax;
+  if (!Number.isSafeInteger(queueMax) || queueMax < 0) {
+    throw refuse('loadQueueMax', queueMax, 'an integer of at least 0');
+  }
+  return { loadsMax: readCount('loadsMax', loadsMax), loadQueueMax: queueMax };
 }
 
 function readNear(near: NearOptions): NearSettings {

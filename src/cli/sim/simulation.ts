@@ -6,7 +6,12 @@ import { clock } from '../../base/runtime/node/clock.ts';
 import { differences, junit, openTarget, reportFailure, WORLDS } from '../../sim/index.ts';
 import type { Campaign, Runnable, SeedResult, Target } from '../../sim/index.ts';
 import { runCampaign, runSeed, writeFailure } from '../../sim/host/index.ts';
-import { recordRun, type Recorded } from '../../sim/scenarios/service/index.ts';
+import {
+  coverageWarnings,
+  loadWarnings,
+  recordRun,
+  type Recorded,
+} from '../../sim/scenarios/service/index.ts';
 import { expectationLines, expectationPage, type Judged } from './expectations.ts';
 import { readScenarioText } from './scenario-text.ts';
 import { orUsageError } from './usage-error.ts';
@@ -83,6 +88,7 @@ export async function simulateTargets(options: SimulateOptions): Promise<Simulat
     if (found !== undefined) return found.length === 0;
     return campaign.failures.length > 0 || (options.requiresPoints && campaign.missed.length > 0);
   });
+  for (const warning of new Set(outcomes.flatMap(warningsOf))) options.warn(warning);
   const judged = outcomes.map((outcome): Judged => {
     const seed = outcome.campaign.failures.at(0)?.seed ?? outcome.seedFirst;
     return { ...outcome, seed };
@@ -93,6 +99,13 @@ export async function simulateTargets(options: SimulateOptions): Promise<Simulat
     hasFailed,
     junit: junit(outcomes, options.requiresPoints),
   };
+}
+
+/** Runs without a protection are meant to go wrong, so they get no warnings. */
+function warningsOf({ target, without, runnable: { service }, recorded }: Outcome): string[] {
+  if (service === undefined || without !== undefined) return [];
+  const ofLoads = recorded === undefined ? [] : loadWarnings(service, recorded.recorder);
+  return [...coverageWarnings(service), ...ofLoads].map((warning) => `${target}: ${warning}`);
 }
 
 interface Wanted {

@@ -70,6 +70,8 @@ export interface FillOptions<Value> {
   readonly compressAbove?: number;
   /** Time limit for a load. After it, another client may try. Default 10 s. */
   readonly loadTimeout?: Duration;
+  /** Whether the load counts towards the client's `loadsMax`. Default: true. */
+  readonly limitLoad?: boolean;
   /** Aborts this caller's wait. The load continues for others. */
   readonly signal?: Signal;
 }
@@ -98,6 +100,7 @@ export const FILL_DEFAULTS = Object.freeze({
   negativeTtl: 0,
   refreshAhead: 1,
   loadTimeout: '10s',
+  limitLoad: true,
   compressAbove: Infinity,
 } satisfies Omit<FillOptions<unknown>, 'load' | 'grace' | 'negativeTtl'> & {
   grace: 0;
@@ -117,6 +120,7 @@ const NAMES = Object.keys({
   schema: 1,
   compressAbove: 1,
   loadTimeout: 1,
+  limitLoad: 1,
   signal: 1,
 } satisfies Record<keyof FillOptions<unknown>, 1>);
 
@@ -143,6 +147,7 @@ export interface FillSettings {
   readonly tags: readonly string[];
   readonly compressAbove: number;
   readonly loadTimeoutMs: number;
+  readonly limitLoad: boolean;
   /** Whether readers ignore bytes after the encoded value. */
   readonly endsItself: boolean;
 }
@@ -168,7 +173,8 @@ export function readFillOptions(
   const tags: unknown = given.tags ?? [];
   if (!Array.isArray(tags)) throw refuse('tags', tags, 'a list of names');
   for (const tag of tags) checkText('a tag', tag);
-  const { refreshAhead, compressAbove } = given;
+  const { refreshAhead, compressAbove, limitLoad } = given;
+  if (typeof limitLoad !== 'boolean') throw refuse('limitLoad', limitLoad, 'true or false');
   if (typeof refreshAhead !== 'number' || !(refreshAhead >= 0)) {
     throw refuse('refreshAhead', refreshAhead, 'a number of at least 0');
   }
@@ -185,6 +191,7 @@ export function readFillOptions(
     tags: tags.map(String),
     compressAbove,
     loadTimeoutMs: readDuration('loadTimeout', given.loadTimeout),
+    limitLoad,
     endsItself: codec === codecs.json() || codec === codecs.v8(),
   };
 }

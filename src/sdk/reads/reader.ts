@@ -15,6 +15,7 @@ import { type Signal, untilAborted } from '../signals.ts';
 import type { CachedValues } from './cached-values.ts';
 import { Flight, type FlightHost, type Payload } from './flight.ts';
 import { tokenIn } from './lease-protocol.ts';
+import { type LoadLimit, LoadLimiter } from './load-limiter.ts';
 import { type LoadMany, ManyLoads } from './load-many.ts';
 import { LoadTimes } from './load-times.ts';
 import { unpack } from './packing.ts';
@@ -28,6 +29,8 @@ export interface ReadStats {
   /** Loads from the source, and those that failed. */
   loads: number;
   loadFailures: number;
+  /** Loads that `loadsMax` kept from starting. They also count as failed loads. */
+  loadsRejected: number;
   /** Reads that returned a stale value. */
   staleReads: number;
   /** Cached values that did not decode, failed their schema, or lacked the reader's tags. */
@@ -57,6 +60,7 @@ export class Reader {
     misses: 0,
     loads: 0,
     loadFailures: 0,
+    loadsRejected: 0,
     staleReads: 0,
     valuesUnusable: 0,
   };
@@ -65,10 +69,12 @@ export class Reader {
   readonly #flights = new Map<string, Flight>();
   /** All unfinished flights, including those that can no longer be joined. */
   readonly #working = new Set<Flight>();
+  readonly #limiter: LoadLimiter | undefined;
   #isClosed = false;
 
-  constructor(runtime: ClientRuntime, values: CachedValues) {
+  constructor(runtime: ClientRuntime, values: CachedValues, limit?: LoadLimit) {
     this.#values = values;
+    this.#limiter = limit && new LoadLimiter(runtime.timers, limit);
     this.#host = {
       runtime,
       values,
@@ -87,7 +93,23 @@ export class Reader {
   }
 
   /** @param onAsked is called once the cache has answered, before anything is loaded */
-  async read(
+  read(
+    key: string,
+    options: FillOptions<unknown>,
+    settings: FillSettings,
+    onAsked?: () => void,
+    onFacts?: (facts: ReadFacts) => void,
+  ): Promise<unknown> {
+    const limiter = this.#limiter;
+    if (limiter === undefined) return this.#read(key, options, settings, onAsked, onFacts);
+    const load = (context: LoadContext): unknown =>
+      this.#limited(`'${key}'`, 1, context.signal, settings, () => options.load(context));
+    return limiter.yieldDuring(() =>
+      this.#read(key, { ...options, load }, settings, onAsked, onFacts),
+    );
+  }
+
+  async #read(
     key: string,
     options: FillOptions<unknown>,
     settings: FillSettings,
@@ -125,7 +147,26 @@ export class Reader {
    *
    * @param named maps a key to its cache key
    */
-  async readMany(
+  readMany(
+    keys: readonly string[],
+    named: (key: string) => string,
+    loadMany: LoadMany<unknown>,
+    options: Omit<FillOptions<unknown>, 'load'>,
+    settings: FillSettings,
+  ): Promise<unknown[]> {
+    const limiter = this.#limiter;
+    if (limiter === undefined) return this.#readMany(keys, named, loadMany, options, settings);
+    // A batch is one request to the source, so it takes one slot.
+    const load: LoadMany<unknown> = (missing, context) => {
+      const subject = `the batch with '${named(missing[0])}'`;
+      return this.#limited(subject, missing.length, context.signal, settings, () =>
+        loadMany(missing, context),
+      );
+    };
+    return limiter.yieldDuring(() => this.#readMany(keys, named, load, options, settings));
+  }
+
+  async #readMany(
     keys: readonly string[],
     named: (key: string) => string,
     loadMany: LoadMany<unknown>,
@@ -138,7 +179,7 @@ export class Reader {
       const loads = new ManyLoads(portion.length, loadMany);
       const reads = portion.map((key) => {
         const load = (context: LoadContext) => loads.load(key, context);
-        return this.read(named(key), { ...options, load }, settings, loads.answered);
+        return this.#read(named(key), { ...options, load }, settings, loads.answered);
       });
       values.push(...(await Promise.all(reads)));
     }
@@ -230,7 +271,21 @@ export class Reader {
     for (const flight of this.#working) if (flight.isSettled) flight.abort(error);
     await Promise.allSettled(Array.from(this.#working, ({ result }) => result));
     this.#host.pauses.close();
+    this.#limiter?.close();
     await this.#values.whenStored();
+  }
+
+  /** @param keys how many keys the loader loads */
+  #limited<Value>(
+    subject: string,
+    keys: number,
+    signal: Signal,
+    { limitLoad, loadTimeoutMs: timeoutMs }: FillSettings,
+    load: () => Promise<Value> | Value,
+  ): Promise<Value> | Value {
+    if (this.#limiter === undefined || !limitLoad) return load();
+    const onRejected = (): void => void (this.stats.loadsRejected += keys);
+    return this.#limiter.run(subject, { signal, timeoutMs, onRejected }, load);
   }
 
   #join(

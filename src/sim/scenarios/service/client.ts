@@ -2,6 +2,7 @@
 import type { Runtime } from '../../../base/runtime/index.ts';
 import type { ServiceCall } from '../../worlds/sdk/index.ts';
 import type { CallOutcome } from './recorder.ts';
+import type { RetryPolicy } from './retries.ts';
 import type { Group } from './schema.ts';
 import { keyOf, type GroupTraffic } from './traffic.ts';
 import type { Route } from './transport.ts';
@@ -33,6 +34,7 @@ export interface ClientOptions extends Reporting {
   readonly group: Group;
   readonly route: Route;
   readonly traffic: GroupTraffic;
+  readonly retries: RetryPolicy;
   /** Whether it writes all keys of the group before traffic begins. */
   readonly warms: boolean;
 }

@@ -4,16 +4,18 @@ import type { HealthChecker } from '../../worlds/cluster/health-checker.ts';
 import { nodeAddress, shardOfKey } from '../../worlds/cluster/parts.ts';
 import { isNode, isProxy } from '../../worlds/cluster/scenario.ts';
 import type { SimProcess } from '../../kernel/process.ts';
-import { Origin, type LoadRecord } from '../../worlds/sdk/index.ts';
+import { Origin, type LoadRecord, type OriginValue } from '../../worlds/sdk/index.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 import type { BuildHooks } from '../../runner/world.ts';
 import { homeSlotOf, userOf } from './cast.ts';
 import type { Reporting, ServiceClient } from './client.ts';
 import { Jobs } from './jobs.ts';
+import { skipsOriginInWarmUp, withFanOut, type Load } from './loader.ts';
 import { PlainClient } from './plain-client.ts';
 import { Producer } from './producer.ts';
 import { isRefusal, type Recorder } from './recorder.ts';
-import type { ServiceFile, Workload } from './schema.ts';
+import { RetryPolicy } from './retries.ts';
+import type { Group, ServiceFile, Workload } from './schema.ts';
 import { SdkClient } from './sdk-client.ts';
 import { Sessions } from './sessions.ts';
 import { clientsOf, type Client } from './topology.ts';
@@ -81,6 +83,9 @@ export class Clients {
 
   begin(): void {
     this.#beganUs = this.#nowUs();
+    // Only from now on, so that the warm-up cannot overload the origin.
+    const { slowdown, timeout: timeoutMs } = this.#options.service.origin;
+    this.origin.settings = { ...this.origin.settings, slowdown, timeoutMs };
     for (const [process, { client }] of this.#clients) {
       process.enter(process.life, 'traffic', () => client.begin());
     }
@@ -145,15 +150,30 @@ export class Clients {
       name,
       group,
       traffic: this.#traffic(name, group, number),
+      retries: new RetryPolicy(group, simulation.stream(`retries: ${name}`), number),
       route: this.#route(group, order),
       warms: group.warm && number === 0,
     };
-    if (group.client === 'sdk') return new SdkClient(simulation, process, this.origin, options);
+    const load = this.#loader(group, process);
+    if (group.client === 'sdk') {
+      const origin = {
+        load: (_process: SimProcess, key: string) => load(key),
+        save: this.origin.save.bind(this.origin),
+      };
+      return new SdkClient(simulation, process, origin, options);
+    }
     return new PlainClient({
       ...options,
-      load: group.loads === true ? (key) => this.origin.load(process, key) : undefined,
+      load: group.loads === true ? load : undefined,
       sessions: group.data === 'sessions' ? this.#sessionsOf(name) : undefined,
     });
+  }
+
+  #loader(group: Group, process: SimProcess): Load<OriginValue | undefined> {
+    const load = withFanOut(group, (key) => this.origin.load(process, key));
+    if (!skipsOriginInWarmUp(group)) return load;
+    return (key) =>
+      this.#beganUs === undefined ? Promise.resolve(this.origin.peek(process, key)) : load(key);
   }
 
   #sessionsOf(group: string): Sessions {

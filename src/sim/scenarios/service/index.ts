@@ -17,4 +17,5 @@ export { page, type Shown } from './page/page.ts';
 export { plots } from './plots.ts';
 export { recordRun, type Recorded } from './record.ts';
 export { SERVICE_FILE_VERSION, type ServiceFile } from './schema.ts';
+export { coverageWarnings, loadWarnings } from './warnings.ts';
 export { serviceWorld } from './world.ts';

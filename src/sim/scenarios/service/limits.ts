@@ -13,8 +13,10 @@ export const LIMITS = Object.freeze({
   processes: 63,
   /** Processes of one traffic group, and producers or workers of one queue. */
   groupProcesses: 32,
-  /** Calls of all groups, queues and bursts together. */
+  /** Calls of all groups, queues and bursts together, with all possible retries. */
   calls: 300_000,
+  /** Origin requests if every call missed and were retried, for groups with a fan-out. */
+  fanOutRequests: 1_000_000,
   burstCalls: 20_000,
   /** Keys of one traffic group. */
   keys: 100_000,

@@ -119,6 +119,18 @@ export const MEASURES = {
       callsIn(recorder, scope).some(isRead) ? loadsIn(recorder, scope).length : undefined,
   },
   originLoadsPerSecond: { about: 'loads sent to the origin in each second', of: loadsPerSecond },
+  originLatencyMs: {
+    about:
+      'how long the origin took for loads, queueing included, even if the client had timed out',
+    of: (recorder, scope) => {
+      const { toUs } = scope;
+      const times = loadsIn(recorder, scope).map(({ atUs, tookUs }) =>
+        tookUs === Infinity ? toUs - atUs : tookUs,
+      );
+      if (times.length === 0) return callsIn(recorder, scope).some(isRead) ? 0 : undefined;
+      return times.map((us) => us / 1000);
+    },
+  },
   loadsPerKey: {
     about: 'loads per loaded key',
     of: (recorder, scope) => {

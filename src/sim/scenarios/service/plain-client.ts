@@ -7,13 +7,14 @@ import type { Reply } from '../../../base/resp/index.ts';
 import type { Runtime } from '../../../base/runtime/index.ts';
 import type { ServiceCall } from '../../worlds/sdk/index.ts';
 import { firstCalls, WARMING_AT_ONCE, type ClientOptions, type ServiceClient } from './client.ts';
+import { withLoadLimits, type Load } from './loader.ts';
 import { failureOf, hasFailed, type CallOutcome } from './recorder.ts';
 import type { Sessions } from './sessions.ts';
 import { keepOpening, RETRY_MS, transportOf, type Transport } from './transport.ts';
 
 export interface PlainOptions extends ClientOptions {
   /** Loads a key from the origin; undefined: the group has no origin. */
-  readonly load: ((key: string) => Promise<unknown>) | undefined;
+  readonly load: Load<unknown> | undefined;
   /** Undefined: the group stores strings. */
   readonly sessions: Sessions | undefined;
 }
@@ -27,6 +28,8 @@ const ignore = (): void => {};
 export class PlainClient implements ServiceClient {
   readonly #options: PlainOptions;
   #life: { readonly runtime: Runtime; readonly transport: Transport } | undefined;
+  /** The loader of this life, with the group's limits. */
+  #load: Load<unknown> | undefined;
   #isOpen = false;
   #hasBegun = false;
   /** Warm-up calls. They also open this process's connection to each node. */
@@ -46,6 +49,8 @@ export class PlainClient implements ServiceClient {
   run(runtime: Runtime): void {
     const transport = transportOf(runtime, this.#options.route);
     this.#life = { runtime, transport };
+    const { group, load } = this.#options;
+    this.#load = load && withLoadLimits(group, runtime.timers, load);
     // After a restart, traffic resumes with the first attempt to connect, whatever its outcome.
     let isToResume = this.#hasBegun;
     const resume = (): void => {
@@ -99,10 +104,21 @@ export class PlainClient implements ServiceClient {
   }
 
   #make(call: ServiceCall): void {
-    if (this.#life === undefined) return;
-    const { nowUs, onCall, onCommand, group, route } = this.#options;
+    const { nowUs, onCall, retries } = this.#options;
     const atUs = nowUs();
-    const end: End = (outcome) => onCall(call, atUs, outcome);
+    const attempt = (number: number): void =>
+      this.#attempt(call, (outcome) => {
+        const delayMs = retries.delayMs(number, hasFailed({ outcome }));
+        if (delayMs === undefined) onCall(call, atUs, outcome);
+        else this.#life?.runtime.timers.after(delayMs, () => attempt(number + 1));
+      });
+    attempt(0);
+  }
+
+  #attempt(call: ServiceCall, end: End): void {
+    if (this.#life === undefined) return;
+    const { nowUs, onCommand, group, route } = this.#options;
+    const atUs = nowUs();
     if (group.reconnects !== true) {
       this.#perform(this.#asking(this.#life.transport, call.key, onCommand), call, end, ignore);
       return;
@@ -137,7 +153,8 @@ export class PlainClient implements ServiceClient {
 
   /** @param done called after `end`, once the value that a read missed has been stored */
   #perform(ask: Ask, call: ServiceCall, end: End, done: () => void): void {
-    const { group, sessions, load } = this.#options;
+    const { group, sessions } = this.#options;
+    const load = this.#load;
     const { scans = 0 } = group;
     const finish: End = (outcome) => {
       end(outcome);
@@ -159,7 +176,8 @@ export class PlainClient implements ServiceClient {
         };
         const giveUp = (): void => {
           endLoad('failed');
-          done();
+          if (group.deleteOnError) ask(['DEL', call.key], done, done);
+          else done();
         };
         load(call.key).then(store, giveUp);
       }

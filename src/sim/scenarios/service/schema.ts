@@ -91,6 +91,14 @@ const origin = z.strictObject({
   latency: originState.latency.prefault('20ms'),
   capacity: originState.capacity.default(100),
   failures: originState.failures.prefault('0%'),
+  slowdown: about(
+    z.number().min(1).max(1000),
+    'How many times longer a load takes under overload. The factor grows with the queue, and is reached when `capacity` loads are queued.',
+  ).default(1),
+  timeout: about(
+    duration,
+    'How long a load may be queued before it fails. Default: no limit.',
+  ).optional(),
 });
 
 const rateOverTime = z.union([rate, z.record(z.string(), rate)], {
@@ -138,7 +146,38 @@ const group = z.strictObject({
     'How long a value stays fresh. 0: a plain client writes without a TTL.',
   ).prefault('10m'),
   warm: about(z.boolean(), 'Whether the cache starts with all keys loaded.').default(true),
-  timeout: about(duration, 'Time limit for a call.').prefault('250ms'),
+  timeout: about(duration, 'Time limit for a cache command. It does not apply to loads.').prefault(
+    '250ms',
+  ),
+  loadTimeout: about(
+    duration,
+    'Time limit for a load. The call then fails and stores nothing, but the origin still does the work. Default: 10s with `getOrSet`, otherwise none.',
+  ).optional(),
+  loadsMax: about(
+    z.int().min(1).max(100_000),
+    'Limit for the concurrent loads of each process, as in the SDK. Default: none.',
+  ).optional(),
+  loadQueueMax: about(
+    z.int().min(0).max(100_000),
+    'Limit for the loads of a process that wait because of `loadsMax`. Default: 1000.',
+  ).optional(),
+  fanOut: about(
+    z.int().min(1).max(1000),
+    'Concurrent origin requests for each load. All must succeed.',
+  ).default(1),
+  retries: about(z.int().min(0).max(20), 'How often a failed call is retried.').default(0),
+  backoff: about(
+    duration,
+    'Longest delay before the first retry. It doubles with each retry, and is cut by up to half at random. Default: none.',
+  ).optional(),
+  retryBudget: about(
+    share,
+    "Limit for a process's retries, as a fraction of its calls. Default: none.",
+  ).optional(),
+  deleteOnError: about(
+    z.boolean(),
+    'Whether a client deletes the key from the cache when its load fails.',
+  ).default(false),
   loads: about(
     z.boolean(),
     'Cache-aside: after a miss or a failed read, load the value from the origin and store it. Plain client only.',

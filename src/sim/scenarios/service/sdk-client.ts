@@ -11,6 +11,7 @@ import {
 import type { SimProcess } from '../../kernel/process.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 import { firstCalls, WARMING_AT_ONCE, type ClientOptions, type ServiceClient } from './client.ts';
+import { loadLimitOf, withLoadLimits } from './loader.ts';
 import { failureOf, type CallOutcome } from './recorder.ts';
 import type { Group } from './schema.ts';
 import { RETRY_MS } from './transport.ts';
@@ -30,10 +31,15 @@ export class SdkClient implements ServiceClient {
   #firstLeft: number;
   #hasBegun = false;
 
-  constructor(simulation: Simulation, process: SimProcess, origin: Origin, options: ClientOptions) {
+  constructor(
+    simulation: Simulation,
+    process: SimProcess,
+    origin: Pick<Origin, 'load' | 'save'>,
+    options: ClientOptions,
+  ) {
     this.#process = process;
     this.#options = options;
-    const { group, traffic, route } = options;
+    const { group, traffic, route, retries } = options;
     this.#first = firstCalls(options);
     this.#firstLeft = this.#first.length;
     const settings = settingsOf(group, route.user);
@@ -43,6 +49,9 @@ export class SdkClient implements ServiceClient {
       settings,
       traffic,
       seeds: route.addresses,
+      wrapLoad: ({ timers }, load) => withLoadLimits(group, timers, load),
+      retryDelayMs: (attempt, hasFailed) =>
+        this.#hasBegun ? retries.delayMs(attempt, hasFailed) : undefined,
       listener: {
         onCall: (call) => this.#called(call),
         onCommand: ({ key, beganUs, error }) => {
@@ -66,7 +75,8 @@ export class SdkClient implements ServiceClient {
         this.#firstLeft -= 1;
       }
     };
-    await Promise.all(Array.from({ length: WARMING_AT_ONCE }, warm));
+    const length = Math.min(WARMING_AT_ONCE, this.#options.group.loadsMax ?? Infinity);
+    await Promise.all(Array.from({ length }, warm));
   }
 
   begin(): void {
@@ -120,7 +130,9 @@ function settingsOf(group: Group, tenant: string): ServiceSettings {
     graceMs: group.grace ?? 0,
     softTimeoutMs: group.softTimeout ?? 0,
     negativeTtlMs: 0,
-    loadTimeoutMs: LOAD_TIMEOUT_MS,
+    loadTimeoutMs: group.loadTimeout ?? LOAD_TIMEOUT_MS,
+    loadLimit: loadLimitOf(group),
+    deletesOnError: group.deleteOnError,
     hedge: group.hedge ?? false,
     nearTtlMs: group.near ?? 0,
   };

@@ -84,6 +84,7 @@ function* groupProblems(path: Path, group: Group): Generator<Problem> {
   if (group.skew !== undefined && group.pick === 'uniform') {
     yield at('skew', "applies only to 'pick: zipf'");
   }
+  yield* overloadProblems(path, group);
   if (group.client === 'plain') {
     for (const field of SDK_ONLY) {
       if (group[field] !== undefined)
@@ -101,6 +102,30 @@ function* groupProblems(path: Path, group: Group): Generator<Problem> {
   if (group.via === 'proxies') yield at('via', "needs 'client: plain': the SDK connects to nodes");
   if (group.data === 'sessions') yield at('data', "needs 'client: plain': the SDK has no hashes");
   if (group.ttl === 0) yield at('ttl', 'must be above 0: the SDK requires a TTL');
+}
+
+function* overloadProblems(path: Path, group: Group): Generator<Problem> {
+  const at = (field: keyof Group, words: string): Problem => ({ path: [...path, field], words });
+  const { client, loads, loadTimeout, loadsMax, loadQueueMax, fanOut, deleteOnError } = group;
+  if (client === 'plain' && loads !== true) {
+    const needsOrigin = "needs 'loads: true': this group has no origin";
+    if (loadTimeout !== undefined) yield at('loadTimeout', needsOrigin);
+    if (loadsMax !== undefined) yield at('loadsMax', needsOrigin);
+    if (fanOut > 1) yield at('fanOut', needsOrigin);
+    if (deleteOnError) yield at('deleteOnError', needsOrigin);
+  }
+  if (loadTimeout !== undefined && loadTimeout < 1) yield at('loadTimeout', 'must be at least 1ms');
+  if (loadQueueMax !== undefined && loadsMax === undefined)
+    yield at('loadQueueMax', 'needs loadsMax');
+  for (const field of ['backoff', 'retryBudget'] as const) {
+    if (group[field] !== undefined && group.retries === 0) yield at(field, 'needs retries');
+  }
+  if ((group.backoff ?? 0) > LIMITS.lastsMsMax) {
+    yield at(
+      'backoff',
+      `exceeds the limit of a scenario: at most ${formatDuration(LIMITS.lastsMsMax)}`,
+    );
+  }
 }
 
 function* queueProblems(path: Path, { take, redeliver, work }: Queue): Generator<Problem> {
@@ -126,17 +151,41 @@ function* totalProblems(service: ServiceFile): Generator<Problem> {
   if (calls > LIMITS.calls) {
     yield { path, words: `makes ${Math.round(calls)} calls, and the limit is ${LIMITS.calls}` };
   }
+  const requests = Math.round(fanOutRequests(service));
+  if (requests > LIMITS.fanOutRequests) {
+    yield {
+      path,
+      words: `can fan out to ${requests} origin requests, and the limit is ${LIMITS.fanOutRequests}`,
+    };
+  }
 }
 
 /** The calls of all groups, queues and bursts, as they count towards the limit. */
 export function totalCalls({ traffic, queues, timeline, lasts }: ServiceFile): number {
   let calls = 0;
-  for (const group of Object.values(traffic))
-    calls += callsOf(group, lasts) * CALL_WEIGHTS[group.data];
+  for (const [name, group] of Object.entries(traffic)) {
+    const first = callsOf(group, lasts) * CALL_WEIGHTS[group.data] + burstCalls(timeline, name);
+    calls += first * (1 + group.retries);
+  }
   for (const queue of Object.values(queues)) calls += callsOf(queue, lasts) * CALL_WEIGHTS.jobs;
-  for (const step of timeline) if (step.do === 'burst') calls += step.calls;
   return calls;
 }
+
+/** The origin requests of groups with a fan-out, if every attempt of every call misses. */
+export function fanOutRequests({ traffic, timeline, lasts }: ServiceFile): number {
+  let requests = 0;
+  for (const [name, group] of Object.entries(traffic)) {
+    const calls = callsOf(group, lasts) + burstCalls(timeline, name);
+    if (group.fanOut > 1) requests += calls * (1 + group.retries) * group.fanOut;
+  }
+  return requests;
+}
+
+const burstCalls = (timeline: ServiceFile['timeline'], group: string): number =>
+  timeline.reduce(
+    (sum, step) => sum + (step.do === 'burst' && step.traffic === group ? step.calls : 0),
+    0,
+  );
 
 function callsOf(workload: Workload, lastsMs: number): number {
   const rates = ratesOf(workload);

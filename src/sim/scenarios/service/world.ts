@@ -37,7 +37,7 @@ import type { Raw } from '../scenario-source.ts';
 import { Recorder, type ClusterSample, type MemberSample } from './recorder.ts';
 import { serviceFileSchema, type ServiceFile } from './schema.ts';
 import { clientsOf, members } from './topology.ts';
-import { totalCalls } from './traffic-checks.ts';
+import { fanOutRequests, totalCalls } from './traffic-checks.ts';
 import { keyOf } from './traffic.ts';
 
 const ORACLES = [
@@ -47,7 +47,7 @@ const ORACLES = [
 
 const SAMPLE_US = 100_000;
 /** The largest cluster needs 12 events per millisecond when idle, and a replicated call about 15. */
-const STEPS_MAX = { perMs: 25, perCall: 30 };
+const STEPS_MAX = { perMs: 25, perCall: 30, perOriginRequest: 4 };
 
 export class ServiceSubject implements Subject {
   readonly extraStepsMax: number;
@@ -77,7 +77,9 @@ export class ServiceSubject implements Subject {
     const service = serviceFileSchema.parse(serviceFileOf(scenario.options));
     this.#service = service;
     this.extraStepsMax = Math.ceil(
-      service.lasts * STEPS_MAX.perMs + totalCalls(service) * STEPS_MAX.perCall,
+      service.lasts * STEPS_MAX.perMs +
+        totalCalls(service) * STEPS_MAX.perCall +
+        fanOutRequests(service) * STEPS_MAX.perOriginRequest,
     );
     this.#cast = castOf(service);
     const cluster = clusterOf(service, scenario);
@@ -245,6 +247,7 @@ export class ServiceSubject implements Subject {
     const { origin } = this.#clients;
     const before = origin.settings;
     origin.settings = {
+      ...before,
       latencyMs: latencyMs ?? before.latencyMs,
       capacity: capacity ?? before.capacity,
       failures: failures ?? before.failures,

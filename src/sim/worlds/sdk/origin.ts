@@ -40,7 +40,8 @@ export class Origin {
   readonly #listener: ServiceListener;
   readonly #firstBytes: FirstBytes;
   readonly #applied = new Map<string, AppliedWrite[]>();
-  readonly #waiting: Array<() => void> = [];
+  /** Queued requests, oldest first. */
+  readonly #waiting = new Set<() => void>();
   #busy = 0;
   #requests = 0;
   #loads = 0;
@@ -82,10 +83,7 @@ export class Origin {
         const value = this.history(key).at(-1)?.value;
         load.lookedUs = queue.nowUs;
         load.write = value?.write;
-        if (value === undefined) return undefined;
-        const padding =
-          value === FIRST ? 'x'.repeat(this.#firstBytes(process, load.load)) : value.padding;
-        return { ...value, padding, load: load.load };
+        return this.#loaded(process, value, load.load);
       },
       ended: (hasFailed) => {
         load.endedUs = queue.nowUs;
@@ -109,6 +107,17 @@ export class Origin {
     });
   }
 
+  /** Returns what a load would, at once and without recording it. */
+  peek(process: SimProcess, key: string): OriginValue | undefined {
+    return this.#loaded(process, this.history(key).at(-1)?.value, (this.#loads += 1));
+  }
+
+  #loaded(process: SimProcess, value: OriginValue | undefined, load: number) {
+    if (value === undefined) return undefined;
+    const padding = value === FIRST ? 'x'.repeat(this.#firstBytes(process, load)) : value.padding;
+    return { ...value, padding, load };
+  }
+
   /** Queues any request. `carryOut` runs at the moment at which it takes effect. */
   request<Result>(
     process: SimProcess,
@@ -116,23 +125,28 @@ export class Origin {
   ): Promise<Result> {
     const { life } = process;
     return new Promise((resolve, reject) => {
-      this.#waiting.push(() =>
-        this.#serve(request.carryOut, (result) => {
-          request.ended(result === undefined);
-          process.enter(life, 'origin', () => {
-            if (result === undefined) reject(new Error('the origin has failed'));
-            else resolve(result.value);
-          });
-        }),
-      );
+      const end = (result: { readonly value: Result } | undefined): void => {
+        request.ended(result === undefined);
+        process.enter(life, 'origin', () => {
+          if (result === undefined) reject(new Error('the origin has failed'));
+          else resolve(result.value);
+        });
+      };
+      const serve = (): void => this.#serve(request.carryOut, end);
+      this.#waiting.add(serve);
       this.#next();
+      const { timeoutMs } = this.settings;
+      if (timeoutMs === undefined || !this.#waiting.has(serve)) return;
+      this.#simulation.schedule(Math.round(timeoutMs * 1000), 'origin', () => {
+        if (this.#waiting.delete(serve)) end(undefined);
+      });
     });
   }
 
   #next(): void {
-    while (this.#busy < this.settings.capacity) {
-      const serve = this.#waiting.shift();
-      if (serve === undefined) return;
+    for (const serve of this.#waiting) {
+      if (this.#busy >= this.settings.capacity) return;
+      this.#waiting.delete(serve);
       this.#busy += 1;
       serve();
     }
@@ -143,9 +157,10 @@ export class Origin {
     carryOut: () => Result,
     done: (result: { readonly value: Result } | undefined) => void,
   ): void {
-    const { latencyMs, failures } = this.settings;
+    const { latencyMs, failures, capacity, slowdown = 1 } = this.settings;
+    const factor = 1 + (slowdown - 1) * Math.min(1, this.#waiting.size / capacity);
     const draws = this.#simulation.stream('origin').sequence((this.#requests += 1));
-    const latencyUs = Math.round(latencyMs * (500 + draws.below(1001)));
+    const latencyUs = Math.round(latencyMs * factor * (500 + draws.below(1001)));
     const beforeUs = draws.between(0, latencyUs);
     const hasFailed = draws.below(MILLION) < failures * MILLION;
     // The answer is lost, rather than the request.

@@ -20,9 +20,15 @@ import type {
   Traffic,
 } from './types.ts';
 
+type Load = (key: string) => Promise<OriginValue | undefined>;
+
 export interface ServiceOptions {
   readonly simulation: Simulation;
-  readonly origin: Origin;
+  readonly origin: Pick<Origin, 'load' | 'save'>;
+  /** Wraps the loads of each life that do not use `getOrSet`, for example with a time limit. */
+  readonly wrapLoad?: (runtime: Runtime, load: Load) => Load;
+  /** Called after each attempt of a call, from 0. Returns the delay before a retry, if any. */
+  readonly retryDelayMs?: (attempt: number, hasFailed: boolean) => number | undefined;
   readonly settings: ServiceSettings;
   readonly traffic: Traffic;
   /** Addresses of nodes. */
@@ -52,6 +58,8 @@ interface Life {
   readonly calls: Set<ServiceCall>;
   /** By hand: loads that the readers of this process share. */
   readonly loads: Map<string, Promise<OriginValue | undefined>>;
+  /** The loader of reads that do not use `getOrSet`. */
+  readonly load: Load;
 }
 
 export class ServiceProcess {
@@ -105,6 +113,8 @@ export class ServiceProcess {
     const cache = await this.#connect(runtime);
     const store = (write: StoreKind): CacheStore<OriginValue> => this.#store(process, cache, write);
     const stores = { aside: store('aside'), through: store('through'), behind: store('behind') };
+    const { origin, wrapLoad } = this.#options;
+    const load: Load = (key) => origin.load(process, key);
     const life = {
       process,
       runtime,
@@ -113,6 +123,7 @@ export class ServiceProcess {
       flights,
       calls: new Set<ServiceCall>(),
       loads: new Map(),
+      load: wrapLoad?.(runtime, load) ?? load,
     };
     this.#life = life;
     if (this.#hasBegun) this.#next(life);
@@ -151,6 +162,7 @@ export class ServiceProcess {
       timeout: timeoutMs,
       connectTimeout: CONNECT_TIMEOUT_MS,
       hedge,
+      ...settings.loadLimit,
       ...(nearTtlMs === 0 ? {} : { near: { maxBytes: NEAR_BYTES, ttl: nearTtlMs } }),
     };
     for (;;) {
@@ -230,12 +242,19 @@ export class ServiceProcess {
     );
     let ended: Ended;
     life.calls.add(call);
-    try {
-      ended = await this.#perform(life, call, deadline);
-    } catch (error) {
-      ended = { outcome: 'failed', write: undefined, load: 0, error };
+    for (let attempt = 0; ; attempt += 1) {
+      try {
+        ended = await this.#perform(life, call, deadline);
+      } catch (error) {
+        ended = { outcome: 'failed', write: undefined, load: 0, error };
+        const deletes = call.kind === 'read' && settings.deletesOnError === true;
+        if (deletes) life.cache.delete(call.key).catch(() => {});
+      }
+      deadline.clear();
+      const delayMs = this.#options.retryDelayMs?.(attempt, ended.outcome === 'failed');
+      if (delayMs === undefined) break;
+      await new Promise<void>((resolve) => void life.runtime.timers.after(delayMs, resolve));
     }
-    deadline.clear();
     life.calls.delete(call);
     const record = { ...about, endedUs: simulation.queue.nowUs, ...ended };
     listener.onCall?.(record);
@@ -281,13 +300,13 @@ export class ServiceProcess {
 
   /** As services did before there was `getOrSet`. */
   async #readByHand(life: Life, key: string, deadline: Deadline): Promise<Ended> {
-    const { settings, origin } = this.#options;
-    const { cache, process, loads } = life;
+    const { settings } = this.#options;
+    const { cache, loads } = life;
     const found = await this.#get(life, key, deadline);
     if (found.outcome !== 'absent') return found;
     deadline.clear();
     const load = async (): Promise<OriginValue | undefined> => {
-      const value = await origin.load(process, key);
+      const value = await life.load(key);
       if (value !== undefined) {
         // The reader has its value, whatever comes of this.
         await cache.set(key, JSON.stringify(value), { ttl: settings.ttlMs }).catch(() => {});

@@ -2,6 +2,7 @@
  * What a simulated service is, to those who give it traffic and watch what comes of it. Times are
  * virtual, in microseconds since the run began.
  */
+import type { LoadLimit } from '../../../sdk/reads/load-limiter.ts';
 
 /** What a service does with one key. */
 export type CallKind =
@@ -60,6 +61,10 @@ export interface ServiceSettings {
   readonly nearTtlMs: number;
   /** Whether writes behind are kept on disk, and outlive the process. Default: no. */
   readonly journal?: boolean;
+  /** The client's limit on concurrent loads. Default: none. */
+  readonly loadLimit?: LoadLimit | undefined;
+  /** Whether a read that fails deletes its key from the cache. Default: no. */
+  readonly deletesOnError?: boolean;
 }
 
 export type CallOutcome =
@@ -123,6 +128,10 @@ export interface OriginSettings {
   readonly capacity: number;
   /** Part of all that fails, from 0 to 1; 1: it is down. */
   readonly failures: number;
+  /** The factor on the latency while at least `capacity` requests are queued. Default: 1. */
+  readonly slowdown?: number;
+  /** How long a request may be queued before it fails. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** What the client asked a node for, until that ended for its caller. */
