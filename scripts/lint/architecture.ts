@@ -99,7 +99,7 @@ export const PURE_GLOBALS: ReadonlySet<string> = new Set(
   Atomics Buffer Uint8Array Int8Array Uint16Array Int16Array Uint32Array Int32Array Float16Array
   Float32Array Float64Array Uint8ClampedArray BigUint64Array BigInt64Array decodeURI
   decodeURIComponent encodeURI encodeURIComponent URL URLSearchParams TextEncoder TextDecoder
-  AbortController AbortSignal DOMException Event EventTarget structuredClone queueMicrotask
+  AbortController AbortSignal DOMException Event EventTarget structuredClone
   WebAssembly`.split(/\s+/),
 );
 

@@ -32,7 +32,7 @@ export class Events {
   emit(name: ClientEvent, node: string): void {
     for (const listener of this.#listeners.get(name) ?? []) {
       // Deferred, since the listener may call the client, which is not reentrant here.
-      queueMicrotask(() => void tellListener(node, () => listener(node)));
+      void Promise.resolve().then(() => void tellListener(node, () => listener(node)));
     }
   }
 

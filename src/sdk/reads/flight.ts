@@ -229,7 +229,7 @@ export class Flight {
   async #find(): Promise<FillInput<Payload>> {
     const { key, settings } = this;
     const { values, loading, saving } = this.#host;
-    queueMicrotask(() => this.queries++);
+    void Promise.resolve().then(() => this.queries++);
     const finding = values.leases.get(key, {
       graceMs: settings.graceMs,
       windowMs: this.#windowMs(),

@@ -48,7 +48,7 @@ export class ManyLoads {
     // The latest load has the latest deadline.
     this.#signal = signal;
     const answer: Answer = this.#answer.promise;
-    if (this.#unanswered <= 0) queueMicrotask(() => this.#ask());
+    if (this.#unanswered <= 0) void Promise.resolve().then(() => this.#ask());
     return (await answer).get(key);
   }
 
