@@ -561,7 +561,8 @@ function partsOf(frame: Frame): StreamPosition[] | undefined {
     const epoch = frame.number(index);
     const offset = frame.number(index + 1);
     const before = parts.at(-1) ?? { epoch: -1, offset: 0 };
-    if (!(epoch > before.epoch && offset >= before.offset)) return undefined;
+    const isInOrder = epoch > before.epoch && offset >= before.offset;
+    if (!isInOrder || epoch > frame.number(2)) return undefined;
     parts.push({ epoch: asEpoch(epoch), offset });
   }
   return parts.length === 0 ? undefined : parts;

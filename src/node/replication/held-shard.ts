@@ -126,7 +126,8 @@ export class HeldShard {
 
   get position(): StreamPosition {
     if (!this.isWhole) return NOTHING;
-    return { epoch: this.history.epoch, offset: this.backlog.end };
+    const { end } = this.backlog;
+    return { epoch: this.history.epochAt(end), offset: end };
   }
 
   /**

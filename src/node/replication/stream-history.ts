@@ -4,6 +4,9 @@
  *
  * An epoch has one primary, which writes one stream. So the position (e, o) is a prefix of this
  * stream if the stream has a part of epoch e that contains offset o.
+ *
+ * A follower adopts its primary's whole history when it resumes, so until it has caught up, the
+ * last parts may begin beyond its own data.
  */
 import { asEpoch, type Epoch } from '../../model/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
@@ -33,19 +36,17 @@ export class StreamHistory {
     return this.#parts;
   }
 
-  /** The latest epoch; 0 for an empty history. */
-  get epoch(): Epoch {
-    return this.#parts.at(-1)?.epoch ?? asEpoch(0);
+  /** The latest epoch whose start the data up to `end` has reached; 0 if there is none. */
+  epochAt(end: number): Epoch {
+    return this.#parts.findLast(({ offset }) => offset <= end)?.epoch ?? asEpoch(0);
   }
 
-  /** Records that a new primary continues from `offset`. */
+  /** Records that a new primary continues from `offset`. Parts that it never received are dropped. */
   begin(epoch: Epoch, offset: number): void {
-    if (epoch === this.epoch) return;
-    invariant(epoch > this.epoch, 'the epoch of a stream has decreased');
-    invariant(
-      offset >= (this.#parts.at(-1)?.offset ?? 0),
-      'an epoch begins before the previous one',
-    );
+    const last = this.epochAt(offset);
+    this.#parts = this.#parts.filter((part) => part.offset <= offset);
+    if (epoch === last) return;
+    invariant(epoch > last, 'the epoch of a stream has decreased');
     this.#parts = [...this.#parts, { epoch, offset }].slice(-PARTS_MAX);
   }
 

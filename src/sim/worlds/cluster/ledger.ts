@@ -136,7 +136,7 @@ export class Ledger implements NodesView {
 
   /** @returns the node's lead, if it is the shard's primary */
   #observe(process: SimProcess, held: HeldShard, known: Seen | undefined): Lead | undefined {
-    const { id, epoch, backlog, history } = held;
+    const { id, epoch, history } = held;
     const { streams } = this.judgeOf(id);
     if (known !== undefined) this.#reportCoverage(held, known);
     if (held.role === 'replica' && held.isWhole) this.#checkFreshness(process, held);
@@ -147,9 +147,7 @@ export class Ledger implements NodesView {
       const from = isNew ? (history.parts.at(-1)?.offset ?? 0) : known.end;
       streams.read(held, from, this.nowUs());
     }
-    if (held.isWhole) {
-      streams.reached(process, { epoch: history.epoch, offset: backlog.end });
-    }
+    if (held.isWhole) streams.reached(process, held.position);
     return lead;
   }
 
@@ -165,11 +163,10 @@ export class Ledger implements NodesView {
 
   /** @throws {OracleViolation} if a replica is staler than it reports */
   #checkFreshness(process: SimProcess, held: HeldShard): void {
-    const { id, history, backlog, freshAtUs } = held;
+    const { id, position, freshAtUs } = held;
     const clockUs = this.#nodes.get(process)?.cluster?.clockUs() ?? 0;
     const staleUs = clockUs - freshAtUs;
     const freshUs = this.nowUs() - staleUs / (1 - DRIFT_PPM_MAX / 1_000_000);
-    const position = { epoch: history.epoch, offset: backlog.end };
     const lacked = this.judgeOf(id).streams.lackedAt(position, freshUs);
     // A clock that stood still, here or on a replaced primary, excuses the wrong report.
     if (lacked === undefined || misledUntilUs(this.#simulation.processes) > freshUs) return;

@@ -389,6 +389,32 @@ describe('copies of a shard', () => {
   });
 });
 
+test('a replica that is still catching up reports its old epoch, and can be promoted', () => {
+  const world = new TestWorld(1, {}, 4 * 1024 ** 2);
+  const [a, b, c, d] = NAMES.map((each) => world.running(each));
+  const promote = (...[primary, ...replicas]: string[]): void =>
+    world.change(world.map.shards[0], { primary: idOf(primary), replicas: replicas.map(idOf) });
+  promote('a', 'b', 'c', 'd');
+  world.run(500);
+  const { network, queue } = world.simulation;
+  network.cut(network.link(a.process, c.process));
+  for (const text of world.keysOf(0, 1000)) world.write(text, 'x'.repeat(1000), 0);
+  world.run(100);
+  a.process.kill();
+  const [{ id, epoch }] = world.map.shards;
+  promote('b', 'c', 'd');
+  const behind = c.replication.held(id) ?? expect.unreachable();
+  while (behind.backlog.end === 0 && queue.runNext());
+  b.process.kill();
+  expect(behind.backlog.end).toBeLessThan(d.replication.held(id)?.backlog.end ?? 0);
+  // With the new epoch it would outrank a replica that has every acknowledged write.
+  expect(behind.reached.epoch).toBe(epoch);
+  promote('c', 'd');
+  world.run(5000);
+  const [digest, copied] = ['c', 'd'].map((each) => world.node(idOf(each))?.digests().get(id));
+  expect(copied).toEqual(digest ?? expect.unreachable());
+});
+
 test('a copy is paused no longer than it is said again and again', () => {
   const world = new TestWorld(1, {});
   world.write('key:1', 'value', 0);
