@@ -155,3 +155,14 @@ describe('a decision on top of another', () => {
     expect(isEntangled((fork) => fork.event(EVENT))).toBe(false);
   });
 });
+
+test.each([
+  [{ primary: nodeIdOfName('c') }, 'a node without a copy'],
+  [{ replicas: [], emptyAt: asEpoch(5) }, 'without a new epoch'],
+  [{ primary: b, replicas: [a], emptyAt: asEpoch(5) }, 'keeps copies'],
+  [{ primary: b, replicas: [a], handedOver: asEpoch(1) }, 'an outdated epoch'],
+  [{ resumed: { from: asEpoch(1), at: asEpoch(5) } }, 'stale data'],
+])('the change %j of a shard fails an invariant: %s', (unsafe, failure) => {
+  const change = new Change(basisOf(), 0);
+  expect(() => change.shards(MAP, [{ id: asShardId(0), ...unsafe }])).toThrow(failure);
+});

@@ -11,7 +11,9 @@ import {
   asRevision,
   AUDIT_EVENTS_MAX,
   changeShards,
+  holders,
   METADATA_KEYS,
+  replicaSet,
   type AuditEvent,
   type Counters,
   type Epoch,
@@ -149,12 +151,14 @@ export class Change implements Basis {
     const shards = changed.shards.map((shard) =>
       renewed.has(shard.id) ? { ...shard, epoch } : shard,
     );
+    for (const change of changes) checkChange(change, map.shards[change.id], shards[change.id]);
     this.map({ epoch, shards }, map.shards);
     return { epoch, shards };
   }
 
   /** Writes the epoch and the shards that differ from `before`. */
   map({ epoch, shards }: ShardMap, before: readonly Shard[] = []): void {
+    invariant(epoch > Number(this.written.get(METADATA_KEYS.epoch) ?? -1), 'an epoch is reused');
     this.restsOn(METADATA_KEYS.epoch);
     this.put(METADATA_KEYS.epoch, epoch);
     for (const [index, shard] of shards.entries()) {
@@ -223,6 +227,12 @@ export class Change implements Basis {
   }
 
   transaction(): Transaction {
+    for (const key of [METADATA_KEYS.epoch, METADATA_KEYS.counters]) {
+      invariant(
+        !this.written.has(key) || this.#restsOn.has(key),
+        `${key} is written without a compare`,
+      );
+    }
     return {
       compares: Array.from(this.#restsOn, ([key, modRevision]) => ({ key, modRevision })),
       changes: Array.from(this.written, ([key, value]) =>
@@ -230,6 +240,26 @@ export class Change implements Basis {
       ),
     };
   }
+}
+
+/** What every change of a shard must preserve, whichever loop or admin call decides it. */
+function checkChange(
+  { emptyAt, handedOver, resumed }: ShardChange,
+  before: Shard,
+  after: Shard,
+): void {
+  if (emptyAt === undefined) {
+    const hadCopy = (node: NodeId): boolean => holders(before).includes(node);
+    invariant(
+      replicaSet(after).every(hadCopy),
+      'a node without a copy becomes a primary or replica',
+    );
+  } else {
+    invariant(emptyAt === after.epoch, 'a shard abandons its data without a new epoch');
+    invariant(holders(after).length === 1, 'a shard keeps copies of the data that it abandons');
+  }
+  invariant((handedOver ?? before.epoch) === before.epoch, 'an outdated epoch is handed over');
+  invariant((resumed?.from ?? before.epoch) === before.epoch, 'a shard resumes from stale data');
 }
 
 /** The primary that is demoted by a move without a source; null for other moves. */

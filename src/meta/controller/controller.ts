@@ -572,6 +572,7 @@ export class Controller {
       timers.after(Math.max(0, (wakeAtUs - nowUs) / 1000), () => this.#due());
     }
     if (step.commit === undefined) return;
+    invariant(fleet.revision === this.#host.state.revision, 'a loop decided on stale metadata');
     slot.isCommitting = true;
     this.#commits.commit(step.commit, (outcome) => {
       if (outcome === 'stopped') return;

@@ -14,6 +14,7 @@ import {
   type NodeRecord,
   type WitnessSet,
 } from '../../model/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import type { ControllerRules } from '../rules.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { Leases } from './leases.ts';
@@ -70,6 +71,7 @@ export class Fences {
     this.#findEnded(nowUs);
     for (const [id, { revision }] of this.#fencings) {
       if (state.revisionOf(METADATA_KEYS.node(id)) !== revision) this.#fencings.delete(id);
+      else invariant(state.nodes.get(id)?.state === 'down', 'a live node counts as fenced');
     }
     const endedBeforeUs = nowUs - this.#host.promiseMs() * 1000;
     for (const node of state.nodes.values()) {

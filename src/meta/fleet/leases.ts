@@ -20,6 +20,7 @@ import {
   type LeaseTimes,
   type NodeId,
 } from '../../model/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import type { ControllerRules } from '../rules.ts';
 import { MachineLags } from './machine-lags.ts';
 
@@ -136,6 +137,7 @@ export class Leases {
   }
 
   forget(node: NodeId): void {
+    invariant(!this.isAlive(node), 'a node that may hold a lease is forgotten');
     this.#lives.delete(node);
   }
 
@@ -263,7 +265,9 @@ export class Leases {
     for (const [node, life] of this.#lives) {
       if (this.#busyUntilUs.has(node) && !life.isExpiring && !life.isUnreachable) continue;
       const waitUs = isLost(life) ? 0 : Math.max(leastUs, life.adaptiveUs);
-      if (nowUs >= this.#untilUs(life) + waitUs) life.isDead = true;
+      if (life.isDead || nowUs < this.#untilUs(life) + waitUs) continue;
+      invariant(isAwaited(life) || nowUs >= life.untilUs, 'a node is found dead within its lease');
+      life.isDead = true;
     }
   }
 

@@ -17,6 +17,7 @@ import {
 } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import {
+  invariant,
   localLagUs,
   withContinuousClock,
   type ContinuousClock,
@@ -220,6 +221,8 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onLeaderLate(leaseMs: number): void {
+    const isProxy = this.#node.front !== undefined;
+    invariant(isProxy || this.#promises !== undefined, 'a node renews its lease without promises');
     if (this.#promises !== undefined) this.#promises.ask(leaseMs);
     else if (this.#hasWitnesses) this.extendLease(this.clockUs() + leaseMs * 1000);
   }

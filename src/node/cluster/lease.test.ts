@@ -137,7 +137,7 @@ describe('a lease', () => {
     const lease = new Lease();
     lease.answered(heartbeat);
     lease.giveUp();
-    lease.answered({ ...heartbeat, sentAtUs: 7000 });
+    lease.answered({ ...heartbeat, sentAtUs: 7000, receivedAtUs: 8000 });
     expect(lease.isHeld(1)).toBe(false);
   });
 });

@@ -13,7 +13,7 @@
  * While the leader does not answer, promises from witnesses renew the lease (`node/witness`).
  */
 import { busyMs, LEASE_TIMES, TIMING, type Epoch } from '../../model/index.ts';
-import { adaptiveTimeouts } from '../../base/runtime/index.ts';
+import { invariant, adaptiveTimeouts } from '../../base/runtime/index.ts';
 
 export interface AnsweredHeartbeat {
   readonly sentAtUs: number;
@@ -71,6 +71,7 @@ export class Lease {
 
   /** Replies may arrive in any order, and never shorten the lease. */
   answered(heartbeat: AnsweredHeartbeat): void {
+    invariant(heartbeat.sentAtUs <= heartbeat.receivedAtUs, 'a reply precedes its heartbeat');
     if (this.#isGivenUp || !this.#rules.renews(heartbeat)) return;
     const untilUs = this.#rules.countsFromUs(heartbeat) + heartbeat.leaseMs * 1000;
     this.#grantedUntilUs = Math.max(this.#grantedUntilUs, untilUs);
@@ -79,6 +80,7 @@ export class Lease {
 
   /** The leader, or enough witnesses, will not let another node take over before `untilUs`. */
   extend(untilUs: number, nowUs: number): void {
+    invariant(Number.isFinite(untilUs), 'a lease never expires');
     if (this.#isGivenUp) return;
     this.#untilUs = Math.max(this.#untilUs, untilUs);
     if (!this.isHeld(nowUs)) return;

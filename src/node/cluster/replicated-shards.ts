@@ -8,6 +8,7 @@ import type {
   ReachedPosition,
   ShardReport,
 } from '../../model/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import { asEpoch, isProxy, LAG_UNKNOWN_MS, replicaSet, roleOf } from '../../model/index.ts';
 import type { Replication, StreamPosition } from '../replication/index.ts';
 import type { ReportPositions } from './push-answers.ts';
@@ -95,6 +96,7 @@ export class ReplicatedShards {
     const held = this.replication.held(shard);
     if (held === undefined) return undefined;
     held.setFrozen(true);
+    invariant(held.isFrozen, 'a final position is reported for a shard that is not frozen');
     // Clients are blocked until the target has caught up.
     this.replication.writer.hurry();
     return this.#positionOf(shard, held.position);

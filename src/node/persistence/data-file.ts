@@ -4,7 +4,13 @@
  * It is written under a temporary name, and renamed after it is synced. So a file with the final
  * name is complete, unless the disk has corrupted it.
  */
-import { SystemError, type AppendFile, type Disk, type Done } from '../../base/runtime/index.ts';
+import {
+  invariant,
+  SystemError,
+  type AppendFile,
+  type Disk,
+  type Done,
+} from '../../base/runtime/index.ts';
 import {
   faultOfPreamble,
   FRAME_HEADER_BYTES,
@@ -94,6 +100,7 @@ function appendFrames(
 ): void {
   const taken = payloads.next();
   const payload = taken.done === true ? NO_BYTES : taken.value;
+  invariant(taken.done === true || payload.length > 0, 'an empty payload would end the file early');
   const steps: Step[] = [(next) => file.append(chain.headerOf(payload), next)];
   if (taken.done !== true) steps.push((next) => file.append(payload, next));
   inOrder(steps, (error) => {

@@ -4,7 +4,7 @@
  * client, and no replica can follow those shards.
  */
 import type { SavedShards } from '../../model/index.ts';
-import type { SystemError } from '../../base/runtime/index.ts';
+import { invariant, type SystemError } from '../../base/runtime/index.ts';
 import type { Cluster } from '../cluster/index.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { HeldShard } from '../replication/index.ts';
@@ -89,6 +89,7 @@ export class ShardLoad {
   #load(shards: readonly HeldShard[]): void {
     const { cluster, node, head } = this.#host;
     const { replication, tenants } = cluster;
+    invariant(this.#phase === 'loading', 'saved shards are loaded while clients are served');
     const loader = new RecordLoader({
       engine: node.engine,
       // The node's shares of the quotas are not known yet.

@@ -1,7 +1,7 @@
 /** Loads the saved data of a standalone node, before it serves. */
 import { formatSize } from '../../model/index.ts';
 import { MEMORY_BYTES_MAX } from '../../engine/index.ts';
-import { SystemError } from '../../base/runtime/index.ts';
+import { invariant, SystemError } from '../../base/runtime/index.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { DataFileReader } from './data-file.ts';
 import type { Head } from './file-format.ts';
@@ -27,6 +27,7 @@ export function loadStandalone(
 ): void {
   const { engine, databases, defaultDomain, settings } = node;
   const { memoryBytes } = engine;
+  invariant(defaultDomain.items === 0, 'saved data would overwrite newer keys');
   const mayDrop = defaultDomain.evictsAnyKey;
   // Data that fit before must fit again, even if it used the headroom or was packed tighter.
   if (!mayDrop && memoryBytes >= head.memoryBytes) {

@@ -13,7 +13,7 @@ import {
   type SavedShards,
   type WarmRestartCall,
 } from '../../model/index.ts';
-import type { SystemError } from '../../base/runtime/index.ts';
+import { invariant, type SystemError } from '../../base/runtime/index.ts';
 import type { Cluster } from '../cluster/index.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { ofDatabases, ofShards } from './contents.ts';
@@ -231,6 +231,7 @@ export class WarmRestart {
   /** Saves the data after the node has stopped serving. May be retried after an error. */
   save(done: Finished): void {
     const { engine, runtime, cluster, databases, functions } = this.#node;
+    invariant(cluster?.isOpenNow() !== true, 'data is saved while the node can still take writes');
     const stoppedAtMs = (this.#stoppedAtMs ??= this.#downSinceMs());
     const contents =
       cluster === undefined ? ofDatabases(engine, databases.default) : ofShards(engine, cluster);

@@ -232,6 +232,7 @@ export class HeldShard {
 
   /** Adopts the primary's history, and continues at `offset`. */
   beginStream(parts: readonly StreamPosition[], offset: number): void {
+    invariant(this.role !== 'primary', "a primary adopts another node's history");
     invariant(!this.isWhole || offset === this.backlog.end, 'a replica resumes at a wrong offset');
     this.history = new StreamHistory(parts);
     if (this.backlog.end !== offset) this.backlog.clear(offset);
@@ -314,6 +315,7 @@ export class HeldShard {
 
   /** Records that a follower has applied the stream up to `offset`. */
   acked(node: NodeId, offset: number): void {
+    invariant(this.role === 'primary', 'a deposed primary counts an acknowledgement');
     invariant(offset <= this.backlog.end, 'a follower is ahead of its primary');
     const follower = this.follower(node);
     follower.ackedOffset = Math.max(follower.ackedOffset, offset);

@@ -19,12 +19,13 @@ import {
   type ShardMap,
 } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
-import type {
-  Address,
-  Listener,
-  ListenHandler,
-  Runtime,
-  SystemError,
+import {
+  invariant,
+  type Address,
+  type Listener,
+  type ListenHandler,
+  type Runtime,
+  type SystemError,
 } from '../../base/runtime/index.ts';
 import { slotIn } from '../slots.ts';
 import { AckWaits } from './ack-waits.ts';
@@ -290,6 +291,7 @@ export class Replication {
         continue;
       }
       const held = this.#hold(shard, role);
+      invariant(held.role === role && held.epoch === shard.epoch, 'a shard disagrees with the map');
       held.setMembers(shard.replicas, shard.learners);
       if (shard.primary !== null && role !== 'primary') wanted.add(shard.primary);
     }
@@ -465,6 +467,8 @@ export class Replication {
 
   /** Ends the loading of a primary's saved records, and keeps or removes them. */
   endLoad(held: HeldShard, isKept: boolean): void {
+    invariant(held.role === 'primary', 'saved records were loaded into a replica');
+    invariant(held.followers.size === 0, 'a shard was followed while it was being loaded');
     held.isLoading = false;
     this.#data.lead(held, !isKept);
   }

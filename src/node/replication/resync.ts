@@ -129,6 +129,7 @@ export class Resync {
       if (!this.#willStep) this.#host.runtime.timers.defer(this.#step);
       this.#willStep = true;
     } else if (this.#state === 'complete') {
+      invariant(this.#applied === this.#buffer.end, 'old records are pruned before the sync ends');
       this.#state = 'pruning';
       this.#host.prune(() => this.#end());
     } else if (this.#state === 'receiving' && this.#isAbandoned) {

@@ -5,6 +5,7 @@
  * A shard's resync ends before any other task on its records begins.
  */
 import { shardBySlot, type ShardId, type ShardMap } from '../../model/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import { EffectApplier } from './effect-applier.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { ReplicationOptions } from './replication.ts';
@@ -66,6 +67,7 @@ export class ShardData {
 
   /** @returns false if the effects are invalid, in which case none is applied */
   apply(held: HeldShard, effects: Uint8Array, start: number, end: number): boolean {
+    invariant(held.role !== 'primary', "a primary applies another node's effects");
     if (!this.#applier.isValid(held, effects, start, end)) return false;
     const resync = this.#resyncs.get(held.id);
     if (resync !== undefined) return resync.add(effects, start, end);
@@ -81,9 +83,11 @@ export class ShardData {
 
   /** Prepares for a full sync. Old records stay until it replaces them, unless obsolete. */
   beginSync(held: HeldShard, done: () => void): void {
+    invariant(held.role !== 'primary', 'a full sync would replace the data of a primary');
     const isKept = this.hasCopy(held);
     held.resetForSync(isKept ? held.reached : NOTHING);
     const beginResync = (): void => {
+      invariant(!this.#resyncs.has(held.id), 'a shard has two full syncs at once');
       this.#resyncs.set(held.id, this.#resyncOf(held));
       done();
     };

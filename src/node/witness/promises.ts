@@ -3,7 +3,7 @@
  * lease, a promise counts from when it was requested. While the leader answers, nothing is sent.
  */
 import { NO_WITNESSES, type MapNode, type Push, type WitnessSet } from '../../model/index.ts';
-import type { Runtime } from '../../base/runtime/index.ts';
+import { invariant, type Runtime } from '../../base/runtime/index.ts';
 import type { WitnessRules } from './rules.ts';
 import { WitnessLink } from './witness-link.ts';
 
@@ -84,10 +84,14 @@ export class Promises {
     if (untilUs === undefined) return;
     this.#untilUs.set(witness, Math.max(untilUs, this.#untilUs.get(witness) ?? 0));
     const { members } = this.#set;
+    const isWitness = members.some(({ bootId }) => bootId === witness);
+    invariant(isWitness || witness === this.#host.self.bootId, 'a former witness gives a promise');
+    const needed = this.#host.rules.promisesNeeded(members.length);
+    invariant(needed > 0, 'a lease is renewed without any promise');
     const latestFirst = members
       .map(({ bootId }) => this.#untilUs.get(bootId) ?? 0)
       .sort((one, other) => other - one);
-    const quorumUntilUs = latestFirst.at(this.#host.rules.promisesNeeded(members.length) - 1) ?? 0;
+    const quorumUntilUs = latestFirst.at(needed - 1) ?? 0;
     if (quorumUntilUs > 0) this.#host.onPromised(quorumUntilUs);
   }
 

@@ -6,7 +6,7 @@
  * It uses the plain monotonic clock. A clock that can jump forward would end promises early.
  */
 import type { Fence, FencedCall } from '../../model/index.ts';
-import type { Runtime } from '../../base/runtime/index.ts';
+import { invariant, type Runtime } from '../../base/runtime/index.ts';
 import type { WitnessRules } from './rules.ts';
 
 /** Processes that are remembered. The oldest ones were replaced long ago. */
@@ -48,7 +48,11 @@ export class Witness {
       account.fenceEpoch = Math.max(account.fenceEpoch, epoch);
       untilUs = Math.max(untilUs, account.promisedUntilUs);
     }
-    this.#waitUntil(untilUs, () => done(fences.map((fence) => this.#confirmationOf(fence))));
+    this.#waitUntil(untilUs, () => {
+      const nowUs = this.#runtime.clock.monotonicUs();
+      invariant(nowUs >= untilUs, 'a fence is confirmed before the last promise has expired');
+      done(fences.map((fence) => this.#confirmationOf(fence)));
+    });
   }
 
   /** After a restore: also fences the processes that the restored cluster does not know. */

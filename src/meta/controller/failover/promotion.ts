@@ -117,7 +117,8 @@ export class PromotionLoop implements ControllerLoop {
     }
     const promotions = this.#choose(fleet, lost, seal, time.nowUs);
     if (promotions.length > 0) {
-      return { commit: this.#promote(fleet, promotions.slice(0, RECEIPTS_PER_COMMIT), time) };
+      const batch = promotions.slice(0, RECEIPTS_PER_COMMIT);
+      return { commit: this.#promote(fleet, batch, seal, time) };
     }
     return this.#wait(fleet, lost, seal, time.nowUs);
   }
@@ -167,6 +168,8 @@ export class PromotionLoop implements ControllerLoop {
       const found =
         (mayPromote ? this.#bestOf(fleet, asked, seal, nowUs) : undefined) ??
         this.#empty(fleet, emptiest, asked, nowUs);
+      const isEarly = isWaiting && found?.isProven === false;
+      invariant(!isEarly, 'acknowledged writes are given up during the failover wait');
       if (found !== undefined) promotions.push(found);
       else if (!isOver && candidates.some((node) => fleet.isLive(node))) return [];
     }
@@ -245,12 +248,20 @@ export class PromotionLoop implements ControllerLoop {
     return to === undefined ? undefined : emptyStart(shard, to);
   }
 
-  #promote(fleet: Fleet, promotions: readonly Promotion[], { wallMs }: LoopTime): Change {
+  #promote(
+    fleet: Fleet,
+    promotions: readonly Promotion[],
+    seal: Seal,
+    { wallMs }: LoopTime,
+  ): Change {
     const { state } = fleet;
-    for (const { shard, to, isEmpty } of promotions) {
-      const hasCopy = shard.replicas.includes(to) || shard.learners.includes(to);
-      invariant(isEmpty || hasCopy, 'a node without a copy is promoted with data');
-      invariant(!fleet.isDown(to), 'a node that was declared dead is promoted');
+    for (const { shard, to } of promotions) {
+      const { primary } = shard;
+      const mayServe =
+        primary !== null && (fleet.mayHoldLease(primary) || !fleet.fences.isFenced(primary));
+      invariant(!mayServe, 'a primary is replaced while it may still serve');
+      invariant(isSealed(shard, seal), 'a shard fails over before its replicas are fenced');
+      invariant(fleet.isLive(to), 'a dead node is promoted');
     }
     const change = new Change(state, wallMs);
     const emptyAt = mapEpochAfter(state.map.epoch);
@@ -265,6 +276,7 @@ export class PromotionLoop implements ControllerLoop {
         ...(isEmpty ? { emptyAt } : {}),
       })),
     );
+    invariant(epoch >= seal.epoch, 'the new primary is below the fence of its replicas');
     for (const promotion of promotions) {
       const { shard, to } = promotion;
       const { id, primary, replicas } = shard;

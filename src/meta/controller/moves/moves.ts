@@ -10,8 +10,10 @@ import {
   LEASE_TIMES,
   THROTTLE_AGAIN_MS,
   asEpoch,
+  holders,
   isMoveOver,
   METADATA_KEYS,
+  replicaSet,
   takesShards,
   type Move,
   type NodeId,
@@ -20,6 +22,7 @@ import {
   type ShardChange,
   type ShardId,
 } from '../../../model/index.ts';
+import { invariant } from '../../../base/runtime/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
 import { areTogether, JointHandover } from './joint-handover.ts';
 import {
@@ -301,6 +304,7 @@ export class MoveLoop implements ControllerLoop {
     const { epoch } =
       shardChanges.length === 0 ? state.map : change.shards(state.map, shardChanges);
     for (const { move, shard, step } of taken) {
+      checkStep(fleet, { move, shard, step });
       const key = METADATA_KEYS.move(move.id);
       const { phase, error, leavesAt, joinsAt, receipt } = step;
       const next: Move = {
@@ -339,6 +343,21 @@ export class MoveLoop implements ControllerLoop {
     }
     return change;
   }
+}
+
+/** A move loses no acknowledged write: see `move-decision.ts`. */
+function checkStep(fleet: Fleet, { move, shard, step }: Taken): void {
+  const after = { ...shard, ...step.change };
+  const isHandover = move.phase === 'switching' && after.handedOver === shard.epoch;
+  invariant(
+    after.primary === shard.primary || isHandover,
+    'a move replaces a primary that is not frozen',
+  );
+  const isKept = (node: NodeId): boolean => holders(after).includes(node) || fleet.isGone(node);
+  invariant(
+    replicaSet(shard).every(isKept),
+    'a move drops a replica that the primary still counts',
+  );
 }
 
 /** Merges the seals with the same node, id and epoch into one push. */

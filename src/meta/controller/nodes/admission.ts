@@ -27,6 +27,7 @@ import {
   type Shard,
   type ShardChange,
 } from '../../../model/index.ts';
+import { invariant } from '../../../base/runtime/index.ts';
 import type { ClusterState, Fleet } from '../../fleet/index.ts';
 import {
   candidatesFor,
@@ -167,6 +168,7 @@ function replace(
 ): void {
   const { id } = record;
   const { awaiting, resumed } = shards;
+  invariant(record.state === 'down', 'a process is replaced before its death is committed');
   const at = asEpoch(state.map.epoch + 1);
   const isOther = (node: NodeId): boolean => node !== id;
   const changes = state.map.shards.flatMap((shard): ShardChange[] => {

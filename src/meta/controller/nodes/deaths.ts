@@ -7,6 +7,7 @@ import {
   type NodeId,
   type NodeRecord,
 } from '../../../model/index.ts';
+import { invariant } from '../../../base/runtime/index.ts';
 import {
   Change,
   type ControllerLoop,
@@ -25,13 +26,15 @@ function hasLeft(state: ClusterState, id: NodeId): boolean {
 export class DeathLoop implements ControllerLoop {
   readonly name = 'deaths';
 
-  step({ state, members }: Fleet, { wallMs }: LoopTime): LoopStep {
+  step(fleet: Fleet, { wallMs }: LoopTime): LoopStep {
+    const { state, members } = fleet;
     const dead = [...members.values()].filter(
       ({ life, record }) => life === 'found-dead' || (life === 'dead' && hasLeft(state, record.id)),
     );
     if (dead.length === 0) return NO_STEP;
     const change = new Change(state, wallMs);
     for (const { record, heardAgoMs, hasLeft: hasShutDown } of dead) {
+      invariant(!fleet.mayHoldLease(record.id), 'a node that may hold a lease is declared dead');
       const key = METADATA_KEYS.node(record.id);
       const subject = `node ${record.name}`;
       if (isProxy(record)) {

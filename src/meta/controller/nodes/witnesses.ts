@@ -17,6 +17,7 @@ import {
   type WitnessRecord,
   type WitnessSet,
 } from '../../../model/index.ts';
+import { invariant } from '../../../base/runtime/index.ts';
 import {
   Change,
   type ControllerLoop,
@@ -67,6 +68,13 @@ export class WitnessLoop implements ControllerLoop {
     if (!isPlaced || !hasFeature(state.featureVersion, 'witnesses')) return NO_STEP;
     const next = this.#next(fleet);
     if (next === undefined) return NO_STEP;
+    const { current, previous } = state.witnesses;
+    if (next.current !== current) {
+      const isKept = previous === undefined && next.previous === current;
+      invariant(isKept, 'a witness set is dropped while nodes may rely on it');
+      invariant(next.current.version > current.version, 'a version of the witnesses is reused');
+      invariant(next.current.members.length > 0, 'the new witness set is empty');
+    }
     const change = new Change(state, wallMs);
     change.restsOn(METADATA_KEYS.witnesses, METADATA_KEYS.settings);
     change.put(METADATA_KEYS.witnesses, next);
