@@ -1,8 +1,9 @@
 /**
- * `npm run mutate -- FILE… [--tests PART,…] [--lines FROM-TO] [--removals]`: makes one small mistake after another
- * in a source, and lists those that its tests do not notice. These are the tests in its folder, or
- * those whose path has one of the parts in it; what runs in processes of its own sees no mistake.
- * The file itself stays as it is. `--removals` only removes checks and calls, one at a time.
+ * `npm run mutate -- FILE… [--tests PART,…] [--lines FROM-TO] [--removals]`: mutation testing. It
+ * applies one small mutation at a time to a source file, and lists those that the tests miss. The
+ * tests are those in the file's folder, or those whose path contains one of the parts. Mutations
+ * exist only in memory, so child processes do not see them. `--removals` only removes checks and
+ * calls.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
@@ -11,10 +12,10 @@ import { createVitest } from 'vitest/node';
 import { apply, mutationsOf, removalsOf, type Mutation } from './mutations.ts';
 import { setup as buildWhatTestsStart } from './test-program.ts';
 
-/** A mistake may make a loop endless: then the tests take so many times as long as without it. */
-const PATIENCE = 10;
-const PATIENCE_MS_MIN = 30_000;
-/** A mistake may also have a test wait for ever. */
+/** A mutation may cause an endless loop, so a run may take only this many times the baseline. */
+const TIMEOUT_FACTOR = 10;
+const TIMEOUT_MS_MIN = 30_000;
+/** A mutation may also make a test wait forever. */
 const TEST_MS_MAX = 30_000;
 const FIRST_MS_MAX = 1_800_000;
 
@@ -32,15 +33,15 @@ if (positionals.length === 0 || !(lineFirst <= lineLast)) {
   process.exit(2);
 }
 
-/** What is loaded in the place of a file. */
-let mistaken: { readonly path: string; readonly text: string } | undefined;
+/** The mutated text that is loaded instead of a file. */
+let mutated: { readonly path: string; readonly text: string } | undefined;
 
 await buildWhatTestsStart();
 const vitest = await createVitest(
   {
-    // The projects have plugins of their own.
+    // The configured projects have their own plugins.
     config: false,
-    // Else what was loaded once is taken from the disk.
+    // Otherwise a module that was loaded once would come from the disk cache.
     fsModuleCache: false,
     watch: false,
     reporters: [{}],
@@ -55,13 +56,13 @@ const vitest = await createVitest(
       {
         name: 'mistake',
         enforce: 'pre',
-        load: (id) => (id === mistaken?.path ? mistaken.text : undefined),
+        load: (id) => (id === mutated?.path ? mutated.text : undefined),
       },
     ],
   },
 );
 
-/** Whether all tests pass with the file as it is now. */
+/** Whether all tests pass with the current mutation. */
 async function passes(path: string, parts: readonly string[], msMax: number): Promise<boolean> {
   vitest.invalidateFile(path);
   const specifications = await vitest.globTestSpecifications([...parts]);
@@ -69,7 +70,7 @@ async function passes(path: string, parts: readonly string[], msMax: number): Pr
   let isEndless = false;
   const timer = setTimeout(() => {
     isEndless = true;
-    // The first asks the worker, which does not hear; the second ends it.
+    // The first call asks the worker, which cannot respond; the second kills it.
     void vitest.cancelCurrentRun('keyboard-input');
     void vitest.cancelCurrentRun('keyboard-input');
   }, msMax);
@@ -78,7 +79,7 @@ async function passes(path: string, parts: readonly string[], msMax: number): Pr
   return !isEndless && unhandledErrors.length === 0 && testModules.every((module) => module.ok());
 }
 
-function describeMistake(path: string, text: string, { line, start, end, by }: Mutation): string {
+function describeMutation(path: string, text: string, { line, start, end, by }: Mutation): string {
   const was = text.slice(start, end).replaceAll(/\s+/g, ' ');
   return `${path}:${line}: ${was} -> ${by === ';' ? 'nothing' : by}`;
 }
@@ -90,17 +91,17 @@ for (const file of positionals) {
   const startedMs = performance.now();
   if (!(await passes(path, parts, FIRST_MS_MAX)))
     throw new Error('the tests fail without a mistake');
-  const msMax = Math.max(PATIENCE_MS_MIN, PATIENCE * (performance.now() - startedMs));
+  const msMax = Math.max(TIMEOUT_MS_MIN, TIMEOUT_FACTOR * (performance.now() - startedMs));
   const all = values.removals === true ? removalsOf(text) : mutationsOf(text);
   const mutations = all.filter(({ line }) => lineFirst <= line && line <= lineLast);
   let missed = 0;
   for (const mutation of mutations) {
-    mistaken = { path, text: apply(text, mutation) };
+    mutated = { path, text: apply(text, mutation) };
     if (!(await passes(path, parts, msMax))) continue;
     missed += 1;
-    console.log(describeMistake(file, text, mutation));
+    console.log(describeMutation(file, text, mutation));
   }
-  mistaken = undefined;
+  mutated = undefined;
   console.log(`${file}: ${missed} of ${mutations.length} mistakes are not noticed`);
 }
 await vitest.close();

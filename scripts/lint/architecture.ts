@@ -1,6 +1,6 @@
 /**
- * The architecture, as tables: which folder may import which, and what code under the seam may
- * touch. `plugin.ts` turns them into two lint rules. Everything not named here is refused.
+ * The architecture as tables: which folder may import which, and what simulated code may use.
+ * `plugin.ts` turns them into two lint rules. Anything that is not listed is refused.
  */
 
 /** The layers of `src`: what each folder may import, besides itself. */
@@ -30,17 +30,17 @@ export const FLOORS: Readonly<Record<string, readonly string[]>> = (() => {
     sim: [...ground, ...parts, 'proxy', 'tools/manifest'],
     cli: program,
     commands: [...program, 'cli'],
-    // Types only, and the few files that import nothing.
+    // Only types, and the few files that import nothing.
     console: ['model', 'meta'],
   };
 })();
 
-/** The folder of `src` that runs in a browser, which has no module of Node. */
+/** The folder of `src` that runs in a browser, and so may import no Node.js module. */
 export const BROWSER = 'console';
 
 /**
- * Files, or folders where they end in `/`, that live only in the real process, or in a browser: they
- * may use what they find there and `src/base/runtime/node` freely, and the simulator never runs them.
+ * Files, or folders ending in `/`, that run only in the real process or in a browser. They may use
+ * any API and `src/base/runtime/node`, and the simulator never runs them.
  */
 export const REAL_PROCESS: readonly string[] = [
   'src/base/runtime/node/',
@@ -49,7 +49,7 @@ export const REAL_PROCESS: readonly string[] = [
   'src/console/',
   'src/tools/load/',
   'src/memory/memory-cache.ts',
-  // Reads code of the program, as an import does.
+  // Reads part of the program from disk, as an import does.
   'src/base/lua/binary.ts',
   'src/meta/http/',
   'src/observe/http/',
@@ -67,10 +67,10 @@ export const REAL_PROCESS: readonly string[] = [
   'src/sdk/otel.ts',
 ];
 
-/** The real implementation of the seam, closed to code that the simulator runs. */
+/** The real implementation of `Runtime`, which simulated code may not import. */
 export const REAL_RUNTIME = 'src/base/runtime/node/';
 
-/** Modules of Node that are pure functions of their arguments; `names` limits what is taken. */
+/** Node.js modules with pure functions; `names` limits what may be imported. */
 export const PURE_MODULES: Readonly<Record<string, { readonly names: readonly string[] | 'all' }>> =
   {
     'node:assert': { names: 'all' },
@@ -90,7 +90,7 @@ export const PURE_MODULES: Readonly<Record<string, { readonly names: readonly st
 /** Packages that touch no clock, timer, randomness, network or disk. */
 export const PURE_PACKAGES: readonly string[] = ['@opentelemetry/api', 'fast-check', 'yaml', 'zod'];
 
-/** The globals of Node that code under the seam may use: all others are refused. */
+/** The only globals that simulated code may use. */
 export const PURE_GLOBALS: ReadonlySet<string> = new Set(
   `Object Function Array Number parseFloat parseInt Infinity NaN undefined Boolean String Symbol
   Promise RegExp JSON Math Map Set WeakMap WeakSet BigInt Proxy Reflect Iterator isFinite isNaN
@@ -110,5 +110,5 @@ export const IMPURE_MEMBERS: Readonly<Record<string, readonly string[]>> = {
   AbortSignal: ['timeout'],
 };
 
-/** Tests, and what their tests share: `test-support.ts`. */
+/** Tests, and their shared helpers in `test-support.ts`. */
 export const isTest = (path: string) => /(?:\.test|\/test-support)\.ts$/.test(path);

@@ -56,7 +56,7 @@ export class Injector {
 
   /**
    * Ends the fault phase. The processes in `core` are healed, running and connected to each other.
-   * Their links to all other processes are cut for good, in one direction or both.
+   * Their links to all other processes are cut permanently, in one direction or both.
    */
   heal(core: readonly SimProcess[]): void {
     this.#isOver = true;

@@ -1,6 +1,6 @@
 /**
- * A process of a service: its program is the client as services have it, with an origin behind it.
- * Calls begin when its traffic says so, however many are under way.
+ * A service process: the real SDK client in front of an origin. The load is open-loop: calls start
+ * on schedule, however many are in flight.
  */
 import type { Address, Runtime } from '../../../base/runtime/index.ts';
 import { CacheClient, codecs, type CacheStore } from '../../../sdk/index.ts';
@@ -36,7 +36,7 @@ export interface ServiceOptions {
   readonly listener?: ServiceListener;
 }
 
-/** Where no node has answered yet. */
+/** The delay between attempts to connect. */
 const RECONNECT_MS = 60;
 const CONNECT_TIMEOUT_MS = 1000;
 const NEAR_BYTES = 1024 * 1024;
@@ -47,16 +47,16 @@ type StoreKind = Exclude<CallKind, ReadKind | 'delete'>;
 type Ended = Pick<CallRecord, 'outcome' | 'write' | 'load' | 'error'> &
   Partial<Pick<CallRecord, 'askedUs'>>;
 
-/** One life of the process. */
+/** One incarnation of the process. */
 interface Life {
   readonly process: SimProcess;
   readonly runtime: Runtime;
   readonly cache: CacheClient;
   readonly stores: Readonly<Record<StoreKind, CacheStore<OriginValue>>>;
   readonly flights: Flights;
-  /** Under way. */
+  /** The calls in flight. */
   readonly calls: Set<ServiceCall>;
-  /** By hand: loads that the readers of this process share. */
+  /** For `single-flight`: the loads that the readers of this process share. */
   readonly loads: Map<string, Promise<OriginValue | undefined>>;
   /** The loader of reads that do not use `getOrSet`. */
   readonly load: Load;
@@ -74,7 +74,7 @@ export class ServiceProcess {
     this.#options = options;
   }
 
-  /** The client of this life; undefined until it is connected. */
+  /** The client of this incarnation; undefined until it is connected. */
   get cache(): CacheClient | undefined {
     return this.#life?.cache;
   }
@@ -84,19 +84,18 @@ export class ServiceProcess {
     return this.#life !== undefined;
   }
 
-  /** Traffic begins, in this life and in all to come. To be called from within the process. */
+  /** Starts the traffic, for this and all later incarnations. Call it from within the process. */
   begin(): void {
     if (this.#hasBegun) return;
     this.#hasBegun = true;
     if (this.#life !== undefined) this.#next(this.#life);
   }
 
-  /** Calls that go on. */
   get callsUnderWay(): number {
     return this.#life?.calls.size ?? 0;
   }
 
-  /** Writes that the origin has not got yet. */
+  /** The number of write-behinds that the origin does not have yet. */
   get waiting(): number {
     return this.#life?.stores.behind.waiting ?? 0;
   }
@@ -129,12 +128,12 @@ export class ServiceProcess {
     if (this.#hasBegun) this.#next(life);
   }
 
-  /** Does this now, beside its traffic. To be called from within the process. */
+  /** Makes one call now, in addition to its traffic. Call it from within the process. */
   async call(call: ServiceCall): Promise<CallRecord | undefined> {
     return this.#life === undefined ? undefined : this.#call(this.#life, call);
   }
 
-  /** Nothing where nobody wants to know. */
+  /** Empty unless the listener wants commands. */
   #commandListener(service: string) {
     const { simulation, listener } = this.#options;
     if (listener?.onCommand === undefined) return {};
@@ -218,7 +217,7 @@ export class ServiceProcess {
     };
   }
 
-  /** Before the origin is asked, and after it: no more than three commands. */
+  /** A write takes at most three commands before its save, and three after it. */
   get #writeMsMax(): number {
     return 3 * this.#options.settings.timeoutMs;
   }
@@ -276,7 +275,7 @@ export class ServiceProcess {
     const { cache, process, flights } = life;
     const atUs = this.#options.simulation.queue.nowUs;
     const { nearHits } = cache.stats();
-    // It waits for others twice as long as a load may take, and then loads by itself.
+    // It waits up to twice the load timeout for another process, and then loads by itself.
     deadline.set(3 * (loadTimeoutMs + timeoutMs));
     const value = cache.getOrSet({
       key,
@@ -298,7 +297,7 @@ export class ServiceProcess {
     return endedBy(value, () => (isNear ? 'near' : 'hit'));
   }
 
-  /** As services did before there was `getOrSet`. */
+  /** Hand-written cache-aside, without `getOrSet`. */
   async #readByHand(life: Life, key: string, deadline: Deadline): Promise<Ended> {
     const { settings } = this.#options;
     const { cache, loads } = life;
@@ -308,7 +307,7 @@ export class ServiceProcess {
     const load = async (): Promise<OriginValue | undefined> => {
       const value = await life.load(key);
       if (value !== undefined) {
-        // The reader has its value, whatever comes of this.
+        // The reader gets its value even if this fails.
         await cache.set(key, JSON.stringify(value), { ttl: settings.ttlMs }).catch(() => {});
       }
       return value;
@@ -333,10 +332,10 @@ export class ServiceProcess {
       deadline.set(this.#options.settings.timeoutMs);
       await cache.delete(key);
     } else {
-      // A disk may take its time.
+      // A journaled write has no deadline, because the disk may stall.
       if (kind !== 'behind' || this.#options.settings.journal !== true)
         deadline.set(this.#writeMsMax);
-      // One that is written behind waits for the cache alone.
+      // A write-behind waits only for the cache.
       if (kind !== 'behind') this.#deadlines.set(write, deadline);
       const value = { write, load: 0, padding: 'x'.repeat(bytes) };
       try {

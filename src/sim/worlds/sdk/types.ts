@@ -1,20 +1,20 @@
 /**
- * What a simulated service is, to those who give it traffic and watch what comes of it. Times are
- * virtual, in microseconds since the run began.
+ * The interface of a simulated service: its traffic, its settings, and the records of its calls.
+ * Times are virtual, in microseconds since the start of the run.
  */
 import type { LoadLimit } from '../../../sdk/reads/load-limiter.ts';
 
 /** What a service does with one key. */
 export type CallKind =
-  /** From the cache, or from the origin through it. */
+  /** Read-through: from the cache, or on a miss from the origin. */
   | 'read'
-  /** From the cache alone. */
+  /** From the cache only. */
   | 'get'
   /** Saves, then deletes the key in the cache. */
   | 'aside'
   /** Saves, then stores in the cache. */
   | 'through'
-  /** Stores in the cache; the origin gets it soon. */
+  /** Stores in the cache, and saves to the origin later. */
   | 'behind'
   /** Deletes at the origin, then in the cache. */
   | 'delete';
@@ -22,30 +22,29 @@ export type CallKind =
 export interface ServiceCall {
   readonly kind: CallKind;
   readonly key: string;
-  /** Length of the value that is written, beside its head. */
+  /** The length of the written value, excluding its header. */
   readonly bytes: number;
 }
 
-/** What is asked of one process, in which order and when. */
+/** The schedule of one process's calls. */
 export interface Traffic {
   /**
-   * Asked when traffic begins, then each time that a call has begun, not when it has ended; and when
-   * the process has been started again.
+   * Called when traffic begins, each time a call starts (not when it ends), and after a restart.
    *
-   * @returns the next call and how long from now it is to begin; undefined: there are no more
+   * @returns the next call and its delay from now; undefined if there are no more
    */
   nextCall(atUs: number): { readonly afterUs: number; readonly call: ServiceCall } | undefined;
 }
 
-/** The options of the client and of its reads, by their names there. */
+/** The options of the client and of its reads, named as in the SDK. */
 export interface ServiceSettings {
   readonly tenant: string;
   /**
    * How it reads through to its origin:
    *
-   * - `leases`: `getOrSet`, in which one process loads for all;
-   * - `single-flight`: by hand, `get`, load, `set`; of all readers in one process one loads;
-   * - `none`: by hand, each reader for itself.
+   * - `leases`: `getOrSet`, where one process loads for all;
+   * - `single-flight`: `get`, load and `set`, with one load per process;
+   * - `none`: the same, with one load per reader.
    */
   readonly reading: 'leases' | 'single-flight' | 'none';
   readonly timeoutMs: number;
@@ -57,9 +56,9 @@ export interface ServiceSettings {
   readonly refreshAhead: number;
   readonly loadTimeoutMs: number;
   readonly hedge: boolean;
-  /** How long values stay in the memory of the process; 0: there is no near cache. */
+  /** The TTL of the near cache; 0 disables it. */
   readonly nearTtlMs: number;
-  /** Whether writes behind are kept on disk, and outlive the process. Default: no. */
+  /** Whether write-behinds are journaled on disk, and survive the process. Default: false. */
   readonly journal?: boolean;
   /** The client's limit on concurrent loads. Default: none. */
   readonly loadLimit?: LoadLimit | undefined;
@@ -68,14 +67,14 @@ export interface ServiceSettings {
 }
 
 export type CallOutcome =
-  /** The cache had it; `near`: in the memory of the process. */
+  /** A cache hit; `near`: in the near cache. */
   | 'hit'
   | 'near'
-  /** It was past its time, and given by its grace. */
+  /** An expired value, served within its grace period. */
   | 'stale'
-  /** This process has loaded it meanwhile. */
+  /** This process loaded it from the origin. */
   | 'loaded'
-  /** There is nothing. */
+  /** The key does not exist. */
   | 'absent'
   /** The outcome of a write. */
   | 'written'
@@ -86,22 +85,22 @@ export interface CallRecord extends ServiceCall {
   readonly service: string;
   readonly tenant: string;
   readonly atUs: number;
-  /** When the cache was asked for a read. That may be earlier, since it joins a read under way. */
+  /** When the cache was asked. It precedes `atUs` if the call joined a read in flight. */
   readonly askedUs: number;
   readonly endedUs: number;
   readonly outcome: CallOutcome;
   readonly error?: unknown;
-  /** The write that this is, or whose value was read. Undefined: nothing was read. */
+  /** The id of this write, or of the write whose value was read; undefined if none was. */
   readonly write: string | undefined;
-  /** The load that brought the value of a read; 0: it was stored by who wrote it. */
+  /** The load that cached the value read; 0 if its writer stored it. */
   readonly load: number;
 }
 
-/** As it stands in the cache. */
+/** A value as it is stored in the cache. */
 export interface OriginValue {
-  /** The write that it is of; `first`: it was there from the beginning. */
+  /** The id of its write; `first` for the initial value. */
   readonly write: string;
-  /** The load that brought it, from 1; 0: it was stored by who wrote it. */
+  /** The number of the load that cached it, from 1; 0 if its writer stored it. */
   readonly load: number;
   readonly padding: string;
 }
@@ -112,21 +111,21 @@ export interface LoadRecord {
   readonly service: string;
   readonly key: string;
   readonly beganUs: number;
-  /** When the origin looked at the key. Infinity until then. */
+  /** When the origin read the key; Infinity until then. */
   readonly lookedUs: number;
-  /** Infinity while it goes on. */
+  /** Infinity while it is in progress. */
   readonly endedUs: number;
-  /** What it saw; undefined: nothing. */
+  /** The write that it read; undefined if the key was absent. */
   readonly write: string | undefined;
   readonly hasFailed: boolean;
 }
 
 export interface OriginSettings {
-  /** What a load or a save takes; half of it more or less. */
+  /** The mean latency of a load or a save, ±50%. */
   readonly latencyMs: number;
-  /** Loads and saves at once; more wait for their turn. */
+  /** The maximum number of concurrent loads and saves; others are queued. */
   readonly capacity: number;
-  /** Part of all that fails, from 0 to 1; 1: it is down. */
+  /** The fraction of requests that fail, from 0 to 1; 1 is an outage. */
   readonly failures: number;
   /** The factor on the latency while at least `capacity` requests are queued. Default: 1. */
   readonly slowdown?: number;
@@ -134,7 +133,7 @@ export interface OriginSettings {
   readonly timeoutMs?: number | undefined;
 }
 
-/** What the client asked a node for, until that ended for its caller. */
+/** A command that the client sent to a node, timed as its caller saw it. */
 export interface CommandRecord {
   /** The process. */
   readonly service: string;
@@ -144,14 +143,14 @@ export interface CommandRecord {
   readonly error: unknown;
 }
 
-/** Is told as things happen. */
+/** Receives the events of a service as they happen. */
 export interface ServiceListener {
   onCall?(call: CallRecord): void;
   onCommand?(command: CommandRecord): void;
-  /** A load has begun; the record changes until it has ended. */
+  /** A load has begun; the record is updated until it ends. */
   onLoad?(load: LoadRecord): void;
   /** Write-behind: the origin will never get this write. */
   onGivenUp?(service: string, write: string): void;
-  /** A call still goes on when its time is up, by the clock of its process. */
+  /** A call has outlasted its timeout, on the clock of its process. */
   onOverdue?(service: string, call: ServiceCall): void;
 }

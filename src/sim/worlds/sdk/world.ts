@@ -1,6 +1,6 @@
 /**
- * The world of services: the whole cluster under all faults, and processes that use it by the client
- * as services do, with an origin behind them. They have faults, too.
+ * The SDK world: the whole cluster under all faults, and service processes that use it through the
+ * SDK in front of an origin. The services have faults too.
  */
 import type { Draws } from '../../kernel/keyed-random.ts';
 import type { SimProcess } from '../../kernel/process.ts';
@@ -57,9 +57,9 @@ const POINTS = [
 ];
 
 /**
- * The end of a run, in milliseconds. All keys are read, so that near caches have them; some are
- * written; near caches have had their time to hear of it; most values have come to their end, and the
- * cache has been told of all that was written behind; and a slow origin has answered the last readers.
+ * The schedule of the settle phase, in milliseconds. All keys are read to fill the near caches, and
+ * some are written. They are read again once invalidations must have arrived, and once most values
+ * have expired and all write-behinds are done. The end leaves time for a slow origin.
  */
 const LAST = {
   readMs: [0, 5500, 5800, 15_000],
@@ -68,7 +68,7 @@ const LAST = {
   endMs: 23_000,
 } as const;
 
-/** What calls over a network take that loses something, or is cut. */
+/** The time that calls may take on a lossy or partitioned network. */
 const SLOW_MS = 5_000;
 
 interface Service {
@@ -180,7 +180,7 @@ class SdkSubject implements Subject {
 
   healed(core: readonly SimProcess[]): void {
     this.#core = core;
-    // What fails for ever leaves writes waiting for ever.
+    // With permanent failures, write-behinds would never complete.
     this.#origin.settings = { ...this.#origin.settings, failures: 0 };
     this.#cluster.healed(core);
   }
@@ -271,7 +271,7 @@ class SdkSubject implements Subject {
     this.#callAll(this.#living[0], 'aside', 2);
   }
 
-  /** Every `step`th of the keys that services share. */
+  /** Calls every `step`th shared key. */
   #callAll([process, { service }]: readonly [SimProcess, Service], kind: CallKind, step: number) {
     const { serviceKeys } = this.#scenario.options;
     process.enter(process.life, kind, () => {
