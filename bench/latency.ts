@@ -22,8 +22,7 @@ import { parseArgs } from 'node:util';
 import { Redis } from 'ioredis';
 import { median } from '../src/tools/load/index.ts';
 import { writeExpiring } from './support/expiring-records.ts';
-import type { Span } from './support/noted-collections.ts';
-import { NOTED_WORKLOAD, NotingLoad, percentilesOf } from './support/noting-load.ts';
+import { NOTED_WORKLOAD, NotingLoad, percentilesOf, type Span } from './support/noting-load.ts';
 import { inTurn, peerOptions, startAll, stopAll } from './support/peers.ts';
 import { CLIENT_CORE, describeMachine } from './support/redis-servers.ts';
 

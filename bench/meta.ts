@@ -16,7 +16,7 @@ import { RpcClient } from '../src/base/rpc/index.ts';
 import { createRuntime } from '../src/base/runtime/node/index.ts';
 import { EtcdClient } from './support/meta-etcd-client.ts';
 import { EtcdCluster, etcdVersion } from './support/meta-etcd.ts';
-import { RealCluster } from './support/raft-real-cluster.ts';
+import { RealCluster } from './support/meta-cluster.ts';
 
 const USAGE =
   'usage: npm run bench -- meta [--clients 1,64] [--rounds N] [--seconds S] [--directory DIR]';
@@ -67,7 +67,7 @@ const ours: Target = {
   name: 'cachectl',
   start: async (directory) => {
     const sizes = { snapshotEntries: 10_000, segmentBytesMax: 8 * 1024 * 1024 };
-    const cluster = await RealCluster.start(PEERS, directory, sizes, 'meta-peer.ts');
+    const cluster = await RealCluster.start(PEERS, directory, sizes);
     const port = await leaderPort(cluster.peers.map(({ clientPort }) => clientPort));
     return { client: () => rpcWriter(port), stop: () => cluster.stop() };
   },

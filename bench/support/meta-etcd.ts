@@ -5,7 +5,7 @@ import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
-import { freePorts } from './raft-real-cluster.ts';
+import { freePorts } from './meta-cluster.ts';
 
 const HOST = '127.0.0.1';
 

@@ -9,7 +9,11 @@ import { RequestWriter } from '../../src/tools/load/requests.ts';
 import { LoadSource } from '../../src/tools/load/source.ts';
 import type { Runtime } from '../../src/base/runtime/index.ts';
 import { createRuntime } from '../../src/base/runtime/node/index.ts';
-import type { Span } from './noted-collections.ts';
+
+export interface Span {
+  readonly startMs: number;
+  readonly endMs: number;
+}
 
 const CONNECTIONS = 50;
 /** The load looks for work all the time: a longer gap between two looks is a stall of its own. */

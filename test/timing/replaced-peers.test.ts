@@ -2,7 +2,6 @@
  * Addresses cease to be true, or never were. All meta peers of a cluster of real processes are
  * replaced, one by one, and the leader of those that came is killed: stock clients notice nothing, and
  * the command line finds the cluster.
- * `npm run bench -- replace-peers` does the same at thousands of operations a second.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

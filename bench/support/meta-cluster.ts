@@ -3,9 +3,10 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { text } from 'node:stream/consumers';
 import type { PeerPlan } from './peer-plan.ts';
+
+const SCRIPT = join(import.meta.dirname, 'meta-peer.ts');
 
 export interface PeerProcess {
   readonly name: string;
@@ -16,20 +17,13 @@ export interface PeerProcess {
 export class RealCluster {
   readonly peers: PeerProcess[] = [];
   readonly #plans = new Map<string, PeerPlan>();
-  readonly #script: string;
 
-  private constructor(script: string) {
-    this.#script = join(import.meta.dirname, script);
-  }
-
-  /** @param script what each peer runs, with its `PeerPlan` as the argument */
   static async start(
     count: number,
     directory: string,
     options: Pick<PeerPlan, 'snapshotEntries' | 'segmentBytesMax'>,
-    script = 'raft-real-peer.ts',
   ): Promise<RealCluster> {
-    const cluster = new RealCluster(script);
+    const cluster = new RealCluster();
     const names = Array.from({ length: count }, (_, index) => `m${index + 1}`);
     const ports = await freePorts(count * 2);
     const peers = names.map((name, index) => ({ name, port: ports[index] }));
@@ -46,7 +40,7 @@ export class RealCluster {
   /** @throws where it does not come up; with what it has said. */
   async startPeer(peer: PeerProcess): Promise<void> {
     const plan = JSON.stringify(this.#plans.get(peer.name));
-    const child = spawn(process.execPath, [this.#script, plan], {
+    const child = spawn(process.execPath, [SCRIPT, plan], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     peer.child = child;
@@ -70,13 +64,6 @@ export class RealCluster {
     const exited = once(child, 'exit');
     child.kill('SIGKILL');
     await exited;
-  }
-
-  /** The process stands still, and does not know it. */
-  async pause(peer: PeerProcess, milliseconds: number): Promise<void> {
-    peer.child?.kill('SIGSTOP');
-    await sleep(milliseconds);
-    peer.child?.kill('SIGCONT');
   }
 
   async stop(): Promise<void> {
