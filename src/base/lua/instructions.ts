@@ -42,21 +42,9 @@ export const setGlobal = (index: number, value: Code): Code => [...value, 0x24, 
 const loadBy =
   (operation: number) =>
   (address: Code, offset = 0): Code => [...address, operation, 0, ...unsigned(offset)];
-const storeBy =
-  (operation: number) =>
-  (address: Code, offset: number, value: Code): Code => [
-    ...address,
-    ...value,
-    operation,
-    0,
-    ...unsigned(offset),
-  ];
 export const load = loadBy(0x28);
-export const loadLong = loadBy(0x29);
 export const loadDouble = loadBy(0x2b);
 export const loadByte = loadBy(0x2d);
-export const store = storeBy(0x36);
-export const storeLong = storeBy(0x37);
 
 const binary =
   (operation: number) =>
@@ -68,7 +56,6 @@ export const isBelow = binary(0x49);
 export const isDoubleBelow = binary(0x63);
 export const add = binary(0x6a);
 export const subtract = binary(0x6b);
-export const bitAnd = binary(0x71);
 export const not = (value: Code): Code => [...value, 0x45];
 /** The number of set bits. */
 export const onesIn = (value: Code): Code => [...value, 0x69];
@@ -87,10 +74,6 @@ export const any = (...conditions: Code[]): Code =>
 export const when = (condition: Code, ...body: Code[]): Code => [
   ...[...condition, 0x04, NO_RESULT],
   ...[...body.flat(), END],
-];
-export const doWhile = (body: readonly Code[], condition: Code): Code => [
-  ...[0x03, NO_RESULT, ...body.flat()],
-  ...[...condition, 0x0d, 0, END],
 ];
 export const returns = (value: Code): Code => [...value, 0x0f];
 export const drop = (value: Code): Code => [...value, 0x1a];

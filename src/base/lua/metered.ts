@@ -21,12 +21,6 @@ import {
   type Code,
 } from './instructions.ts';
 
-/** Code to prepend to a function, with `locals` extra variables after the function's own. */
-export interface Prologue {
-  readonly locals: number;
-  readonly code: Code;
-}
-
 const HEADER_BYTES = 8;
 const SECTION = Object.freeze({ import: 2, memory: 5, global: 6, code: 10 });
 const IMPORT_KIND = Object.freeze({ function: 0, table: 1, memory: 2, global: 3 });
@@ -55,14 +49,14 @@ const PREFIXED_OPERANDS = [0, 0, 0, 0, 0, 0, 0, 0, 2, 1, 2, 1, 2, 1, 2, 1, 1, 1]
  * @param stepsBetween steps between two calls of the import
  * @param tickImport name of the import, which takes nothing and returns one value
  * @param memoryImport if given, the module imports its memory under this name
- * @param prologues by function index; their loops are not counted, so they must be short
+ * @param prologues code to prepend, by function index; its loops are not counted
  */
 export function metered(
   binary: Uint8Array,
   stepsBetween: number,
   tickImport: string,
   memoryImport?: string,
-  prologues: ReadonlyMap<number, Prologue> = new Map(),
+  prologues: ReadonlyMap<number, Code> = new Map(),
 ): Uint8Array {
   const reader = new Reader(binary, HEADER_BYTES);
   const parts: Uint8Array[] = [binary.subarray(0, HEADER_BYTES)];
@@ -148,7 +142,7 @@ function countStep(tick: number, counter: number, stepsBetween: number): Uint8Ar
 function meteredCode(
   content: Uint8Array,
   step: Uint8Array,
-  prologueOf: (own: number) => Prologue | undefined,
+  prologueOf: (own: number) => Code | undefined,
 ): Uint8Array {
   const reader = new Reader(content);
   const functions = reader.number();
@@ -158,16 +152,13 @@ function meteredCode(
     const end = reader.at + size;
     const pieces: Uint8Array[] = [];
     let from = reader.at;
-    const kinds = reader.number();
-    const localsStart = reader.at;
-    for (let left = kinds; left > 0; left--) {
+    for (let left = reader.number(); left > 0; left--) {
       reader.number();
       reader.byte();
     }
     const prologue = prologueOf(own);
     if (prologue !== undefined) {
-      pieces.push(unsigned(kinds + 1), content.subarray(localsStart, reader.at));
-      pieces.push(Uint8Array.of(prologue.locals, I32, ...prologue.code));
+      pieces.push(content.subarray(from, reader.at), Uint8Array.from(prologue));
       from = reader.at;
     }
     while (reader.at < end) {
