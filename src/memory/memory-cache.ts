@@ -38,7 +38,7 @@ export class MemoryCache {
       ...clientRuntime,
       clock: this.#time.clock,
       timers: this.#time.over(clientRuntime.timers),
-      network: this.#node.network.forClients,
+      network: this.#node.network,
     };
     const { host, port } = this.#node.address;
     const seeds = [`${host}:${port}`];

@@ -24,6 +24,11 @@ test('a queue gives what an array would', () => {
           expect(queue.at(place)).toBe(model[place]);
         }
       }
+      const visited: number[] = [];
+      queue.forEach((item) => visited.push(item));
+      expect(visited).toEqual(model);
+      expect(queue.takeAll()).toEqual(model);
+      expect(queue.length).toBe(0);
     }),
   );
 });

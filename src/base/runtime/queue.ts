@@ -31,6 +31,20 @@ export class Queue<Item> {
     return item;
   }
 
+  /** Removes and returns all items. */
+  takeAll(): Item[] {
+    const items: Item[] = [];
+    for (let item = this.take(); item !== undefined; item = this.take()) items.push(item);
+    return items;
+  }
+
+  forEach(visit: (item: Item) => void): void {
+    for (let index = 0; index < this.#length; index++) {
+      const item = this.at(index);
+      if (item !== undefined) visit(item);
+    }
+  }
+
   /** The item at `index`, counted from the front. */
   at(index: number): Item | undefined {
     return index < this.#length

@@ -29,7 +29,7 @@ import {
 } from '../../base/runtime/index.ts';
 import type { NodeOptions, Started } from '../config.ts';
 import type { ProcessFacts } from '../process-facts.ts';
-import { MemoryNetwork } from './memory-network.ts';
+import { MemoryNetwork } from '../../base/runtime/memory-network.ts';
 import { TableLeader } from './table-leader.ts';
 
 const NAMES = ['rehearsal-1', 'rehearsal-2'] as const;

@@ -5,8 +5,7 @@
  * A call that was queued for too long is rejected: its node cannot keep up.
  */
 import { CachectlError } from '../../model/errors.ts';
-import type { Clock } from '../../base/runtime/index.ts';
-import { Fifo } from './fifo.ts';
+import { Queue, type Clock } from '../../base/runtime/index.ts';
 
 export class Gates {
   readonly #clock: Clock;
@@ -65,8 +64,8 @@ class Gate {
   readonly #max: number;
   #underWay = 0;
   #isLetting = false;
-  readonly #urgent = new Fifo<() => void>();
-  readonly #waiting = new Fifo<() => void>();
+  readonly #urgent = new Queue<() => void>();
+  readonly #waiting = new Queue<() => void>();
 
   constructor(max: number) {
     this.#max = max;
@@ -87,7 +86,7 @@ class Gate {
     if (this.#isLetting) return;
     this.#isLetting = true;
     while (this.#underWay < this.#max) {
-      const next = this.#urgent.shift() ?? this.#waiting.shift();
+      const next = this.#urgent.take() ?? this.#waiting.take();
       if (next === undefined) break;
       this.#underWay++;
       next();

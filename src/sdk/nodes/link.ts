@@ -26,6 +26,7 @@ import {
   type Connection,
   type ConnectionHandler,
   OutputBuffer,
+  Queue,
   type ClientRuntime,
   type SystemError,
   type Timer,
@@ -33,7 +34,6 @@ import {
 import { Breaker } from './breaker.ts';
 import { type Argument, Call, changesValue } from './call.ts';
 import { type Credentials, Dialer, type Purpose } from './dialer.ts';
-import { Fifo } from './fifo.ts';
 
 export interface LinkSettings {
   readonly credentials: Credentials | undefined;
@@ -70,8 +70,8 @@ export class Link implements ConnectionHandler {
   readonly #owner: LinkOwner;
   readonly #breaker = new Breaker();
   readonly #dialer: Dialer;
-  readonly #unsent = new Fifo<Call>();
-  readonly #sent = new Fifo<Call>();
+  readonly #unsent = new Queue<Call>();
+  readonly #sent = new Queue<Call>();
   #parser = new ReplyParser();
   #connection: Connection | undefined;
   /** Whether to send trace context. False once the node turns out not to export spans. */
@@ -142,7 +142,7 @@ export class Link implements ConnectionHandler {
         this.#owner.onPush(parser.reply);
         continue;
       }
-      const call = code === PROTOCOL_ERROR ? undefined : this.#sent.shift();
+      const call = code === PROTOCOL_ERROR ? undefined : this.#sent.take();
       if (call === undefined) {
         this.#lose(this.#broken(parser.errorText || 'received an unexpected reply'));
         return;
@@ -195,7 +195,7 @@ export class Link implements ConnectionHandler {
     if (this.#sent.length === 0) this.#silentSinceUs = nowUs;
     while (this.#unsent.length > 0 && connection.bytesQueued === 0) {
       while (output.length < SEND_BYTES) {
-        const call = this.#unsent.shift();
+        const call = this.#unsent.take();
         if (call === undefined) break;
         if (call.isSettled) continue;
         call.wasSent = true;

@@ -45,7 +45,7 @@ export async function startScratchNode(
   });
   const server = await Server.connect({
     role: 'source',
-    runtime: { ...runtime, network: network.forClients },
+    runtime: { ...runtime, network },
     seeds: [address],
     timeoutMs: TIMEOUT_MS,
   });

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
-import { OutputBuffer, type Connection, type Listener } from '../../base/runtime/index.ts';
+import { OutputBuffer, type Connection, type Listener } from './index.ts';
 import { MemoryNetwork } from './memory-network.ts';
 
 const SERVER = { host: 'server', port: 7 };
@@ -117,6 +117,15 @@ test('is broken where one side destroys it', () => {
   settle();
   expect(near.heard).toEqual(['closed in order']);
   expect(far.heard).toEqual(['closed ECONNRESET']);
+});
+
+test('a cut resets connections, and refuses new ones until it ends', () => {
+  const [, far] = pair();
+  network.cut(true);
+  expect(connect().errors).toEqual(['ECONNREFUSED']);
+  expect(far.heard).toEqual(['closed ECONNRESET']);
+  network.cut(false);
+  expect(connect().ends).toHaveLength(1);
 });
 
 test('refuses where nobody listens, or somebody does already', () => {

@@ -1,8 +1,10 @@
 /**
- * An in-process network, which binds no port and is unreachable from outside.
+ * An in-process network, which binds no port and is unreachable from outside. Data arrives in
+ * order, in a later turn of the event loop.
  *
  * It has no backpressure, so its users must limit the data in flight.
  */
+import type { OutputBuffer } from './bytes.ts';
 import {
   SystemError,
   type Address,
@@ -12,9 +14,9 @@ import {
   type ConnectionHandler,
   type ListenHandler,
   type Network,
-  type OutputBuffer,
   type Timers,
-} from '../../base/runtime/index.ts';
+} from './ports.ts';
+import { Queue } from './queue.ts';
 
 /** The first port assigned when 0 is requested. */
 const PORT_FIRST = 1000;
@@ -22,10 +24,19 @@ const PORT_FIRST = 1000;
 export class MemoryNetwork implements Network {
   readonly #timers: Timers;
   readonly #listening = new Map<string, ListenHandler>();
+  /** The client side of each open connection. */
+  readonly #connections = new Set<MemoryConnection>();
   #nextPort = PORT_FIRST;
+  #isCut = false;
 
   constructor(timers: Timers) {
     this.#timers = timers;
+  }
+
+  /** While cut, existing connections are reset and new ones are refused. */
+  cut(isCut: boolean): void {
+    this.#isCut = isCut;
+    if (isCut) for (const connection of this.#connections) connection.destroy();
   }
 
   listen({ host, port: wanted }: Address, handler: ListenHandler): void {
@@ -48,21 +59,23 @@ export class MemoryNetwork implements Network {
   }
 
   connect(to: Address, handler: ConnectHandler): ConnectAttempt {
-    let isGivenUp = false;
+    let isCancelled = false;
     this.#timers.defer(() => {
-      if (isGivenUp) return;
+      if (isCancelled) return;
       const key = keyOf(to);
       const listener = this.#listening.get(key);
-      if (listener === undefined) {
+      if (listener === undefined || this.#isCut) {
         handler.onError(new SystemError('ECONNREFUSED', `connect ECONNREFUSED ${key}`));
         return;
       }
       const from = { host: to.host, port: this.#nextPort++ };
       const [near, far] = MemoryConnection.pair(this.#timers, from, to);
+      this.#connections.add(near);
+      near.onClosed = () => this.#connections.delete(near);
       listener.onConnection(far);
       handler.onConnect(near);
     });
-    return { cancel: () => (isGivenUp = true) };
+    return { cancel: () => (isCancelled = true) };
   }
 }
 
@@ -72,14 +85,15 @@ class MemoryConnection implements Connection {
   readonly local: Address;
   readonly remote: Address;
   readonly bytesQueued = 0;
+  onClosed: (() => void) | undefined;
   readonly #timers: Timers;
   #peer: MemoryConnection | undefined;
   #handler: ConnectionHandler | undefined;
   /** Received data that has not been delivered yet. */
-  #inbox: Uint8Array[] = [];
+  readonly #inbox = new Queue<Uint8Array>();
   #isPaused = false;
   #willTake = false;
-  /** Whether the peer has closed its side, and whether the handler was told. */
+  /** Whether the peer has closed its side, and whether the handler knows. */
   #hasEnded = false;
   #isEndReported = false;
   /** Whether this side has stopped sending. */
@@ -147,7 +161,8 @@ class MemoryConnection implements Connection {
     this.#isClosing = true;
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#inbox = [];
+    this.#inbox.takeAll();
+    this.onClosed?.();
     this.#timers.defer(() => this.#handler?.onClose(error));
   }
 
@@ -163,8 +178,9 @@ class MemoryConnection implements Connection {
   #take(): void {
     const handler = this.#handler;
     if (handler === undefined) return;
-    while (!this.#isPaused && !this.#isClosed && this.#inbox.length > 0) {
-      const [bytes] = this.#inbox.splice(0, 1);
+    while (!this.#isPaused && !this.#isClosed) {
+      const bytes = this.#inbox.take();
+      if (bytes === undefined) break;
       // A closing connection discards its input, so that the peer can close cleanly.
       if (!this.#isClosing) handler.onData(bytes, 0, bytes.length);
     }
