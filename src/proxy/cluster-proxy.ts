@@ -25,7 +25,7 @@ import { waitsForMap } from './first-map.ts';
 import { handlingOf, type Handling } from './handling.ts';
 import { APART, commonSlot, NO_KEYS, slotWithoutKeys } from './key-places.ts';
 import { KeySpaces } from './key-spaces.ts';
-import type { Link } from './link.ts';
+import type { UpstreamLink } from './link.ts';
 import type { NearCache } from './near-cache.ts';
 import { NearCaches } from './near-caches.ts';
 import { NodeProbes } from './node-probes.ts';
@@ -69,7 +69,7 @@ export class ClusterProxy implements Front {
   readonly #feeds: Feeds;
   readonly #probes: NodeProbes;
   /** Connections with output to flush. */
-  #written: Link[] = [];
+  #written: UpstreamLink[] = [];
   /** The cached time of this turn of the event loop; 0: not read yet. */
   #turnUs = 0;
   #timer: Timer | undefined;
@@ -84,7 +84,7 @@ export class ClusterProxy implements Front {
   constructor(node: NodeParts) {
     this.#node = node;
     node.clients.nextId = firstClientId(node);
-    const onWritten = (link: Link): void => this.#onWritten(link);
+    const onWritten = (link: UpstreamLink): void => this.#onWritten(link);
     const onHeld = (): void => this.#lookIn(LOOK_HOLDING_MS);
     const underWay = {
       bytes: 0,
@@ -454,7 +454,7 @@ export class ClusterProxy implements Front {
     this.#send(call, command, common === NO_KEYS ? slotWithoutKeys(call) : common, scripts);
   }
 
-  #onWritten(link: Link): void {
+  #onWritten(link: UpstreamLink): void {
     this.#written.push(link);
     // This also schedules the flush at the end of the turn.
     this.#nowUs();

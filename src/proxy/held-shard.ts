@@ -2,7 +2,7 @@
  * Queues the requests for a shard that is being handed over or has lost its primary. They are sent
  * in arrival order, and each waits for a limited time.
  */
-import type { Link } from './link.ts';
+import type { UpstreamLink } from './link.ts';
 import { giveError, type Request } from './request.ts';
 
 /** The longest that a request is held. A promotion takes about one second. */
@@ -36,7 +36,7 @@ export class HeldShard {
   /** The time of the next retry, unless a new map arrives first. */
   againAtUs = 0;
   /** The link that returned requests, and may return more. */
-  from: Link | undefined;
+  from: UpstreamLink | undefined;
   /** Why it is held. */
   reason = '';
 

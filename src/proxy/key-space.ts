@@ -13,7 +13,7 @@ import type { MapNode, NodeId } from '../model/index.ts';
 import { CARRY_AGAIN, type Routing } from '../node/index.ts';
 import { encodeRequest } from '../base/resp/index.ts';
 import { HeldShard, HOLD_MS, type HoldBudget } from './held-shard.ts';
-import { Link, type Destination, type LinkOwner, type LostRequests } from './link.ts';
+import { UpstreamLink, type Destination, type LinkOwner, type LostRequests } from './link.ts';
 import { livingAmong } from './node-links.ts';
 import type { ProxyRuntime } from './outlive.ts';
 import { giveError, isAbandoned, NO_SHARD, NOBODY, READS, type Request } from './request.ts';
@@ -37,7 +37,7 @@ export interface KeySpaceHost {
   /** For connections in this database. */
   destinationOf(node: MapNode): Destination;
   /** The link has output, and must be flushed at the end of this turn of the event loop. */
-  onWritten(link: Link): void;
+  onWritten(link: UpstreamLink): void;
   /** Requests are held: `look` is to be called until none are. */
   onHeld(): void;
   /** A request has failed because its node did not serve it. */
@@ -52,16 +52,16 @@ export class KeySpace implements LinkOwner {
   /** Requests so far. */
   requests = 0;
   readonly #host: KeySpaceHost;
-  readonly #links = new Map<string, Link>();
+  readonly #links = new Map<string, UpstreamLink>();
   /** Cached routes by shard. Undefined: not looked up yet, or the shard is held. */
-  #routes: Array<Link | undefined> = [];
+  #routes: Array<UpstreamLink | undefined> = [];
   readonly #held = new Map<number, HeldShard>();
   /** By shard: the start and end of its last hold. */
   readonly #troubles = new Map<number, { readonly sinceUs: number; readonly untilUs: number }>();
   readonly #stalls = new Stalls({
     newLink: (bootId) => {
       const node = [...this.#host.routing.nodes.values()].find((it) => it.bootId === bootId);
-      return node && new Link(this.#host.runtime, this.#host.destinationOf(node), this);
+      return node && new UpstreamLink(this.#host.runtime, this.#host.destinationOf(node), this);
     },
     replace: (bootId, successor) => {
       this.#links.set(bootId, successor);
@@ -87,11 +87,11 @@ export class KeySpace implements LinkOwner {
   }
 
   /** The link for a shard's requests, or undefined if they must be held. */
-  routeTo(shard: number): Link | undefined {
+  routeTo(shard: number): UpstreamLink | undefined {
     return this.#routes[shard] ?? this.#findRoute(shard);
   }
 
-  #findRoute(shard: number): Link | undefined {
+  #findRoute(shard: number): UpstreamLink | undefined {
     if (this.#held.has(shard)) return undefined;
     const link = this.#linkToPrimary(shard);
     this.#routes[shard] = link;
@@ -180,18 +180,18 @@ export class KeySpace implements LinkOwner {
     this.#held.clear();
   }
 
-  onWritten(link: Link): void {
+  onWritten(link: UpstreamLink): void {
     this.#host.onWritten(link);
   }
 
-  onSentBack(link: Link, request: Request, refusal: string): void {
+  onSentBack(link: UpstreamLink, request: Request, refusal: string): void {
     const held = this.#heldShard(request.shard, `${link.name}: ${refusal}`);
     held.from = link;
     held.againAtUs = this.#host.runtime.clock.monotonicUs() + REFUSED_AGAIN_US;
     held.add(request, true);
   }
 
-  onLost(link: Link, { sent, unsent }: LostRequests, reason: string): void {
+  onLost(link: UpstreamLink, { sent, unsent }: LostRequests, reason: string): void {
     const words = `${link.name}: ${reason}`;
     this.#host.onDeaf?.();
     this.#routes = this.#routes.map((route) => (route === link ? undefined : route));
@@ -248,20 +248,20 @@ export class KeySpace implements LinkOwner {
     for (const request of held.take()) link.submit(request);
   }
 
-  #linkToPrimary(shard: number): Link | undefined {
+  #linkToPrimary(shard: number): UpstreamLink | undefined {
     const { map, nodes } = this.#host.routing;
     const primary: NodeId | null | undefined = map.shards.at(shard)?.primary;
     const node = primary === null || primary === undefined ? undefined : nodes.get(primary);
     return node === undefined || node.state === 'down' ? undefined : this.#linkTo(node);
   }
 
-  #linkTo(node: MapNode): Link {
+  #linkTo(node: MapNode): UpstreamLink {
     const { bootId } = node;
     let link = this.#links.get(bootId);
     const destination = this.#host.destinationOf(node);
     if (link === undefined || link.isReplacedBy(destination)) {
       this.#routes = this.#routes.map((route) => (route === link ? undefined : route));
-      link = new Link(this.#host.runtime, destination, this);
+      link = new UpstreamLink(this.#host.runtime, destination, this);
       this.#links.set(bootId, link);
     }
     return link;

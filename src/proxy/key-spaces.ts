@@ -6,7 +6,7 @@ import type { RespVersion } from '../base/resp/index.ts';
 import { HoldBudget } from './held-shard.ts';
 import { contentOf, elementsOf } from './joined-reply.ts';
 import { KeySpace } from './key-space.ts';
-import type { Destination, Link } from './link.ts';
+import type { Destination, UpstreamLink } from './link.ts';
 import { NodeLinks } from './node-links.ts';
 import type { UnderWay } from './sent-requests.ts';
 
@@ -22,7 +22,7 @@ export interface KeySpacesHost {
   readonly node: NodeParts;
   readonly underWay: UnderWay;
   /** The link has output, and must be flushed at the end of this turn of the event loop. */
-  onWritten(link: Link): void;
+  onWritten(link: UpstreamLink): void;
   /** Requests are held: `look` is to be called more often. */
   onHeld(): void;
 }
@@ -238,7 +238,7 @@ export class KeySpaces {
         const greeting = [...destination.greeting, ...hearing.orders];
         return { ...destination, greeting, onPush: (push) => hearing.onPush(it.bootId, push) };
       },
-      onWritten: (link: Link) => this.#host.onWritten(link),
+      onWritten: (link: UpstreamLink) => this.#host.onWritten(link),
       onHeld: () => this.#host.onHeld(),
       onFailed: (waitedUs?: number) => {
         const { dataPath, tenants } = this.#cluster();

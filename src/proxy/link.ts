@@ -50,10 +50,10 @@ export interface Destination {
 export interface LinkOwner {
   readonly underWay: UnderWay;
   /** The link has output to `flush`. */
-  onWritten(link: Link): void;
+  onWritten(link: UpstreamLink): void;
   /** The node returned a request unexecuted, with the error `refusal`. */
-  onSentBack(link: Link, request: Request, refusal: string): void;
-  onLost(link: Link, requests: LostRequests, reason: string): void;
+  onSentBack(link: UpstreamLink, request: Request, refusal: string): void;
+  onLost(link: UpstreamLink, requests: LostRequests, reason: string): void;
 }
 
 const CONNECT_TIMEOUT_MS = 1000;
@@ -67,7 +67,7 @@ const PART_BYTES = 32 * 1024;
 const ERROR_MARK = 0x2d;
 const PUSH_MARK = 0x3e;
 
-export class Link implements ConnectionHandler {
+export class UpstreamLink implements ConnectionHandler {
   /** `host:port` */
   readonly name: string;
   readonly #security: Security;

@@ -4,7 +4,7 @@
  */
 import type { MapNode } from '../model/index.ts';
 import type { OutputBuffer } from '../base/runtime/index.ts';
-import { Link, type Destination, type LinkOwner, type LostRequests } from './link.ts';
+import { UpstreamLink, type Destination, type LinkOwner, type LostRequests } from './link.ts';
 import type { ProxyRuntime } from './outlive.ts';
 import { CHANGES, giveError, NO_SHARD, READS, type ReplyTaker, type Request } from './request.ts';
 import type { UnderWay } from './sent-requests.ts';
@@ -12,7 +12,7 @@ import type { UnderWay } from './sent-requests.ts';
 export interface NodeLinksHost {
   readonly runtime: ProxyRuntime;
   readonly underWay: UnderWay;
-  onWritten(link: Link): void;
+  onWritten(link: UpstreamLink): void;
 }
 
 /** The boot ids of the nodes that are not down. */
@@ -28,7 +28,7 @@ export class NodeLinks implements LinkOwner {
   readonly #host: NodeLinksHost;
   readonly #destinationOf: (node: MapNode) => Destination;
   /** With the boot id of the node. */
-  readonly #links = new Map<Link, string>();
+  readonly #links = new Map<UpstreamLink, string>();
 
   constructor(host: NodeLinksHost, destinationOf: (node: MapNode) => Destination) {
     this.#host = host;
@@ -44,16 +44,16 @@ export class NodeLinks implements LinkOwner {
     return this.#linksTo(bootId).some((link) => link.isFull);
   }
 
-  #linksTo(bootId: string): Link[] {
+  #linksTo(bootId: string): UpstreamLink[] {
     return [...this.#links.keys()].filter((link) => this.#links.get(link) === bootId);
   }
 
   /** One that is idle, or a new one; past the limit, the newest. */
-  #linkTo(node: MapNode): Link {
+  #linkTo(node: MapNode): UpstreamLink {
     const links = this.#linksTo(node.bootId);
     const found = links.find(({ isIdle }) => isIdle) ?? links.at(LINKS_PER_NODE - 1);
     if (found !== undefined) return found;
-    const link = new Link(this.#host.runtime, this.#destinationOf(node), this);
+    const link = new UpstreamLink(this.#host.runtime, this.#destinationOf(node), this);
     this.#links.set(link, node.bootId);
     return link;
   }
@@ -99,15 +99,15 @@ export class NodeLinks implements LinkOwner {
       link.lose('was disconnected: this proxy is stopping');
   }
 
-  onWritten(link: Link): void {
+  onWritten(link: UpstreamLink): void {
     this.#host.onWritten(link);
   }
 
-  onSentBack(_: Link, request: Request, refusal: string): void {
+  onSentBack(_: UpstreamLink, request: Request, refusal: string): void {
     giveError(request, refusal);
   }
 
-  onLost(link: Link, { sent, unsent }: LostRequests, reason: string): void {
+  onLost(link: UpstreamLink, { sent, unsent }: LostRequests, reason: string): void {
     this.#links.delete(link);
     for (const request of [...sent, ...unsent]) {
       const doubt = sent.includes(request) && request.effect !== READS;

@@ -6,7 +6,7 @@ import { HEALTH_COMMAND, parseHealth, type MapNode, type NodeId } from '../model
 import type { Routing } from '../node/index.ts';
 import { encodeRequest } from '../base/resp/index.ts';
 import { HOLD_MS } from './held-shard.ts';
-import { Link, type Destination, type LinkOwner } from './link.ts';
+import { UpstreamLink, type Destination, type LinkOwner } from './link.ts';
 import type { ProxyRuntime } from './outlive.ts';
 import { NO_SHARD, NOBODY, READS, whenWhole } from './request.ts';
 import type { UnderWay } from './sent-requests.ts';
@@ -42,7 +42,7 @@ class Probe implements LinkOwner {
   /** When the oldest probe since the last answer was sent. */
   #unansweredSinceUs: number | undefined;
   #lastOutage = { forUs: 0, endedAtUs: -Infinity };
-  #link: Link | undefined;
+  #link: UpstreamLink | undefined;
   readonly #host: NodeProbesHost;
 
   constructor(host: NodeProbesHost) {
@@ -76,7 +76,7 @@ class Probe implements LinkOwner {
   #ask(node: MapNode, nowUs: number): void {
     this.#askedAtUs = nowUs;
     this.#unansweredSinceUs ??= nowUs;
-    const link = (this.#link ??= new Link(
+    const link = (this.#link ??= new UpstreamLink(
       this.#host.runtime,
       this.#host.destinationOf(node),
       this,

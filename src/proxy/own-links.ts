@@ -11,7 +11,7 @@ import { REPLIES, writeNullArray } from '../base/resp/index.ts';
 import { invariant, OutputBuffer } from '../base/runtime/index.ts';
 import { ERRORS } from './errors.ts';
 import { HOLD_MS } from './held-shard.ts';
-import { Link, type Destination, type LinkOwner, type LostRequests } from './link.ts';
+import { UpstreamLink, type Destination, type LinkOwner, type LostRequests } from './link.ts';
 import { isError } from './joined-reply.ts';
 import { livingAmong, type NodeLinksHost } from './node-links.ts';
 import {
@@ -52,7 +52,7 @@ interface Kind {
 /** The connection of a client that watches keys. */
 export interface OwnLink {
   /** Undefined while waiting for a primary. */
-  link: Link | undefined;
+  link: UpstreamLink | undefined;
   /** The slot of the keys that are watched. */
   readonly slot: number;
   /** Whether the node may have lost the watches. */
@@ -120,10 +120,10 @@ export class OwnLinks implements LinkOwner {
   readonly #host: OwnLinksHost;
   readonly #bySession = new Map<Session, OwnLink>();
   /** Idle connections, by greeting. */
-  readonly #spare = new Map<string, Link[]>();
-  readonly #kinds = new Map<Link, Kind>();
+  readonly #spare = new Map<string, UpstreamLink[]>();
+  readonly #kinds = new Map<UpstreamLink, Kind>();
   /** Connections that clients hold for a single request. */
-  readonly #once = new Map<Session, Link>();
+  readonly #once = new Map<Session, UpstreamLink>();
   #isClosed = false;
 
   constructor(host: OwnLinksHost) {
@@ -256,7 +256,7 @@ export class OwnLinks implements LinkOwner {
    * A client that has closed its side must not be given an element later. It still gets one that is
    * there at once, so it is disconnected only when the node is known to have blocked it.
    */
-  #leaveWhenEnded(session: Session, link: Link, isRead: boolean): void {
+  #leaveWhenEnded(session: Session, link: UpstreamLink, isRead: boolean): void {
     const { timers } = this.#host.runtime;
     let readAtUs: number | undefined;
     const leave = (): void => {
@@ -309,17 +309,17 @@ export class OwnLinks implements LinkOwner {
     this.tidy();
   }
 
-  onWritten(link: Link): void {
+  onWritten(link: UpstreamLink): void {
     this.#host.onWritten(link);
   }
 
   /** The shard has moved. Later requests would be returned too, so the link is closed. */
-  onSentBack(link: Link, { taker, bytes }: Request): void {
+  onSentBack(link: UpstreamLink, { taker, bytes }: Request): void {
     link.lose('no longer serves the shard');
     errandOf(taker)?.onRefused(bytes);
   }
 
-  onLost(link: Link, { sent, unsent }: LostRequests, reason: string): void {
+  onLost(link: UpstreamLink, { sent, unsent }: LostRequests, reason: string): void {
     for (const own of this.#bySession.values()) if (own.link === link) own.isLost = true;
     this.#kinds.delete(link);
     for (const list of this.#spare.values()) {
@@ -333,7 +333,7 @@ export class OwnLinks implements LinkOwner {
     for (const { taker, bytes } of unsent) errandOf(taker)?.onRefused(bytes);
   }
 
-  #send(link: Link, bytes: Uint8Array, errand: Errand, replies = 1): void {
+  #send(link: UpstreamLink, bytes: Uint8Array, errand: Errand, replies = 1): void {
     const nowUs = this.#nowUs();
     link.load(errand.taker.scripts ?? [], 0, nowUs);
     link.out.append(bytes);
@@ -395,16 +395,17 @@ export class OwnLinks implements LinkOwner {
     return this.#nowUs() + HOLD_MS * 1000;
   }
 
-  #linkTo(node: MapNode, session: Session): Link {
+  #linkTo(node: MapNode, session: Session): UpstreamLink {
     const destination = this.#host.destinationOf(node, session);
     const key = destination.greeting.join(' ');
-    const link = this.#spare.get(key)?.pop() ?? new Link(this.#host.runtime, destination, this);
+    const link =
+      this.#spare.get(key)?.pop() ?? new UpstreamLink(this.#host.runtime, destination, this);
     this.#kinds.set(link, { key, node });
     return link;
   }
 
   /** @param isClean whether the node certainly has no state left from its last client */
-  #release(link: Link, isClean: boolean): void {
+  #release(link: UpstreamLink, isClean: boolean): void {
     const { key } = this.#kinds.get(link) ?? {};
     // It was lost meanwhile.
     if (key === undefined) return;

@@ -12,7 +12,7 @@
  */
 import { CARRY_DETACH } from '../node/index.ts';
 import { integerIn } from './joined-reply.ts';
-import type { Link } from './link.ts';
+import type { UpstreamLink } from './link.ts';
 import {
   clientsOf,
   encoded,
@@ -34,9 +34,9 @@ const STALL_ALONE_US = 1_000_000;
 
 export interface StallsHost {
   /** A new connection to the same node. */
-  newLink(bootId: string): Link | undefined;
+  newLink(bootId: string): UpstreamLink | undefined;
   /** `successor` takes the place of the stalled connection. */
-  replace(bootId: string, successor: Link): void;
+  replace(bootId: string, successor: UpstreamLink): void;
   /** Sends a request again that was not executed. */
   resend(request: Request): void;
 }
@@ -51,11 +51,14 @@ interface Progress {
 
 export class Stalls {
   readonly #host: StallsHost;
-  readonly #progress = new WeakMap<Link, Progress>();
+  readonly #progress = new WeakMap<UpstreamLink, Progress>();
   /** By the node's boot id. */
-  readonly #spares = new Map<string, Link>();
+  readonly #spares = new Map<string, UpstreamLink>();
   /** Detached connections, with the requests that must wait for their last reply. */
-  readonly #detached = new Map<Link, { readonly bootId: string; readonly later: Request[] }>();
+  readonly #detached = new Map<
+    UpstreamLink,
+    { readonly bootId: string; readonly later: Request[] }
+  >();
 
   constructor(host: StallsHost) {
     this.#host = host;
@@ -66,7 +69,7 @@ export class Stalls {
   }
 
   /** @param links the connections in use, by the node's boot id */
-  look(links: ReadonlyMap<string, Link>, nowUs: number): void {
+  look(links: ReadonlyMap<string, UpstreamLink>, nowUs: number): void {
     for (const [bootId, link] of links) {
       if (this.#isDue(link, nowUs)) this.#ask(bootId, link, nowUs);
     }
@@ -76,7 +79,7 @@ export class Stalls {
   }
 
   /** A connection has ended; returns the requests that waited for that. */
-  ended(link: Link): readonly Request[] {
+  ended(link: UpstreamLink): readonly Request[] {
     const { later = [] } = this.#detached.get(link) ?? {};
     this.#detached.delete(link);
     return later;
@@ -94,7 +97,7 @@ export class Stalls {
     }
   }
 
-  #isDue(link: Link, nowUs: number): boolean {
+  #isDue(link: UpstreamLink, nowUs: number): boolean {
     const { clientId, replies } = link;
     if (clientId === undefined || link.isIdle) return false;
     const progress = this.#progress.get(link);
@@ -109,7 +112,7 @@ export class Stalls {
     return true;
   }
 
-  #ask(bootId: string, link: Link, nowUs: number): void {
+  #ask(bootId: string, link: UpstreamLink, nowUs: number): void {
     const spare = this.#spares.get(bootId) ?? this.#host.newLink(bootId);
     if (spare === undefined) return;
     this.#spares.set(bootId, spare);
@@ -131,7 +134,7 @@ export class Stalls {
     });
   }
 
-  #detach(bootId: string, link: Link, spare: Link, requestsRead: number): void {
+  #detach(bootId: string, link: UpstreamLink, spare: UpstreamLink, requestsRead: number): void {
     const unread = link.detach(requestsRead);
     const later: Request[] = [];
     this.#spares.delete(bootId);
@@ -153,7 +156,7 @@ export class Stalls {
 }
 
 /** Whether several clients wait for it, or the node works for one that has disconnected. */
-function harmsOthers(link: Link): boolean {
+function harmsOthers(link: UpstreamLink): boolean {
   let first: ReplyTaker | undefined;
   for (const { taker } of link.waiting()) {
     for (const client of clientsOf(taker)) {

@@ -4,6 +4,7 @@
  * A server pushes received chunks into a `RequestReader`, which parses them in place, and writes
  * replies straight into an output buffer. A client encodes requests the same way, and gets values
  * from a `ReplyParser`. The skimmers only find boundaries, for key prefetching and load generators.
+ * `ClientConnection` is a pipelined client for all uses except the hot paths of the proxy and SDK.
  *
  * Guarantees:
  * - A byte stream gives the same requests, replies and errors however it is split into chunks.
@@ -13,6 +14,7 @@
  * Start with `request-parser.ts`, `writer.ts` and `reply-parser.ts`.
  */
 
+export { ClientConnection, type ReplyDecoder } from './client-connection.ts';
 export {
   ARGUMENT_BYTES_CEILING,
   REPLY_LIMITS,

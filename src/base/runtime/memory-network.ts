@@ -4,7 +4,6 @@
  *
  * It has no backpressure, so its users must limit the data in flight.
  */
-import type { OutputBuffer } from './bytes.ts';
 import {
   SystemError,
   type Address,
@@ -14,6 +13,7 @@ import {
   type ConnectionHandler,
   type ListenHandler,
   type Network,
+  type OutputBuffer,
   type Timers,
 } from './ports.ts';
 import { Queue } from './queue.ts';

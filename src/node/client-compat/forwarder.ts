@@ -7,12 +7,18 @@
  * - Callers limit the number of requests, and a silence timeout limits their time.
  */
 import { TIMING } from '../../model/index.ts';
-import { encodeRequest, ReplySkimmer, SKIMMED_ERROR } from '../../base/resp/index.ts';
+import {
+  ClientConnection,
+  INCOMPLETE,
+  PROTOCOL_ERROR,
+  REPLY,
+  ReplySkimmer,
+  type ReplyCode,
+  type ReplyDecoder,
+} from '../../base/resp/index.ts';
 import {
   OutputBuffer,
   type Address,
-  type ConnectAttempt,
-  type Connection,
   type Runtime,
   type Security,
   type Timer,
@@ -27,16 +33,7 @@ const SILENCE_MS = 2 * TIMING.failoverMs + 1000;
 export class Forwarder {
   readonly #runtime: Pick<Runtime, 'network' | 'timers'>;
   readonly #sinceBusyUs: () => number;
-  readonly #onEnd: () => void;
-  readonly #out = new OutputBuffer(4096);
-  readonly #skimmer = new ReplySkimmer();
-  /** The beginning of an incomplete reply. */
-  readonly #begun = new OutputBuffer(1024);
-  readonly #waiting: Array<(outcome: Forwarded) => void> = [];
-  #attempt: ConnectAttempt | undefined;
-  #connection: Connection | undefined;
-  #hasGreeted = false;
-  #isEnded = false;
+  readonly #client: ClientConnection<Uint8Array>;
   #willSend = false;
   #timer: Timer;
   /** Whether there has been activity since the timer was set. */
@@ -56,49 +53,48 @@ export class Forwarder {
   ) {
     this.#sinceBusyUs = sinceBusyUs;
     this.#runtime = runtime;
-    this.#onEnd = onEnd;
     this.#timer = this.#watch();
-    const handler = {
-      onConnect: (connection: Connection) => this.#greet(connection, greeting),
-      onError: () => this.end(),
-    };
-    this.#attempt = runtime.network.connect(address, handler, security);
+    this.#client = new ClientConnection(runtime.network, {
+      address,
+      security,
+      decoder: new RawReplies(),
+      greeting: {
+        request: greeting,
+        accepts: (reply) => {
+          if (!isError(reply)) this.#sendSoon();
+          return !isError(reply);
+        },
+      },
+      onData: () => (this.#hasActivity = true),
+      onClose: () => {
+        this.#timer.cancel();
+        onEnd();
+      },
+    });
   }
 
-  /** @param write appends the request */
-  forward(write: (out: OutputBuffer) => void, done: (outcome: Forwarded) => void): void {
+  /**
+   * @param write appends `count` requests: one, or a transaction
+   * @param done gets the last reply, or the first error, which `EXEC` does not repeat
+   */
+  forward(
+    count: number,
+    write: (out: OutputBuffer) => void,
+    done: (outcome: Forwarded) => void,
+  ): void {
+    const client = this.#client;
     // Idle time does not count as silence.
-    if (this.#waiting.length === 0) this.#hasActivity = true;
-    write(this.#out);
-    this.#waiting.push(done);
-    if (this.#hasGreeted) this.#sendSoon();
+    if (client.isIdle) this.#hasActivity = true;
+    write(client.out);
+    client.expect(count, (replies) => {
+      if (replies.length === count) done(replies.find(isError) ?? replies[count - 1]);
+      else done(client.wasReady ? 'unknown' : 'unsent');
+    });
+    if (client.wasReady) this.#sendSoon();
   }
 
   end(): void {
-    if (this.#isEnded) return;
-    this.#isEnded = true;
-    this.#timer.cancel();
-    this.#attempt?.cancel();
-    // Reset, so that an abandoned request cannot run after its client's next one.
-    if (this.#waiting.length > 0) this.#connection?.reset();
-    else this.#connection?.destroy();
-    this.#onEnd();
-    const outcome = this.#hasGreeted ? 'unknown' : 'unsent';
-    for (const done of this.#waiting.splice(0)) done(outcome);
-  }
-
-  #greet(connection: Connection, greeting: readonly string[]): void {
-    this.#attempt = undefined;
-    this.#connection = connection;
-    connection.start({
-      onData: (bytes, start, end) => this.#take(bytes, start, end),
-      onDrain: () => {},
-      onEnd: () => this.end(),
-      onClose: () => this.end(),
-    });
-    const hello = new OutputBuffer(256);
-    encodeRequest(hello, greeting);
-    connection.send(hello);
+    this.#client.close();
   }
 
   /** The requests of one event loop turn are sent together. */
@@ -107,35 +103,8 @@ export class Forwarder {
     this.#willSend = true;
     this.#runtime.timers.defer(() => {
       this.#willSend = false;
-      if (!this.#isEnded) this.#connection?.send(this.#out);
+      this.#client.flush();
     });
-  }
-
-  #take(bytes: Uint8Array, start: number, end: number): void {
-    this.#hasActivity = true;
-    this.#skimmer.push(bytes, start, end);
-    let from = start;
-    while (!this.#isEnded && this.#skimmer.next()) {
-      this.#begun.append(bytes, from, this.#skimmer.position);
-      from = this.#skimmer.position;
-      const reply = this.#begun.bytes.slice(0, this.#begun.length);
-      this.#begun.clear();
-      this.#replied(reply);
-    }
-    if (this.#skimmer.hasFailed) this.end();
-    else this.#begun.append(bytes, from, end);
-  }
-
-  #replied(reply: Uint8Array): void {
-    if (this.#hasGreeted) {
-      this.#waiting.shift()?.(reply);
-    } else if (this.#skimmer.kind === SKIMMED_ERROR) {
-      // The other node has refused the greeting, so no request may be sent.
-      this.end();
-    } else {
-      this.#hasGreeted = true;
-      this.#sendSoon();
-    }
   }
 
   /** Closes the connection if it is silent or idle. */
@@ -148,5 +117,39 @@ export class Forwarder {
       this.#hasActivity = false;
       this.#timer = this.#watch();
     });
+  }
+}
+
+const ERROR_MARK = 0x2d;
+
+const isError = (reply: Uint8Array): boolean => reply[0] === ERROR_MARK;
+
+/** Copies each reply without decoding it. */
+class RawReplies implements ReplyDecoder<Uint8Array> {
+  reply: Uint8Array = new Uint8Array(0);
+  readonly errorText = 'a reply is malformed';
+  readonly #skimmer = new ReplySkimmer();
+  /** The beginning of an incomplete reply. */
+  readonly #begun = new OutputBuffer(1024);
+  #chunk = this.reply;
+  #start = 0;
+  #end = 0;
+
+  push(bytes: Uint8Array, start: number, end: number): void {
+    this.#skimmer.push(bytes, start, end);
+    this.#chunk = bytes;
+    this.#start = start;
+    this.#end = end;
+  }
+
+  next(): ReplyCode {
+    const isWhole = this.#skimmer.next();
+    const end = isWhole ? this.#skimmer.position : this.#end;
+    this.#begun.append(this.#chunk, this.#start, end);
+    this.#start = end;
+    if (!isWhole) return this.#skimmer.hasFailed ? PROTOCOL_ERROR : INCOMPLETE;
+    this.reply = this.#begun.bytes.slice(0, this.#begun.length);
+    this.#begun.clear();
+    return REPLY;
   }
 }

@@ -257,26 +257,20 @@ export class Forwarders {
       version,
       session.user?.access === undefined ? undefined : session.user.record.name,
     );
-    /** The error that aborted a transaction, which the reply to `EXEC` does not repeat. */
-    let refusal: Uint8Array | undefined;
-    const onQueued = (outcome: Forwarded): void => {
-      if (outcome instanceof Uint8Array && isError(outcome)) refusal ??= outcome;
-    };
-    for (let before = 1; before < requests; before++) forwarder.forward(() => {}, onQueued);
     const { dataPath } = this.#host;
     dataPath.awaits('forwarding', successor.id, session.namespace?.tenant);
     const note = (outcome: Forwarded): void => {
       if (outcome instanceof Uint8Array) dataPath.answered('forwarding', successor.id);
     };
     if (session.replyMode !== 'on') {
-      forwarder.forward(write, note);
+      forwarder.forward(requests, write, note);
       return;
     }
     session.awaitReply((done) => {
-      forwarder.forward(write, (outcome) => {
+      forwarder.forward(requests, write, (outcome) => {
         note(outcome);
         if (outcome === 'unsent') done(errorOf(redirection));
-        else done(outcome === 'unknown' ? undefined : (refusal ?? outcome));
+        else done(outcome === 'unknown' ? undefined : outcome);
       });
     });
   }
@@ -330,10 +324,6 @@ export class Forwarders {
     return forwarder;
   }
 }
-
-const ERROR_MARK = 0x2d;
-
-const isError = (reply: Uint8Array): boolean => reply[0] === ERROR_MARK;
 
 function errorOf(text: string): Uint8Array {
   const out = new OutputBuffer(256);

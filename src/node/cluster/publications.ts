@@ -119,6 +119,7 @@ export class Publications {
     line.messages++;
     line.bytes += length;
     line.forwarder.forward(
+      1,
       (out) => out.append(request),
       (carried) => {
         line.messages--;

@@ -63,7 +63,7 @@ const SILENT_AGAIN_US = 250_000;
 /** Shared by all links, since a send empties it. */
 const output = new OutputBuffer();
 
-export class Link implements ConnectionHandler {
+export class NodeLink implements ConnectionHandler {
   readonly name: string;
   readonly #runtime: ClientRuntime;
   readonly #settings: LinkSettings;

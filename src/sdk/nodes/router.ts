@@ -11,7 +11,7 @@ import { type Argument, Call } from './call.ts';
 import type { Purpose } from './dialer.ts';
 import { HotReads } from './hot-reads.ts';
 import { keyBytes } from './key-bytes.ts';
-import { Link } from './link.ts';
+import { NodeLink } from './link.ts';
 import { MapRefresh, speaksOfNoCluster } from './map-refresh.ts';
 import { errorOf, nameOf } from './node-errors.ts';
 import { Topology, readMoved } from './topology.ts';
@@ -64,7 +64,7 @@ export class Router {
   readonly #settings: RouterSettings;
   readonly #topology = new Topology();
   readonly #map: MapRefresh;
-  readonly #links = new Map<string, Link>();
+  readonly #links = new Map<string, NodeLink>();
   readonly #listener: RouterListener;
   /** Nodes that are needed but unreachable. */
   readonly #lost = new Map<string, { readonly sinceUs: number }>();
@@ -77,9 +77,9 @@ export class Router {
   /** Undefined if hot keys are read like any others. */
   readonly hot: HotReads | undefined;
   /** Whether each replica has accepted the lag limit for hot keys. */
-  readonly #bounded = new WeakMap<Link, 'asked' | 'agreed' | 'unable'>();
+  readonly #bounded = new WeakMap<NodeLink, 'asked' | 'agreed' | 'unable'>();
   /** Connections that can receive push messages. */
-  readonly #hearing = new WeakSet<Link>();
+  readonly #hearing = new WeakSet<NodeLink>();
 
   constructor(runtime: ClientRuntime, settings: RouterSettings, listener = NOBODY) {
     this.#listener = listener;
@@ -336,7 +336,7 @@ export class Router {
     return nodes.length === 1 ? nodes[0] : this.#topology.ownerOf(slotOf(key));
   }
 
-  #linkTo(node: Address, role: Purpose['role'] = 'primary'): Link {
+  #linkTo(node: Address, role: Purpose['role'] = 'primary'): NodeLink {
     const name = nameOf(node);
     const key = role === 'primary' ? name : `${role} ${name}`;
     const known = this.#links.get(key);
@@ -349,7 +349,7 @@ export class Router {
       hearsPushes: this.hot !== undefined && isPrimary,
     };
     const settings = { credentials, connectTimeoutMs, callsMax, purpose };
-    const link = new Link(this.#runtime, node, settings, {
+    const link = new NodeLink(this.#runtime, node, settings, {
       onLost: () => {
         if (isPrimary) this.hot?.forget(name);
         this.#bounded.delete(link);
@@ -382,7 +382,7 @@ export class Router {
 
   /** Sends an internal request, which no caller waits for. */
   #askForItself(
-    link: Link,
+    link: NodeLink,
     args: readonly string[],
     onReply: (reply: Reply) => void,
     onError: (error: CachectlError) => void,

@@ -1,14 +1,13 @@
 /** Sends a few commands to one server over a temporary connection. */
 import { CachectlError, type ErrorCode } from '../../model/errors.ts';
 import {
-  INCOMPLETE,
-  PROTOCOL_ERROR,
+  ClientConnection,
   type Reply,
   ReplyParser,
   encodeRequest,
   replyText,
 } from '../../base/resp/index.ts';
-import { type ClientRuntime, type Connection, OutputBuffer } from '../../base/runtime/index.ts';
+import type { ClientRuntime } from '../../base/runtime/index.ts';
 import type { Target } from './lane.ts';
 
 /**
@@ -23,51 +22,32 @@ export function exchange(
   timeoutMs: number,
 ): Promise<readonly Reply[]> {
   return new Promise((resolve, reject) => {
-    const parser = new ReplyParser();
-    const replies: Reply[] = [];
-    let connection: Connection | undefined;
     let { replyBytesMax: bytesLeft = Infinity } = target;
-    const fail = (code: ErrorCode, message: string): void => {
-      timer.cancel();
-      attempt.cancel();
-      connection?.destroy();
-      reject(new CachectlError(code, `${nameOf(target)}: ${message}`));
+    let code: ErrorCode = 'ERR_CACHECTL_CONNECT';
+    let failure = '';
+    const abort = (its: ErrorCode, message: string): void => {
+      code = its;
+      client.close(message);
     };
     const timer = runtime.timers.after(timeoutMs, () =>
-      fail('ERR_CACHECTL_TIMEOUT', `no answer within ${timeoutMs} ms`),
+      abort('ERR_CACHECTL_TIMEOUT', `no answer within ${timeoutMs} ms`),
     );
-    const attempt = runtime.network.connect(target.address, {
-      onError: (error) => fail('ERR_CACHECTL_CONNECT', `cannot connect: ${error.reason}`),
-      onConnect: (connected) => {
-        connection = connected;
-        connected.start({
-          onData: (bytes, start, end) => {
-            bytesLeft -= end - start;
-            if (bytesLeft < 0) {
-              fail('ERR_CACHECTL_SERVER', `the replies exceed ${target.replyBytesMax} bytes`);
-              return;
-            }
-            parser.push(bytes, start, end);
-            for (let code = parser.next(); code !== INCOMPLETE; code = parser.next()) {
-              if (code === PROTOCOL_ERROR) {
-                fail('ERR_CACHECTL_CONNECT', `does not speak RESP: ${parser.errorText}`);
-                return;
-              }
-              replies.push(parser.reply);
-            }
-            if (replies.length < requests.length) return;
-            timer.cancel();
-            connected.destroy();
-            resolve(replies);
-          },
-          onDrain() {},
-          onEnd: () => fail('ERR_CACHECTL_CONNECT', 'the connection was closed'),
-          onClose() {},
-        });
-        const output = new OutputBuffer(1024);
-        for (const request of requests) encodeRequest(output, request);
-        connected.send(output);
+    const client = new ClientConnection(runtime.network, {
+      address: target.address,
+      decoder: new ReplyParser(),
+      onData: (byteCount) => {
+        bytesLeft -= byteCount;
+        if (bytesLeft < 0)
+          abort('ERR_CACHECTL_SERVER', `the replies exceed ${target.replyBytesMax} bytes`);
       },
+      onClose: (reason) => (failure = reason),
+    });
+    for (const request of requests) encodeRequest(client.out, request);
+    client.expect(requests.length, (replies) => {
+      timer.cancel();
+      client.close();
+      if (replies.length === requests.length) resolve(replies);
+      else reject(new CachectlError(code, `${nameOf(target)}: ${failure}`));
     });
   });
 }

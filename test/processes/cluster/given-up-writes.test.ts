@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { Forwarder } from '../../../src/node/client-compat/forwarder.ts';
-import { Link } from '../../../src/proxy/link.ts';
+import { UpstreamLink } from '../../../src/proxy/link.ts';
 import { CHANGES, NOBODY } from '../../../src/proxy/request.ts';
 import { encodeRequest } from '../../../src/base/resp/index.ts';
 import { RpcWorld } from '../../../src/base/rpc/test-support.ts';
@@ -23,7 +23,7 @@ type Sender = (
 ) => (value: string) => void;
 
 const proxy: Sender = (runtime, sinceBusyUs, onGivenUp) => {
-  const link: Link = new Link(
+  const link: UpstreamLink = new UpstreamLink(
     runtime,
     { way: WAY, greeting: [['PING']], sinceBusyUs },
     {
@@ -47,7 +47,7 @@ const proxy: Sender = (runtime, sinceBusyUs, onGivenUp) => {
 const forwarder: Sender = (runtime, sinceBusyUs, onGivenUp) => {
   const forwarding = new Forwarder(runtime, WAY, ['PING'], sinceBusyUs, onGivenUp);
   return (value) =>
-    forwarding.forward(
+    forwarding.forward(1, 
       (out) => encodeRequest(out, ['SET', 'key', value]),
       () => {},
     );

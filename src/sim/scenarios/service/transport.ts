@@ -6,7 +6,7 @@ import type { CachectlError } from '../../../model/index.ts';
 import { ReplyError, type Reply } from '../../../base/resp/index.ts';
 import type { Address, Runtime } from '../../../base/runtime/index.ts';
 import { Call } from '../../../sdk/nodes/call.ts';
-import { Link } from '../../../sdk/nodes/link.ts';
+import { NodeLink } from '../../../sdk/nodes/link.ts';
 import { errorOf } from '../../../sdk/nodes/node-errors.ts';
 import { Router } from '../../../sdk/nodes/router.ts';
 import type { Workload } from './schema.ts';
@@ -80,7 +80,7 @@ class ProxyConnection implements Transport {
   readonly #runtime: Runtime;
   readonly #route: Route;
   #current = 0;
-  #link: Link | undefined;
+  #link: NodeLink | undefined;
 
   constructor(runtime: Runtime, route: Route) {
     this.#runtime = runtime;
@@ -122,14 +122,14 @@ class ProxyConnection implements Transport {
     done();
   }
 
-  #linkTo(proxy: Address): Link {
+  #linkTo(proxy: Address): NodeLink {
     const settings = {
       credentials: credentialsOf(this.#route),
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       callsMax: CALLS_MAX,
       purpose: { role: 'primary', tracks: false },
     } as const;
-    const link = new Link(this.#runtime, proxy, settings, {
+    const link = new NodeLink(this.#runtime, proxy, settings, {
       onLost: () => {
         if (this.#link !== link) return;
         this.#link = undefined;

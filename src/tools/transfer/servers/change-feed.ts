@@ -6,7 +6,7 @@
 import { CachectlError, formatAddress } from '../../../model/index.ts';
 import { ReplyError, replyText, type Reply } from '../../../base/resp/index.ts';
 import type { Address } from '../../../base/runtime/index.ts';
-import { bytesOf, itemsOf, Link } from './link.ts';
+import { bytesOf, itemsOf, ServerLink } from './link.ts';
 import { isTransient } from './retry.ts';
 import type { Server } from './server.ts';
 
@@ -23,7 +23,7 @@ interface Listener {
 export class ChangeFeed {
   readonly #server: Server;
   readonly #listener: Listener;
-  readonly #links = new Map<string, Link>();
+  readonly #links = new Map<string, ServerLink>();
   #usesNotifications = false;
 
   constructor(server: Server, listener: Listener) {
@@ -62,9 +62,9 @@ export class ChangeFeed {
     return link.failure;
   }
 
-  async #subscribe(node: Address): Promise<Link | ReplyError> {
+  async #subscribe(node: Address): Promise<ServerLink | ReplyError> {
     const link = await this.#server.dial(node);
-    if (!(link instanceof Link)) return link;
+    if (!(link instanceof ServerLink)) return link;
     link.onMessage = (message) => this.#take(message);
     const isLastResort = this.#usesNotifications;
     const reply = await (isLastResort ? this.#listen(link) : this.#track(link));
@@ -76,12 +76,12 @@ export class ChangeFeed {
     return this.#subscribe(node);
   }
 
-  async #track(link: Link): Promise<Reply> {
+  async #track(link: ServerLink): Promise<Reply> {
     const hello = await link.ask('HELLO', '3');
     return hello instanceof ReplyError ? hello : link.ask('CLIENT', 'TRACKING', 'ON', 'BCAST');
   }
 
-  async #listen(link: Link): Promise<Reply> {
+  async #listen(link: ServerLink): Promise<Reply> {
     const [, setting] = itemsOf(await link.ask('CONFIG', 'GET', 'notify-keyspace-events'));
     const classes = setting === undefined ? undefined : (replyText(setting) ?? '');
     if (classes === undefined || (classes.includes('E') && classes.includes('A'))) {

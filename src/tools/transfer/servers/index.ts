@@ -22,7 +22,7 @@ export {
   wipesIn,
 } from './info.ts';
 export { librariesOf, libraryName, loadLibrary } from './libraries.ts';
-export { itemsOf, Link, type Request } from './link.ts';
+export { itemsOf, ServerLink, type Request } from './link.ts';
 export { migrationsFrom } from './migrations.ts';
 export { KeyReader } from './read-keys.ts';
 export { isUnavailableCommand, sleep } from './retry.ts';

@@ -1,24 +1,12 @@
-/**
- * One pipelined connection. If it is lost, every pending request gets an error with code `LOST`.
- */
+/** A pipelined connection to a server. When it is lost, each pending request gets a `LOST` error. */
 import {
+  ClientConnection,
   encodeRequest,
-  INCOMPLETE,
-  PROTOCOL_ERROR,
-  PUSH,
   ReplyError,
   ReplyParser,
   type Reply,
 } from '../../../base/resp/index.ts';
-import {
-  OutputBuffer,
-  Queue,
-  type Address,
-  type ClientRuntime,
-  type ConnectAttempt,
-  type Connection,
-  type Timer,
-} from '../../../base/runtime/index.ts';
+import type { Address, ClientRuntime, OutputBuffer, Timer } from '../../../base/runtime/index.ts';
 import { isArray } from '../../../sdk/nodes/topology.ts';
 
 export type Request = ReadonlyArray<Uint8Array | string>;
@@ -26,19 +14,13 @@ export type Request = ReadonlyArray<Uint8Array | string>;
 /** The code of a synthetic connection error. No server sends a code in lower case. */
 export const LOST = 'lost';
 
-interface Exchange {
-  readonly count: number;
-  readonly replies: Reply[];
-  readonly resolve: (replies: Reply[]) => void;
-}
-
 export const itemsOf = (reply: Reply | undefined): readonly Reply[] =>
   isArray(reply) ? reply : [];
 
 export const bytesOf = (reply: Reply | undefined): Buffer =>
   Buffer.isBuffer(reply) ? reply : Buffer.from(reply instanceof Uint8Array ? reply : []);
 
-export class Link {
+export class ServerLink {
   /** Receives push messages, and in RESP2 the messages of a subscription. */
   onMessage: (message: readonly Reply[]) => void = () => {};
   onLost: () => void = () => {};
@@ -46,32 +28,32 @@ export class Link {
   failure: ReplyError | undefined;
   readonly #runtime: ClientRuntime;
   readonly #timeoutMs: number;
-  readonly #parser = new ReplyParser();
-  readonly #exchanges = new Queue<Exchange>();
-  readonly #attempt: ConnectAttempt;
+  readonly #client: ClientConnection<Reply>;
   /** Write requests here, then call `exchange`. */
-  readonly out = new OutputBuffer(4096);
-  #connection: Connection | undefined;
+  readonly out: OutputBuffer;
   #timer: Timer | undefined;
-  #heardUs = 0;
+  #activeUs = 0;
 
   /** @param timeoutMs how long the server may be silent while a request is pending */
   constructor(runtime: ClientRuntime, address: Address, timeoutMs: number) {
     this.#runtime = runtime;
     this.#timeoutMs = timeoutMs;
-    this.#attempt = runtime.network.connect(address, {
-      onError: (error) => this.#lose(`cannot connect: ${error.reason}`),
-      onConnect: (connection) => {
-        this.#connection = connection;
-        connection.start({
-          onData: (bytes, start, end) => this.#take(bytes, start, end),
-          onDrain() {},
-          onEnd: () => this.#lose('the connection was closed'),
-          onClose: (error) => this.#lose(`the connection was closed (${error?.reason})`),
-        });
-        connection.send(this.out);
+    this.#client = new ClientConnection<Reply>(runtime.network, {
+      address,
+      decoder: new ReplyParser(),
+      onData: () => (this.#activeUs = runtime.clock.monotonicUs()),
+      takeMessage: (reply, isPush) => {
+        if (!isPush && !isMessage(reply)) return false;
+        this.onMessage(itemsOf(reply));
+        return true;
+      },
+      onClose: (reason) => {
+        this.failure = new ReplyError(`${LOST} ${reason}`);
+        this.#timer?.cancel();
+        this.onLost();
       },
     });
+    this.out = this.#client.out;
   }
 
   async ask(...request: Request): Promise<Reply> {
@@ -82,67 +64,31 @@ export class Link {
 
   /** Sends the `count` requests in `out`. */
   exchange(count: number): Promise<Reply[]> {
-    const { failure } = this;
-    if (failure !== undefined) {
-      this.out.clear();
-      return Promise.resolve(Array.from({ length: count }, () => failure));
-    }
+    const { clock, timers } = this.#runtime;
+    if (this.#client.isIdle) this.#activeUs = clock.monotonicUs();
+    if (this.failure === undefined)
+      this.#timer ??= timers.after(this.#timeoutMs, () => this.#checkSilence());
     return new Promise((resolve) => {
-      if (this.#exchanges.length === 0) this.#heardUs = this.#runtime.clock.monotonicUs();
-      this.#exchanges.push({ count, replies: [], resolve });
-      this.#timer ??= this.#runtime.timers.after(this.#timeoutMs, () => this.#checkSilence());
-      this.#connection?.send(this.out);
+      this.#client.expect(count, (replies) => {
+        while (this.failure !== undefined && replies.length < count) replies.push(this.failure);
+        resolve(replies);
+      });
+      this.#client.flush();
     });
   }
 
   close(): void {
     this.onLost = () => {};
-    this.#lose('the connection was closed');
-  }
-
-  #take(bytes: Uint8Array, start: number, end: number): void {
-    const parser = this.#parser;
-    this.#heardUs = this.#runtime.clock.monotonicUs();
-    parser.push(bytes, start, end);
-    for (let code = parser.next(); code !== INCOMPLETE; code = parser.next()) {
-      if (code === PROTOCOL_ERROR) {
-        this.#lose(`it does not speak RESP: ${parser.errorText}`);
-        return;
-      }
-      const { reply } = parser;
-      const exchange = this.#exchanges.at(0);
-      if (code === PUSH || isMessage(reply)) this.onMessage(itemsOf(reply));
-      else if (exchange !== undefined) this.#add(exchange, reply);
-    }
-  }
-
-  #add(exchange: Exchange, reply: Reply): void {
-    if (exchange.replies.push(reply) < exchange.count) return;
-    this.#exchanges.take();
-    exchange.resolve(exchange.replies);
+    this.#client.close();
   }
 
   #checkSilence(): void {
     const { clock, timers } = this.#runtime;
     this.#timer = undefined;
-    if (this.#exchanges.length === 0) return;
-    const leftMs = this.#timeoutMs - (clock.monotonicUs() - this.#heardUs) / 1000;
+    if (this.#client.isIdle) return;
+    const leftMs = this.#timeoutMs - (clock.monotonicUs() - this.#activeUs) / 1000;
     if (leftMs > 0) this.#timer = timers.after(leftMs, () => this.#checkSilence());
-    else this.#lose(`no reply within ${this.#timeoutMs} ms`);
-  }
-
-  #lose(reason: string): void {
-    if (this.failure !== undefined) return;
-    const failure = (this.failure = new ReplyError(`${LOST} ${reason}`));
-    this.#timer?.cancel();
-    this.#attempt.cancel();
-    // Reset instead of closing, so that no request is executed after its retry.
-    this.#connection?.reset();
-    this.onLost();
-    for (let open = this.#exchanges.take(); open !== undefined; open = this.#exchanges.take()) {
-      while (open.replies.length < open.count) open.replies.push(failure);
-      open.resolve(open.replies);
-    }
+    else this.#client.close(`no reply within ${this.#timeoutMs} ms`);
   }
 }
 

@@ -1,6 +1,6 @@
 /** Authenticates the connections to one server. */
 import { ReplyError, type Reply } from '../../../base/resp/index.ts';
-import type { Link, Request } from './link.ts';
+import type { ServerLink, Request } from './link.ts';
 import { isTransient } from './retry.ts';
 
 export class Login {
@@ -19,7 +19,7 @@ export class Login {
   }
 
   /** Returns the error, if the server refuses the connection. */
-  async run(link: Link): Promise<ReplyError | undefined> {
+  async run(link: ServerLink): Promise<ReplyError | undefined> {
     let refusal: ReplyError | undefined;
     for (const request of this.#attempts) {
       refusal = refusalIn(await link.ask(...request));

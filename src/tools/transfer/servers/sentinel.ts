@@ -3,7 +3,7 @@ import { CachectlError, formatAddress } from '../../../model/index.ts';
 import { ReplyError, replyText, type Reply } from '../../../base/resp/index.ts';
 import type { Address } from '../../../base/runtime/index.ts';
 import { infoOf, modeOf } from './info.ts';
-import { itemsOf, Link, type Request } from './link.ts';
+import { itemsOf, ServerLink, type Request } from './link.ts';
 import { Login } from './login.ts';
 import type { Endpoint } from './server.ts';
 
@@ -18,7 +18,7 @@ export class Sentinel implements Disposable {
   readonly #login: Login;
   /** The first is the one in use. */
   #addresses: readonly Address[];
-  #link: Link | undefined;
+  #link: ServerLink | undefined;
   #name = '';
 
   private constructor(endpoint: Endpoint, seed: Address) {
@@ -81,7 +81,7 @@ export class Sentinel implements Disposable {
   async #ask(...request: Request): Promise<Reply> {
     if (this.#link === undefined || this.#link.failure !== undefined) {
       const { runtime, timeoutMs } = this.#endpoint;
-      this.#link = new Link(runtime, this.#addresses[0], timeoutMs);
+      this.#link = new ServerLink(runtime, this.#addresses[0], timeoutMs);
       // A Sentinel often has no password where its primary has one, and then answers anyway.
       await this.#login.run(this.#link);
     }

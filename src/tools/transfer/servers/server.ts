@@ -7,7 +7,7 @@ import type { DatabaseMap } from '../selection.ts';
 import { indexesBelow, type Batch } from './batch.ts';
 import { CONNECTION_BYTES } from './headroom.ts';
 import { infoOf, modeOf, type Info } from './info.ts';
-import { itemsOf, Link, LOST, type Request } from './link.ts';
+import { itemsOf, ServerLink, LOST, type Request } from './link.ts';
 import { Login } from './login.ts';
 import { ReadBudget } from './read-budget.ts';
 import { errorOf, isFatal, isOutage, isTransient, Retry } from './retry.ts';
@@ -61,7 +61,7 @@ export class Server implements Disposable {
   /** Each resolves to the error, if the login fails. */
   readonly #links = new Map<string, Promise<SharedLink | ReplyError>>();
   readonly #login: Login;
-  readonly #open = new Set<Link>();
+  readonly #open = new Set<ServerLink>();
   #refreshing: Promise<void> | undefined;
   #isClosed = false;
 
@@ -175,7 +175,7 @@ export class Server implements Disposable {
    * later ones have succeeded. They are sent as a transaction, which is refused as a whole.
    */
   async runInOrder(batch: Batch): Promise<Reply[]> {
-    const send = (link: Link): Promise<Reply[]> => {
+    const send = (link: ServerLink): Promise<Reply[]> => {
       encodeRequest(link.out, ['MULTI']);
       batch.copyTo(link.out, 0, batch.count);
       encodeRequest(link.out, ['EXEC']);
@@ -258,10 +258,10 @@ export class Server implements Disposable {
   }
 
   /** Opens a dedicated connection. Returns a retryable error, and throws others. */
-  async dial(node: Address): Promise<Link | ReplyError> {
+  async dial(node: Address): Promise<ServerLink | ReplyError> {
     if (this.#isClosed) throw new CachectlError('ERR_CACHECTL_CLOSED', `${this.name} is closed`);
     const { runtime, timeoutMs, loginHint } = this.endpoint;
-    const link = new Link(runtime, node, timeoutMs);
+    const link = new ServerLink(runtime, node, timeoutMs);
     this.#open.add(link);
     const reply = await this.#login.run(link);
     if (reply === undefined) return link;
@@ -361,7 +361,7 @@ export class Server implements Disposable {
   async #use<T>(
     node: Address,
     database: number | undefined,
-    send: (link: Link) => Promise<T>,
+    send: (link: ServerLink) => Promise<T>,
   ): Promise<T | ReplyError> {
     const link = await this.#link(node);
     if (link instanceof ReplyError) return link;
@@ -397,7 +397,7 @@ export class Server implements Disposable {
   }
 
   /** A connection whose reads do not affect the eviction order, if the server supports that. */
-  async #dialUntouching(node: Address): Promise<Link | ReplyError> {
+  async #dialUntouching(node: Address): Promise<ServerLink | ReplyError> {
     const link = await this.dial(node);
     if (link instanceof ReplyError) return link;
     const reply = await link.ask('CLIENT', 'NO-TOUCH', 'ON');
@@ -435,7 +435,7 @@ export class Server implements Disposable {
   }
 
   async #exchange(
-    link: Link,
+    link: ServerLink,
     batch: Batch,
     indexes: readonly number[],
     replies: Reply[],

@@ -4,14 +4,14 @@
  * behind a refused one, they would reach the wrong database.
  */
 import { ReplyError } from '../../../base/resp/index.ts';
-import type { Link } from './link.ts';
+import type { ServerLink } from './link.ts';
 
 export class SharedLink {
-  readonly #link: Link;
+  readonly #link: ServerLink;
   #database = 0;
   #turn: Promise<unknown> = Promise.resolve();
 
-  constructor(link: Link) {
+  constructor(link: ServerLink) {
     this.#link = link;
   }
 
@@ -22,7 +22,7 @@ export class SharedLink {
    */
   async use<T>(
     database: number | undefined,
-    send: (link: Link) => Promise<T>,
+    send: (link: ServerLink) => Promise<T>,
     refused: (error: ReplyError) => T,
   ): Promise<T> {
     const sending = this.#turn.then(async () => {

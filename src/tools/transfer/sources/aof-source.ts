@@ -9,7 +9,7 @@ import { isRdbFile } from '../../../base/rdb/index.ts';
 import { encodeRequest, ReplyError } from '../../../base/resp/index.ts';
 import type { Sink, Source } from '../contracts.ts';
 import { Selection } from '../selection.ts';
-import { Link, type Server } from '../servers/index.ts';
+import { ServerLink, type Server } from '../servers/index.ts';
 import { ServerWriter } from '../sinks/index.ts';
 import { keyText, NO_DATABASE, Tally } from '../tally.ts';
 import { aofCommands, isAofStart } from './aof-commands.ts';
@@ -117,7 +117,7 @@ async function replay(
   selection: Selection,
 ): Promise<number | undefined> {
   const link = await node.dial(node.primaries[0]);
-  if (!(link instanceof Link)) throw node.errorOf(link);
+  if (!(link instanceof ServerLink)) throw node.errorOf(link);
   const commands = aofCommands(file, start);
   let database = 0;
   for (let batch: Buffer[][] = []; ;) {
