@@ -43,6 +43,7 @@ const loadBy =
   (operation: number) =>
   (address: Code, offset = 0): Code => [...address, operation, 0, ...unsigned(offset)];
 export const load = loadBy(0x28);
+export const loadLong = loadBy(0x29);
 export const loadDouble = loadBy(0x2b);
 export const loadByte = loadBy(0x2d);
 
@@ -74,6 +75,10 @@ export const any = (...conditions: Code[]): Code =>
 export const when = (condition: Code, ...body: Code[]): Code => [
   ...[...condition, 0x04, NO_RESULT],
   ...[...body.flat(), END],
+];
+export const doWhile = (body: readonly Code[], condition: Code): Code => [
+  ...[0x03, NO_RESULT, ...body.flat()],
+  ...[...condition, 0x0d, 0, END],
 ];
 export const returns = (value: Code): Code => [...value, 0x0f];
 export const drop = (value: Code): Code => [...value, 0x1a];
