@@ -47,7 +47,8 @@ const proxy: Sender = (runtime, sinceBusyUs, onGivenUp) => {
 const forwarder: Sender = (runtime, sinceBusyUs, onGivenUp) => {
   const forwarding = new Forwarder(runtime, WAY, ['PING'], sinceBusyUs, onGivenUp);
   return (value) =>
-    forwarding.forward(1, 
+    forwarding.forward(
+      1,
       (out) => encodeRequest(out, ['SET', 'key', value]),
       () => {},
     );

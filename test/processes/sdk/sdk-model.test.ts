@@ -52,7 +52,7 @@ class FullNode {
     { settings: { memoryBytes: MEMORY_BYTES } },
   );
   readonly network = this.#local.network;
-  readonly #runtime = { ...clientRuntime, network: this.network.forClients };
+  readonly #runtime = { ...clientRuntime, network: this.network };
   readonly #options = { seeds: ['memory:7400'], timeout: TIMEOUT_MS };
   #written = 0;
 
