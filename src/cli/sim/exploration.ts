@@ -12,7 +12,7 @@ import { orUsageError } from './usage-error.ts';
 
 /** @returns the injected bugs to search for in turn; `undefined` stands for the unmodified code */
 export function exploreOptions(mutant: string | undefined): ReadonlyArray<string | undefined> {
-  const names = CLUSTER_MUTANTS.map(({ name }) => name);
+  const names: string[] = CLUSTER_MUTANTS.map(({ name }) => name);
   if (mutant === EACH) return names;
   if (mutant === undefined || names.includes(mutant)) return [mutant];
   const near = suggest(mutant, names);

@@ -29,6 +29,10 @@ export class Points {
     entry.hits += hits;
   }
 
+  hitsOf(name: string): number {
+    return this.#hits.get(name)?.hits ?? 0;
+  }
+
   /** Sorted by name. */
   entries(): Array<[string, Readonly<PointHits>]> {
     return [...this.#hits].sort((a, b) => (a[0] < b[0] ? -1 : 1));

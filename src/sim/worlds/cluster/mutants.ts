@@ -7,8 +7,8 @@ import type { HeldShard } from '../../../node/replication/index.ts';
 import type { Clock } from '../../../base/runtime/index.ts';
 import type { ClusterMistakes } from './parts.ts';
 
-export interface ClusterMutant {
-  readonly name: string;
+interface ClusterMutant<Name extends string = string> {
+  readonly name: Name;
   /** Describes the injected bug. */
   readonly mistake: string;
   /** Where this bug has occurred, or its common name. */
@@ -16,7 +16,7 @@ export interface ClusterMutant {
   readonly mistakes: ClusterMistakes;
 }
 
-export const CLUSTER_MUTANTS: readonly ClusterMutant[] = [
+const MUTANTS = [
   {
     name: 'no-fencing',
     mistake: 'a primary does not check whether its lease has expired',
@@ -195,4 +195,7 @@ export const CLUSTER_MUTANTS: readonly ClusterMutant[] = [
     seenIn: 'cachectl: a subscriber kept receiving messages after `user update`',
     mistakes: { nodeRules: { reviewsRights: () => false } },
   },
-];
+] as const satisfies readonly ClusterMutant[];
+
+export type ClusterMutantName = (typeof MUTANTS)[number]['name'];
+export const CLUSTER_MUTANTS: ReadonlyArray<ClusterMutant<ClusterMutantName>> = MUTANTS;

@@ -89,6 +89,8 @@ export interface ClusterExtras {
   readonly mayBeFull?: boolean;
   /** Called for each decision of the meta group. */
   readonly onDecision?: (decision: Decision) => void;
+  /** Clients run only their own operations, without job queues and reply checks. */
+  readonly isQuiet?: boolean;
 }
 
 export class ClusterSubject implements Subject {
@@ -100,7 +102,7 @@ export class ClusterSubject implements Subject {
   readonly nodes = new Map<SimProcess, CacheNode>();
   readonly #ids = new Map<SimProcess, NodeId>();
   readonly #byId = new Map<NodeId | null, SimProcess>();
-  readonly #clients: DataClient[] = [];
+  readonly clients: DataClient[] = [];
   readonly #queues: JobClient[] = [];
   readonly #accounts: readonly Account[];
   readonly #workloads: Workloads;
@@ -128,8 +130,9 @@ export class ClusterSubject implements Subject {
     scenario: ClusterScenario,
     mistakes: ClusterMistakes,
     { addPeer }: BuildHooks,
-    { accounts = accountsOf(scenario.options), mayBeFull = false, onDecision }: ClusterExtras = {},
+    extras: ClusterExtras = {},
   ) {
+    const { accounts = accountsOf(scenario.options), mayBeFull = false, isQuiet = false } = extras;
     this.#accounts = [...accounts, ...workloadAccounts(scenario)];
     this.#mayBeFull = mayBeFull;
     this.#simulation = simulation;
@@ -147,7 +150,7 @@ export class ClusterSubject implements Subject {
       simulation,
       this.#ledger,
       (id) => this.#byId.get(id),
-      onDecision,
+      extras.onDecision,
     );
     this.#administrator = new Administrator({
       simulation,
@@ -173,17 +176,19 @@ export class ClusterSubject implements Subject {
         });
       } else if (isClient(name)) {
         const client = this.#client(name, scenario.operations.filter(isData));
-        this.#clients.push(client);
-        const tracked = trackedKeysOf(simulation, scenario, name, this.#clients);
-        const conversations = conversationsOf(scenario, client, isOver, this.#quotas);
-        const queues = this.#queuesOf(client, isOver);
+        this.clients.push(client);
+        const tracked = trackedKeysOf(simulation, scenario, name, this.clients);
+        const conversations = isQuiet
+          ? []
+          : conversationsOf(scenario, client, isOver, this.#quotas);
+        const queues = isQuiet ? [] : this.#queuesOf(client, isOver);
         this.#queues.push(...queues);
         addPeer(name, (runtime) => {
           client.run(runtime);
           tracked?.run(runtime);
           for (const queue of queues) queue.run(runtime);
           for (const conversation of conversations) conversation.run(runtime);
-          if (client === this.#clients[0]) this.#workloads.run(runtime);
+          if (client === this.clients[0]) this.#workloads.run(runtime);
         });
       } else {
         addPeer(name, (runtime) => this.#administrator.run(runtime));
@@ -201,7 +206,7 @@ export class ClusterSubject implements Subject {
 
   /** Whether the cluster has converged and every client has written its keys. */
   isReady(): boolean {
-    if (!this.#clients.every(({ isWarm }) => isWarm)) return false;
+    if (!this.clients.every(({ isWarm }) => isWarm)) return false;
     const peer = this.leadingPeer();
     if (peer === undefined) return false;
     return this.#convergence.pending(peer, this.#startedNodes()) === undefined;
@@ -239,7 +244,7 @@ export class ClusterSubject implements Subject {
     this.health.disturb();
     this.#administrator.tidyUp();
     // Each client must complete new operations, so that earlier successes cannot hide an outage.
-    this.#clients.forEach((client, number) => {
+    this.clients.forEach((client, number) => {
       for (const probe of probes(number)) client.insist(probe);
     });
   }
@@ -253,7 +258,7 @@ export class ClusterSubject implements Subject {
   }
 
   #findPending(): string | undefined {
-    for (const { name, left, lastError } of this.#clients) {
+    for (const { name, left, lastError } of this.clients) {
       if (left > 0) return `${left} operations of ${name} have no outcome yet (${lastError})`;
     }
     for (const { pending } of [...this.#queues, this.#workloads]) {
@@ -269,7 +274,7 @@ export class ClusterSubject implements Subject {
     this.#isReadingAll = true;
     const isDrained = [...peer.state.nodes.values()].some(({ state }) => state === 'draining');
     this.#simulation.sometimes(isDrained, 'cluster: a drained node is empty');
-    for (const client of this.#clients) client.readAll();
+    for (const client of this.clients) client.readAll();
     return 'all keys are being read';
   }
 
@@ -343,7 +348,7 @@ export class ClusterSubject implements Subject {
   }
 
   #checkHistories(): void {
-    for (const client of this.#clients) {
+    for (const client of this.clients) {
       for (const { key, writes, reads } of client.records) {
         const judge = this.#judgeOf(key, client.account);
         const fault = judgeKey(key, writes, reads, (write, read) => {
@@ -405,7 +410,7 @@ export class ClusterSubject implements Subject {
       operations: operations.filter(({ client }) => client === number),
       timeoutMs: options.callTimeoutMs,
       keys: options.keys,
-      clients: this.#clients,
+      clients: this.clients,
       mayBeFull: this.#mayBeFull,
       quotas: this.#quotas,
       onAcknowledged: (write, key) => this.#acknowledged(write, key, account),
@@ -424,7 +429,7 @@ export class ClusterSubject implements Subject {
       ...{ name, account, isOver, simulation: this.#simulation, quotas: this.#quotas },
       seeds: peers.filter((peer) => isNode(peer.name)).map((peer) => nodeAddress(peer.name)),
       timeoutMs: options.callTimeoutMs,
-      isOpen: () => this.#clients.every(({ isWarm }) => isWarm),
+      isOpen: () => this.clients.every(({ isWarm }) => isWarm),
       onAcknowledged: (write: TrackedWrite, key: string) => this.#acknowledged(write, key, account),
     };
     return [new Queue(queue), new JobStream(queue)];

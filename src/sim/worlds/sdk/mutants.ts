@@ -11,8 +11,8 @@ import { NearCache } from '../../../sdk/reads/near-cache.ts';
 import { Router } from '../../../sdk/nodes/router.ts';
 import { WriteQueue } from '../../../sdk/writes/write-queue.ts';
 
-export interface SdkMutant {
-  readonly name: string;
+interface SdkMutant<Name extends string = string> {
+  readonly name: Name;
   /** What the mistake is. */
   readonly mistake: string;
   /** Who made it, or what it is known by. */
@@ -36,7 +36,7 @@ function replace<Owner extends object, Name extends keyof Owner>(
 
 const HANGS_MS = 30_000;
 
-export const SDK_MUTANTS: readonly SdkMutant[] = [
+const MUTANTS = [
   {
     name: 'stores-what-is-old',
     mistake: 'a value loaded before a write or deletion is stored after it',
@@ -123,4 +123,7 @@ export const SDK_MUTANTS: readonly SdkMutant[] = [
         then();
       }),
   },
-];
+] as const satisfies readonly SdkMutant[];
+
+export type SdkMutantName = (typeof MUTANTS)[number]['name'];
+export const SDK_MUTANTS: ReadonlyArray<SdkMutant<SdkMutantName>> = MUTANTS;

@@ -98,7 +98,7 @@ class DrawnTraffic implements Traffic {
   }
 }
 
-class SdkSubject implements Subject {
+export class SdkSubject implements Subject {
   readonly #simulation: Simulation;
   readonly #scenario: SdkScenario;
   readonly #cluster: ClusterSubject;
@@ -143,6 +143,10 @@ class SdkSubject implements Subject {
       const process = hooks.addPeer(name, (runtime) => service.run(process, runtime));
       this.#services.set(process, { service, traffic });
     }
+  }
+
+  serviceOf(process: SimProcess): ServiceProcess | undefined {
+    return this.#services.get(process)?.service;
   }
 
   start(): void {
