@@ -1,6 +1,6 @@
 /**
- * Mistakes that caches and their clients have made, each as a part that works otherwise for as long
- * as the mistake is looked for: all else is the real program. The oracles must notice each of them.
+ * Injected bugs from real caches and clients. Each replaces one method while it is tested; the rest
+ * is the production code. The oracles must detect every one.
  */
 import { FillLeases } from '../../../node/notifications/fill-leases.ts';
 import { Budget } from '../../../sdk/nodes/budget.ts';
@@ -13,15 +13,19 @@ import { WriteQueue } from '../../../sdk/writes/write-queue.ts';
 
 interface SdkMutant<Name extends string = string> {
   readonly name: Name;
-  /** What the mistake is. */
+  /** A description of the bug. */
   readonly mistake: string;
-  /** Who made it, or what it is known by. */
+  /** Where it has occurred, or its common name. */
   readonly seenIn: string;
-  /** @returns takes it back */
+  /**
+   * Injects the bug.
+   *
+   * @returns a function that removes it
+   */
   make(): () => void;
 }
 
-/** Has all objects of a class carry out one method otherwise. */
+/** Replaces a method for all instances of a class. */
 function replace<Owner extends object, Name extends keyof Owner>(
   owner: Owner,
   name: Name,

@@ -1,21 +1,20 @@
 /**
- * The database behind the services: whatever is asked of it takes its time, so much goes on at once,
- * and some of it fails. It knows which write of a key came after which, and who loaded what.
+ * The database behind the services, with latency, limited concurrency and random failures. It
+ * records the order of each key's writes, and every load.
  *
- * It stands outside the network and never dies: what was begun for a process that ends meanwhile is
- * carried out all the same.
+ * It is outside the simulated network and never dies: a request is executed even if its process has
+ * died in the meantime.
  */
 import type { SimProcess } from '../../kernel/process.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 import type { LoadRecord, OriginSettings, OriginValue, ServiceListener } from './types.ts';
 
-/** The write that every key has had at the beginning. */
+/** The id of every key's initial value. */
 export const FIRST_WRITE = 'first';
 const FIRST: OriginValue = { write: FIRST_WRITE, load: 0, padding: '' };
 
 const MILLION = 1_000_000;
 
-/** A write that has taken place. */
 export interface AppliedWrite {
   readonly write: string;
   readonly atUs: number;
@@ -34,7 +33,7 @@ type FirstBytes = (process: SimProcess, load: number) => number;
 type Draft<T> = { -readonly [Name in keyof T]: T[Name] };
 
 export class Origin {
-  /** May be changed at any time; what goes on already goes on as it was. */
+  /** May be changed at any time; requests in progress are not affected. */
   settings: OriginSettings;
   readonly #simulation: Simulation;
   readonly #listener: ServiceListener;
@@ -46,7 +45,7 @@ export class Origin {
   #requests = 0;
   #loads = 0;
 
-  /** @param firstBytes the size of a value that nobody has written yet, by loader and load number */
+  /** @param firstBytes the size of a key's initial value, by loader and load number */
   constructor(
     simulation: Simulation,
     settings: OriginSettings,
@@ -59,12 +58,12 @@ export class Origin {
     this.#listener = listener;
   }
 
-  /** All writes of a key that have taken place, in their order, from the one before all runs on. */
+  /** The applied writes of a key in order, starting with its initial value. */
   history(key: string): readonly AppliedWrite[] {
     return this.#applied.get(key) ?? [{ write: FIRST.write, atUs: 0, value: FIRST }];
   }
 
-  /** Rejects where it fails. */
+  /** Rejects if the request fails. */
   load(process: SimProcess, key: string): Promise<OriginValue | undefined> {
     const { queue } = this.#simulation;
     const load: Draft<LoadRecord> = {
@@ -79,7 +78,7 @@ export class Origin {
     };
     this.#listener.onLoad?.(load);
     return this.request(process, {
-      carryOut: () => {
+      execute: () => {
         const value = this.history(key).at(-1)?.value;
         load.lookedUs = queue.nowUs;
         load.write = value?.write;
@@ -92,10 +91,10 @@ export class Origin {
     });
   }
 
-  /** All of them at one time. Where it rejects, they may have taken place all the same. */
+  /** Applies the writes atomically. They may have been applied even if it rejects. */
   save(process: SimProcess, writes: readonly OriginWrite[]): Promise<void> {
     return this.request(process, {
-      carryOut: () => {
+      execute: () => {
         const atUs = this.#simulation.queue.nowUs;
         for (const { write, key, value } of writes) {
           const history = this.#applied.get(key) ?? [...this.history(key)];
@@ -121,7 +120,7 @@ export class Origin {
   /** Queues any request. `carryOut` runs at the moment at which it takes effect. */
   request<Result>(
     process: SimProcess,
-    request: { carryOut(): Result; ended(hasFailed: boolean): void },
+    request: { execute(): Result; ended(hasFailed: boolean): void },
   ): Promise<Result> {
     const { life } = process;
     return new Promise((resolve, reject) => {
@@ -132,7 +131,7 @@ export class Origin {
           else resolve(result.value);
         });
       };
-      const serve = (): void => this.#serve(request.carryOut, end);
+      const serve = (): void => this.#serve(request.execute, end);
       this.#waiting.add(serve);
       this.#next();
       const { timeoutMs } = this.settings;
@@ -152,9 +151,9 @@ export class Origin {
     }
   }
 
-  /** @param done gets undefined where it has failed */
+  /** @param done receives undefined if the request failed */
   #serve<Result>(
-    carryOut: () => Result,
+    execute: () => Result,
     done: (result: { readonly value: Result } | undefined) => void,
   ): void {
     const { latencyMs, failures, capacity, slowdown = 1 } = this.settings;
@@ -163,10 +162,10 @@ export class Origin {
     const latencyUs = Math.round(latencyMs * factor * (500 + draws.below(1001)));
     const beforeUs = draws.between(0, latencyUs);
     const hasFailed = draws.below(MILLION) < failures * MILLION;
-    // The answer is lost, rather than the request.
+    // A quarter of the failures lose the response instead of the request.
     const isDone = !hasFailed || draws.chance([1, 4]);
     this.#simulation.schedule(beforeUs, 'origin', () => {
-      const value = isDone ? { value: carryOut() } : undefined;
+      const value = isDone ? { value: execute() } : undefined;
       this.#simulation.schedule(latencyUs - beforeUs, 'origin', () => {
         this.#busy -= 1;
         done(hasFailed ? undefined : value);
