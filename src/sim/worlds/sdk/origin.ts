@@ -78,7 +78,7 @@ export class Origin {
     };
     this.#listener.onLoad?.(load);
     return this.request(process, {
-      execute: () => {
+      carryOut: () => {
         const value = this.history(key).at(-1)?.value;
         load.lookedUs = queue.nowUs;
         load.write = value?.write;
@@ -94,7 +94,7 @@ export class Origin {
   /** Applies the writes atomically. They may have been applied even if it rejects. */
   save(process: SimProcess, writes: readonly OriginWrite[]): Promise<void> {
     return this.request(process, {
-      execute: () => {
+      carryOut: () => {
         const atUs = this.#simulation.queue.nowUs;
         for (const { write, key, value } of writes) {
           const history = this.#applied.get(key) ?? [...this.history(key)];
@@ -120,7 +120,7 @@ export class Origin {
   /** Queues any request. `carryOut` runs at the moment at which it takes effect. */
   request<Result>(
     process: SimProcess,
-    request: { execute(): Result; ended(hasFailed: boolean): void },
+    request: { carryOut(): Result; ended(hasFailed: boolean): void },
   ): Promise<Result> {
     const { life } = process;
     return new Promise((resolve, reject) => {
@@ -131,7 +131,7 @@ export class Origin {
           else resolve(result.value);
         });
       };
-      const serve = (): void => this.#serve(request.execute, end);
+      const serve = (): void => this.#serve(request.carryOut, end);
       this.#waiting.add(serve);
       this.#next();
       const { timeoutMs } = this.settings;
@@ -153,7 +153,7 @@ export class Origin {
 
   /** @param done receives undefined if the request failed */
   #serve<Result>(
-    execute: () => Result,
+    carryOut: () => Result,
     done: (result: { readonly value: Result } | undefined) => void,
   ): void {
     const { latencyMs, failures, capacity, slowdown = 1 } = this.settings;
@@ -165,7 +165,7 @@ export class Origin {
     // A quarter of the failures lose the response instead of the request.
     const isDone = !hasFailed || draws.chance([1, 4]);
     this.#simulation.schedule(beforeUs, 'origin', () => {
-      const value = isDone ? { value: execute() } : undefined;
+      const value = isDone ? { value: carryOut() } : undefined;
       this.#simulation.schedule(latencyUs - beforeUs, 'origin', () => {
         this.#busy -= 1;
         done(hasFailed ? undefined : value);
