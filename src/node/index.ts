@@ -66,3 +66,4 @@ export { WarmUp, type MakeNode } from './warm-up/warm-up.ts';
 export { NODE_SETTINGS, type NodeSettings } from './settings.ts';
 export { WITNESS_RULES, type WitnessRules } from './witness/index.ts';
 export { knownNodesSchema, type KnownNodes, type KnownNodesStore } from './outage/index.ts';
+export type { FeedHandling, ProxyHandling, RemoteHandling } from './exec/proxy-handling.ts';

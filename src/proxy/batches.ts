@@ -6,15 +6,8 @@
  * command is valid and each shard can take requests. No part is sent twice.
  */
 import { hasFeature } from '../model/index.ts';
-import {
-  Arguments,
-  slotIn,
-  type Call,
-  type Command,
-  type NodeParts,
-  type Session,
-} from '../node/index.ts';
-import { encodeRequest, parseInteger, writeArrayHeader, writeBulk } from '../base/resp/index.ts';
+import { Arguments, slotIn, type Call, type NodeParts, type Session } from '../node/index.ts';
+import { encodeRequest, writeArrayHeader, writeBulk } from '../base/resp/index.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
 import { elementsOf, isError, joinBy, JoinedReply, type Join } from './joined-reply.ts';
 import type { KeySpaces } from './key-spaces.ts';
@@ -23,40 +16,13 @@ import { CHANGES, takerFor } from './request.ts';
 import type { Transaction } from './transaction-plan.ts';
 
 const ABORTED = /^EXECABORT (Transaction discarded because of: )?/;
-const TIME_OPTIONS = ['ex', 'px', 'exat', 'pxat'];
-/** In seconds or milliseconds. No node refuses a time up to this. */
-const TIME_MAX = 2 ** 52;
 
-function isTime({ bytes, starts, ends }: Arguments, index: number): boolean {
-  const time = parseInteger(bytes, starts[index], ends[index]);
-  return time > 0 && time <= TIME_MAX;
-}
-
-/** Whether it is a valid write that depends on no other. */
-export function isPlainWrite(request: Arguments, { fullName }: Command): boolean {
-  const { count } = request;
-  switch (fullName) {
-    case 'del':
-    case 'unlink':
-      return true;
-    case 'mset':
-      return count % 2 === 1;
-    case 'setex':
-    case 'psetex':
-      return isTime(request, 2);
-    case 'set':
-      if (count === 5) return TIME_OPTIONS.includes(request.word(3)) && isTime(request, 4);
-      return count === 3 || (count === 4 && request.is(3, 'keepttl'));
-    default:
-      return false;
-  }
-}
-
+/** Whether each command is a valid write that depends on no other. */
 export function isPlainBatch(transaction: Transaction): boolean {
   const request = new Arguments();
   for (let index = 0; index < transaction.count; index++) {
     transaction.seek(index);
-    if (!isPlainWrite(request.load(transaction), transaction.command)) return false;
+    if (transaction.command.spec.isBatchable?.(request.load(transaction)) !== true) return false;
   }
   return true;
 }

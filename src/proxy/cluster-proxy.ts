@@ -12,6 +12,7 @@ import {
   type Front,
   type FrontCounts,
   type NodeParts,
+  type RemoteHandling,
   type Session,
 } from '../node/index.ts';
 import { OutputBuffer, type Timer } from '../base/runtime/index.ts';
@@ -22,7 +23,7 @@ import { ERRORS } from './errors.ts';
 import { Everywhere } from './everywhere.ts';
 import { Feeds } from './feeds.ts';
 import { waitsForMap } from './first-map.ts';
-import { handlingOf, type Handling } from './handling.ts';
+import { HANDLING_RULES } from './handling.ts';
 import { APART, commonSlot, NO_KEYS, slotWithoutKeys } from './key-places.ts';
 import { KeySpaces } from './key-spaces.ts';
 import type { UpstreamLink } from './link.ts';
@@ -46,17 +47,8 @@ const LOOK_HOLDING_MS = 5;
 const LOOK_BUSY_MS = 50;
 const TIDY_US = 15_000_000;
 
-const NEEDS_NO_MAP: ReadonlySet<Handling> = new Set([
-  'here',
-  'clients',
-  'publish',
-  'unwatch',
-  'no-cluster',
-]);
-
 export class ClusterProxy implements Front {
   readonly #node: NodeParts;
-  readonly #handlings = new Map<Command, Handling>();
   readonly #spaces: KeySpaces;
   readonly #everywhere: Everywhere;
   readonly #ownLinks: OwnLinks;
@@ -171,20 +163,16 @@ export class ClusterProxy implements Front {
 
   /** Whether the command may execute before the client's earlier ones are answered. */
   #isInOrder(session: Session, command: Command): boolean {
-    switch (this.#handlingOf(command)) {
-      case 'key':
-      case 'slot':
-      case 'shards':
-      case 'script':
-        // Requests of one key space share connections, which keep their order.
+    switch (HANDLING_RULES[command.proxy].pipelines) {
+      case 'same-space':
         return session.askedSpace === this.#spaces.of(session).id;
-      case 'here':
+      case 'own-connection':
         return command.spec.group === 'connection' || command.spec.group === 'transactions';
-      case 'publish':
+      case 'after-publish':
         return session.askedSpace === PUBLISHING;
-      case 'no-cluster':
+      case 'always':
         return true;
-      default:
+      case 'never':
         return false;
     }
   }
@@ -204,61 +192,52 @@ export class ClusterProxy implements Front {
     }
   }
 
+  /** Returns true if the command is to be executed or queued locally. */
   #admits(call: Call, command: Command): boolean {
-    const handling = this.#handlingOf(command);
+    const { proxy: handling } = command;
     const { session } = call;
     const isQueued = session.transaction !== undefined && !command.isAtOnce;
-    // The first map may change the client's key space, so `MULTI` must not queue commands before
-    // it.
-    const isBegin = command.fullName === 'multi';
-    if (!this.#isInformed() && !isQueued && (isBegin || !NEEDS_NO_MAP.has(handling))) {
+    if (!this.#isInformed() && !isQueued && HANDLING_RULES[handling].needsMap) {
       if (waitsForMap(call)) return false;
-      if (isBegin) return true;
+      if (handling === 'multi') return true;
       // Otherwise the following commands would be queued too.
       if (handling === 'exec') session.endTransaction();
       call.fail(ERRORS.down);
       return false;
     }
     // Requests from another proxy are answered locally.
-    if (session.origin.kind === 'proxy') {
-      if (handling === 'scripts') this.#scripts.hear(call, command);
-      return handling !== 'scripts';
-    }
-    if (handling === 'listen') return this.#isHeard(call, command);
-    if (isQueued) return this.#transactions.mayQueue(call, command, handling);
+    if (session.origin.kind === 'proxy') return !this.#scripts.takeReport(call, handling);
+    if (handling === 'tracking' && !this.redirects.isLookedUp(call)) return false;
+    if (handling === 'subscribe' || handling === 'tracking' || handling === 'monitor')
+      return this.#feeds.isHeard(call, handling);
+    if (isQueued) return this.#transactions.mayQueue(call, command);
     if (handling === 'exec') return this.#transactions.exec(call, this.#nowUs());
     if (handling === 'unwatch') this.#ownLinks.unwatch(session);
+    if (handling === 'local' || handling === 'select' || handling === 'functions') return true;
+    if (handling === 'multi' || handling === 'unwatch') return true;
+    const isForSiblings =
+      handling === 'publish' || handling === 'clients' || handling === 'client-list';
+    if (isForSiblings && this.#proxies.siblings.length === 0) return true;
     // A command that is not queued inside a transaction reports that error itself.
-    if (this.#isHere(handling) || session.transaction !== undefined) return true;
+    if (session.transaction !== undefined) return true;
     command.calls++;
     session.lastCommand = command.fullName;
     session.timed?.replied(command);
     if (this.#node.monitors.isUsed) this.#node.monitors.executed(call, command);
-    if (handling === 'key') {
-      const slot = call.slotOf(command.keysOf(call).first);
-      if (command.fullName === 'move') this.#nears.wroteInAnyDatabase(slot, call.nowMs, session);
-      const near = this.#nears.of(session);
-      const isPlain =
-        command.fullName === 'get' && !session.isTracking && session.replyMode === 'on';
-      if (isPlain && near?.concerns(slot) === true) this.#readHot(call, command, slot, near);
-      else this.#send(call, command, slot);
-    } else {
-      this.#ask(call, command, handling);
-    }
+    if (handling === 'key' || handling === 'near-cache') this.#askKey(call, command);
+    else this.#ask(call, command, handling);
     return false;
   }
 
-  #isHere(handling: Handling): boolean {
-    if (handling === 'here' || handling === 'unwatch' || handling === 'functions') return true;
-    return (
-      (handling === 'clients' || handling === 'publish') && this.#proxies.siblings.length === 0
-    );
-  }
-
-  /** Whether the feeds that the command needs are ready. If not, the client is blocked. */
-  #isHeard(call: Call, command: Command): boolean {
-    if (command.fullName === 'client|tracking' && !this.redirects.isLookedUp(call)) return false;
-    return this.#feeds.isHeard(call, command);
+  #askKey(call: Call, command: Command): void {
+    const { session } = call;
+    const slot = call.slotOf(command.keysOf(call).first);
+    if (command.writesOtherDatabase) this.#nears.wroteInAnyDatabase(slot, call.nowMs, session);
+    const near = this.#nears.of(session);
+    const mayUseCache =
+      command.proxy === 'near-cache' && !session.isTracking && session.replyMode === 'on';
+    if (mayUseCache && near?.concerns(slot) === true) this.#readHot(call, command, slot, near);
+    else this.#send(call, command, slot);
   }
 
   /** Reads from a slot with a hot key, whose value may be in the near cache. */
@@ -281,7 +260,11 @@ export class ClusterProxy implements Front {
     }
   }
 
-  #ask(call: Call, command: Command, handling: Handling): void {
+  #ask(
+    call: Call,
+    command: Command,
+    handling: Exclude<RemoteHandling, 'key' | 'near-cache'>,
+  ): void {
     switch (handling) {
       case 'slot': {
         const slot = commonSlot(call, command);
@@ -289,7 +272,7 @@ export class ClusterProxy implements Front {
           call.failCrossSlot(ERRORS.apart, command.fullName);
           return;
         }
-        if (slot !== NO_KEYS && command.fullName === 'copy')
+        if (slot !== NO_KEYS && command.writesOtherDatabase)
           this.#nears.wroteInAnyDatabase(slot, call.nowMs, call.session);
         this.#send(call, command, slot === NO_KEYS ? 0 : slot);
         return;
@@ -300,7 +283,8 @@ export class ClusterProxy implements Front {
       case 'script':
         this.#askScript(call, command);
         return;
-      case 'own':
+      case 'blocking':
+      case 'lease':
         this.#transactions.askOnce(call, command);
         return;
       case 'watch':
@@ -324,34 +308,38 @@ export class ClusterProxy implements Front {
       case 'slowlog':
         this.#everywhere.slowLog(call, command);
         return;
-      case 'config':
-        this.#config.manage(call, command);
+      case 'config-get':
+        this.#config.get(call, command);
         return;
-      case 'scripts':
-        this.#scripts.manage(call, command);
+      case 'config-set':
+        this.#config.set(call, command);
+        return;
+      case 'config-resetstat':
+        this.#config.resetStatistics(call, command);
+        return;
+      case 'script-load':
+        this.#scripts.load(call, command);
+        return;
+      case 'script-exists':
+        this.#scripts.exists(call, command);
+        return;
+      case 'script-flush':
+        this.#scripts.flush(call, command);
         return;
       case 'clients':
+      case 'client-list':
         this.#proxies.askAboutClients(call, command);
         return;
       case 'publish':
         this.#proxies.publish(call, command);
         return;
-      case 'no-cluster':
+      case 'refused':
         call.fail(ERRORS.noCluster);
         return;
-      default:
+      case 'fan-out':
         if (command.isWrite) this.#nears.wroteAll(call.nowMs, call.session);
         this.#everywhere.askAll(call, command);
     }
-  }
-
-  #handlingOf(command: Command): Handling {
-    let handling = this.#handlings.get(command);
-    if (handling === undefined) {
-      handling = handlingOf(command);
-      this.#handlings.set(command, handling);
-    }
-    return handling;
   }
 
   /** Sends the request to the slot's primary. */

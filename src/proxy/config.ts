@@ -47,15 +47,11 @@ export class Config {
     this.#proxies = proxies;
   }
 
-  manage(call: Call, command: Command): void {
-    const { name } = command.spec;
-    if (name === 'get')
-      this.#everywhere.askAll(call, command, { isOfNodes: true, join: this.#joinGet });
-    else if (name === 'set') this.#set(call, command);
-    else this.#resetStatistics(call, command);
+  get(call: Call, command: Command): void {
+    this.#everywhere.askAll(call, command, { isOfNodes: true, join: this.#joinGet });
   }
 
-  #resetStatistics(call: Call, command: Command): void {
+  resetStatistics(call: Call, command: Command): void {
     const { session } = call;
     const request = bytesOf(call);
     answerHere(call, command);
@@ -85,7 +81,7 @@ export class Config {
   };
 
   /** Applies it at the nodes first: they validate it, and nothing changes here if they refuse. */
-  #set(call: Call, command: Command): void {
+  set(call: Call, command: Command): void {
     const { session } = call;
     if (call.count % 2 !== 0) {
       call.out.append(answerHere(call, command));

@@ -5,7 +5,7 @@
  */
 import type { MapNode } from '../model/index.ts';
 import type { Domain } from '../engine/index.ts';
-import type { Call, Command, NodeParts, Session } from '../node/index.ts';
+import type { Call, FeedHandling, NodeParts, Session } from '../node/index.ts';
 import type { Reply } from '../base/resp/index.ts';
 import { Feed } from './feed.ts';
 import type { KeySpaces } from './key-spaces.ts';
@@ -45,9 +45,9 @@ export class Feeds {
   }
 
   /** Whether the command may execute now. If not, it is blocked until its feed is connected. */
-  isHeard(call: Call, command: Command): boolean {
+  isHeard(call: Call, handling: FeedHandling): boolean {
     const { session } = call;
-    const hearing = this.#hearingFor(call, command);
+    const hearing = this.#hearingFor(call, handling);
     if (hearing === undefined) return true;
     hearing.listeners.add(session);
     // Always clear the mark, so that its next command waits for its own feed.
@@ -85,16 +85,16 @@ export class Feeds {
     }
   }
 
-  #hearingFor(call: Call, { fullName }: Command): Hearing | undefined {
-    if (fullName === 'client|tracking') {
-      return wordsOf(call, 2).includes('bcast') ? this.#changesFor(call.session) : undefined;
+  #hearingFor(call: Call, handling: FeedHandling): Hearing | undefined {
+    const { session } = call;
+    switch (handling) {
+      case 'tracking':
+        return wordsOf(call, 2).includes('bcast') ? this.#changesFor(session) : undefined;
+      case 'monitor':
+        return this.#proxies.siblings.length === 0 ? undefined : this.#commandsFor(session);
+      case 'subscribe':
+        return wordsOf(call, 1).some(mayBeOfEvents) ? this.#eventsFor(session) : undefined;
     }
-    if (fullName === 'monitor') {
-      return this.#proxies.siblings.length === 0 ? undefined : this.#commandsFor(call.session);
-    }
-    const isSubscribing = fullName === 'subscribe' || fullName === 'psubscribe';
-    if (!isSubscribing || !wordsOf(call, 1).some(mayBeOfEvents)) return undefined;
-    return this.#eventsFor(call.session);
   }
 
   #changesFor(session: Session): Hearing {

@@ -1,118 +1,47 @@
-/**
- * How a proxy handles each command. It is derived from the command table, so new commands usually
- * need no change here.
- */
-import type { Command } from '../node/index.ts';
+/** The rules for each way to handle a command, which the command's spec chooses. */
+import type { ProxyHandling } from '../node/index.ts';
 
-export type Handling =
-  /** Answered locally: the proxy has the client's connection state and channels. */
-  | 'here'
-  /** It has one key. */
-  | 'key'
-  /** One node has all keys, which must share a slot. */
-  | 'slot'
-  /** The keys may be in any shards, and the replies are merged. */
-  | 'shards'
-  /** Like `slot`, for keys that follow a key count. */
-  | 'script'
-  /** Sent to all primaries, and the replies are merged. */
-  | 'everywhere'
-  /** Answered locally, once the feed that it needs is connected. */
-  | 'listen'
-  /** It is about clients, or counts them: proxies that share a port answer together. */
-  | 'clients'
-  | 'publish'
-  | 'config'
-  /** Manages the scripts that nodes and proxies know. */
-  | 'scripts'
-  /** Answered locally, once the libraries have arrived with the map. */
-  | 'functions'
-  | 'slowlog'
-  | 'scan'
-  | 'randomkey'
-  | 'info'
-  /** About channels, whose subscribers may be anywhere. */
-  | 'channels'
-  | 'watch'
-  /** May block at the node, so it needs a dedicated connection. */
-  | 'own'
-  /** May block at all nodes. */
-  | 'wait'
-  | 'exec'
-  /** Ends the client's watches, and is then answered locally. */
-  | 'unwatch'
-  /** A cluster command, which is refused because the proxy appears standalone. */
-  | 'no-cluster';
+export interface HandlingRules {
+  /** Whether it must wait for the proxy's first shard map. */
+  readonly needsMap: boolean;
+  /**
+   * When it may start before the client's earlier requests are answered.
+   *
+   * - `same-space`, `after-publish`: if those take the same connections, which keep their order.
+   * - `own-connection`: if the command concerns only the client's connection.
+   */
+  readonly pipelines: 'always' | 'same-space' | 'after-publish' | 'own-connection' | 'never';
+  /**
+   * Whether it may be queued after `MULTI`.
+   *
+   * - `by-keys`: if its keys share a slot.
+   * - `one-slot`: if it is on all keys of a single-slot namespace, which one node has.
+   */
+  readonly queues: 'always' | 'by-keys' | 'one-slot' | 'never';
+}
 
-/** Commands whose handling does not follow from their flags and group. */
-const SPECIAL: Readonly<Record<string, Handling>> = {
-  exec: 'exec',
-  discard: 'unwatch',
-  unwatch: 'unwatch',
-  reset: 'unwatch',
-  watch: 'watch',
-  'lease.get': 'own',
-  wait: 'wait',
-  'client|tracking': 'listen',
-  subscribe: 'listen',
-  psubscribe: 'listen',
-  scan: 'scan',
-  randomkey: 'randomkey',
-  info: 'info',
-  'pubsub|channels': 'channels',
-  'pubsub|numsub': 'channels',
-  'pubsub|numpat': 'channels',
-  'pubsub|shardchannels': 'channels',
-  'pubsub|shardnumsub': 'channels',
-  ping: 'here',
-  // Internal commands between nodes, which include proxies.
-  carry: 'here',
-  'carry.again': 'here',
-  deliver: 'here',
-  clusterscan: 'no-cluster',
-  lolwut: 'here',
-  swapdb: 'here',
-  'config|get': 'config',
-  'config|set': 'config',
-  'config|resetstat': 'config',
-  'slowlog|get': 'slowlog',
-  'client|list': 'clients',
-  'client|kill': 'clients',
-  'client|pause': 'clients',
-  'client|unpause': 'clients',
-  monitor: 'listen',
+const LOCAL: HandlingRules = { needsMap: false, pipelines: 'own-connection', queues: 'always' };
+const LOCAL_BARRIER: HandlingRules = { needsMap: false, pipelines: 'never', queues: 'always' };
+const LOCAL_WITH_MAP: HandlingRules = { needsMap: true, pipelines: 'never', queues: 'always' };
+const SHARED: HandlingRules = { needsMap: true, pipelines: 'same-space', queues: 'by-keys' };
+const DEDICATED: HandlingRules = { needsMap: true, pipelines: 'never', queues: 'by-keys' };
+const FAN_OUT: HandlingRules = { needsMap: true, pipelines: 'never', queues: 'one-slot' };
+
+export const HANDLING_RULES: Readonly<Record<ProxyHandling, HandlingRules>> = {
+  ...{ local: LOCAL, select: LOCAL, functions: LOCAL_WITH_MAP },
+  ...{ subscribe: LOCAL_WITH_MAP, tracking: LOCAL_WITH_MAP, monitor: LOCAL_WITH_MAP },
+  // The first map may change the client's key space, so nothing may be queued before it.
+  multi: { ...LOCAL, needsMap: true },
+  ...{ exec: LOCAL_WITH_MAP, watch: DEDICATED, unwatch: LOCAL_BARRIER },
+  ...{ key: SHARED, slot: SHARED, 'near-cache': SHARED, shards: SHARED, script: SHARED },
+  ...{ blocking: DEDICATED, lease: DEDICATED },
+  ...{ 'fan-out': FAN_OUT, wait: FAN_OUT, randomkey: FAN_OUT, info: FAN_OUT },
+  ...{ slowlog: FAN_OUT, channels: FAN_OUT },
+  ...{ 'config-get': FAN_OUT, 'config-set': FAN_OUT, 'config-resetstat': FAN_OUT },
+  ...{ 'script-load': FAN_OUT, 'script-exists': FAN_OUT, 'script-flush': FAN_OUT },
+  // A node would not understand the proxy's cursor.
+  scan: { ...FAN_OUT, queues: 'never' },
+  publish: { ...LOCAL, pipelines: 'after-publish' },
+  ...{ clients: LOCAL_BARRIER, 'client-list': LOCAL_BARRIER },
+  refused: { needsMap: false, pipelines: 'always', queues: 'one-slot' },
 };
-
-/** Commands whose replies from several nodes cannot be merged. */
-const isOfOneNode = ({ spec: { tips = [], isAtOnce } }: Command): boolean =>
-  isAtOnce === true || tips.includes('response_policy:special');
-
-export function handlingOf(command: Command): Handling {
-  const { fullName, spec, isOfChannels } = command;
-  const special = SPECIAL[fullName];
-  if (special !== undefined) return special;
-  if (spec.flags.includes('blocking')) return 'own';
-  if (fullName.startsWith('function|')) return 'functions';
-  if (spec.group === 'cluster') return 'no-cluster';
-  if (command.writesOrPublishes && !command.isWrite) return 'publish';
-  if (isOfChannels) return 'here';
-  if (command.isScript) return 'script';
-  const policies = spec.tips ?? [];
-  if (command.hasKeys) {
-    if (canBeSplit(command)) return 'shards';
-    return command.hasOneKey ? 'key' : 'slot';
-  }
-  const isOfAll = policies.some((tip) => /^request_policy:all_(?:shards|nodes)$/.test(tip));
-  if (!isOfAll || isOfOneNode(command)) return 'here';
-  return spec.group === 'scripting' ? 'scripts' : 'everywhere';
-}
-
-/**
- * Whether the command can be split by shard: its arguments are only keys, or keys and values, and
- * no part depends on another.
- */
-function canBeSplit({ spec: { keys = [], tips = [] } }: Command): boolean {
-  const isOnKeysAlone = keys.length === 1 && keys[0].first === 1 && keys[0].last === -1;
-  const isOneStep = tips.includes('response_policy:agg_min');
-  return isOnKeysAlone && tips.includes('request_policy:multi_shard') && !isOneStep;
-}

@@ -11,7 +11,8 @@
  * - While a shard has no primary, its requests are queued, with limits on time and size.
  * - A write that may have executed is never retried.
  *
- * Start with `cluster-proxy.ts`, `handling.ts` (how each command is handled) and `key-space.ts`.
+ * Start with `cluster-proxy.ts`, which dispatches on the `proxy` field of each command's spec, and
+ * `key-space.ts`.
  */
 import type { MakeFront } from '../node/index.ts';
 import { ClusterProxy } from './cluster-proxy.ts';

@@ -81,7 +81,7 @@ export class OtherProxies {
       const out = new OutputBuffer(256);
       if (replies.length === 0) out.append(own);
       else if (integerIn(replies[0]) !== undefined) writeInteger(out, sumOf(replies));
-      else if (command.spec.name !== 'list') out.append(replies[0]);
+      else if (command.proxy !== 'client-list') out.append(replies[0]);
       else writeVerbatim(out, 'txt', replies.map(textOf).join(''), version);
       give(client, out.view());
     });

@@ -2,7 +2,7 @@
  * Scripts at a proxy: one that it has seen can be called by its digest, whichever node has the
  * keys.
  */
-import type { Arguments, Call, Command, Session } from '../node/index.ts';
+import type { Arguments, Call, Command, ProxyHandling, Session } from '../node/index.ts';
 import { writeArrayHeader, writeInteger } from '../base/resp/index.ts';
 import type { Everywhere } from './everywhere.ts';
 import { elementsOf, integerIn, type Join } from './joined-reply.ts';
@@ -27,8 +27,9 @@ export class Scripts {
    * known.
    */
   neededFor(session: Session, request: Arguments, command: Command): Script[] {
-    if (command.fullName.startsWith('fcall')) return [];
-    if (command.fullName.startsWith('evalsha')) {
+    const subject = command.spec.counted?.subject;
+    if (subject === 'function') return [];
+    if (subject === 'sha1') {
       const script = this.#texts.find(tenantOf(session), request.text(1));
       return script === undefined ? [] : [script];
     }
@@ -37,38 +38,37 @@ export class Scripts {
     return [];
   }
 
-  /** `SCRIPT LOAD`, `EXISTS`, `FLUSH` and `KILL`. */
-  manage(call: Call, command: Command): void {
+  load(call: Call, command: Command): void {
     const { session } = call;
-    const { name } = command.spec;
-    if (name === 'load') {
-      const text = call.copy(2);
-      const onSuccess = (done: () => void): void => {
-        this.#learn(session, text);
-        done();
-      };
-      this.#everywhere.askAll(call, command, { onSuccess });
-    } else if (name === 'flush') {
-      const request = bytesOf(call);
-      const onSuccess = (done: () => void): void => {
-        this.#texts.forget(tenantOf(session));
-        this.#proxies.ask(session, this.#proxies.all, request, () => done());
-      };
-      this.#everywhere.askAll(call, command, { onSuccess });
-    } else {
-      this.#everywhere.askAll(
-        call,
-        command,
-        name === 'exists' ? { join: this.#joinExists(call) } : {},
-      );
-    }
+    const text = call.copy(2);
+    const onSuccess = (done: () => void): void => {
+      this.#learn(session, text);
+      done();
+    };
+    this.#everywhere.askAll(call, command, { onSuccess });
   }
 
-  /** Another proxy reports a script that its client has sent, or a flush. */
-  hear(call: Call, { spec: { name } }: Command): void {
-    if (name === 'load') this.#texts.add(tenantOf(call.session), call.copy(2));
-    if (name === 'flush') this.#texts.forget(tenantOf(call.session));
+  flush(call: Call, command: Command): void {
+    const { session } = call;
+    const request = bytesOf(call);
+    const onSuccess = (done: () => void): void => {
+      this.#texts.forget(tenantOf(session));
+      this.#proxies.ask(session, this.#proxies.all, request, () => done());
+    };
+    this.#everywhere.askAll(call, command, { onSuccess });
+  }
+
+  exists(call: Call, command: Command): void {
+    this.#everywhere.askAll(call, command, { join: this.#joinExists(call) });
+  }
+
+  /** Answers another proxy's report of a script or a flush. Returns false for other requests. */
+  takeReport(call: Call, handling: ProxyHandling): boolean {
+    if (handling === 'script-load') this.#texts.add(tenantOf(call.session), call.copy(2));
+    else if (handling === 'script-flush') this.#texts.forget(tenantOf(call.session));
+    else return false;
     call.ok();
+    return true;
   }
 
   #learn(session: Session, text: Uint8Array): void {

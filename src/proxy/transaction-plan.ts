@@ -35,10 +35,10 @@ export interface TransactionPlan {
 export function connectionCommandIn(transaction: Transaction): string | undefined {
   for (let index = 0; index < transaction.count && !transaction.isOnKeys; index++) {
     transaction.seek(index);
-    const { fullName, isStateless, hasKeys, isOfChannels } = transaction.command;
+    const { fullName, proxy, isStateless, hasKeys, isOfChannels } = transaction.command;
     // Nothing blocks in a transaction, and `EXEC` ends all watches.
-    const isHarmless = isStateless || (hasKeys && !isOfChannels) || fullName === 'unwatch';
-    if (!isHarmless && fullName !== 'select') return fullName;
+    const isHarmless = isStateless || (hasKeys && !isOfChannels) || proxy === 'unwatch';
+    if (!isHarmless && proxy !== 'select') return fullName;
   }
   return undefined;
 }
@@ -70,13 +70,13 @@ export function planOf(
     transaction.seek(index);
     const { command } = transaction;
     writeRequest(out, request.load(transaction));
-    asksForLease ||= command.fullName === 'lease.get';
+    asksForLease ||= command.proxy === 'lease';
     if (isTracked) tracked.push(trackedKeys(request, command));
     if (command.isScript) {
       scripts.push(...known.neededFor(session, request, command));
-    } else if (command.fullName === 'select') {
+    } else if (command.proxy === 'select') {
       selections.push({ index, database: Number(request.text(1)) });
-    } else if (command.writesOrPublishes && !command.isWrite) {
+    } else if (command.proxy === 'publish') {
       const channel = request.bytes.slice(request.starts[1], request.ends[1]);
       publications.push({ index, isOfShard: command.isOfChannels, channel });
     }

@@ -12,7 +12,7 @@ import {
   writeNullArray,
 } from '../base/resp/index.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
-import { Batches, isPlainBatch, isPlainWrite } from './batches.ts';
+import { Batches, isPlainBatch } from './batches.ts';
 import {
   invalidateOnReply,
   takerWith,
@@ -21,7 +21,7 @@ import {
   type ReplyWork,
 } from './client-reply.ts';
 import { ERRORS } from './errors.ts';
-import type { Handling } from './handling.ts';
+import { HANDLING_RULES } from './handling.ts';
 import { elementsOf, integerIn, isError } from './joined-reply.ts';
 import { APART, commonSlot, NO_KEYS, slotWithoutKeys } from './key-places.ts';
 import type { KeySpaces } from './key-spaces.ts';
@@ -60,19 +60,11 @@ export class Transactions {
   }
 
   /** Whether a command may be queued. If not, it is answered with an error. */
-  mayQueue(call: Call, command: Command, handling: Handling): boolean {
-    switch (handling) {
-      case 'here':
-      case 'functions':
-      case 'clients':
-      case 'publish':
-      case 'unwatch':
+  mayQueue(call: Call, command: Command): boolean {
+    switch (HANDLING_RULES[command.proxy].queues) {
+      case 'always':
         return true;
-      case 'key':
-      case 'slot':
-      case 'shards':
-      case 'own':
-      case 'script': {
+      case 'by-keys': {
         // Blocking commands do not block inside a transaction.
         const slot = commonSlot(call, command);
         if (slot === NO_KEYS) return true;
@@ -80,13 +72,10 @@ export class Transactions {
         call.slot = slot;
         return true;
       }
-      default:
-        // In a single-slot namespace, commands on all keys go to one node.
-        if (call.domain.slot >= 0 && command.isOnAllKeys && handling !== 'scan') return true;
-        call.fail(
-          `ERR ${command.fullName} is not allowed in a transaction through a proxy: it runs on several nodes`,
-        );
-        return false;
+      case 'one-slot':
+        return (call.domain.slot >= 0 && command.isOnAllKeys) || refuseToQueue(call, command);
+      case 'never':
+        return refuseToQueue(call, command);
     }
   }
 
@@ -94,7 +83,8 @@ export class Transactions {
   #mayQueueApart(call: Call, command: Command): boolean {
     const { session } = call;
     const { transaction } = session;
-    const isBatch = isPlainWrite(call, command) && this.#host.ownLinks.of(session) === undefined;
+    const isBatch =
+      command.spec.isBatchable?.(call) === true && this.#host.ownLinks.of(session) === undefined;
     if (transaction === undefined || !isBatch || !this.batches.areSplitFor(session)) {
       call.failCrossSlot(isBatch ? ERRORS.batchApart : ERRORS.apart, command.fullName, isBatch);
       return false;
@@ -290,4 +280,11 @@ export class Transactions {
     });
     if (!isAsked) askFor(bytesOf(call), taker);
   }
+}
+
+function refuseToQueue(call: Call, { fullName }: Command): false {
+  call.fail(
+    `ERR ${fullName} is not allowed in a transaction through a proxy: it runs on several nodes`,
+  );
+  return false;
 }

@@ -15,6 +15,7 @@ import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { replyTooLong } from '../exec/errors.ts';
 import type { AtomicExecution } from '../exec/atomic-execution.ts';
+import type { KeyLocks } from '../exec/key-locks.ts';
 import type { Pause } from '../connection/pause.ts';
 import type { Front } from '../front.ts';
 import type { Tracking } from '../notifications/tracking.ts';
@@ -23,6 +24,9 @@ import type { Way } from './ways.ts';
 
 export interface AdmissionHost {
   readonly pause: Pick<Pause, 'isOn' | 'blocks'>;
+  readonly longCommands: {
+    readonly stores: { readonly locks: Pick<KeyLocks, 'isUsed' | 'blocks'> };
+  };
   readonly tracking: Pick<Tracking, 'remember'>;
   readonly atomic: Pick<AtomicExecution, 'exceeded' | 'memory'>;
   readonly clientMemory: { readonly replyBytesMax: number };
@@ -42,7 +46,7 @@ export class Admission {
   /** Whether this node executes the command now, or queues it after `MULTI`. */
   admit(call: Call, command: Command, way: Way): boolean {
     const { session } = call;
-    const { cluster, front, pause, atomic } = this.#node;
+    const { cluster, front, atomic } = this.#node;
     if (!session.isFree) {
       if (!isIdentified(call, command)) return false;
       if (cluster?.auth.hasPlace(call, command) === false) return false;
@@ -52,7 +56,7 @@ export class Admission {
     if (command.isAdmin && !mayAdminister(call, command, way)) return false;
     const { namespace } = session;
     if (cluster === undefined || namespace === undefined) {
-      if (pause.isOn && !way.isAtomic && pause.blocks(call, command)) return false;
+      if (!way.isAtomic && this.#isBlocked(call, command)) return false;
       if (command.changesKeys && !atomic.memory.admits(call, command)) return false;
       return true;
     }
@@ -60,7 +64,7 @@ export class Admission {
     const { tenant, rules } = namespace;
     const isGuarded = rules !== undefined;
     if (isGuarded && way.isNew && !limits.allowsTraffic(call, command, rules)) return false;
-    if (pause.isOn && !way.isAtomic && pause.blocks(call, command)) return false;
+    if (!way.isAtomic && this.#isBlocked(call, command)) return false;
     if (way.isRouted && !(front?.isTurnOf(call, command) ?? router.isHere(call, command)))
       return false;
     if (isGuarded && !limits.allowsRequest(call, command, rules, way)) return false;
@@ -85,6 +89,15 @@ export class Admission {
     if (command.isRead) this.#limitReply(call, replyStart);
     if (call.session.isTracking) this.#node.tracking.remember(call, command);
     if (call.failed) countFailure(call, command);
+  }
+
+  /** Blocks the client if `CLIENT PAUSE` or a key lock applies to the command. */
+  #isBlocked(call: Call, command: Command): boolean {
+    const { pause, longCommands } = this.#node;
+    const { locks } = longCommands.stores;
+    return (
+      (pause.isOn && pause.blocks(call, command)) || (locks.isUsed && locks.blocks(call, command))
+    );
   }
 
   /** An error in place of a reply for which the client would be disconnected. */

@@ -10,7 +10,7 @@ export function refuse(call: Call, command: Command, text: string): false {
 
 /** The same; a refused `EXEC` discards its transaction, and says so as Redis does. */
 export function reject(call: Call, command: Command, text: string): false {
-  if (command.fullName !== 'exec') return refuse(call, command, text);
+  if (!command.isExec) return refuse(call, command, text);
   call.session.endTransaction();
   const cause = text.replace(/^ERR /, '');
   return refuse(call, command, `EXECABORT Transaction discarded because of: ${cause}`);

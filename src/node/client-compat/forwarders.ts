@@ -57,8 +57,7 @@ interface ForwardedRequest extends RequestArguments {
   readonly command: Command;
 }
 
-/** `EVALSHA` and `EVALSHA_RO`. */
-const BY_DIGEST = 'evalsha';
+const isByDigest = ({ spec }: Command): boolean => spec.counted?.subject === 'sha1';
 
 export interface ForwarderHost {
   /** The monotonic time of the current batch. */
@@ -174,7 +173,7 @@ export class Forwarders {
   /** `EVALSHA` arrives at the other node as `EVAL`, so `denied-commands` is applied to it here. */
   #isAllowed(call: Call, command: Command): boolean {
     const rules = call.session.namespace?.rules;
-    if (rules === undefined || !command.fullName.startsWith(BY_DIGEST)) return true;
+    if (rules === undefined || !isByDigest(command)) return true;
     return this.#host.limits.allowsRequest(call, command, rules, WAYS.resumed);
   }
 
@@ -278,13 +277,13 @@ export class Forwarders {
   /** Sends `EVALSHA` as `EVAL`, since the other node may not have the script. */
   #writeRequest(out: OutputBuffer, session: Session, request: ForwardedRequest): void {
     const { command, argumentBytes, starts, ends, argumentCount } = request;
-    const body = command.fullName.startsWith(BY_DIGEST)
+    const body = isByDigest(command)
       ? this.#scripts.find(session, argumentBytes, starts[1], ends[1])?.body
       : undefined;
     writeArrayHeader(out, argumentCount);
     let index = 0;
     if (body !== undefined) {
-      writeBulkText(out, command.fullName.replace(BY_DIGEST, 'eval'));
+      writeBulkText(out, command.fullName.replace('evalsha', 'eval'));
       writeBulk(out, body, 0, body.length);
       index = 2;
     }

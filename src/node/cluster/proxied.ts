@@ -14,22 +14,16 @@ export const CARRY_DETACH = 'carry.detach';
 export const CARRY_INVALIDATE = 'carry.invalidate';
 export const CARRY_LISTENERS = 'carry.listeners';
 
-/** Commands that a proxy sends itself, to implement other commands of its clients. */
-const OWN_COMMANDS: ReadonlySet<string> = new Set([
-  ...['dbsize', 'clusterscan', 'xrevrange', 'script|load', 'client|tracking'],
-  ...['multi', 'exec', 'unwatch', CARRY_DETACH, CARRY_INVALIDATE, CARRY_LISTENERS],
-]);
-
 /**
- * Whether a request from a proxy is exempt from the user's ACL rules. If a client sent one of these
- * commands, the proxy has already checked it. Keys that the user may not see stay hidden.
+ * Whether a request from a proxy is exempt from the user's ACL rules. If a client sent the
+ * command, the proxy has already checked it. Keys that the user may not see stay hidden.
  */
 export function isProxysOwn(
   { origin, transaction }: Session,
-  { fullName, isAtOnce }: Command,
+  { spec, isAtOnce }: Command,
 ): boolean {
   const isQueued = transaction !== undefined && !isAtOnce;
-  return origin.kind === 'proxy' && !isQueued && OWN_COMMANDS.has(fullName);
+  return origin.kind === 'proxy' && !isQueued && spec.isSentByProxy === true;
 }
 
 /** The shard is being handed over, or just was. */

@@ -58,6 +58,7 @@ function saving(name: string, arity: number, syntax: string, since: string): Nod
     since,
     syntax,
     ...(name === 'save' ? { notInTransaction: ERRORS.notInTransaction } : {}),
+    proxy: 'local',
     run: (call) => call.fail(NOTHING_TO_SAVE),
   };
 }
@@ -73,6 +74,7 @@ function following(name: string, since: string): NodeCommand {
     summary: 'Accepts only NO ONE, which has no effect: the meta peers assign replicas.',
     since,
     syntax: 'host port',
+    proxy: 'local',
     run: replicaOf,
   };
 }
@@ -93,6 +95,7 @@ export const ABSENT_COMMANDS: readonly NodeCommand[] = [
       "Returns the node's start time in Unix seconds, because nothing is saved while it runs.",
     since: '1.0.0',
     syntax: '',
+    proxy: 'local',
     run: lastSave,
   },
   saving('save', 1, '', '1.0.0'),
@@ -110,6 +113,7 @@ export const ABSENT_COMMANDS: readonly NodeCommand[] = [
       'Returns immediately, because there is no append-only file. Use WAIT to wait for replicas.',
     since: '7.2.0',
     syntax: 'numlocal numreplicas timeout',
+    proxy: 'fan-out',
     run: waitAof,
   },
   following('replicaof', '5.0.0'),
@@ -122,6 +126,7 @@ export const ABSENT_COMMANDS: readonly NodeCommand[] = [
     summary: 'Returns the Redis version that the node is compatible with.',
     since: '5.0.0',
     syntax: '[VERSION version]',
+    proxy: 'local',
     run: ({ out, version }) => writeVerbatim(out, 'txt', `Redis ver. ${REDIS_VERSION}\n`, version),
   },
   container({ name: 'module', group, summary: 'Module commands.', since: '4.0.0' }, [
@@ -132,6 +137,7 @@ export const ABSENT_COMMANDS: readonly NodeCommand[] = [
       summary: 'Returns an empty list: modules are not supported.',
       since: '4.0.0',
       syntax: '',
+      proxy: 'local',
       run: replyNone,
     }),
   ]),

@@ -242,6 +242,7 @@ const sub = subcommandsWith({
   since: '6.0.0',
   complexity: 'O(1)',
   group,
+  proxy: 'local',
 });
 
 const admin = ['admin', 'noscript', 'loading', 'stale'] as const;
@@ -310,6 +311,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: "Returns the recent ACL denials and failed logins of this connection's tenant.",
     syntax: '[<count | RESET>]',
     complexity: 'O(N) with N entries',
+    needsAllKeys: true,
     run: log,
   }),
   ...(['setuser', 'deluser'] as const).map((name) =>

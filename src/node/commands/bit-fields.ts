@@ -199,6 +199,7 @@ export const BIT_FIELD_COMMANDS: readonly NodeCommand[] = [
       '<SET encoding offset value | INCRBY encoding offset increment> ' +
       '[GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] ' +
       '<SET encoding offset value | INCRBY encoding offset increment> ...]]',
+    event: 'setbit',
     run: bitfield,
   },
   {

@@ -3,6 +3,7 @@ import { writeInteger } from '../../base/resp/index.ts';
 import { copyBytes, giveBytes, POOLED_BYTES_MIN, takeAtLeast } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
+import { combinedSize } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { WorkInSteps } from '../exec/work-in-steps.ts';
 import { bitKernels, BLOCK_BYTES } from './bit-kernels.ts';
@@ -139,6 +140,7 @@ export const BIT_OPERATION_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N the length of the longest value',
     syntax: '<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]',
     maySlow: true,
+    extraBytesOf: (call) => combinedSize(call, 'max', 3),
     run: bitop,
   },
 ];

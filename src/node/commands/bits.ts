@@ -3,6 +3,7 @@ import { REPLIES, writeEncoded, writeInteger } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { parseInteger } from '../exec/numbers.ts';
+import { extensionTo, numberAt } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { countOnes, onesIn, skipBytes } from './bit-scans.ts';
 
@@ -223,6 +224,8 @@ export const BIT_COMMANDS: readonly NodeCommand[] = [
     since: '2.2.0',
     complexity: 'O(1), or O(N) amortized with N the bytes by which the value grows',
     syntax: 'key offset value',
+    event: 'setbit',
+    extraBytesOf: (call, bytesMax) => extensionTo(call, numberAt(call, 2) / 8, bytesMax),
     run: setbit,
   },
   {

@@ -156,6 +156,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Returns the id of this connection.',
     syntax: '',
     since: '5.0.0',
+    proxy: 'local',
     run: (call) => writeInteger(call.out, call.session.id),
   }),
   sub({
@@ -164,6 +165,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Names this connection.',
     syntax: 'connection-name',
     since: '2.6.9',
+    proxy: 'local',
     run: setName,
   }),
   sub({
@@ -172,6 +174,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Returns the name of this connection.',
     syntax: '',
     since: '2.6.9',
+    proxy: 'local',
     run: getName,
   }),
   sub({
@@ -180,6 +183,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Says which client library this is.',
     syntax: '<LIB-NAME libname | LIB-VER libver>',
     since: '7.2.0',
+    proxy: 'local',
     run: setInfo,
   }),
   sub({
@@ -189,6 +193,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Describes this connection.',
     syntax: '',
     since: '6.2.0',
+    proxy: 'local',
     run: info,
   }),
   sub({
@@ -200,6 +205,8 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     since: '2.4.0',
     flags: ['admin', ...connectionFlags],
     complexity: 'O(N) with N connections',
+    proxy: 'client-list',
+    needsAllKeys: true,
     run: list,
   }),
   sub({
@@ -212,6 +219,8 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     since: '2.4.0',
     flags: ['admin', ...connectionFlags],
     complexity: 'O(N) with N connections',
+    proxy: 'clients',
+    needsAllKeys: true,
     run: kill,
   }),
   sub({
@@ -221,6 +230,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     syntax: '<ON | OFF>',
     since: '7.0.0',
     flags: ['admin', ...connectionFlags],
+    proxy: 'local',
     run: (call) => onOff(call, (isOn) => (call.session.noEvict = isOn)),
   }),
   sub({
@@ -229,6 +239,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: "Stops this connection's reads from updating the access time and frequency of keys.",
     syntax: '<ON | OFF>',
     since: '7.2.0',
+    proxy: 'local',
     run: (call) => onOff(call, (isOn) => (call.session.noTouch = isOn)),
   }),
   sub({
@@ -237,6 +248,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Silences replies.',
     syntax: '<ON | OFF | SKIP>',
     since: '3.2.0',
+    proxy: 'local',
     run: reply,
   }),
   sub({
@@ -246,6 +258,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     syntax: 'timeout [WRITE | ALL]',
     since: '3.0.0',
     flags: ['admin', ...connectionFlags],
+    proxy: 'clients',
     run: pause,
   }),
   sub({
@@ -256,6 +269,8 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     since: '6.2.0',
     flags: ['admin', ...connectionFlags],
     complexity: 'O(N) with N connections',
+    proxy: 'clients',
+    ignoresPause: true,
     run: unpause,
   }),
   sub({
@@ -265,6 +280,8 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     syntax: 'client-id [TIMEOUT | ERROR]',
     since: '5.0.0',
     flags: ['admin', ...connectionFlags],
+    proxy: 'local',
+    needsAllKeys: true,
     run: unblock,
   }),
   sub({
@@ -275,6 +292,8 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
       '<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] ' +
       '[OPTOUT] [NOLOOP]',
     since: '6.0.0',
+    proxy: 'tracking',
+    isSentByProxy: true,
     run: tracking,
   }),
   sub({
@@ -283,6 +302,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Sets whether the keys of the next command are tracked.',
     syntax: '<YES | NO>',
     since: '6.0.0',
+    proxy: 'local',
     run: caching,
   }),
   sub({
@@ -291,6 +311,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Describes the tracking of this connection.',
     syntax: '',
     since: '6.2.0',
+    proxy: 'local',
     run: trackingInfo,
   }),
   sub({
@@ -300,6 +321,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
       'Returns the id of the client that receives invalidations: 0 for this one, -1 for none.',
     syntax: '',
     since: '6.0.0',
+    proxy: 'local',
     run: getRedirect,
   }),
 ];

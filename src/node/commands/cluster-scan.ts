@@ -134,6 +134,9 @@ export const CLUSTER_SCAN_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(1) per call, O(N) for all N keys of each shard',
     syntax: 'cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]',
     maySlow: true,
+    proxy: 'refused',
+    needsAllKeys: false,
+    isSentByProxy: true,
     run: scanCluster,
   },
 ];

@@ -235,7 +235,7 @@ function replicas(call: Call, node: NodeParts): void {
   for (const line of lines) writeBulkText(call.out, line);
 }
 
-const sub = subcommandsWith({ flags: ['stale'], complexity: 'O(1)', group });
+const sub = subcommandsWith({ flags: ['stale'], complexity: 'O(1)', group, proxy: 'refused' });
 
 const varies = ['nondeterministic_output'];
 
@@ -307,6 +307,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     syntax: 'slot',
     since: '3.0.0',
     complexity: 'O(N) with N keys in the node, without blocking other clients',
+    needsAllKeys: false,
     run: countKeysInSlot,
   }),
   sub({
@@ -317,6 +318,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     syntax: 'slot count',
     since: '3.0.0',
     complexity: 'O(N) with N keys in the node, without blocking other clients',
+    needsAllKeys: false,
     run: getKeysInSlot,
   }),
   sub({
@@ -361,6 +363,8 @@ function mode(name: string, summary: string, readonlyMode: boolean | undefined):
     since: '3.0.0',
     complexity: 'O(1)',
     syntax: '',
+    proxy: 'refused',
+    isOfConnection: true,
     run: (call) => {
       if (readonlyMode !== undefined) {
         call.session.readonlyMode = readonlyMode;
@@ -417,6 +421,7 @@ export const CLUSTER_COMMANDS: readonly NodeCommand[] = [
     since: '7.2.0',
     complexity: 'O(1)',
     syntax: 'boot-id namespace protocol [PROXY] [USER username]',
+    proxy: 'local',
     run: carry,
   },
   {
@@ -428,12 +433,17 @@ export const CLUSTER_COMMANDS: readonly NodeCommand[] = [
     summary: 'For proxies: marks the start of the resent requests that a shard had rejected.',
     complexity: 'O(1)',
     syntax: 'shard',
+    proxy: 'local',
+    isAlwaysAllowed: true,
     run: (call) => {
       call.session.sentBack?.delete(call.integer(1));
       call.ok();
     },
   },
-  container({ name: 'cluster', group, summary: 'Cluster commands.', since: '3.0.0' }, SUBCOMMANDS),
+  container(
+    { name: 'cluster', group, summary: 'Cluster commands.', since: '3.0.0', proxy: 'refused' },
+    SUBCOMMANDS,
+  ),
   mode('readonly', 'Allows this connection to read from replicas.', true),
   {
     name: 'readonly.within',
@@ -444,6 +454,7 @@ export const CLUSTER_COMMANDS: readonly NodeCommand[] = [
     summary: 'Like READONLY, with a limit on replica lag.',
     complexity: 'O(1)',
     syntax: 'milliseconds',
+    proxy: 'refused',
     run: readonlyWithin,
   },
   mode('readwrite', 'Ends READONLY.', false),

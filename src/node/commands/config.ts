@@ -105,6 +105,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Returns the parameters whose names match.',
     syntax: 'parameter [parameter ...]',
     complexity: 'O(N) with N parameters',
+    proxy: 'config-get',
     run: get,
   }),
   sub({
@@ -114,6 +115,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Sets parameters atomically.',
     syntax: 'parameter value [parameter value ...]',
     complexity: 'O(N) with N parameters; changing the policy takes 0.1 us a key',
+    proxy: 'config-set',
     run: set,
   }),
   sub({
@@ -122,6 +124,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Resets the counters that INFO shows.',
     syntax: '',
     complexity: 'O(1)',
+    proxy: 'config-resetstat',
     run: resetStat,
   }),
   sub({
@@ -130,6 +133,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Not supported: the node never writes its configuration file.',
     syntax: '',
     complexity: 'O(1)',
+    proxy: 'local',
     run: rewrite,
   }),
 ];

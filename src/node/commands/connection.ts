@@ -50,6 +50,8 @@ export const CONNECTION_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(1)',
     syntax: '[message]',
     isForSubscribers: true,
+    proxy: 'local',
+    isOperation: true,
     run: ping,
   },
   {
@@ -62,6 +64,8 @@ export const CONNECTION_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(1)',
     syntax: 'message',
+    proxy: 'local',
+    isOperation: true,
     run: echo,
   },
   {
@@ -73,6 +77,8 @@ export const CONNECTION_COMMANDS: readonly NodeCommand[] = [
     summary: 'Returns whether this server is serving its shards, and whether it has a meta leader.',
     complexity: 'O(N) with N shards',
     syntax: '',
+    proxy: 'local',
+    isAlwaysAllowed: true,
     run: (call, node) => writeBulkText(call.out, formatHealth(healthOf(node))),
   },
   {
@@ -86,6 +92,8 @@ export const CONNECTION_COMMANDS: readonly NodeCommand[] = [
     syntax: '',
     isAtOnce: true,
     isForSubscribers: true,
+    proxy: 'local',
+    isAlwaysAllowed: true,
     run: quit,
   },
 ];

@@ -1,10 +1,14 @@
 /** Commands that are a family of subcommands, such as `CLIENT`. */
 import { writeArrayHeader, writeSimpleString } from '../../base/resp/index.ts';
-import type { NodeCommand } from '../node-parts.ts';
+import type { CommandFields, Proxied } from '../exec/command-spec.ts';
+import type { NodeCommand, NodeParts } from '../node-parts.ts';
+
+type Fields = CommandFields<NodeParts>;
+type Container = Pick<Fields, 'name' | 'group' | 'summary' | 'since'> & Partial<Fields>;
 
 /** Generates a container's `HELP` from its subcommands. */
 function helpCommand(
-  { name, group, categories }: Pick<NodeCommand, 'name' | 'group' | 'categories'>,
+  { name, group, categories, proxy = 'local', needsAllKeys = false }: Container,
   subcommands: readonly NodeCommand[],
 ): NodeCommand {
   const title = name.toUpperCase();
@@ -26,6 +30,8 @@ function helpCommand(
     since: '5.0.0',
     complexity: 'O(1)',
     syntax: '',
+    proxy,
+    needsAllKeys,
     ...(categories === undefined ? {} : { categories }),
     run: (call) => {
       writeArrayHeader(call.out, lines.length);
@@ -35,28 +41,29 @@ function helpCommand(
 }
 
 type WithDefault = 'flags' | 'complexity';
+type Defaults = Pick<Fields, WithDefault | 'group'> & Partial<Fields>;
 
 /** A subcommand's own fields; the rest come from its container's defaults. */
-type SubcommandSpec = Omit<NodeCommand, WithDefault | 'group'> &
-  Partial<Pick<NodeCommand, WithDefault>>;
+type Subcommand = Omit<Fields, WithDefault | 'group'> & Partial<Pick<Fields, WithDefault>>;
 
-/** Returns a function that fills in the defaults shared by a container's subcommands. */
-export function subcommandsWith(
-  common: Pick<NodeCommand, WithDefault | 'group'> & Partial<NodeCommand>,
-): (spec: SubcommandSpec) => NodeCommand {
+/**
+ * Returns a function that fills in the defaults shared by a container's subcommands. Either the
+ * defaults or each subcommand must say how a proxy handles it.
+ */
+export function subcommandsWith(common: Defaults & Proxied): (spec: Subcommand) => NodeCommand;
+export function subcommandsWith(common: Defaults): (spec: Subcommand & Proxied) => NodeCommand;
+export function subcommandsWith(common: Defaults): (spec: Subcommand & Proxied) => NodeCommand {
   return (spec) => ({ ...common, ...spec });
 }
 
 /** Builds a command that dispatches to its subcommands, and adds `HELP`. */
-export function container(
-  spec: Pick<NodeCommand, 'name' | 'group' | 'summary' | 'since'> & Partial<NodeCommand>,
-  subcommands: readonly NodeCommand[],
-): NodeCommand {
+export function container(spec: Container, subcommands: readonly NodeCommand[]): NodeCommand {
   return {
     arity: -2,
     flags: [],
     complexity: 'Depends on the subcommand.',
     syntax: '',
+    proxy: 'local',
     ...spec,
     subcommands: [...subcommands, helpCommand(spec, subcommands)],
   };

@@ -136,6 +136,7 @@ export const COUNTER_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(1)',
     syntax: 'key',
+    event: 'incrby',
     run: (call) => addSmall(call, 1),
   },
   {
@@ -149,6 +150,7 @@ export const COUNTER_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(1)',
     syntax: 'key',
+    event: 'incrby',
     run: (call) => addSmall(call, -1),
   },
   {
@@ -162,6 +164,7 @@ export const COUNTER_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(1)',
     syntax: 'key increment',
+    event: 'incrby',
     run: (call) => addArgument(call, 1),
   },
   {
@@ -175,6 +178,7 @@ export const COUNTER_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(1)',
     syntax: 'key decrement',
+    event: 'incrby',
     run: (call) => addArgument(call, -1),
   },
   {
@@ -188,6 +192,7 @@ export const COUNTER_COMMANDS: readonly NodeCommand[] = [
     since: '2.6.0',
     complexity: 'O(1)',
     syntax: 'key float',
+    event: 'incrbyfloat',
     run: incrbyfloat,
   },
 ];

@@ -3,6 +3,7 @@ import { formatSize } from '../../model/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { INT32_MAX, INT32_MIN, parseInteger } from '../exec/numbers.ts';
+import { sizeAt } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { together } from './collections/access.ts';
 import { duplicate } from './keys.ts';
@@ -104,6 +105,7 @@ export const DATABASE_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(1)',
     syntax: 'index',
+    proxy: 'select',
     run: select,
   },
   {
@@ -118,6 +120,9 @@ export const DATABASE_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N the size of the value',
     maySlow: true,
     syntax: 'key db',
+    event: 'move_to',
+    writesOtherDatabase: true,
+    extraBytesOf: (call) => sizeAt(call, 1),
     run: move,
   },
   {
@@ -130,6 +135,7 @@ export const DATABASE_COMMANDS: readonly NodeCommand[] = [
     since: '4.0.0',
     complexity: 'O(N) with N clients',
     syntax: 'index1 index2',
+    proxy: 'local',
     run: swapdb,
   },
 ];

@@ -135,6 +135,9 @@ function longestValueOf(call: Call): number {
 const longestOf = (values: readonly Uint8Array[]): number =>
   values.reduce((most, { length }) => Math.max(most, length), 0);
 
+/** A dump is compressed and has no index. */
+const DUMP_EXPANSION = 3;
+
 const first = { first: 1, last: 1, step: 1 };
 
 function restoring(name: string, flags: NodeCommand['flags'], since: string): NodeCommand {
@@ -155,6 +158,8 @@ function restoring(name: string, flags: NodeCommand['flags'], since: string): No
     complexity: 'O(N) with N the length of the value',
     syntax: 'key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]',
     maySlow: true,
+    event: 'restore',
+    extraBytesOf: (call) => call.length(3) * (DUMP_EXPANSION - 1),
     run: restore,
   };
 }

@@ -105,6 +105,7 @@ function expireCommand(
     since,
     complexity: 'O(1)',
     syntax: `key ${argument} [NX | XX | GT | LT]`,
+    event: 'expire',
     run: (call) => expire(call, unit),
   };
 }
@@ -182,6 +183,7 @@ export const EXPIRY_COMMANDS: readonly NodeCommand[] = [
     since: '2.2.0',
     complexity: 'O(1)',
     syntax: 'key',
+    event: 'persist',
     run: persist,
   },
 ];

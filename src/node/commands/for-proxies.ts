@@ -36,6 +36,8 @@ function forProxies(
     flags: ['noscript', 'loading', 'stale', 'fast', 'skip_monitor'],
     categories: ['connection'],
     group: 'cluster',
+    proxy: 'refused',
+    isSentByProxy: true,
     run: (call, node) => {
       if (call.session.origin.kind === 'proxy') run(call, node);
       else call.fail('NOPERM only proxies of this cluster may run this command');

@@ -210,6 +210,7 @@ const common = {
   group,
   since: '7.0.0',
   complexity: 'O(N) with N the size of the libraries',
+  proxy: 'functions',
 } as const;
 const reading = subcommandsWith({ ...common, flags: ['noscript'], isStateless: true });
 const changing = subcommandsWith({
@@ -299,7 +300,7 @@ export const FUNCTION_COMMANDS: readonly NodeCommand[] = [
     fcall,
   ),
   container(
-    { name: 'function', group, summary: 'Function commands.', since: '7.0.0' },
+    { name: 'function', group, summary: 'Function commands.', since: '7.0.0', proxy: 'functions' },
     SUBCOMMANDS,
   ),
 ];

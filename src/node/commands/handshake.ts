@@ -216,6 +216,8 @@ export const HANDSHAKE_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(1)',
     syntax: '[protover [AUTH username password] [SETNAME clientname]]',
     notInTransaction: ERRORS.notInTransaction,
+    proxy: 'local',
+    isAlwaysAllowed: true,
     run: hello,
   },
   {
@@ -228,6 +230,8 @@ export const HANDSHAKE_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(1)',
     syntax: '[username] password',
     notInTransaction: ERRORS.notInTransaction,
+    proxy: 'local',
+    isAlwaysAllowed: true,
     run: auth,
   },
   {
@@ -241,6 +245,8 @@ export const HANDSHAKE_COMMANDS: readonly NodeCommand[] = [
     syntax: '',
     isAtOnce: true,
     isForSubscribers: true,
+    proxy: 'unwatch',
+    isAlwaysAllowed: true,
     run: reset,
   },
 ];

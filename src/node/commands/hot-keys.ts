@@ -248,6 +248,8 @@ const sub = subcommandsWith({
   since: '8.6.0',
   complexity: 'O(1)',
   group,
+  proxy: 'local',
+  needsAllKeys: true,
 });
 
 const SUBCOMMANDS: readonly NodeCommand[] = [
@@ -291,6 +293,8 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Subscribes this connection to the list of hot keys in its database.',
     complexity: 'O(N) with N hot keys',
     syntax: '',
+    proxy: 'local',
+    needsAllKeys: true,
     run: follow,
   },
 ];
@@ -302,6 +306,7 @@ export const HOT_KEY_COMMANDS: readonly NodeCommand[] = [
       group,
       summary: 'Hot key commands.',
       since: '8.6.0',
+      needsAllKeys: true,
     },
     SUBCOMMANDS,
   ),

@@ -292,6 +292,7 @@ export const INCREX_COMMANDS: readonly NodeCommand[] = [
       'key [BYINT integer | BYFLOAT float] [LBOUND lowerbound] [UBOUND upperbound] [SATURATE] ' +
       '[EX seconds | PX milliseconds | EXAT unix-time-seconds | ' +
       'PXAT unix-time-milliseconds | PERSIST] [ENX]',
+    event: (call) => (call.hasOption('byfloat') ? 'incrbyfloat' : 'incrby'),
     run: increx,
   },
 ];

@@ -300,6 +300,7 @@ const sub = subcommandsWith({
   categories: ['connection'],
   complexity: 'O(N) with N commands',
   group,
+  proxy: 'local',
 });
 
 const inNoOrder = ['nondeterministic_output_order'];

@@ -17,6 +17,7 @@ import { DUTY } from '../cluster/routing.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { LongCommand } from '../exec/long-commands.ts';
 import { INT32_MAX, INT32_MIN } from '../exec/numbers.ts';
+import { sizeAt } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import type { Session } from '../connection/session.ts';
 import { slotIn } from '../slots.ts';
@@ -295,6 +296,8 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N keys',
     syntax: 'key [key ...]',
     maySlow: true,
+    proxy: 'shards',
+    isBatchable: () => true,
     run: del,
   },
   {
@@ -310,6 +313,8 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N keys',
     syntax: 'key [key ...]',
     maySlow: true,
+    proxy: 'shards',
+    isBatchable: () => true,
     run: del,
   },
   {
@@ -324,6 +329,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(N) with N keys',
     syntax: 'key [key ...]',
+    proxy: 'shards',
     run: exists,
   },
   {
@@ -338,6 +344,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     since: '3.2.1',
     complexity: 'O(N) with N keys',
     syntax: 'key [key ...]',
+    proxy: 'shards',
     run: touch,
   },
   {
@@ -367,6 +374,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(N) with N the length of the value',
     syntax: 'key newkey',
+    event: 'rename_to',
     run: rename,
   },
   {
@@ -383,6 +391,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(N) with N the length of the value',
     syntax: 'key newkey',
+    event: 'rename_to',
     run: renamenx,
   },
   {
@@ -399,6 +408,9 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     since: '6.2.0',
     complexity: 'O(N) with N the length of the value',
     syntax: 'source destination [DB destination-db] [REPLACE]',
+    event: 'copy_to',
+    writesOtherDatabase: true,
+    extraBytesOf: (call) => sizeAt(call, 1),
     run: copy,
   },
   {
@@ -412,6 +424,8 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(1)',
     syntax: '',
+    proxy: 'randomkey',
+    needsAllKeys: false,
     run: randomkey,
   },
   {
@@ -426,6 +440,8 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(1)',
     syntax: '',
+    proxy: 'fan-out',
+    isSentByProxy: true,
     run: dbsize,
   },
   ...(
@@ -445,6 +461,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N MiB of memory',
     syntax: '[ASYNC | SYNC]',
     maySlow: true,
+    proxy: 'fan-out',
     run: (call, node) => {
       const { databases } = node;
       flush(

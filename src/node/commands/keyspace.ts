@@ -251,6 +251,8 @@ export const KEYSPACE_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N the number of all keys',
     syntax: 'pattern',
     maySlow: true,
+    proxy: 'fan-out',
+    needsAllKeys: false,
     run: keys,
   },
   {
@@ -265,6 +267,8 @@ export const KEYSPACE_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(1) per call, O(N) for all N keys',
     syntax: 'cursor [MATCH pattern] [COUNT count] [TYPE type]',
     maySlow: true,
+    proxy: 'scan',
+    needsAllKeys: false,
     run: scan,
   },
 ];

@@ -172,6 +172,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     tips: allNodesDiffer,
     summary: 'Returns the latest and the longest latency of each event type.',
     syntax: '',
+    proxy: 'local',
     run: latest,
   }),
   sub({
@@ -180,6 +181,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     tips: allNodesDiffer,
     summary: 'Returns the latency history of an event type, per second.',
     syntax: 'event',
+    proxy: 'local',
     run: history,
   }),
   sub({
@@ -188,6 +190,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
     summary: 'Clears the latency history of some or all event types.',
     syntax: '[event [event ...]]',
+    proxy: 'fan-out',
     run: reset,
   }),
   sub({
@@ -196,6 +199,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     tips: allNodesDiffer,
     summary: 'Draws a latency graph for an event type.',
     syntax: 'event',
+    proxy: 'local',
     run: graph,
   }),
   sub({
@@ -204,6 +208,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     tips: allNodesDiffer,
     summary: 'Reports the likely causes of latency events.',
     syntax: '',
+    proxy: 'local',
     run: doctor,
   }),
   sub({
@@ -212,6 +217,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     tips: allNodesDiffer,
     summary: 'Returns latency histograms of commands.',
     syntax: '[command [command ...]]',
+    proxy: 'local',
     run: histogram,
   }),
 ];

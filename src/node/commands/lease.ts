@@ -208,6 +208,7 @@ export const LEASE_COMMANDS: readonly NodeCommand[] = [
     summary: 'Returns the value of a key, or a fill lease if this client should load it.',
     complexity: 'O(1)',
     syntax: 'key [GRACE milliseconds] [FOR milliseconds] [WAIT milliseconds]',
+    proxy: 'lease',
     run: get,
   },
   {
@@ -247,6 +248,7 @@ export const LEASE_COMMANDS: readonly NodeCommand[] = [
     summary: 'Revokes the fill leases and negative entries of all keys with a prefix.',
     complexity: 'O(N) with N tokens',
     syntax: 'prefix',
+    proxy: 'fan-out',
     run: clear,
   },
 ];

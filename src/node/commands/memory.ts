@@ -140,6 +140,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     since: '4.0.0',
     complexity: 'O(1)',
     syntax: '',
+    proxy: 'local',
     run: stats,
   },
   {
@@ -152,6 +153,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     since: '4.0.0',
     complexity: 'O(1)',
     syntax: '',
+    proxy: 'local',
     run: doctor,
   },
   {
@@ -164,6 +166,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     since: '4.0.0',
     complexity: 'O(1)',
     syntax: '',
+    proxy: 'fan-out',
     run: purge,
   },
 ];

@@ -22,6 +22,8 @@ export const MONITOR_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(N) with N bytes of requests',
     syntax: '',
+    proxy: 'monitor',
+    needsAllKeys: true,
     run: monitor,
   },
 ];

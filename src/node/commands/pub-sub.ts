@@ -113,6 +113,7 @@ const sub = subcommandsWith({
   flags: ['pubsub', 'loading', 'stale'],
   complexity: 'O(N) with N channels',
   group,
+  proxy: 'channels',
 });
 
 const SUBCOMMANDS: readonly NodeCommand[] = [
@@ -174,6 +175,8 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     summary: 'Subscribes this connection to channels.',
     since: '2.0.0',
     syntax: 'channel [channel ...]',
+    proxy: 'subscribe',
+    channels: 'subscribes',
     run: (call, node) => subscribe(call, node, 'channel'),
   },
   {
@@ -183,6 +186,7 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     summary: 'Unsubscribes from channels, or from all of them.',
     since: '2.0.0',
     syntax: '[channel [channel ...]]',
+    proxy: 'local',
     run: (call, node) => unsubscribe(call, node, 'channel'),
   },
   {
@@ -192,6 +196,8 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     summary: 'Subscribes this connection to all channels that match patterns.',
     since: '2.0.0',
     syntax: 'pattern [pattern ...]',
+    proxy: 'subscribe',
+    channels: 'patterns',
     run: (call, node) => subscribe(call, node, 'pattern'),
   },
   {
@@ -201,6 +207,7 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     summary: 'Unsubscribes from patterns, or from all of them.',
     since: '2.0.0',
     syntax: '[pattern [pattern ...]]',
+    proxy: 'local',
     run: (call, node) => unsubscribe(call, node, 'pattern'),
   },
   {
@@ -211,6 +218,8 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     summary: 'Subscribes this connection to shard channels.',
     since: '7.0.0',
     syntax: 'shardchannel [shardchannel ...]',
+    proxy: 'local',
+    channels: 'subscribes',
     run: (call, node) => subscribe(call, node, 'shardChannel'),
   },
   {
@@ -221,6 +230,7 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     summary: 'Unsubscribes from shard channels, or from all of them.',
     since: '7.0.0',
     syntax: '[shardchannel [shardchannel ...]]',
+    proxy: 'local',
     run: (call, node) => unsubscribe(call, node, 'shardChannel'),
   },
   {
@@ -234,6 +244,8 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     complexity: 'O(N+M) with N subscribers and M patterns',
     syntax: 'channel message',
+    proxy: 'publish',
+    channels: 'publishes',
     run: (call, node) => publish(call, node, 'channel'),
   },
   {
@@ -248,6 +260,8 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     complexity: 'O(N) with N subscribers',
     syntax: 'shardchannel message',
+    proxy: 'publish',
+    channels: 'publishes',
     run: (call, node) => publish(call, node, 'shardChannel'),
   },
   container(
@@ -268,6 +282,7 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     summary: 'For nodes: delivers a message published on another node.',
     complexity: 'O(N+M) with N subscribers and M patterns',
     syntax: 'tenant <ALL | SHARD> channel message',
+    proxy: 'local',
     run: deliver,
   },
 ];

@@ -86,7 +86,7 @@ const flags = ['noscript', 'stale', 'skip_monitor', 'no_mandatory_keys', 'movabl
 /** A command that runs Lua. With a name that ends in `_ro` it is read-only. */
 export function scriptCommand(
   name: string,
-  subject: string,
+  subject: NonNullable<NodeCommand['counted']>['subject'],
   since: string,
   summary: string,
   run: (call: Call, node: NodeParts, mayWrite: boolean) => void,
@@ -94,8 +94,9 @@ export function scriptCommand(
   const mayWrite = !name.endsWith('_ro');
   return {
     ...{ name, arity: -3, group, summary, since, maySlow: true, isStateless: true },
+    proxy: 'script',
     flags: mayWrite ? flags : ['readonly', ...flags],
-    counted: { at: 2, access: mayWrite ? 'RW access update' : 'RO access' },
+    counted: { at: 2, access: mayWrite ? 'RW access update' : 'RO access', subject },
     complexity: 'Depends on the script.',
     syntax: `${subject} numkeys [key [key ...]] [arg [arg ...]]`,
     run: (call, node) => run(call, node, mayWrite),
@@ -114,6 +115,8 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     since: '2.6.0',
     complexity: 'O(N) with N the length of the script',
     syntax: 'script',
+    proxy: 'script-load',
+    isSentByProxy: true,
     run: load,
   }),
   spec({
@@ -123,6 +126,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Checks which scripts are cached.',
     since: '2.6.0',
     syntax: 'sha1 [sha1 ...]',
+    proxy: 'script-exists',
     run: exists,
   }),
   spec({
@@ -132,6 +136,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: "Removes all of the tenant's scripts.",
     since: '2.6.0',
     syntax: '[ASYNC|SYNC]',
+    proxy: 'script-flush',
     run: flush,
   }),
   spec({
@@ -142,6 +147,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Always replies NOTBUSY: slow scripts are stopped automatically.',
     since: '2.6.0',
     syntax: '',
+    proxy: 'fan-out',
     run: (call) => call.fail('NOTBUSY No scripts in execution right now.'),
   }),
 ];

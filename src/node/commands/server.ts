@@ -152,6 +152,8 @@ const SLOWLOG: readonly NodeCommand[] = [
     tips: ['request_policy:all_nodes', 'nondeterministic_output'],
     summary: 'Returns the latest slow commands: 10 by default, all for -1.',
     syntax: '[count]',
+    proxy: 'slowlog',
+    needsAllKeys: true,
     run: slowlogGet,
   }),
   admin({
@@ -160,6 +162,7 @@ const SLOWLOG: readonly NodeCommand[] = [
     tips: ['request_policy:all_nodes', 'response_policy:agg_sum', 'nondeterministic_output'],
     summary: 'Returns the length of the slow log.',
     syntax: '',
+    proxy: 'fan-out',
     run: (call, node) => writeInteger(call.out, node.slowLog.entries.length),
   }),
   admin({
@@ -168,6 +171,7 @@ const SLOWLOG: readonly NodeCommand[] = [
     tips: allNodesSucceed,
     summary: 'Empties the slow log.',
     syntax: '',
+    proxy: 'fan-out',
     run: slowlogReset,
   }),
 ];
@@ -184,6 +188,7 @@ export const SERVER_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(1)',
     syntax: '[section [section ...]]',
+    proxy: 'info',
     run: info,
   },
   {
@@ -197,6 +202,7 @@ export const SERVER_COMMANDS: readonly NodeCommand[] = [
     since: '2.6.0',
     complexity: 'O(1)',
     syntax: '',
+    proxy: 'local',
     run: time,
   },
   {
@@ -209,6 +215,7 @@ export const SERVER_COMMANDS: readonly NodeCommand[] = [
     since: '2.8.12',
     complexity: 'O(1)',
     syntax: '',
+    proxy: 'local',
     run: role,
   },
   {
@@ -222,6 +229,7 @@ export const SERVER_COMMANDS: readonly NodeCommand[] = [
     since: '3.0.0',
     complexity: 'O(1)',
     syntax: 'numreplicas timeout',
+    proxy: 'wait',
     run: wait,
   },
   container(

@@ -76,6 +76,8 @@ export const SHUTDOWN_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(1)',
     syntax: '[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]',
     notInTransaction: ERRORS.notInTransaction,
+    proxy: 'local',
+    needsAllKeys: true,
     run: shutdown,
   },
   {
@@ -87,6 +89,8 @@ export const SHUTDOWN_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(1)',
     syntax: 'SLEEP seconds',
+    proxy: 'local',
+    needsAllKeys: true,
     run: debug,
   },
 ];

@@ -162,6 +162,7 @@ export const STRING_BATCH_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N keys',
     syntax: 'key [key ...]',
     maySlow: true,
+    proxy: 'shards',
     run: mget,
   },
   {
@@ -177,6 +178,8 @@ export const STRING_BATCH_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N keys',
     syntax: 'key value [key value ...]',
     maySlow: true,
+    proxy: 'shards',
+    isBatchable: ({ count }) => count % 2 === 1,
     run: mset,
   },
   {
@@ -209,6 +212,7 @@ export const STRING_BATCH_COMMANDS: readonly NodeCommand[] = [
       'numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | ' +
       'EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]',
     maySlow: true,
+    setsExpiry: (call) => isUnit(parseValueOptions(call, 2 + call.integer(1) * 2, 'msetex')?.ttl),
     run: msetex,
   },
 ];

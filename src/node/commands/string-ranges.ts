@@ -3,6 +3,7 @@ import { REPLIES, writeBulk, writeEncoded, writeInteger } from '../../base/resp/
 import { copyBytes } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
+import { extensionTo, numberAt } from '../exec/growth.ts';
 import type { NodeCommand } from '../node-parts.ts';
 
 const group = 'string';
@@ -79,6 +80,7 @@ export const STRING_RANGE_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     complexity: 'O(N) amortized, with N the number of bytes written',
     syntax: 'key value',
+    event: 'append',
     run: append,
   },
   {
@@ -118,6 +120,8 @@ export const STRING_RANGE_COMMANDS: readonly NodeCommand[] = [
     since: '2.2.0',
     complexity: 'O(N) amortized, with N the number of bytes written',
     syntax: 'key offset value',
+    event: 'setrange',
+    extraBytesOf: (call, bytesMax) => extensionTo(call, numberAt(call, 2), bytesMax),
     run: setrange,
   },
 ];

@@ -1,7 +1,14 @@
 /** Reading and writing whole values. */
-import { REPLIES, writeBulk, writeEncoded, writeInteger } from '../../base/resp/index.ts';
+import {
+  REPLIES,
+  writeBulk,
+  writeEncoded,
+  writeInteger,
+  parseInteger,
+} from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { accessOfSet } from './options/key-options.ts';
+import type { Arguments } from '../exec/request.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { deadlineFrom, type DeadlineUnit } from './options/deadline.ts';
 import { holds } from './options/value-conditions.ts';
@@ -120,6 +127,20 @@ function strlen(call: Call): void {
   writeInteger(call.out, ref === 0 ? 0 : call.engine.arena.valueLength(ref));
 }
 
+/** In seconds or milliseconds. No node refuses a time up to this. */
+const TIME_MAX = 2 ** 52;
+
+function isValidTime({ bytes, starts, ends }: Arguments, index: number): boolean {
+  const time = parseInteger(bytes, starts[index], ends[index]);
+  return time > 0 && time <= TIME_MAX;
+}
+
+function isUnconditionalSet(request: Arguments): boolean {
+  const { count } = request;
+  if (count === 5) return isUnit(request.word(3)) && isValidTime(request, 4);
+  return count === 3 || (count === 4 && request.is(3, 'keepttl'));
+}
+
 const first = { first: 1, last: 1, step: 1 };
 
 export const STRING_COMMANDS: readonly NodeCommand[] = [
@@ -134,6 +155,7 @@ export const STRING_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(1)',
     syntax: 'key',
+    proxy: 'near-cache',
     run: get,
   },
   {
@@ -150,6 +172,8 @@ export const STRING_COMMANDS: readonly NodeCommand[] = [
       'key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | ' +
       'IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | ' +
       'PXAT unix-time-milliseconds | KEEPTTL]',
+    isBatchable: isUnconditionalSet,
+    setsExpiry: (call) => isUnit(parseValueOptions(call, 3, 'set')?.ttl),
     run: set,
   },
   {
@@ -176,6 +200,8 @@ export const STRING_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     complexity: 'O(1)',
     syntax: 'key seconds value',
+    isBatchable: (request) => isValidTime(request, 2),
+    setsExpiry: () => true,
     run: (call) => setWithDeadline(call, 'ex'),
   },
   {
@@ -189,6 +215,8 @@ export const STRING_COMMANDS: readonly NodeCommand[] = [
     since: '2.6.0',
     complexity: 'O(1)',
     syntax: 'key milliseconds value',
+    isBatchable: (request) => isValidTime(request, 2),
+    setsExpiry: () => true,
     run: (call) => setWithDeadline(call, 'px'),
   },
   {
@@ -230,6 +258,7 @@ export const STRING_COMMANDS: readonly NodeCommand[] = [
     syntax:
       'key [EX seconds | PX milliseconds | EXAT unix-time-seconds | ' +
       'PXAT unix-time-milliseconds | PERSIST]',
+    event: (_, hasExpiry) => (hasExpiry ? 'expire' : 'persist'),
     run: getex,
   },
   {

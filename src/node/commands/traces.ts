@@ -20,6 +20,7 @@ export const TRACE_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(1)',
     syntax: 'traceparent',
     isAtOnce: true,
+    proxy: 'local',
     run: parent,
   },
 ];

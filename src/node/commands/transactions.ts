@@ -109,6 +109,8 @@ export const TRANSACTION_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(1)',
     syntax: '',
     isAtOnce: true,
+    proxy: 'multi',
+    isSentByProxy: true,
     run: multi,
   },
   {
@@ -122,6 +124,8 @@ export const TRANSACTION_COMMANDS: readonly NodeCommand[] = [
     syntax: '',
     isAtOnce: true,
     maySlow: true,
+    proxy: 'exec',
+    isSentByProxy: true,
     run: exec,
   },
   {
@@ -134,6 +138,7 @@ export const TRANSACTION_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N requests',
     syntax: '',
     isAtOnce: true,
+    proxy: 'unwatch',
     run: discard,
   },
   {
@@ -147,6 +152,7 @@ export const TRANSACTION_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(1) for each key',
     syntax: 'key [key ...]',
     isAtOnce: true,
+    proxy: 'watch',
     run: watch,
   },
   {
@@ -158,6 +164,8 @@ export const TRANSACTION_COMMANDS: readonly NodeCommand[] = [
     since: '2.2.0',
     complexity: 'O(1)',
     syntax: '',
+    proxy: 'unwatch',
+    isSentByProxy: true,
     run: unwatch,
   },
 ];

@@ -9,6 +9,7 @@ test('a cached spelling never stands for a name that differs in a byte or in len
     arity: 1,
     flags: [],
     group: 'string',
+    proxy: 'local',
     summary: '',
     complexity: '',
     syntax: '',

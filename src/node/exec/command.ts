@@ -1,90 +1,22 @@
-/**
- * The specification of a command. The table of specs is the single source of arity, flags, key
- * positions, documentation and the replies of `COMMAND`.
- */
+/** A command at run time: its spec, the properties that follow from it, and its counters. */
+import { invariant } from '../../base/runtime/index.ts';
 import { LatencyHistogram } from '../observability/latency-histogram.ts';
 import type { Call } from './call.ts';
-import { COMMAND_GROUPS, type CommandGroup } from './groups.ts';
+import type { CommandSpec } from './command-spec.ts';
+import { COMMAND_GROUPS } from './groups.ts';
+import type { ProxyHandling } from './proxy-handling.ts';
 import type { Arguments } from './request.ts';
-import { RequestKeys, type KeyAccess, type KeySpec } from './request-keys.ts';
-import { scanSize, type Scans } from './scan-size.ts';
+import { RequestKeys, type KeyAccess } from './request-keys.ts';
+import { scanSize } from './scan-size.ts';
 
+export type { CommandFlag, CommandSpec } from './command-spec.ts';
 export type { KeyPositions } from './request-keys.ts';
-
-/** Redis' names; `COMMAND INFO` shows them. */
-export type CommandFlag =
-  | 'write'
-  | 'readonly'
-  | 'denyoom'
-  | 'admin'
-  | 'pubsub'
-  | 'noscript'
-  | 'blocking'
-  | 'loading'
-  | 'stale'
-  | 'asking'
-  | 'fast'
-  | 'no_auth'
-  | 'allow_busy'
-  | 'no_async_loading'
-  | 'no_multi'
-  | 'skip_slowlog'
-  | 'skip_monitor'
-  | 'no_mandatory_keys'
-  | 'movablekeys';
-
-/** @template Node the node components that `run` uses; omit it to only inspect commands */
-export interface CommandSpec<Node = never> extends KeySpec {
-  /** Lower case. For a subcommand, without its container's name. */
-  readonly name: string;
-  /** The number of arguments, including the name; negative: at least that many. */
-  readonly arity: number;
-  readonly flags: readonly CommandFlag[];
-  readonly group: CommandGroup;
-  /** Redis' ACL categories, replacing the one that follows from the group. */
-  readonly categories?: readonly string[];
-  /** Redis' hints for proxies and cluster clients. */
-  readonly tips?: readonly string[];
-  /** One sentence, for `COMMAND DOCS` and the reference page. */
-  readonly summary: string;
-  /** The Redis version that added the command, for `COMMAND DOCS`. Absent for our own commands. */
-  readonly since?: string;
-  readonly complexity: string;
-  /** The arguments after the name, in Redis' notation, for help and the reference page. */
-  readonly syntax: string;
-  /** Absent in a pure container, whose `subcommands` do the work. */
-  readonly run?: (call: Call, node: Node) => void;
-  readonly subcommands?: ReadonlyArray<CommandSpec<Node>>;
-  /** Whether it runs immediately after `MULTI` instead of being queued. */
-  readonly isAtOnce?: boolean;
-  /** The error for using it in a transaction; absent: it is allowed. */
-  readonly notInTransaction?: string;
-  /** Whether a RESP2 client may send it while subscribed. */
-  readonly isForSubscribers?: boolean;
-  /**
-   * Whether it leaves no state on its connection: no subscription, watched key or blocked client.
-   * Only such commands may be forwarded over a shared connection, so each must opt in.
-   */
-  readonly isStateless?: boolean;
-  /** What the guardrail `max-scan` counts. Absent: nothing. */
-  readonly scans?: Scans<Call>;
-  /** For the guardrail `max-value-size`, where the values are encoded in one argument. */
-  readonly longestValueOf?: (call: Call) => number;
-  /** Whether it applies the size guardrails itself, because it has work to do when they refuse. */
-  readonly checksSizes?: boolean;
-  /** Whether its keys are remembered for `CLIENT TRACKING`. Default: if it is read-only. */
-  readonly isTracked?: boolean;
-  /** Whether each tenant may run this admin command, since it concerns only that tenant. */
-  readonly isPerTenant?: boolean;
-  /** Whether it may be slow enough to time every call; see `Node` on the slow log. */
-  readonly maySlow?: boolean;
-}
 
 /** The flags in `KeyPositions.access` that modify a key. */
 const CHANGES = /insert|update|delete/;
 const ONLY_REMOVES = /^R[MW] (access )?delete$/;
 
-/** A command as the server holds it: its specification and its counters. */
+/** Hot paths read these fields, not those of `spec`, whose shape differs between commands. */
 export class Command {
   readonly spec: CommandSpec;
   /** `container|subcommand` for a subcommand. */
@@ -130,6 +62,10 @@ export class Command {
   readonly isNotForScripts: boolean;
   readonly notInTransaction: string | undefined;
   readonly isStateless: boolean;
+  readonly isExec: boolean;
+  readonly proxy: ProxyHandling;
+  readonly writesOtherDatabase: boolean;
+  readonly extraBytesOf: CommandSpec['extraBytesOf'];
   /** Whether it has a handler and no subcommands. */
   readonly isPlain: boolean;
   calls = 0;
@@ -165,7 +101,7 @@ export class Command {
       spec.flags.includes('admin') && spec.group !== 'cluster' && spec.isPerTenant !== true;
     this.maySlow = spec.maySlow ?? false;
     this.family = COMMAND_GROUPS.indexOf(spec.group);
-    this.isOfConnection = !this.needsAuth || isOfConnection(spec);
+    this.isOfConnection = spec.isOfConnection ?? (!this.needsAuth || isOfConnection(spec));
     this.isAtOnce = spec.isAtOnce ?? false;
     this.isNotForScripts = spec.flags.includes('noscript');
     this.notInTransaction = spec.notInTransaction;
@@ -177,9 +113,17 @@ export class Command {
     const touchesData = this.isWrite || spec.flags.includes('readonly');
     this.isOnAllKeys = !this.hasKeys && touchesData;
     this.isOfChannels = this.#keys.areChannels;
-    const isPublishing = spec.name === 'publish' || spec.name === 'spublish';
+    const isPublishing = spec.channels === 'publishes';
     this.writesOrPublishes = this.isWrite || isPublishing;
-    this.isOperation = touchesData || isPublishing || spec.name === 'ping' || spec.name === 'echo';
+    this.isOperation = spec.isOperation ?? (touchesData || isPublishing);
+    this.isExec = spec.proxy === 'exec';
+    this.proxy = spec.proxy ?? (this.hasOneKey ? 'key' : 'slot');
+    this.writesOtherDatabase = spec.writesOtherDatabase ?? false;
+    this.extraBytesOf = spec.extraBytesOf;
+    invariant(
+      !this.isStateless || !spec.flags.includes('blocking'),
+      'a blocking command is declared stateless',
+    );
     this.isPlain = spec.run !== undefined && spec.subcommands === undefined;
     this.subcommands = new Map(subcommands.map((command) => [command.spec.name, command]));
   }
@@ -216,8 +160,7 @@ export class Command {
   }
 }
 
-function isOfConnection({ name, group, flags, keys }: CommandSpec): boolean {
-  if (name === 'readonly' || name === 'readwrite' || name === 'asking') return true;
+function isOfConnection({ group, flags, keys }: CommandSpec): boolean {
   const isOfGroup = group === 'connection' || group === 'transactions';
   return isOfGroup && flags.includes('loading') && !flags.includes('admin') && keys === undefined;
 }

@@ -164,7 +164,7 @@ export class LongCommands {
    */
   #areOthersWaiting(): boolean {
     const { stores } = this;
-    return stores.holds.isUsed || this.#running.some(({ session }) => session.origin.isShared);
+    return stores.locks.isUsed || this.#running.some(({ session }) => session.origin.isShared);
   }
 
   readonly #runNext = (): void => {

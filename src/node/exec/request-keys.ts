@@ -31,9 +31,15 @@ export interface KeyPositions {
 
 /** The part of a command's specification that declares its keys. */
 export interface KeySpec {
+  /** Where its keys are, and what it does to them. At most two runs. */
   readonly keys?: readonly KeyPositions[];
   /** The keys of a script: they follow their number, which is the argument `at`. */
-  readonly counted?: { readonly at: number; readonly access: string };
+  readonly counted?: {
+    readonly at: number;
+    readonly access: string;
+    /** What the first argument is. */
+    readonly subject: 'script' | 'sha1' | 'function';
+  };
   /** Finds a key that an option names and the command overwrites; 0: there is none. */
   readonly destinationOf?: (request: Arguments) => number;
   /** Whether its `not_key` argument has no slot, so that the command routes itself. */

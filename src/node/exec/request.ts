@@ -95,6 +95,12 @@ export class Arguments {
     }
     return true;
   }
+
+  /** Whether any argument after the first key is this lower-case word, ignoring case. */
+  hasOption(lowerCase: string): boolean {
+    for (let index = 2; index < this.count; index++) if (this.is(index, lowerCase)) return true;
+    return false;
+  }
 }
 
 /** Builds a request from Latin-1 strings. */

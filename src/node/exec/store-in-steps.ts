@@ -21,7 +21,7 @@ import { slotIn } from '../slots.ts';
 import type { Watcher } from '../notifications/watched.ts';
 import type { Call } from './call.ts';
 import { ERRORS } from './errors.ts';
-import { KeyHolds } from './key-holds.ts';
+import { KeyLocks } from './key-locks.ts';
 import type { LongReply } from './long-reply.ts';
 import { Maker } from './maker.ts';
 import { WorkInSteps, type Work } from './work-in-steps.ts';
@@ -71,7 +71,7 @@ interface Making {
 
 export class StoresInSteps {
   readonly #node: NodeParts;
-  readonly holds: KeyHolds;
+  readonly locks: KeyLocks;
   readonly #makings = new Map<Session, Making>();
   readonly #scratch = new OutputBuffer(16 * 1024);
   /** Reused from the last command that finished in one turn. */
@@ -79,7 +79,7 @@ export class StoresInSteps {
   #count = 0;
 
   constructor(node: NodeParts) {
-    this.holds = new KeyHolds(node);
+    this.locks = new KeyLocks(node);
     this.#node = node;
   }
 
@@ -126,7 +126,7 @@ export class StoresInSteps {
   /** Cleans up when the client's command ends or it disconnects. */
   forget(session: Session): void {
     const making = this.#makings.get(session);
-    this.holds.end(session);
+    this.locks.end(session);
     if (making === undefined) return;
     this.#makings.delete(session);
     this.#node.watches.end(making.watcher);
@@ -281,7 +281,7 @@ export class StoresInSteps {
     const { watches } = this.#node;
     if (command === undefined) return;
     session.block({ reason: 'steps', request: call.keep() });
-    this.holds.add(call, command);
+    this.locks.add(call, command);
     const watcher: Watcher = { domain, watched: undefined };
     const keys = command.keysOf(call);
     for (let at = 0; at < keys.count; at++) {

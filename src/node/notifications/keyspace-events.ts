@@ -6,35 +6,9 @@ import { slotIn } from '../slots.ts';
 import type { Domain, Engine, RemovalReason } from '../../engine/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Databases } from '../exec/numbered-databases.ts';
-import { isUnit, parseValueOptions } from '../commands/options/value-options.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { PubSub } from './pub-sub.ts';
 
-/** The event of each command that leaves its key in place, unless it is `set`. */
-const EVENTS: Readonly<Record<string, string>> = {
-  incr: 'incrby',
-  decr: 'incrby',
-  incrby: 'incrby',
-  decrby: 'incrby',
-  incrbyfloat: 'incrbyfloat',
-  append: 'append',
-  setrange: 'setrange',
-  setbit: 'setbit',
-  bitfield: 'setbit',
-  pfadd: 'pfadd',
-  pfmerge: 'pfadd',
-  move: 'move_to',
-  restore: 'restore',
-  copy: 'copy_to',
-  'restore-asking': 'restore',
-  expire: 'expire',
-  pexpire: 'expire',
-  expireat: 'expire',
-  pexpireat: 'expire',
-  persist: 'persist',
-  rename: 'rename_to',
-  renamenx: 'rename_to',
-};
 const GENERIC: ReadonlySet<string> = new Set(
   'del expire persist restore copy_to rename_from rename_to move_from move_to'.split(' '),
 );
@@ -79,17 +53,17 @@ export class KeyspaceEvents {
 
   /** Publishes the events for a command's change of a key; `ref` is 0 if it was deleted. */
   changed(domain: Domain, key: Uint8Array, ref: number, call: Call): void {
-    const name = call.command?.fullName ?? '';
-    const isRenamed = name === 'rename' || name === 'renamenx';
+    const { event = 'set', setsExpiry } = call.command?.spec ?? {};
     if (ref === 0) {
-      if (!isRenamed && name !== 'move') this.#publish(domain, key, 'g', 'del');
+      if (event !== 'rename_to' && event !== 'move_to') this.#publish(domain, key, 'g', 'del');
       return;
     }
-    if (isRenamed) this.#publish(domain, call.copy(1), 'g', 'rename_from');
-    if (name === 'move') this.#publish(call.session.domain, key, 'g', 'move_from');
-    const hasDeadline = this.#node.engine.arena.hasDeadline(ref);
-    this.emit(domain, key, eventOf(call, name, hasDeadline));
-    if (givesDeadline(call, name)) this.emit(domain, key, 'expire');
+    if (event === 'rename_to') this.#publish(domain, call.copy(1), 'g', 'rename_from');
+    if (event === 'move_to') this.#publish(call.session.domain, key, 'g', 'move_from');
+    const hasExpiry = this.#node.engine.arena.hasDeadline(ref);
+    const name = call.event ?? (typeof event === 'string' ? event : event(call, hasExpiry));
+    this.emit(domain, key, name);
+    if (setsExpiry?.(call) === true) this.emit(domain, key, 'expire');
   }
 
   /** Publishes an event in the class that its name implies. */
@@ -123,22 +97,4 @@ export class KeyspaceEvents {
       pubSub.tell(tenant, 'channel', channel, key, key);
     }
   }
-}
-
-function eventOf(call: Call, name: string, hasDeadline: boolean): string {
-  if (call.event !== undefined) return call.event;
-  if (name === 'getex') return hasDeadline ? 'expire' : 'persist';
-  if (name !== 'increx') return EVENTS[name] ?? 'set';
-  for (let index = 2; index < call.count; index++) {
-    if (call.is(index, 'byfloat')) return 'incrbyfloat';
-  }
-  return 'incrby';
-}
-
-/** Whether a command that sets a value also set a TTL, which is a separate event. */
-function givesDeadline(call: Call, name: string): boolean {
-  if (name === 'setex' || name === 'psetex') return true;
-  if (name === 'set') return isUnit(parseValueOptions(call, 3, name)?.ttl);
-  if (name !== 'msetex') return false;
-  return isUnit(parseValueOptions(call, 2 + call.integer(1) * 2, name)?.ttl);
 }

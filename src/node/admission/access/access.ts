@@ -19,24 +19,6 @@ export interface Denial {
   readonly object: string;
 }
 
-/** Always allowed: connection setup, health checks, and a proxy's own commands. */
-const FREE: ReadonlySet<string> = new Set([
-  ...['auth', 'hello', 'quit', 'reset', 'health'],
-  ...['carry.again', 'carry.repeated'],
-]);
-/** Commands that filter out the keys that the user may not see. */
-const FILTERING: ReadonlySet<string> = new Set([
-  ...['keys', 'scan', 'clusterscan', 'randomkey'],
-  ...['cluster|countkeysinslot', 'cluster|getkeysinslot'],
-]);
-/** Keyless commands that reveal keys, or affect other clients. */
-const REVEALING: ReadonlySet<string> = new Set([
-  ...['monitor', 'client|list', 'client|kill', 'client|unblock', 'slowlog|get', 'hotkeys'],
-  ...['debug', 'debug|object', 'shutdown', 'acl|log'],
-]);
-const PUBLISHING: ReadonlySet<string> = new Set(['publish', 'spublish']);
-const SUBSCRIBING: ReadonlySet<string> = new Set(['subscribe', 'ssubscribe', 'psubscribe']);
-
 interface Pattern extends KeyPattern {
   readonly matches: GlobMatcher;
 }
@@ -129,7 +111,7 @@ export class Access {
 
   /** Undefined if the request is allowed. */
   denialOf(call: Arguments, command: Command): Denial | undefined {
-    if (FREE.has(command.fullName)) return undefined;
+    if (command.spec.isAlwaysAllowed === true) return undefined;
     let denial: Denial | undefined;
     for (const set of this.#sets) {
       if (!set.allows(call, command)) continue;
@@ -155,7 +137,7 @@ export class Access {
 }
 
 function denialIn(set: CompiledSet, call: Arguments, command: Command): Denial | undefined {
-  const { fullName } = command;
+  const { channels, needsAllKeys = command.isOnAllKeys } = command.spec;
   const { bytes, starts, ends } = call;
   const keys = command.keysOf(call);
   for (let key = 0; key < keys.count && !keys.areChannels && !set.hasAllKeys; key++) {
@@ -163,27 +145,13 @@ function denialIn(set: CompiledSet, call: Arguments, command: Command): Denial |
     if (set.allowsKey(bytes, starts[index], ends[index], keys.accessAt(key, call))) continue;
     return { reason: 'key', object: call.text(index) };
   }
-  if (!set.hasAllKeys && needsAllKeys(call, command)) return { reason: 'key', object: '*' };
-  const isSubscribing = SUBSCRIBING.has(fullName);
-  if (!isSubscribing && !PUBLISHING.has(fullName)) return undefined;
-  const last = isSubscribing ? call.count : 2;
+  const isOnAllKeys = typeof needsAllKeys === 'boolean' ? needsAllKeys : needsAllKeys(call);
+  if (isOnAllKeys && !set.hasAllKeys) return { reason: 'key', object: '*' };
+  if (channels === undefined) return undefined;
+  const last = channels === 'publishes' ? 2 : call.count;
   for (let index = 1; index < last; index++) {
-    if (set.allowsChannel(call.copy(index), fullName === 'psubscribe')) continue;
+    if (set.allowsChannel(call.copy(index), channels === 'patterns')) continue;
     return { reason: 'channel', object: call.text(index) };
   }
   return undefined;
-}
-
-/** Whether the command reveals or changes keys that are not among its arguments. */
-function needsAllKeys(call: Arguments, command: Command): boolean {
-  const { fullName, spec, isOnAllKeys } = command;
-  if (FILTERING.has(fullName)) return false;
-  if (REVEALING.has(fullName) || fullName.startsWith('hotkeys|')) return true;
-  // `BY` and `GET` patterns refer to further keys.
-  if (spec.name === 'sort' || spec.name === 'sort_ro') {
-    for (let index = 2; index < call.count; index++) {
-      if (call.is(index, 'by') || call.is(index, 'get')) return true;
-    }
-  }
-  return isOnAllKeys;
 }

@@ -24,7 +24,8 @@ export interface GuardedCall extends Arguments {
 
 export interface GuardedCommand {
   readonly fullName: string;
-  /** False for connection setup. */
+  readonly isExec: boolean;
+  /** False for connection setup, `MULTI` and `EXEC`. */
   readonly isOperation: boolean;
   /** Whether it can store new data. */
   readonly deniesOom: boolean;

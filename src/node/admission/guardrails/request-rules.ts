@@ -12,9 +12,6 @@ import {
 import type { GuardedCall, GuardedCommand } from './guarded.ts';
 import { CountedRule } from './counted-rule.ts';
 
-/** Exempt from the pipeline limit: refusing one would change how the other commands run. */
-const FRAMES: ReadonlySet<string> = new Set(['multi', 'exec', 'discard']);
-
 type Limit = CountedRule<number> | undefined;
 
 export class RequestRules {
@@ -65,7 +62,7 @@ export class RequestRules {
   /** Whether its pipeline is within the limit; otherwise it replies with an error. */
   allowsInPipeline(call: GuardedCall, command: GuardedCommand): boolean {
     const rule = this.#pipeline;
-    if (rule === undefined || !command.isOperation || FRAMES.has(command.fullName)) return true;
+    if (rule === undefined || !command.isOperation) return true;
     const { session } = call;
     const { batchCount } = session;
     if (batchCount > rule.value) session.isOverPipeline = true;
@@ -179,7 +176,7 @@ export class RequestRules {
     if (!isRefused) return false;
     command.rejected++;
     const text = refusalText(rule.name, message);
-    if (fullName === 'exec') {
+    if (command.isExec) {
       call.session.endTransaction();
       call.fail(`EXECABORT Transaction discarded because of: ${text}`);
     } else {

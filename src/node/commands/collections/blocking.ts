@@ -166,8 +166,12 @@ function scoreEndIn(call: Call, index: number): 'min' | 'max' | undefined {
   return call.is(index, 'max') ? 'max' : undefined;
 }
 
-const LISTS = { group: 'list', complexity: 'O(N) with N keys' } as const;
-const SETS = { group: 'sorted-set', complexity: 'O(log(N)) with N members in the set' } as const;
+const LISTS = { group: 'list', complexity: 'O(N) with N keys', proxy: 'blocking' } as const;
+const SETS = {
+  group: 'sorted-set',
+  complexity: 'O(log(N)) with N members in the set',
+  proxy: 'blocking',
+} as const;
 const WAITS = '; blocks until one is available';
 
 const popKeys: readonly KeyPositions[] = [

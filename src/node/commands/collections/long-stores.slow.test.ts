@@ -22,8 +22,8 @@ class Writers extends LargeCollection {
   }
 
   get isHeld(): boolean {
-    const { engine, pause } = this.cacheNode;
-    return pause.isOn || engine.collections.store.snapshots.areTaken;
+    const { engine, longCommands } = this.cacheNode;
+    return longCommands.stores.locks.isUsed || engine.collections.store.snapshots.areTaken;
   }
 }
 

@@ -6,6 +6,7 @@ import { ERRORS } from '../../exec/errors.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import type { Maker } from '../../exec/maker.ts';
 import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
+import { combinedSize } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { open } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
@@ -246,6 +247,7 @@ function storing(operation: Operation, summary: string): NodeCommand {
     complexity: COST,
     syntax: 'destination key [key ...]',
     maySlow: true,
+    extraBytesOf: (call) => combinedSize(call, operation, 2),
     run: (call, node) => store(call, node, operation),
   };
 }

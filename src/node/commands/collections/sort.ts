@@ -16,6 +16,8 @@ import { placesInOrder } from '../../exec/sort-in-steps.ts';
 import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { destinationOfSort } from '../options/key-options.ts';
+import { sizeAt } from '../../exec/growth.ts';
+import type { Arguments } from '../../exec/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { doubleOf, parseDouble } from './scores.ts';
 import { eachOf } from './walks.ts';
@@ -330,6 +332,10 @@ const COST = 'O(N*log(N)) with N elements';
 const OPTIONS =
   '[BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]';
 
+/** `BY` and `GET` patterns refer to further keys. */
+const hasKeyPattern = (request: Arguments): boolean =>
+  request.hasOption('by') || request.hasOption('get');
+
 export const SORT_COMMANDS: readonly NodeCommand[] = [
   {
     name: 'sort',
@@ -347,6 +353,9 @@ export const SORT_COMMANDS: readonly NodeCommand[] = [
     complexity: COST,
     syntax: `key ${OPTIONS} [STORE destination]`,
     maySlow: true,
+    needsAllKeys: hasKeyPattern,
+    extraBytesOf: (call) =>
+      call.hasOption('store') && !call.hasOption('limit') ? sizeAt(call, 1) : 0,
     run: (call, node) => sort(call, node, true),
   },
   {
@@ -363,6 +372,7 @@ export const SORT_COMMANDS: readonly NodeCommand[] = [
     complexity: COST,
     syntax: `key ${OPTIONS}`,
     maySlow: true,
+    needsAllKeys: hasKeyPattern,
     run: (call, node) => sort(call, node, false),
   },
 ];

@@ -12,6 +12,7 @@ import type { LongReply } from '../../exec/long-reply.ts';
 import type { Maker } from '../../exec/maker.ts';
 import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
+import { combinedSize, numberAt } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { countedKeys } from './counted-keys.ts';
 import { ScoredMembers } from './scored-members.ts';
@@ -344,6 +345,7 @@ function storing(operation: Operation, since: string, summary: string): NodeComm
     complexity: COST,
     syntax: `destination ${SYNTAX[operation]}`,
     maySlow: true,
+    extraBytesOf: (call) => combinedSize(call, operation, 3, 3 + numberAt(call, 2)),
     run: (call, node) => store(call, node, operation),
   };
 }

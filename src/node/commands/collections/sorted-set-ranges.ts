@@ -12,6 +12,7 @@ import { ERRORS } from '../../exec/errors.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
 import type { Maker } from '../../exec/maker.ts';
 import type { Work } from '../../exec/work-in-steps.ts';
+import { sizeAt } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { editExisting, finish, leave, open, removeWhole } from './access.ts';
 import { NO_RANKS, ranksBetween, ranksOfMembers, ranksOfScores, type Ranks } from './ranks.ts';
@@ -153,6 +154,13 @@ function sizeOfRange(
   const { sortedSet: set } = call.engine.collections;
   if (options === undefined || ranksOf === undefined || !openToMeasure(call, key, set)) return 0;
   return lengthOf(ranksOf(set), options.offset, options.limit);
+}
+
+/** A range is taken to be small unless it names the whole set. */
+function rangeBytes(call: Call): number {
+  const isToEnd = ['-1', '+inf', '-inf', '+', '-'].some((bound) => call.is(4, bound));
+  const isFromStart = ['0', '+inf', '-inf', '+', '-'].some((bound) => call.is(3, bound));
+  return isFromStart && isToEnd && !call.hasOption('limit') ? sizeAt(call, 2) : 0;
 }
 
 function zrangestore(call: Call, node: NodeParts): void {
@@ -360,6 +368,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly NodeCommand[] = [
     syntax: `dst src min max [BYSCORE | BYLEX] [REV] ${LIMIT}`,
     maySlow: true,
     scans: (call) => sizeOfRange(call, 2, { by: undefined, isReverse: undefined }),
+    extraBytesOf: rangeBytes,
     run: zrangestore,
   },
   counting('zcount', '2.0.0', 'Returns how many members have scores in a range.', 'score'),

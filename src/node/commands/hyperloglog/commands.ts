@@ -182,6 +182,7 @@ function pfmerge(call: Call, node: NodeParts): void {
   if (storeDraft(call)) call.ok();
 }
 
+const DENSE_ESTIMATE_BYTES = 12 * 1024;
 const common = { group: 'hyperloglog', since: '2.8.9', isStateless: true } as const;
 const first = { first: 1, last: 1, step: 1 };
 
@@ -197,6 +198,7 @@ export const HYPERLOGLOG_COMMANDS: readonly NodeCommand[] = [
     // Elements are hashed, not stored.
     longestValueOf: () => 0,
     syntax: 'key [element [element ...]]',
+    event: 'pfadd',
     run: pfadd,
   },
   {
@@ -224,6 +226,8 @@ export const HYPERLOGLOG_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N keys',
     syntax: 'destination [source [source ...]]',
     maySlow: true,
+    event: 'pfadd',
+    extraBytesOf: () => DENSE_ESTIMATE_BYTES,
     run: pfmerge,
   },
 ];

@@ -272,6 +272,7 @@ export const GROUP_READ_COMMANDS: readonly NodeCommand[] = [
       'GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] ' +
       'id [id ...]',
     maySlow: true,
+    proxy: 'blocking',
     run: xreadgroup,
   },
 ];

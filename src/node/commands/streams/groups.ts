@@ -2,6 +2,7 @@
 import { findGroup, GroupEdit, newId, UNKNOWN, type Stream } from '../../../engine/index.ts';
 import { writeInteger } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
+import type { Proxied } from '../../exec/command-spec.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { create, editExisting, reserveElements, openToWrite } from '../collections/access.ts';
 import { container, subcommandsWith } from '../container.ts';
@@ -177,7 +178,7 @@ const SUBCOMMAND = subcommandsWith({
   complexity: 'O(log(N)) with N entries that are pending',
 });
 
-const keyWith = (access: string): Pick<NodeCommand, 'keys' | 'isStateless'> => ({
+const keyWith = (access: string): Proxied => ({
   keys: [{ first: KEY, last: KEY, step: 1, access }],
   isStateless: true,
 });

@@ -78,6 +78,7 @@ function ranging(name: string, isReverse: boolean, syntax: string): NodeCommand 
     complexity: 'O(log(N)+M) with N entries in the stream and M returned',
     syntax,
     maySlow: true,
+    isSentByProxy: isReverse,
     scans: (call) => sizeOfRange(call, isReverse),
     run: (call, node) => range(call, node, isReverse),
   });

@@ -190,6 +190,7 @@ export const STREAM_READ_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(log(N)+M) with N entries in a stream and M returned, for each',
     syntax: '[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]',
     maySlow: true,
+    proxy: 'blocking',
     run: xread,
   },
 ];

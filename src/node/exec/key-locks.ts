@@ -8,17 +8,17 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import type { Transaction } from './transaction.ts';
 
-interface KeyHoldsHost {
+interface KeyLocksHost {
   readonly runtime: Pick<Runtime, 'timers'>;
   readonly blocked: { resumeAll(reason: 'key-lock'): void };
 }
 
-export class KeyHolds {
-  readonly #node: KeyHoldsHost;
+export class KeyLocks {
+  readonly #node: KeyLocksHost;
   /** The locked keys by session, each prefixed with its domain. */
   readonly #keys = new Map<Session, ReadonlySet<string>>();
 
-  constructor(node: KeyHoldsHost) {
+  constructor(node: KeyLocksHost) {
     this.#node = node;
   }
 
@@ -31,18 +31,17 @@ export class KeyHolds {
     this.#keys.set(call.session, new Set(namesOf(call, command)));
   }
 
-  /**
-   * Whether a request must block on a lock.
-   *
-   * @param command undefined for the client's whole transaction
-   */
-  holds(call: Call, writesOrPublishes: boolean, command: Command | undefined): boolean {
+  /** Whether the command would write a locked key; its client is then blocked. */
+  blocks(call: Call, command: Command): boolean {
     const { session } = call;
-    if (!this.isUsed || !writesOrPublishes || this.#keys.has(session)) return false;
     const { transaction } = session;
-    return transaction === undefined
-      ? command !== undefined && this.#isAnyHeld(call, command)
-      : command === undefined && this.#isAnyHeldOf(call, transaction);
+    if (this.#keys.has(session)) return false;
+    const isLocked =
+      transaction === undefined
+        ? command.writesOrPublishes && this.#isAnyLocked(call, command)
+        : command.isExec && !transaction.isBroken && this.#isAnyLockedOf(call, transaction);
+    if (isLocked) session.block({ reason: 'key-lock', request: call.keep() });
+    return isLocked;
   }
 
   /** Releases a session's locks when its command ends or it disconnects. */
@@ -52,13 +51,13 @@ export class KeyHolds {
     this.#node.runtime.timers.defer(() => this.#node.blocked.resumeAll('key-lock'));
   }
 
-  #isAnyHeld(call: Call, command: Command): boolean {
+  #isAnyLocked(call: Call, command: Command): boolean {
     const names = namesOf(call, command);
     return [...this.#keys.values()].some((held) => names.some((name) => held.has(name)));
   }
 
   /** Whether a transaction would change a locked key. */
-  #isAnyHeldOf(call: Call, transaction: Transaction): boolean {
+  #isAnyLockedOf(call: Call, transaction: Transaction): boolean {
     const { bytes, starts, ends, count } = call;
     let isHeld = false;
     for (let index = 0; index < transaction.count && !isHeld; index++) {
@@ -68,7 +67,7 @@ export class KeyHolds {
       call.ends = transaction.ends;
       call.count = transaction.argumentCount;
       const { command } = transaction;
-      isHeld = command.writesOrPublishes && this.#isAnyHeld(call, command);
+      isHeld = command.writesOrPublishes && this.#isAnyLocked(call, command);
     }
     call.bytes = bytes;
     call.starts = starts;

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { COMMANDS } from '../commands/index.ts';
+import type { CommandSpec } from './command-spec.ts';
+
+const SPECS: readonly CommandSpec[] = COMMANDS.flatMap((spec) => spec.subcommands ?? [spec]);
+const namesOf = (isWrong: (spec: CommandSpec) => boolean) =>
+  SPECS.filter(isWrong).map(({ name, summary }) => `${name}: ${summary}`);
+
+test('a command that may block gets a dedicated connection at a proxy', () => {
+  const mayBlock = ({ flags, keys }: CommandSpec) =>
+    flags.includes('blocking') && keys !== undefined;
+  expect(namesOf((spec) => mayBlock(spec) && spec.proxy !== 'blocking')).toEqual([]);
+});
+
+test('a proxy does not answer for keys that it does not have', () => {
+  const hasData = ({ keys = [], flags }: CommandSpec) =>
+    flags.includes('write') || keys.some(({ access }) => access !== 'not_key');
+  // A cluster refuses SWAPDB.
+  const isLocal = ({ proxy, name }: CommandSpec) => proxy === 'local' && name !== 'swapdb';
+  expect(namesOf((spec) => hasData(spec) && isLocal(spec))).toEqual([]);
+});
+
+test('a command that is split by shard has nothing but keys and their values', () => {
+  const isSplittable = ({ keys = [], tips = [] }: CommandSpec) =>
+    keys.length === 1 &&
+    keys[0].first === 1 &&
+    keys[0].last === -1 &&
+    tips.includes('request_policy:multi_shard');
+  expect(namesOf((spec) => spec.proxy === 'shards' && !isSplittable(spec))).toEqual([]);
+});
