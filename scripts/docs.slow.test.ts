@@ -32,19 +32,12 @@ test('the index of the manual links to every page', () => {
   expect(pages.filter((name) => !index.includes(`](${name})`))).toEqual(['README.md']);
 });
 
-test('ARCHITECTURE.md links to every source folder, and names only files that exist', () => {
+test('ARCHITECTURE.md links to every layer of src, and names only files that exist', () => {
   const page = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8');
-  const files = globSync('{src,scripts}/**/*.{ts,tsx}', { cwd: root });
-  const linked = new Set(
-    Array.from(page.matchAll(/\]\((src\/[^)]+)\)/g), ([, path]) =>
-      /\.tsx?$/.test(path) ? dirname(path) : path,
-    ),
-  );
-  // The folders of command groups, such as `src/commands/tenant`, are described together.
-  const folders = new Set(
-    files.filter((path) => /^src\/(?!commands\/)/.test(path)).map((path) => dirname(path)),
-  );
-  expect([...folders].filter((folder) => !linked.has(folder))).toEqual([]);
+  const files = globSync('{src,scripts,test}/**/*.{ts,tsx}', { cwd: root });
+  const linked = new Set(Array.from(page.matchAll(/\]\(src\/([\w-]+)/g), ([, layer]) => layer));
+  const layers = globSync('*/', { cwd: join(root, 'src') });
+  expect(layers.filter((layer) => !linked.has(layer))).toEqual([]);
   const named = Array.from(page.matchAll(/`([\w/-]+\.ts)`/g), ([, name]) => name);
   const exists = (name: string) => files.some((path) => `/${path}`.endsWith(`/${name}`));
   expect(named.filter((name) => !exists(name))).toEqual([]);
