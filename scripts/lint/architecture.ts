@@ -5,7 +5,8 @@
 
 /** The layers of `src`: what each folder may import, besides itself. */
 export const FLOORS: Readonly<Record<string, readonly string[]>> = (() => {
-  const ground = ['base/runtime', 'base/resp', 'engine', 'raft', 'model', 'base/rpc'];
+  const belowRaft = ['base/runtime', 'base/resp', 'base/rpc', 'base/wal', 'engine', 'model'];
+  const ground = [...belowRaft, 'raft'];
   const parts = ['meta', 'node', 'sdk', 'observe'];
   const tools = ['tools/manifest', 'tools/load', 'tools/transfer'];
   const program = [...ground, ...parts, ...tools, 'proxy', 'sim', 'base/rdb'];
@@ -16,11 +17,12 @@ export const FLOORS: Readonly<Record<string, readonly string[]>> = (() => {
     'base/lua': ['base/runtime'],
     model: ['base/runtime'],
     'base/rdb': ['base/runtime', 'base/resp'],
-    raft: ['base/runtime', 'base/resp'],
+    'base/wal': ['base/runtime'],
+    raft: ['base/runtime', 'base/resp', 'base/wal'],
     'base/rpc': ['base/runtime', 'base/resp', 'model'],
     meta: ground,
     node: [...ground, 'base/lua', 'base/rdb'],
-    sdk: ground,
+    sdk: belowRaft,
     observe: ground,
     memory: [...ground, 'node', 'sdk'],
     proxy: [...ground, 'node', 'sdk'],

@@ -12,7 +12,7 @@
  * new voters can never decide independently.
  */
 import type { Address } from '../base/runtime/ports.ts';
-import { isJoint, makeConfiguration } from './configuration.ts';
+import { isJoint, makeConfiguration } from '../base/wal/configuration.ts';
 import type { ConfigurationChange } from './effects.ts';
 import type { Configuration, PeerId } from './types.ts';
 

@@ -16,7 +16,7 @@ import {
   isVoter,
   makeConfiguration,
   membersOf,
-} from './configuration.ts';
+} from '../base/wal/configuration.ts';
 import { quorumsIntersect } from './judge/promises.ts';
 import { addressesOf, configurationOf } from './testing/solo.ts';
 import { asPeerId } from './types.ts';

@@ -12,7 +12,7 @@
  * majority, which includes one of the voters, and no voter follows an earlier leader after its
  * vote.
  */
-import { isVoter, membersOf } from './configuration.ts';
+import { isVoter, membersOf } from '../base/wal/configuration.ts';
 import type { Role } from './effects.ts';
 import { quorumVote } from './quorum.ts';
 import type { VoteResult } from './quorum.ts';

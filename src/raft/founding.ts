@@ -4,7 +4,7 @@
  * The caller must ensure that no member belongs to another group, and must ask only one peer. The
  * others wait until the founder contacts them, like any newly added member.
  */
-import { encodeConfiguration, initialConfiguration } from './configuration.ts';
+import { encodeConfiguration, initialConfiguration } from '../base/wal/configuration.ts';
 import type { AdministrationOutcome } from './effects.ts';
 import type { RaftState } from './state.ts';
 import { asIndex, asTerm, type PeerId } from './types.ts';

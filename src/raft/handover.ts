@@ -9,14 +9,14 @@
  * An unprepared disk never takes the id of a prepared one, whose votes it would not remember.
  */
 import type { Address } from '../base/runtime/index.ts';
-import { EMPTY_CONFIGURATION, initialConfiguration } from './configuration.ts';
+import { EMPTY_CONFIGURATION, initialConfiguration } from '../base/wal/configuration.ts';
 import { HANDED_OVER_INDEX, PREPARED_INDEX } from './founding.ts';
 import { openLogOf, openSnapshots } from './peer-open.ts';
 import { refuseUsed, runSeeding, writeState, type SeedOptions } from './seed.ts';
-import { waitFor, type Steps } from './steps.ts';
+import { waitFor, type Steps } from '../base/runtime/steps.ts';
 import type { PeerId } from './types.ts';
-import { StorageError } from './wal-error.ts';
-import { ownerSteps } from './wal-owner.ts';
+import { StorageError } from '../base/wal/storage-error.ts';
+import { ownerSteps } from './log-owner.ts';
 
 type Settled = (error: StorageError | undefined) => void;
 

@@ -25,13 +25,13 @@ export { seedPeer } from './seed.ts';
 export { handOverTo, preparePeer } from './handover.ts';
 export { HANDED_OVER_INDEX, SEED_INDEX } from './founding.ts';
 export { readStoppedPeer } from './peer-read.ts';
-export { readLogOwner } from './wal-owner.ts';
+export { readLogOwner } from './log-owner.ts';
 export { RAFT_LIMITS } from './options.ts';
 export type { RaftLimits } from './options.ts';
 export type { StateMachine, Transport, TransportHandler } from './stores.ts';
 export { PeerTransport } from './transport.ts';
 export type { TransportLimits, TransportOptions } from './transport.ts';
-export { StorageError } from './wal-error.ts';
+export { StorageError } from '../base/wal/storage-error.ts';
 export { asClusterId, asIndex, asPeerId, asTerm } from './types.ts';
 export type {
   ClusterId,

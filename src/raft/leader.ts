@@ -5,7 +5,7 @@
  * An instance lives for one term. It sets `isOver` when it must step down.
  */
 import { invariant } from '../base/runtime/invariant.ts';
-import { encodeConfiguration, isVoter } from './configuration.ts';
+import { encodeConfiguration, isVoter } from '../base/wal/configuration.ts';
 import type { AdministrationOutcome, ConfigurationChange } from './effects.ts';
 import { ENTRY_OVERHEAD_BYTES, entryBytes } from './log.ts';
 import { Membership } from './membership.ts';

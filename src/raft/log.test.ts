@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { EMPTY_CONFIGURATION, encodeConfiguration } from './configuration.ts';
+import { EMPTY_CONFIGURATION, encodeConfiguration } from '../base/wal/configuration.ts';
 import { RaftLog } from './log.ts';
 import { RAFT_RULES } from './rules.ts';
 import { configurationOf, entriesOf } from './testing/solo.ts';

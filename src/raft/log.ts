@@ -13,7 +13,7 @@
  * durable that have since replaced those written.
  */
 import { invariant } from '../base/runtime/invariant.ts';
-import { decodeConfiguration, EMPTY_CONFIGURATION } from './configuration.ts';
+import { decodeConfiguration, EMPTY_CONFIGURATION } from '../base/wal/configuration.ts';
 import type { StoredThrough } from './rules.ts';
 import { asIndex, asTerm } from './types.ts';
 import type { Configuration, Entry, Index, Position, SnapshotMetadata, Term } from './types.ts';

@@ -15,7 +15,7 @@ import {
   leaveJoint,
   newVoters,
 } from './configuration-change.ts';
-import { encodeConfiguration, isJoint, isVoter } from './configuration.ts';
+import { encodeConfiguration, isJoint, isVoter } from '../base/wal/configuration.ts';
 import type { AdministrationOutcome, ConfigurationChange } from './effects.ts';
 import type { Replication } from './replication.ts';
 import type { RaftState } from './state.ts';

@@ -8,8 +8,8 @@
 import { crc32 } from 'node:zlib';
 import { invariant, SystemError } from '../base/runtime/index.ts';
 import type { SessionAnswer, SessionStateMachine } from './sessions.ts';
-import { runSteps, waitFor } from './steps.ts';
-import type { Steps } from './steps.ts';
+import { runSteps, waitFor } from '../base/runtime/steps.ts';
+import type { Steps } from '../base/runtime/steps.ts';
 import type { SnapshotStore } from './stores.ts';
 import type { Entry, Index, SnapshotMetadata } from './types.ts';
 

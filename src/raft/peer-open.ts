@@ -3,7 +3,7 @@
  */
 import { SystemError } from '../base/runtime/index.ts';
 import type { Address, Runtime } from '../base/runtime/index.ts';
-import { encodeConfiguration, initialConfiguration } from './configuration.ts';
+import { encodeConfiguration, initialConfiguration } from '../base/wal/configuration.ts';
 import { RaftCore } from './core.ts';
 import { RAFT_LIMITS } from './options.ts';
 import type { RaftLimits } from './options.ts';
@@ -17,15 +17,15 @@ import { SESSION_LIMITS, SESSION_RULES, SessionStateMachine } from './sessions.t
 import type { SessionLimits, SessionRules } from './sessions.ts';
 import { openSnapshotStore } from './snapshot-store.ts';
 import type { FileSnapshotStore, SnapshotStoreOpening } from './snapshot-store.ts';
-import { runSteps, waitFor } from './steps.ts';
-import type { Steps } from './steps.ts';
+import { runSteps, waitFor } from '../base/runtime/steps.ts';
+import type { Steps } from '../base/runtime/steps.ts';
 import type { LogBatch, LogContents, StateMachine, Transport } from './stores.ts';
 import { asIndex, asTerm } from './types.ts';
 import type { ClusterId, PeerId } from './types.ts';
-import { StorageError } from './wal-error.ts';
-import { openLog } from './wal-open.ts';
-import type { LogOpening, OpenedLog } from './wal-open.ts';
-import type { SyncReport } from './wal.ts';
+import { StorageError } from '../base/wal/storage-error.ts';
+import { openLog } from '../base/wal/open.ts';
+import type { LogOpening, OpenedLog } from '../base/wal/open.ts';
+import type { SyncReport } from '../base/wal/log.ts';
 
 export interface PeerOptions {
   readonly runtime: Runtime;

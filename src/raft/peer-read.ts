@@ -10,10 +10,10 @@ import { restoreSteps } from './peer-machine.ts';
 import { openLogOf, openSnapshots } from './peer-open.ts';
 import { reconcile } from './recovery.ts';
 import { SESSION_LIMITS, SESSION_RULES, SessionStateMachine } from './sessions.ts';
-import { runSteps, waitFor, type Steps } from './steps.ts';
+import { runSteps, waitFor, type Steps } from '../base/runtime/steps.ts';
 import type { StateMachine } from './stores.ts';
-import { StorageError } from './wal-error.ts';
-import { ownerSteps } from './wal-owner.ts';
+import { StorageError } from '../base/wal/storage-error.ts';
+import { ownerSteps } from './log-owner.ts';
 
 export interface StoppedPeer {
   readonly runtime: Runtime;

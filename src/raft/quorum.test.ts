@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { makeConfiguration } from './configuration.ts';
+import { makeConfiguration } from '../base/wal/configuration.ts';
 import { majorityReached, majorityVote, quorumReached, quorumVote, UNBOUNDED } from './quorum.ts';
 import type { VoteResult } from './quorum.ts';
 import { RAFT_RULES } from './rules.ts';

@@ -6,7 +6,7 @@
  * limits. It does not decide what is committed.
  */
 import { invariant } from '../base/runtime/invariant.ts';
-import { isVoter, membersOf } from './configuration.ts';
+import { isVoter, membersOf } from '../base/wal/configuration.ts';
 import { Inflights } from './inflights.ts';
 import { entryBytes } from './log.ts';
 import { Progress } from './progress.ts';

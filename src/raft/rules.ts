@@ -6,7 +6,7 @@
  * Production uses only `RAFT_RULES`.
  */
 import type { Tally } from './election.ts';
-import { isJoint, isVoter } from './configuration.ts';
+import { isJoint, isVoter } from '../base/wal/configuration.ts';
 import type { SortNumbers } from './quorum.ts';
 import type { RaftLog } from './log.ts';
 import { asIndex } from './types.ts';

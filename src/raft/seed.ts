@@ -7,7 +7,7 @@
 import { crc32 } from 'node:zlib';
 import type { Runtime } from '../base/runtime/index.ts';
 import { SystemError } from '../base/runtime/index.ts';
-import { EMPTY_CONFIGURATION } from './configuration.ts';
+import { EMPTY_CONFIGURATION } from '../base/wal/configuration.ts';
 import { SEED_INDEX } from './founding.ts';
 import { SESSION_LIMITS, SESSION_RULES, SessionStateMachine } from './sessions.ts';
 import {
@@ -15,10 +15,10 @@ import {
   type FileSnapshotStore,
   type SnapshotStoreOpening,
 } from './snapshot-store.ts';
-import { runSteps, waitFor, type Steps } from './steps.ts';
+import { runSteps, waitFor, type Steps } from '../base/runtime/steps.ts';
 import type { StateMachine } from './stores.ts';
 import { asIndex, asTerm, type ClusterId, type Configuration } from './types.ts';
-import { StorageError } from './wal-error.ts';
+import { StorageError } from '../base/wal/storage-error.ts';
 
 export interface SeedOptions {
   readonly runtime: Runtime;

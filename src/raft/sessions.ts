@@ -10,7 +10,7 @@
  * or evicted session is never applied: `sessionUnknown`.
  */
 import { invariant } from '../base/runtime/invariant.ts';
-import { ByteReader, ByteWriter } from './bytes.ts';
+import { ByteReader, ByteWriter } from '../base/runtime/byte-codec.ts';
 import type { StateMachine } from './stores.ts';
 import type { Index } from './types.ts';
 

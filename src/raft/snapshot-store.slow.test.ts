@@ -18,7 +18,7 @@ import {
   makeMachine,
   settle,
   snapshotAt,
-} from './test-support.ts';
+} from '../base/wal/test-support.ts';
 import { asClusterId, type SnapshotMetadata } from './types.ts';
 
 const OPTIONS: SnapshotStoreOptions = { directory: 'snapshots', cluster: CLUSTER };

@@ -11,14 +11,14 @@ import { crc32 } from 'node:zlib';
 
 import { invariant, SystemError } from '../base/runtime/index.ts';
 import type { AppendFile, FileLock } from '../base/runtime/index.ts';
-import { ByteReader, ByteWriter } from './bytes.ts';
-import { runSteps, type Steps, waitFor } from './steps.ts';
+import { ByteReader, ByteWriter } from '../base/runtime/byte-codec.ts';
+import { runSteps, type Steps, waitFor } from '../base/runtime/steps.ts';
 import type { SnapshotSink, SnapshotStore } from './stores.ts';
 import type { ClusterId, SnapshotMetadata } from './types.ts';
-import type { LogRuntime } from './wal.ts';
-import { isDirectoryFixture, lockDirectory } from './wal-directory.ts';
-import { remedyFor, StorageError } from './wal-error.ts';
-import { decodeSnapshotMetadata, encodeSnapshotMetadata } from './wal-format.ts';
+import type { LogRuntime } from '../base/wal/log.ts';
+import { isDirectoryFixture, lockDirectory } from '../base/wal/directory.ts';
+import { remedyFor, StorageError } from '../base/wal/storage-error.ts';
+import { decodeSnapshotMetadata, encodeSnapshotMetadata } from '../base/wal/format.ts';
 
 export interface SnapshotStoreOptions {
   /** Relative to the disk's root, and used only for snapshots. Created if missing. */

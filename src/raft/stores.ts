@@ -6,58 +6,9 @@
  * stops, because the disk's contents are unknown after a failed sync.
  */
 import type { Address, SystemError } from '../base/runtime/ports.ts';
-import type {
-  Entry,
-  HardState,
-  Index,
-  Message,
-  PeerId,
-  Position,
-  SnapshotMetadata,
-} from './types.ts';
+import type { Index, Message, PeerId, SnapshotMetadata } from './types.ts';
 
-/** An atomic log write. */
-export interface LogBatch {
-  readonly hardState: HardState | undefined;
-  /** Consecutive. If the first index is already in the log, the log is truncated before it. */
-  readonly entries: readonly Entry[];
-  /** If set, all entries are dropped first, and the log starts right after this snapshot. */
-  readonly snapshot: SnapshotMetadata | undefined;
-}
-
-/** What a log store holds when it is opened. */
-export interface LogContents {
-  readonly hardState: HardState;
-  /** The last snapshot recorded in the log. */
-  readonly snapshot: SnapshotMetadata | undefined;
-  /** Consecutive. The first is at or before `snapshot.index + 1`. */
-  readonly entries: readonly Entry[];
-  /**
-   * Set if the disk has lost entries that were durable: the position that the log had reached.
-   * `entries` then ends before the damage. Until its log reaches this position again, the peer
-   * votes as if it still had it and does not campaign, so its earlier acknowledgements stay valid.
-   */
-  readonly lostThrough: Position | undefined;
-}
-
-/** Log storage and stable storage in one: term and vote are records of the same log. */
-export interface LogStore {
-  /**
-   * Batches become durable in call order, and one sync may cover many. `done` is called when this
-   * batch, and so all earlier ones, is durable.
-   */
-  append(batch: LogBatch, done: (error: SystemError | undefined) => void): void;
-  /**
-   * Records a durable snapshot in the log, and may then drop the entries through `dropTo` (at most
-   * `snapshot.index`).
-   */
-  compact(
-    snapshot: SnapshotMetadata,
-    dropTo: Index,
-    done: (error: SystemError | undefined) => void,
-  ): void;
-  close(done: (error: SystemError | undefined) => void): void;
-}
+export type { LogBatch, LogContents, LogStore } from './types.ts';
 
 /** Takes the bytes of one snapshot in order. */
 export interface SnapshotSink {

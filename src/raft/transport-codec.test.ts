@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { EFFORT } from '../../test/harness/effort.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
 import { REQUEST, RequestReader } from '../base/resp/index.ts';
-import { makeConfiguration } from './configuration.ts';
+import { makeConfiguration } from '../base/wal/configuration.ts';
 import { decodeMessage, encodeMessage, type Route } from './transport-codec.ts';
 import {
   CHECKSUM_BYTES,

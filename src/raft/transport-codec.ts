@@ -8,7 +8,7 @@
  * The entries of a decoded message are views of one shared buffer.
  */
 import { InvariantError } from '../base/runtime/index.ts';
-import { ByteReader, ByteWriter } from './bytes.ts';
+import { ByteReader, ByteWriter } from '../base/runtime/byte-codec.ts';
 import {
   asIndex,
   asTerm,
@@ -21,7 +21,7 @@ import {
   type RefusalReason,
   type Term,
 } from './types.ts';
-import { decodeSnapshotMetadata, encodeSnapshotMetadata, ENTRY_KINDS } from './wal-format.ts';
+import { decodeSnapshotMetadata, encodeSnapshotMetadata, ENTRY_KINDS } from '../base/wal/format.ts';
 
 /** What every message of a connection has in common. */
 export interface Route {

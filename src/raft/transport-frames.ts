@@ -23,7 +23,7 @@ import {
   writeBulkText,
   writeInteger,
 } from '../base/resp/index.ts';
-import { readUint32 } from './bytes.ts';
+import { readUint32 } from '../base/runtime/byte-codec.ts';
 import type { Route } from './transport-codec.ts';
 import { asClusterId, asPeerId } from './types.ts';
 

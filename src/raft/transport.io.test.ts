@@ -6,7 +6,7 @@ import { OutputBuffer } from '../base/runtime/index.ts';
 import type { Address, Connection, Runtime } from '../base/runtime/index.ts';
 import { createRuntime } from '../base/runtime/node/index.ts';
 import { CALM_NETWORK, type NetworkSettings, type SimProcess, Simulation } from '../sim/index.ts';
-import { entry } from './test-support.ts';
+import { entry } from '../base/wal/test-support.ts';
 import { PeerTransport, TRANSPORT_LIMITS, type TransportOptions } from './transport.ts';
 import { asClusterId, asIndex, asPeerId, asTerm, type Message, type PeerId } from './types.ts';
 

@@ -1,124 +1,21 @@
 /**
- * Raft's data types: ids, log positions, entries, configurations, snapshots and messages.
+ * Raft's messages. The types of ids, entries, configurations and snapshots come from the log.
  *
- * - `Term` and `Index` are safe integers, asserted on creation. Index 0 precedes the first entry,
- *   and term 0 the first election.
- * - A message's `term` is always its sender's current term. A pre-vote has a separate field for its
- *   hypothetical term, so one rule about terms holds for every kind of message.
- * - Byte arrays are immutable once they have been passed on.
+ * A message's `term` is always its sender's current term. A pre-vote has a separate field for its
+ * hypothetical term, so one rule about terms holds for every kind of message.
  *
  * See `effects.ts` for a step's inputs and effects, and `stores.ts` for the I/O interfaces.
  */
-import { invariant } from '../base/runtime/invariant.ts';
-import type { Address } from '../base/runtime/ports.ts';
+import type {
+  ClusterId,
+  Entry,
+  Index,
+  PeerId,
+  SnapshotMetadata,
+  Term,
+} from '../base/wal/records.ts';
 
-declare const brand: unique symbol;
-
-export type Term = number & { readonly [brand]: 'Term' };
-export type Index = number & { readonly [brand]: 'Index' };
-/** A group's permanent id. Messages from another cluster are ignored. */
-export type ClusterId = string & { readonly [brand]: 'ClusterId' };
-/** Identifies a peer *and its disk*: a peer that lost its disk rejoins under a new id. */
-export type PeerId = string & { readonly [brand]: 'PeerId' };
-
-function assertTerm(value: number): asserts value is Term {
-  invariant(Number.isSafeInteger(value) && value >= 0, 'the term is not an integer in [0, 2^53)');
-}
-
-function assertIndex(value: number): asserts value is Index {
-  invariant(Number.isSafeInteger(value) && value >= 0, 'the index is not an integer in [0, 2^53)');
-}
-
-const IDENTIFIER = /^[A-Za-z0-9._:-]{1,128}$/;
-
-function assertClusterId(value: string): asserts value is ClusterId {
-  invariant(IDENTIFIER.test(value), 'the cluster id is not 1 to 128 letters, digits or . _ : -');
-}
-
-function assertPeerId(value: string): asserts value is PeerId {
-  invariant(IDENTIFIER.test(value), 'the peer id is not 1 to 128 letters, digits or . _ : -');
-}
-
-/** @throws {InvariantError} unless `value` is a safe integer ≥ 0. */
-export function asTerm(value: number): Term {
-  assertTerm(value);
-  return value;
-}
-
-/** @throws {InvariantError} unless `value` is a safe integer ≥ 0. */
-export function asIndex(value: number): Index {
-  assertIndex(value);
-  return value;
-}
-
-/** @throws {InvariantError} unless `value` is 1 to 128 letters, digits or `. _ : -`. */
-export function asClusterId(value: string): ClusterId {
-  assertClusterId(value);
-  return value;
-}
-
-/** @throws {InvariantError} unless `value` is 1 to 128 letters, digits or `. _ : -`. */
-export function asPeerId(value: string): PeerId {
-  assertPeerId(value);
-  return value;
-}
-
-/**
- * - `noop`: what a leader writes first in its term; no bytes.
- * - `data`: for the state machine.
- * - `configuration`: `bytes` decode to a `Configuration`, in force from the moment of appending.
- */
-export type EntryKind = 'noop' | 'data' | 'configuration';
-
-export interface Entry {
-  readonly index: Index;
-  readonly term: Term;
-  readonly kind: EntryKind;
-  readonly bytes: Uint8Array;
-}
-
-/** A place in a log: the entry at `index` has `term`. */
-export interface Position {
-  readonly index: Index;
-  readonly term: Term;
-}
-
-/** The state that a peer must persist in addition to its log. */
-export interface HardState {
-  readonly term: Term;
-  /** Whom this peer voted for in `term`. */
-  readonly vote: PeerId | undefined;
-}
-
-/**
- * The members of a group. Each list is sorted and has no duplicates. The lists are disjoint, except
- * that a peer in `votersOutgoing` may also be in `voters` or `learnersNext`.
- *
- * The configuration is *joint* while `votersOutgoing` is not empty: then every decision needs a
- * majority of `voters` and a majority of `votersOutgoing`.
- */
-export interface Configuration {
-  readonly voters: readonly PeerId[];
-  /** The voters of the configuration that is being left. */
-  readonly votersOutgoing: readonly PeerId[];
-  /** They receive the log, but do not vote. */
-  readonly learners: readonly PeerId[];
-  /** Voters going out that become learners when the joint configuration is left. */
-  readonly learnersNext: readonly PeerId[];
-  /** Where each member listens. Has exactly the members of the four lists. */
-  readonly addresses: ReadonlyMap<PeerId, Address>;
-}
-
-/** Describes a snapshot of the state after applying `index`. */
-export interface SnapshotMetadata {
-  readonly index: Index;
-  readonly term: Term;
-  /** The one in force at `index`. */
-  readonly configuration: Configuration;
-  readonly sizeBytes: number;
-  /** CRC-32 (IEEE) of all its bytes. */
-  readonly checksum: number;
-}
+export * from '../base/wal/records.ts';
 
 interface Envelope {
   readonly cluster: ClusterId;

@@ -27,7 +27,7 @@ import {
   type Role,
   type Term,
 } from '../../raft/index.ts';
-import { EMPTY_CONFIGURATION } from '../../raft/configuration.ts';
+import { EMPTY_CONFIGURATION } from '../../base/wal/configuration.ts';
 import { PendingProposals, type SubmitOutcome } from '../../raft/peer-requests.ts';
 import { Proposer } from '../../raft/proposer.ts';
 import {
@@ -38,7 +38,7 @@ import {
   type SessionCommand,
 } from '../../raft/sessions.ts';
 import type { MessageBody } from '../../raft/state.ts';
-import { runSteps, waitFor, type Steps } from '../../raft/steps.ts';
+import { runSteps, waitFor, type Steps } from '../../base/runtime/steps.ts';
 import {
   adaptiveTimeouts,
   invariant,

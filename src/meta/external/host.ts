@@ -10,7 +10,7 @@ import type {
 } from '../../raft/index.ts';
 import type { SessionStateMachine } from '../../raft/sessions.ts';
 import type { MessageBody } from '../../raft/state.ts';
-import type { Steps } from '../../raft/steps.ts';
+import type { Steps } from '../../base/runtime/steps.ts';
 import type { Address, Runtime, SystemError } from '../../base/runtime/index.ts';
 import type { ExternalStore } from './external-store.ts';
 import type { LogFollower } from './log-follower.ts';

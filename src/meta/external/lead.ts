@@ -5,11 +5,11 @@
  * A leader that reaches its peers but not the store stops its heartbeats, so that another takes
  * over.
  */
-import { encodeConfiguration, initialConfiguration } from '../../raft/configuration.ts';
+import { encodeConfiguration, initialConfiguration } from '../../base/wal/configuration.ts';
 import type { Index, PeerId, Term } from '../../raft/index.ts';
 import { keyOfCommand } from '../../raft/peer-requests.ts';
 import { decodeCommand } from '../../raft/sessions.ts';
-import { waitFor, type Steps } from '../../raft/steps.ts';
+import { waitFor, type Steps } from '../../base/runtime/steps.ts';
 import type { Address } from '../../base/runtime/index.ts';
 import { SIGN_MS } from './canvass.ts';
 import type { Version, WriteOutcome } from './external-store.ts';

@@ -5,10 +5,10 @@
  * `base` is read afterwards: only records that it covers are ever deleted.
  */
 import { crc32 } from 'node:zlib';
-import { decodeConfiguration, EMPTY_CONFIGURATION } from '../../raft/configuration.ts';
+import { decodeConfiguration, EMPTY_CONFIGURATION } from '../../base/wal/configuration.ts';
 import { asIndex, asTerm, type Configuration, type Index, type Term } from '../../raft/index.ts';
 import type { SessionAnswer, SessionStateMachine } from '../../raft/sessions.ts';
-import { waitFor, type Steps } from '../../raft/steps.ts';
+import { waitFor, type Steps } from '../../base/runtime/steps.ts';
 import { invariant, SystemError, type Done } from '../../base/runtime/index.ts';
 import type { Demand, ExternalStore, StoredValue, Version } from './external-store.ts';
 import {

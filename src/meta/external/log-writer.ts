@@ -6,7 +6,7 @@
  * outcome is known. The key is the same, so the record is stored only once.
  */
 import { invariant, SystemError, type Runtime } from '../../base/runtime/index.ts';
-import { runSteps, waitFor, type Steps } from '../../raft/steps.ts';
+import { runSteps, waitFor, type Steps } from '../../base/runtime/steps.ts';
 import type { Term } from '../../raft/index.ts';
 import type {
   Demand,

@@ -2,7 +2,7 @@
  * Opens a peer on an external store: checks that the store is usable, and waits while it is
  * unreachable.
  */
-import { runSteps, waitFor, type Steps } from '../../raft/steps.ts';
+import { runSteps, waitFor, type Steps } from '../../base/runtime/steps.ts';
 import { SystemError } from '../../base/runtime/index.ts';
 import { ExternalPeer } from './external-peer.ts';
 import type { ExternalStore, ExternalWrite, WriteOutcome } from './external-store.ts';

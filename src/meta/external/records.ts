@@ -17,8 +17,8 @@
  * checksum, so foreign data is detected and not applied.
  */
 import { crc32 } from 'node:zlib';
-import { ByteReader, ByteWriter } from '../../raft/bytes.ts';
-import { decodeConfiguration, encodeConfiguration } from '../../raft/configuration.ts';
+import { ByteReader, ByteWriter } from '../../base/runtime/byte-codec.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../base/wal/configuration.ts';
 import {
   asIndex,
   asPeerId,

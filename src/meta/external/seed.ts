@@ -6,10 +6,10 @@
  * same origin concurrently, and a late one changes nothing.
  */
 import { crc32 } from 'node:zlib';
-import { EMPTY_CONFIGURATION } from '../../raft/configuration.ts';
+import { EMPTY_CONFIGURATION } from '../../base/wal/configuration.ts';
 import { asIndex, asTerm, type StateMachine } from '../../raft/index.ts';
 import { SESSION_LIMITS, SESSION_RULES, SessionStateMachine } from '../../raft/sessions.ts';
-import { runSteps, waitFor, type Steps } from '../../raft/steps.ts';
+import { runSteps, waitFor, type Steps } from '../../base/runtime/steps.ts';
 import { SystemError } from '../../base/runtime/index.ts';
 import type { ExternalStore, ExternalWrite, Version, WriteOutcome } from './external-store.ts';
 import { read, refuseUnfit } from './log-follower.ts';

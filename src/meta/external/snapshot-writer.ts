@@ -7,7 +7,7 @@
  * next leader can clean it up.
  */
 import { crc32 } from 'node:zlib';
-import { runSteps, type Steps } from '../../raft/steps.ts';
+import { runSteps, type Steps } from '../../base/runtime/steps.ts';
 import type { SessionStateMachine } from '../../raft/sessions.ts';
 import { SystemError } from '../../base/runtime/index.ts';
 import type { LogFollower } from './log-follower.ts';

@@ -10,7 +10,7 @@
  */
 import { formatAddress } from '../../model/index.ts';
 import { asTerm, isSilent, type PeerId, type Term } from '../../raft/index.ts';
-import { waitFor, type Steps } from '../../raft/steps.ts';
+import { waitFor, type Steps } from '../../base/runtime/steps.ts';
 import { Canvass, Signs } from './canvass.ts';
 import type { StoredValue, WriteOutcome } from './external-store.ts';
 import { nowUsOf, othersOf, type Host } from './host.ts';

@@ -6,7 +6,7 @@
  * the same peer leads again.
  */
 import { asTerm, type PeerId, type Term } from '../../raft/index.ts';
-import { waitFor, type Steps } from '../../raft/steps.ts';
+import { waitFor, type Steps } from '../../base/runtime/steps.ts';
 import { SystemError, type Address } from '../../base/runtime/index.ts';
 import type { ExternalStore, StoredValue, WriteOutcome } from './external-store.ts';
 import { read } from './log-follower.ts';

@@ -3,7 +3,7 @@
  * length-prefixed byte strings and messages. In ZooKeeper's sources, `zookeeper.jute` defines the
  * records, and `ZooDefs.java` and `KeeperException.java` the constants.
  */
-import { ByteReader, ByteWriter } from '../../raft/bytes.ts';
+import { ByteReader, ByteWriter } from '../../base/runtime/byte-codec.ts';
 
 export const TYPES = Object.freeze({
   create: 1,

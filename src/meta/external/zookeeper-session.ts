@@ -2,7 +2,7 @@
  * A connection and session to one ZooKeeper server. Replies arrive in request order, so a timeout
  * closes the connection. No guarantee depends on the session.
  */
-import { ByteReader } from '../../raft/bytes.ts';
+import { ByteReader } from '../../base/runtime/byte-codec.ts';
 import {
   OutputBuffer,
   SystemError,

@@ -1,6 +1,6 @@
 /** Checks that configurations change one step at a time, and that snapshots carry them. */
 import { crc32 } from 'node:zlib';
-import { encodeConfiguration } from '../configuration.ts';
+import { encodeConfiguration } from '../../base/wal/configuration.ts';
 import type { RaftCore } from '../core.ts';
 import type { Input } from '../effects.ts';
 import type { RaftLog } from '../log.ts';

@@ -4,7 +4,7 @@
  * A mutant replaces one of the core's `Rules` (or `SessionRules`); everything else is the real
  * program. Whoever runs clusters under trouble must notice each of them.
  */
-import { makeConfiguration } from '../configuration.ts';
+import { makeConfiguration } from '../../base/wal/configuration.ts';
 import { RAFT_RULES } from '../rules.ts';
 import type { Durability, Rules } from '../rules.ts';
 import type { RaftLog } from '../log.ts';

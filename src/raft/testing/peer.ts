@@ -5,7 +5,7 @@
  * crash leaves behind.
  */
 import { crc32 } from 'node:zlib';
-import { encodeConfiguration, initialConfiguration } from '../configuration.ts';
+import { encodeConfiguration, initialConfiguration } from '../../base/wal/configuration.ts';
 import { RaftCore } from '../core.ts';
 import type { Effects, Input, Persist, ProposalOutcome, ReadOutcome } from '../effects.ts';
 import type { RaftIdentity, RaftLimits } from '../options.ts';

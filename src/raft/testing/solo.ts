@@ -3,7 +3,7 @@
  *
  * Writes are durable at once unless `slowDisk` is set.
  */
-import { encodeConfiguration, makeConfiguration } from '../configuration.ts';
+import { encodeConfiguration, makeConfiguration } from '../../base/wal/configuration.ts';
 import { RaftCore } from '../core.ts';
 import type { Effects, Input, Persist } from '../effects.ts';
 import { RAFT_LIMITS } from '../options.ts';

@@ -1,5 +1,5 @@
 /**
- * The journal of a write-behind queue: accepted but unsaved writes, on disk. It uses Raft's
+ * The journal of a write-behind queue: accepted but unsaved writes, on disk. It uses the
  * write-ahead log, which handles torn writes, corruption and directory locking.
  *
  * Each write is numbered by its timestamp, and a settlement records that number. So a replay from
@@ -7,11 +7,18 @@
  * so that the log before it can be compacted.
  */
 import { CachectlError } from '../../model/errors.ts';
-import { ByteReader, ByteWriter } from '../../raft/bytes.ts';
-import { asClusterId, asIndex, asPeerId, asTerm } from '../../raft/types.ts';
-import type { LogRuntime, WriteAheadLog } from '../../raft/wal.ts';
-import type { StorageError } from '../../raft/wal-error.ts';
-import { openLog } from '../../raft/wal-open.ts';
+import { ByteReader, ByteWriter } from '../../base/runtime/byte-codec.ts';
+import {
+  asClusterId,
+  asIndex,
+  asPeerId,
+  asTerm,
+  EMPTY_CONFIGURATION,
+  openLog,
+  type LogRuntime,
+  type StorageError,
+  type WriteAheadLog,
+} from '../../base/wal/index.ts';
 import { inPieces } from '../portions.ts';
 
 /** An accepted write. `value` is undefined for a deletion. */
@@ -163,13 +170,7 @@ export class Journal {
     if (this.#log === undefined || spare < this.#droppedIndex) return;
     if (dropTo > this.#droppedIndex) {
       this.#droppedIndex = dropTo;
-      const configuration = {
-        voters: [],
-        votersOutgoing: [],
-        learners: [],
-        learnersNext: [],
-        addresses: new Map(),
-      };
+      const configuration = EMPTY_CONFIGURATION;
       const index = asIndex(dropTo);
       const snapshot = { index, term: TERM, configuration, sizeBytes: 0, checksum: 0 };
       this.#log.compact(snapshot, index, () => {});

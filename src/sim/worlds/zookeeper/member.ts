@@ -5,7 +5,7 @@
  */
 import { OutputBuffer, type Connection, type Runtime } from '../../../base/runtime/index.ts';
 import { FAULTS } from '../../../meta/external/zookeeper-codec.ts';
-import { ByteReader } from '../../../raft/bytes.ts';
+import { ByteReader } from '../../../base/runtime/byte-codec.ts';
 import { Replica, type ZooKeeperData } from './data.ts';
 import {
   decodeRequest,

@@ -1,6 +1,6 @@
 /** The server's side of `src/meta/external/zookeeper-codec.ts`: requests in, replies out. */
 import { FAULTS, TYPES, type ZooKeeperOperation } from '../../../meta/external/zookeeper-codec.ts';
-import { ByteReader, ByteWriter } from '../../../raft/bytes.ts';
+import { ByteReader, ByteWriter } from '../../../base/runtime/byte-codec.ts';
 import { invariant } from '../../../base/runtime/index.ts';
 import type { Outcome } from './data.ts';
 

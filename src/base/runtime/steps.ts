@@ -2,7 +2,7 @@
  * Sequential code over callbacks, as generators that yield at each wait. Promises are avoided
  * because the simulator cannot control their scheduling.
  */
-import type { Done, SystemError, Timers } from '../base/runtime/index.ts';
+import type { Done, SystemError, Timers } from './index.ts';
 
 /** An asynchronous operation, which calls `resume` once, later. */
 type Wait = (resume: () => void) => void;

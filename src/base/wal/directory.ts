@@ -1,8 +1,8 @@
 /** Locks a directory for one process. */
-import { SystemError } from '../base/runtime/index.ts';
-import type { Disk, FileLock } from '../base/runtime/index.ts';
-import { type Steps, waitFor } from './steps.ts';
-import { StorageError } from './wal-error.ts';
+import { SystemError } from '../runtime/index.ts';
+import type { Disk, FileLock } from '../runtime/index.ts';
+import { type Steps, waitFor } from '../runtime/steps.ts';
+import { StorageError } from './storage-error.ts';
 
 const LOCK_NAME = 'LOCK';
 

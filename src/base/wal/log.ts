@@ -10,22 +10,22 @@
  *   truncated.
  * - A segment is renamed into place once it is durable, and the directory is synced before use.
  *
- * See `wal-format.ts` for the format, and `wal-open.ts` and `wal-recovery.ts` for startup.
+ * See `format.ts` for the format, and `open.ts` and `recovery.ts` for startup.
  */
-import { invariant, SystemError } from '../base/runtime/index.ts';
-import type { AppendFile, FileLock, Runtime } from '../base/runtime/index.ts';
-import { runSteps, type Steps, waitFor } from './steps.ts';
-import type { LogBatch, LogStore } from './stores.ts';
-import type { HardState, Index, Position, SnapshotMetadata } from './types.ts';
-import { remedyFor } from './wal-error.ts';
-import {
-  encodeGroup,
-  encodeSegmentHeader,
-  recordBytes,
-  seedOf,
-  type WalRecord,
-} from './wal-format.ts';
-import { comparePositions } from './wal-recovery.ts';
+import { invariant, SystemError } from '../runtime/index.ts';
+import type { AppendFile, FileLock, Runtime } from '../runtime/index.ts';
+import { runSteps, type Steps, waitFor } from '../runtime/steps.ts';
+import type {
+  LogBatch,
+  LogStore,
+  HardState,
+  Index,
+  Position,
+  SnapshotMetadata,
+} from './records.ts';
+import { remedyFor } from './storage-error.ts';
+import { encodeGroup, encodeSegmentHeader, recordBytes, seedOf, type WalRecord } from './format.ts';
+import { comparePositions } from './recovery.ts';
 
 type Finish = (error: SystemError | undefined) => void;
 

@@ -4,11 +4,10 @@
  * A peer uses a configuration as soon as its entry is in the peer's log, committed or not (Raft
  * §6), and reverts if the entry is truncated.
  */
-import { invariant } from '../base/runtime/invariant.ts';
-import type { Address } from '../base/runtime/ports.ts';
-import { ByteReader, ByteWriter } from './bytes.ts';
-import { asPeerId } from './types.ts';
-import type { Configuration, PeerId } from './types.ts';
+import { invariant } from '../runtime/invariant.ts';
+import type { Address } from '../runtime/ports.ts';
+import { ByteReader, ByteWriter } from '../runtime/byte-codec.ts';
+import { asPeerId, type Configuration, type PeerId } from './records.ts';
 
 /** The configuration of a peer that has not joined a cluster. */
 export const EMPTY_CONFIGURATION: Configuration = Object.freeze({

@@ -5,16 +5,21 @@
  * `onDamage` is `repair`. Then the entries before the damage are rewritten, the damaged segments
  * are renamed, and the lost entries must be replicated again (`LogContents.lostThrough`).
  */
-import { SystemError } from '../base/runtime/index.ts';
-import type { FileLock } from '../base/runtime/index.ts';
-import { inPortions, runSteps, type Steps, waitFor } from './steps.ts';
-import type { LogContents } from './stores.ts';
-import { asTerm, type ClusterId, type PeerId, type SnapshotMetadata } from './types.ts';
-import { type LogRuntime, type LogSettings, segmentName, WriteAheadLog } from './wal.ts';
-import { isDirectoryFixture, lockDirectory } from './wal-directory.ts';
-import { remedyFor, StorageError } from './wal-error.ts';
-import { readSegmentHeader, STORE_ID_BYTES } from './wal-format.ts';
-import { LOG_START, recoverLog, type Recovery, type Segment } from './wal-recovery.ts';
+import { SystemError } from '../runtime/index.ts';
+import type { FileLock } from '../runtime/index.ts';
+import { inPortions, runSteps, type Steps, waitFor } from '../runtime/steps.ts';
+import {
+  type LogContents,
+  asTerm,
+  type ClusterId,
+  type PeerId,
+  type SnapshotMetadata,
+} from './records.ts';
+import { type LogRuntime, type LogSettings, segmentName, WriteAheadLog } from './log.ts';
+import { isDirectoryFixture, lockDirectory } from './directory.ts';
+import { remedyFor, StorageError } from './storage-error.ts';
+import { readSegmentHeader, STORE_ID_BYTES } from './format.ts';
+import { LOG_START, recoverLog, type Recovery, type Segment } from './recovery.ts';
 
 export interface LogOptions extends Partial<Omit<LogSettings, 'directory'>> {
   /** Relative to the disk's root, and used only for this log. Created if missing. */

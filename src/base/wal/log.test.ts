@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 
-import { EFFORT } from '../../test/harness/effort.ts';
-import type { SystemError } from '../base/runtime/index.ts';
-import type { LogBatch, LogContents } from './stores.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
+import type { SystemError } from '../runtime/index.ts';
+import { type LogBatch, type LogContents, asIndex } from './records.ts';
 import {
   answerOf,
   append,
@@ -20,8 +20,7 @@ import {
   settle,
   snapshotAt,
 } from './test-support.ts';
-import { asIndex } from './types.ts';
-import type { SyncReport } from './wal.ts';
+import type { SyncReport } from './log.ts';
 
 describe('what was acknowledged', () => {
   test('comes back: entries, term, vote, snapshot', () => {

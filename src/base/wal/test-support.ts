@@ -1,12 +1,12 @@
 /** A simulated machine for the tests of what this peer keeps on its disk. */
-import type { LogLevel, Runtime, SystemError } from '../base/runtime/index.ts';
+import type { LogLevel, Runtime, SystemError } from '../runtime/index.ts';
 import {
   type DiskCall,
   type DiskImage,
   type DiskOutcome,
   EventQueue,
   SimDisk,
-} from '../sim/index.ts';
+} from '../../sim/index.ts';
 import { initialConfiguration } from './configuration.ts';
 import {
   asClusterId,
@@ -17,11 +17,12 @@ import {
   type EntryKind,
   type HardState,
   type SnapshotMetadata,
-} from './types.ts';
-import type { LogBatch, LogContents } from './stores.ts';
-import type { WriteAheadLog } from './wal.ts';
-import type { StorageError } from './wal-error.ts';
-import { type LogOpening, type LogOptions, openLog } from './wal-open.ts';
+  type LogBatch,
+  type LogContents,
+} from './records.ts';
+import type { WriteAheadLog } from './log.ts';
+import type { StorageError } from './storage-error.ts';
+import { type LogOpening, type LogOptions, openLog } from './open.ts';
 
 export const CLUSTER = asClusterId('green');
 export const PEER = asPeerId('m1');

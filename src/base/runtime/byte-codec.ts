@@ -1,5 +1,5 @@
 /** Plain binary records: big-endian numbers, and byte strings that carry their length. */
-import { invariant } from '../base/runtime/invariant.ts';
+import { invariant } from './invariant.ts';
 
 const HIGH = 2 ** 32;
 // Shared, because creating one costs more than most uses.

@@ -15,8 +15,8 @@
  */
 import { crc32 } from 'node:zlib';
 
-import { invariant, InvariantError } from '../base/runtime/index.ts';
-import { ByteReader, ByteWriter } from './bytes.ts';
+import { invariant, InvariantError } from '../runtime/index.ts';
+import { ByteReader, ByteWriter } from '../runtime/byte-codec.ts';
 import { decodeConfiguration, encodeConfiguration } from './configuration.ts';
 import {
   asIndex,
@@ -29,7 +29,7 @@ import {
   type Position,
   type SnapshotMetadata,
   type Term,
-} from './types.ts';
+} from './records.ts';
 
 const VERSION = 1;
 const SEGMENT_MAGIC = 'cctl-log';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import type { SystemError } from '../base/runtime/index.ts';
+import type { SystemError } from '../runtime/index.ts';
 import {
   answerOf,
   append,
@@ -17,9 +17,9 @@ import {
   snapshotAt,
   reopened,
 } from './test-support.ts';
-import { asClusterId, asPeerId } from './types.ts';
-import type { StorageError } from './wal-error.ts';
-import type { LogOptions } from './wal-open.ts';
+import { asClusterId, asPeerId } from './records.ts';
+import type { StorageError } from './storage-error.ts';
+import type { LogOptions } from './open.ts';
 
 describe('a directory that is not this peer’s to use is refused, in words that say what to do', () => {
   const used = (): Machine => {

@@ -14,10 +14,16 @@
  *
  * References: Alagappan et al., "Protocol-aware recovery for consensus-based storage" (FAST 2018).
  */
-import { invariant } from '../base/runtime/index.ts';
-import type { LogContents } from './stores.ts';
-import { asIndex, asTerm } from './types.ts';
-import type { Entry, HardState, Position, SnapshotMetadata } from './types.ts';
+import { invariant } from '../runtime/index.ts';
+import {
+  type LogContents,
+  asIndex,
+  asTerm,
+  type Entry,
+  type HardState,
+  type Position,
+  type SnapshotMetadata,
+} from './records.ts';
 import {
   ALIGNMENT,
   GROUP_HEADER_BYTES,
@@ -27,7 +33,7 @@ import {
   type SegmentHeader,
   seedOf,
   type WalRecord,
-} from './wal-format.ts';
+} from './format.ts';
 
 const SECTOR_BYTES = 512;
 /** Takes a few milliseconds to read. A group is always read whole, and may be longer. */

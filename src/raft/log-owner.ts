@@ -1,9 +1,9 @@
 /** Reads which peer owns a log directory, without opening the log. */
 import { SystemError } from '../base/runtime/index.ts';
 import type { Disk } from '../base/runtime/index.ts';
-import { runSteps, type Steps, waitFor } from './steps.ts';
+import { runSteps, type Steps, waitFor } from '../base/runtime/steps.ts';
 import { asClusterId, asPeerId, type ClusterId, type PeerId } from './types.ts';
-import { readSegmentHeader, SEGMENT_HEADER_BYTES_MAX } from './wal-format.ts';
+import { readSegmentHeader, SEGMENT_HEADER_BYTES_MAX } from '../base/wal/format.ts';
 
 interface Owner {
   readonly cluster: ClusterId;

@@ -10,10 +10,17 @@ import { ok, strictEqual } from 'node:assert/strict';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 
-import { EFFORT } from '../../test/harness/effort.ts';
-import type { SystemError } from '../base/runtime/index.ts';
-import type { DiskImage } from '../sim/index.ts';
-import type { LogBatch, LogContents } from './stores.ts';
+import { EFFORT } from '../../../test/harness/effort.ts';
+import type { SystemError } from '../runtime/index.ts';
+import type { DiskImage } from '../../sim/index.ts';
+import {
+  type LogBatch,
+  type LogContents,
+  asIndex,
+  type Entry,
+  type HardState,
+  type SnapshotMetadata,
+} from './records.ts';
 import {
   answerOf,
   CLUSTER,
@@ -24,9 +31,8 @@ import {
   PEER,
   snapshotAt,
 } from './test-support.ts';
-import { asIndex, type Entry, type HardState, type SnapshotMetadata } from './types.ts';
-import { type LogOpening, type LogOptions, type OpenedLog, openLog } from './wal-open.ts';
-import { comparePositions } from './wal-recovery.ts';
+import { type LogOpening, type LogOptions, type OpenedLog, openLog } from './open.ts';
+import { comparePositions } from './recovery.ts';
 
 const OPTIONS: LogOptions = {
   directory: 'log',
