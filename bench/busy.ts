@@ -32,8 +32,8 @@ async function clientsOf(name: string, ports: readonly number[]): Promise<LoadCl
 }
 
 /**
- * They end by themselves, whatever becomes of this process. A shell starts them: each start would hold the
- * clients up, the longer the more are running.
+ * Starts CPU-bound processes that exit on their own. A shell spawns them, because each spawn from
+ * here would stall the clients.
  */
 function burn(processes: number): void {
   const burners = 'while kill -0 $$; do :; done & '.repeat(processes);
@@ -73,8 +73,8 @@ for (const [index, load] of loads.entries()) {
   const longestMs = Math.round(load.took.reduce((most, { ms }) => Math.max(most, ms), 0));
   const told = `${load.errors.length} errors in ${reads + writes} operations`;
   process.stdout.write(`${sides[index].name}: ${told}, the longest took ${longestMs} ms\n`);
-  for (const [words, count] of Object.entries(load.errorWords)) {
-    process.stdout.write(`  ${count} x ${words}\n`);
+  for (const [message, count] of Object.entries(load.errorWords)) {
+    process.stdout.write(`  ${count} x ${message}\n`);
   }
   await load[Symbol.asyncDispose]();
 }

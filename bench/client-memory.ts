@@ -18,17 +18,17 @@ import { startPinned, type Contender } from './support/redis-servers.ts';
 const MB = 1_000_000;
 const MIB = 1024 ** 2;
 const VALUE_BYTES = 100;
-/** About what a key costs beside its value. */
+/** The approximate overhead of a key. */
 const KEY_BYTES = 60;
 const OPENED_TOGETHER = 500;
 const LOOK_MS = 50;
 const REQUESTS = 100;
 const CONNECTION_BYTES = 10_000;
-/** What clients send at once waits there for its turn. */
+/** The node's limit on buffered input. */
 const INPUT_BYTES_MAX = 64 * MIB;
 const MESSAGES = 10;
 const MESSAGE = 'm'.repeat(200);
-/** For those that read nothing, until all of their replies are written. */
+/** The time for the node to write all replies to the clients that do not read. */
 const UNREAD_MS = 5000;
 
 const { values: flags } = parseArgs({
@@ -48,7 +48,7 @@ if (!(clientCount >= 1) || !(limitBytes >= 32 * MIB) || !(restMs >= 0)) {
   process.exit(2);
 }
 
-/** One of many. It counts what it gets, and keeps none of it. */
+/** A client that counts the bytes it receives, and discards them. */
 class Client {
   bytes = 0;
   readonly socket: Socket;
@@ -56,7 +56,7 @@ class Client {
   private constructor(socket: Socket) {
     this.socket = socket;
     socket.on('data', (bytes) => (this.bytes += bytes.length));
-    // The node may end those that read nothing.
+    // The node may disconnect clients that do not read.
     socket.on('error', () => {});
   }
 
@@ -76,13 +76,13 @@ async function openAll(port: number): Promise<readonly Client[]> {
   return clients;
 }
 
-/** Until each has got so many bytes more than it had. */
+/** Waits until each client has received this many more bytes. */
 async function haveRead(clients: readonly Client[], bytes: number): Promise<void> {
   const wanted = clients.map((client) => client.bytes + bytes);
   while (clients.some((client, index) => client.bytes < wanted[index])) await sleep(LOOK_MS);
 }
 
-/** As `KeyWriter` names them. */
+/** The key names of `KeyWriter`. */
 const keyOf = (number: number): string => String(number).padStart(10, '0');
 
 function gets(client: number, prefix = ''): string {
@@ -90,52 +90,53 @@ function gets(client: number, prefix = ''): string {
   return keys.map((key) => `GET ${prefix}${key}\r\n`).join('');
 }
 
-/** What the clients do, each for itself. */
-const DEEDS: Readonly<Record<string, (clients: readonly Client[], port: number) => Promise<void>>> =
-  {
-    subscribe: async (clients, port) => {
-      const subscribed = haveRead(clients, 1);
-      for (const { socket } of clients) socket.write('SUBSCRIBE news\r\n');
-      await subscribed;
-      const publisher = await Client.open(port);
-      const told = haveRead(clients, MESSAGES * MESSAGE.length);
-      for (let i = 0; i < MESSAGES; i++) {
-        const published = haveRead([publisher], 1);
-        publisher.socket.write(`PUBLISH news ${MESSAGE}\r\n`);
-        await published;
-      }
-      await told;
-      publisher.socket.destroy();
-    },
-    track: async (clients) => {
-      const greeted = haveRead(clients, 100);
-      for (const { socket } of clients) socket.write('HELLO 3\r\nCLIENT TRACKING ON\r\n');
-      await greeted;
-      const read = haveRead(clients, REQUESTS * '_\r\n'.length);
-      for (const [index, { socket }] of clients.entries()) socket.write(gets(index, 'missing:'));
-      await read;
-    },
-    pipeline: async (clients) => {
-      const read = haveRead(clients, REQUESTS * '$-1\r\n'.length);
-      for (const [index, { socket }] of clients.entries()) socket.write(gets(index));
-      await read;
-    },
-    'read nothing': async (clients) => {
-      for (const [index, { socket }] of clients.entries()) {
-        socket.pause();
-        socket.write(gets(index));
-      }
-      await sleep(UNREAD_MS);
-    },
-  };
+/** The client workloads. */
+const WORKLOADS: Readonly<
+  Record<string, (clients: readonly Client[], port: number) => Promise<void>>
+> = {
+  subscribe: async (clients, port) => {
+    const subscribed = haveRead(clients, 1);
+    for (const { socket } of clients) socket.write('SUBSCRIBE news\r\n');
+    await subscribed;
+    const publisher = await Client.open(port);
+    const told = haveRead(clients, MESSAGES * MESSAGE.length);
+    for (let i = 0; i < MESSAGES; i++) {
+      const published = haveRead([publisher], 1);
+      publisher.socket.write(`PUBLISH news ${MESSAGE}\r\n`);
+      await published;
+    }
+    await told;
+    publisher.socket.destroy();
+  },
+  track: async (clients) => {
+    const greeted = haveRead(clients, 100);
+    for (const { socket } of clients) socket.write('HELLO 3\r\nCLIENT TRACKING ON\r\n');
+    await greeted;
+    const read = haveRead(clients, REQUESTS * '_\r\n'.length);
+    for (const [index, { socket }] of clients.entries()) socket.write(gets(index, 'missing:'));
+    await read;
+  },
+  pipeline: async (clients) => {
+    const read = haveRead(clients, REQUESTS * '$-1\r\n'.length);
+    for (const [index, { socket }] of clients.entries()) socket.write(gets(index));
+    await read;
+  },
+  'read nothing': async (clients) => {
+    for (const [index, { socket }] of clients.entries()) {
+      socket.pause();
+      socket.write(gets(index));
+    }
+    await sleep(UNREAD_MS);
+  },
+};
 
 async function residentBytes(pid: number): Promise<number> {
   const status = await readFile(`/proc/${pid}/status`, 'utf8');
   return Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1]) * 1024;
 }
 
-/** The most that is resident until the work has ended. */
-async function mostDuring(pid: number, work: Promise<void>): Promise<number> {
+/** The peak resident memory while the work runs. */
+async function peakDuring(pid: number, work: Promise<void>): Promise<number> {
   let isDone = false;
   const done = work.finally(() => (isDone = true));
   let most = 0;
@@ -158,7 +159,7 @@ function note(phase: string, bytes: number, clientBytes = 0): void {
 
 async function measure({ port, pid }: Contender): Promise<void> {
   const servedBytes = clientCount * CONNECTION_BYTES + INPUT_BYTES_MAX;
-  // The allocator keeps some small pieces for those to come.
+  // The allocator keeps some small blocks for reuse.
   const leftBytes = (clientCount * CONNECTION_BYTES) / 2;
   note('empty', await residentBytes(pid));
   const writer = await KeyWriter.open(port);
@@ -169,17 +170,17 @@ async function measure({ port, pid }: Contender): Promise<void> {
   );
   writer.close();
   note('full', await residentBytes(pid));
-  for (const [deed, act] of Object.entries(DEEDS)) {
+  for (const [workload, act] of Object.entries(WORKLOADS)) {
     const clients = await openAll(port);
     note(`${clientCount} clients`, await residentBytes(pid), servedBytes);
-    note(`  ${deed}`, await mostDuring(pid, act(clients, port)), servedBytes);
+    note(`  ${workload}`, await peakDuring(pid, act(clients, port)), servedBytes);
     for (const { socket } of clients) socket.destroy();
     await sleep(restMs);
     note(`  ${restMs / 1000} s after they have left`, await residentBytes(pid), leftBytes);
   }
 }
 
-// As a package has it: a checkout also loads what makes JavaScript of its sources.
+// Use the built package: a checkout also loads the TypeScript stripper.
 const node = await startPinned('cachectl', (port) => [
   ...[
     process.execPath,

@@ -3,12 +3,12 @@
  *
  * The options of `support/peers.ts` select the other servers.
  *
- * One key has all elements of a size: 10, 1,000 and a million. Elements, and values of hashes, have 16
- * bytes. Printed are the medians of the rounds: operations a second, the server's CPU time for one, and
- * our ratio to each other server; and what an element takes, by `MEMORY USAGE` of the filled key.
+ * One key holds 10, 1,000 or a million elements. Elements and hash values have 16 bytes. It prints
+ * the medians of the rounds: operations per second, server CPU time per operation, and our ratio to
+ * each other server. Bytes per element come from `MEMORY USAGE`.
  *
- * With `--stalls 10000000` it measures how long others wait while a collection of so many is read, goes or is
- * moved, and nothing else. Replies have up to a million.
+ * `--stalls 10000000` instead measures how long other clients wait while a collection of that size
+ * is read, deleted or moved. Replies have at most a million elements.
  */
 import { parseArgs } from 'node:util';
 import { Redis } from 'ioredis';
@@ -48,21 +48,21 @@ if (
 }
 
 const CONNECTIONS = 50;
-/** A reply of more would be longer than what a client may leave unread. */
+/** A longer reply would exceed the client's output limit. */
 const REPLIED_MAX = 1_000_000;
 const FILLED_TOGETHER = 1000;
-/** What runs often is compiled by then. */
+/** Enough requests for the JIT to compile the hot paths. */
 const TRIAL_REQUESTS = 50_000;
-/** What redis-benchmark puts in the place of a random number: twelve digits. */
+/** redis-benchmark replaces this with a random number of twelve digits. */
 const RANDOM = '__rand_int__';
 const NUMBER_DIGITS = 12;
 const VALUE = 'v'.repeat(16);
 
 interface Kind {
   readonly name: string;
-  /** Adds an element of this number to the key. */
+  /** The request that adds the element with this number. */
   add(key: string, number: string): string[];
-  /** What is measured, each on the filled key. */
+  /** The requests to measure on the filled key. */
   readonly asked: ReadonlyArray<(key: string) => string[]>;
 }
 

@@ -4,9 +4,9 @@
  *     npm run bench -- commands [--server PATH] [--replica] [--sizes 10,1000,100000] [--only REGEX]
  *
  * A collection has that many elements, and a string ten times as many bytes. One client sends a cycle of
- * requests (`support/command-cycles.ts`) in pipelines, to both servers in turn. The first two thirds are
- * the warm-up. With `--replica` both sides have one, its time is added, and only writes are measured.
- * A row is marked where it costs more than three times as much as in Redis.
+ * requests (`support/command-cycles.ts`) in pipelines, to both servers in turn. The first two
+ * thirds are the warm-up. With `--replica`, both servers have a replica whose time is added, and
+ * only writes are measured. A row is marked if it costs over three times Redis' time.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -77,7 +77,7 @@ console.log(
     `${ratios.filter((ratio) => ratio > RATIO_MAX).length} of ${ratios.length} above ${RATIO_MAX}×`,
 );
 
-/** NaN where a server answers with an error. */
+/** NaN if a server replies with an error. */
 async function compare(cycle: string, size: number): Promise<{ oursUs: number; ratio: number }> {
   const requests = requestsOf(cycle, size);
   for (const { client } of sides) {
@@ -110,12 +110,12 @@ async function cpuUsOf(
   const beforeNs = cpuNsOf(pids);
   await client.exchangeBytes(batch.view(), replies);
   if (flags.replica) await client.ask('WAIT', '1', '10000');
-  // The kernel accounts for the time of a running thread only now and then.
+  // The kernel updates a running thread's CPU time only periodically.
   await sleep(1);
   return (cpuNsOf(pids) - beforeNs) / 1000;
 }
 
-/** Of the main threads. */
+/** The CPU time of the main threads. */
 function cpuNsOf(pids: readonly number[]): number {
   const of = (pid: number): number =>
     Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, 'utf8'), 10);
@@ -134,8 +134,8 @@ async function startCluster(): Promise<Side> {
   const replies = await Promise.all(clients.map((it) => started.use(it).ask('DEL', TAG)));
   const client = clients[replies.findIndex((reply) => reply[0] !== 0x2d)];
   const pids = nodes.map(({ child }) => child?.pid ?? 0);
-  // New nodes prepare their memory for a while.
-  for (let looks = 0, beforeNs = 0; looks < 60 && cpuNsOf(pids) - beforeNs > 5e7; looks++) {
+  // New nodes prefault their memory for a while.
+  for (let polls = 0, beforeNs = 0; polls < 60 && cpuNsOf(pids) - beforeNs > 5e7; polls++) {
     beforeNs = cpuNsOf(pids);
     await sleep(1000);
   }

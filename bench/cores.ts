@@ -3,11 +3,11 @@
  *
  *     npm run bench -- cores [--seconds 3] [--pipeline 16]
  *
- * Where all cores serve, the load generator takes its own time from them. So what counts is how long the
- * busiest thread of a server works for an operation: with a core for each thread, it bounds the throughput.
+ * The load generator shares the cores with the server. So the figure that counts is the CPU time
+ * per operation of the busiest thread, which limits throughput given a core for each thread.
  *
- * Threads of redis-server wait for each other without sleep. So where they have to share their cores with the
- * load generator, that time says too much of them, and no bound is shown.
+ * The threads of redis-server busy-wait for each other. On shared cores that inflates their CPU
+ * time, so no limit is shown for them.
  */
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -35,7 +35,7 @@ const VALUE_BYTES = 100;
 const CONNECTIONS = 50;
 const TRIAL_REQUESTS = 200_000;
 const CORES = [0, 1];
-/** Of the times in /proc. */
+/** The unit of the times in /proc. */
 const TICK_US = 10_000;
 
 interface Server {
@@ -43,17 +43,17 @@ interface Server {
   readonly port: number;
   readonly pids: readonly number[];
   readonly isCluster: boolean;
-  /** Its threads use the processor while they wait for each other. */
+  /** Whether its threads busy-wait for each other. */
   readonly spins?: boolean;
 }
 
-/** How long each thread has worked so far, by its id. */
+/** The CPU time of each thread so far, by thread id. */
 function threadTimes(pids: readonly number[]): ReadonlyMap<string, number> {
   const threads = pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => [pid, id]));
   return new Map(
     threads.map(([pid, id]) => {
       const stat = readFileSync(`/proc/${pid}/task/${id}/stat`, 'utf8');
-      // The name of the program may have anything in it.
+      // The program's name may contain any character.
       const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
       return [String(id), (Number(fields[11]) + Number(fields[12])) * TICK_US];
     }),
@@ -114,7 +114,7 @@ try {
   const [alone, first] = [one, two].map(({ nodes }) => nodes[0].port);
   const pids = [await processOf(first), await processOf(first + 1)];
   const servers: readonly Server[] = [
-    // redis-benchmark takes a single node for no cluster.
+    // redis-benchmark does not accept a single node as a cluster.
     { name: '1 process', port: alone, pids: [await processOf(alone)], isCluster: false },
     { name: '2 processes', port: first, pids, isCluster: true },
     { name: redis.name, port: redis.port, pids: [redis.pid], isCluster: false },

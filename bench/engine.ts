@@ -45,7 +45,7 @@ function line(name: string, timing: Timing): string {
   );
 }
 
-/** Overhead by what is used and by what was given: the limit is what memory is bought for. */
+/** The overhead per item, relative both to the memory in use and to the memory limit. */
 function memoryLine({ items: held, memory, evicted, moved }: Phase): string {
   const payloadBytes = memory.payloadBytes;
   const ofLimit = (memory.limitBytes - payloadBytes) / held;

@@ -5,8 +5,8 @@
  *
  * The options of `support/peers.ts` name other servers.
  *
- * All keys expire at one instant. From then on a client asks for `PING` without a pause, and another
- * how many have been freed.
+ * All keys expire at the same instant. One client then sends `PING` continuously, and another polls
+ * the number of freed keys.
  */
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';

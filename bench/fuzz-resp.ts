@@ -33,7 +33,7 @@ function print(when: string, { rss, used }: Memory): void {
   console.log(`${when}: ${mebibytes(used)} MiB in use, ${mebibytes(rss)} MiB resident`);
 }
 
-// Code is compiled and pools are filled by then: what grows afterwards would be a leak.
+// After the warm-up, code is compiled and pools are filled, so later growth is a leak.
 new RespFuzzer(seed + 1).run(Math.min(inputs, WARM_UP_INPUTS));
 const before = settledMemory();
 const startedMs = performance.now();

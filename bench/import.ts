@@ -60,7 +60,7 @@ function procFile(pid: number | undefined, name: string): string {
   }
 }
 
-/** Including the children that have ended. */
+/** Includes the children that have exited. */
 function cpuOf(pid: number | undefined): number {
   const ticks = procFile(pid, 'stat').split(' ').slice(13, 17);
   return ticks.reduce((sum, count) => sum + Number(count), 0) / TICKS_A_SECOND;

@@ -3,10 +3,10 @@
  *
  *     npm run bench -- isolation [--rounds 5] [--seconds 2] [--floods reads,pipelines,values,scripts,connections]
  *
- * One node; the tenant `default` reads and writes 5,000 times a second (`support/noting-load.ts`), and another tenant
- * asks for ten times what it may. The first one has a core of its own. The node shares the other one with the
- * flood, so its thread that answers has real-time priority, where the user may ask for it: then the flood
- * takes only what the node leaves. Rounds take turns; the figures are medians.
+ * On one node, the tenant `default` sends 5,000 reads and writes per second
+ * (`support/noting-load.ts`), while another tenant sends ten times its quota. The first client has
+ * its own core. The node shares the other with the flood, so its main thread gets real-time
+ * priority if permitted. Rounds alternate, and the figures are medians.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -23,19 +23,21 @@ const VICTIM_PER_SECOND = 5000;
 const BIN = join(import.meta.dirname, '../bin/cachectl.js');
 const FLOOD = join(import.meta.dirname, 'support/isolation-flood.ts');
 const MIB = 1024 ** 2;
-/** A quota lends a burst, and has it back after so long: what passes is measured over no less. */
+/**
+ * A quota allows a burst and refills in this time, so throughput is measured for at least as long.
+ */
 const BURST_SECONDS = 5;
-/** By then the process of a flood has started, and its burst is over. */
+/** The time for a flood's process to start and use up its burst. */
 const BEGUN_SECONDS = 3;
 const WARM_UP_MS = 4000;
 
 interface Flood {
-  /** What it may, a second: requests, values of 1 MB, or connections. */
+  /** Per second: requests, values of 1 MB, or connections. */
   readonly quota: number;
-  /** How that is set. */
+  /** The flags that set the quota. */
   readonly flags: readonly string[];
   readonly guardrail?: string;
-  /** Undefined: it is no load that `cachectl bench` makes. */
+  /** Undefined if `cachectl bench` cannot generate this load. */
   readonly pipeline?: number;
 }
 
@@ -95,7 +97,7 @@ for (const { child } of [...cluster.metas, ...cluster.nodes]) pin(SERVER_CORE, c
 pin(CLIENT_CORE, process.pid);
 const isRealTime = spawnSync('chrt', ['--fifo', '--pid', '1', `${node?.pid}`]).status === 0;
 
-/** @returns the part of its quota that it got, from its first request on */
+/** @returns the fraction of its quota that the flood got, from its first request on */
 async function flood(name: string): Promise<number> {
   const { quota, pipeline } = FLOODS[name];
   const secret = secrets.get(name);
@@ -104,7 +106,7 @@ async function flood(name: string): Promise<number> {
     const args = [FLOOD, name, `${port}`, name, `${10 * quota}`, `${lasts}`];
     return Number(await outputOf(args, secret)) / quota;
   }
-  // With the command that anybody would use.
+  // Generate the load with the public command.
   const args = [
     ...[BIN, 'bench', '--address', `127.0.0.1:${port}`, '--tenant', name, '--json'],
     ...['--keys', '10000', '--threads', '1', '--no-prefill', '--connections', '50'],

@@ -6,15 +6,16 @@
  *     npm run bench -- latency [--rounds 10] [--seconds 1] [--rates 10000,20000,40000]
  *                              [--expiring 100000] [--priority real-time]
  *
- * Each server is pinned to one core and the load to the other. The load is open: GETs and SETs are due at
- * even intervals on 50 connections, without pipelines, and a wait counts from then. What the load itself
- * was late for is left out (`support/noting-load.ts`). The servers take turns. Printed are medians of the rounds, and
- * of our ratio to each other server in a round.
+ * Each server is pinned to one core and the load generator to the other. The load is open-loop:
+ * GETs and SETs are scheduled at even intervals on 50 connections, without pipelining, and latency
+ * counts from the scheduled time. Requests delayed by the generator itself are excluded
+ * (`support/noting-load.ts`). The servers alternate. It prints the medians of the rounds, and of
+ * our ratio to each other server.
  *
- * Where the user may ask for it, the thread of each server that answers has real-time priority, so that what
- * else the machine does has no part in the figures. `--priority as-it-is` leaves it out.
+ * If permitted, each server's main thread gets real-time priority, so that other processes do not
+ * affect the figures. `--priority as-it-is` turns that off.
  *
- * `--expiring N` has so many more records expire at one instant, a fifth into each round.
+ * `--expiring N` makes N more keys expire at one instant, a fifth into each round.
  */
 import { spawnSync } from 'node:child_process';
 import { setPriority } from 'node:os';
@@ -40,19 +41,19 @@ const rounds = Number(values.rounds);
 const durationMs = Number(values.seconds) * 1000;
 const expiring = Number(values.expiring);
 const PRIORITY = -10;
-/** A round counts if so much of the load was in time. */
+/** A round counts if this fraction of its requests was sent on time. */
 const ENOUGH = 0.5;
 const TRIES = 5;
 const WARM_UP_MS = 2000;
 const PERCENTILES = [50, 99, 99.9] as const;
-/** What writing a record that expires takes at most. */
+/** The maximum time to write one expiring key. */
 const WRITE_MS = 0.025;
 
 const { keyCount, valueBytes } = NOTED_WORKLOAD;
-// For the load and all servers, where the user may ask for it: so other processes matter less.
+// Raise the priority of the load and all servers if permitted, to reduce noise.
 if (process.getuid?.() === 0) setPriority(PRIORITY);
 const contenders = await startAll(values, keyCount, valueBytes.max);
-// This process makes the load, with all of its threads.
+// Pin all threads of this process, which generates the load.
 spawnSync('taskset', ['-a', '-c', '-p', `${CLIENT_CORE}`, `${process.pid}`]);
 const isRealTime =
   values.priority === 'real-time' &&
@@ -102,7 +103,7 @@ try {
   await stopAll(contenders);
 }
 
-/** Writes the records that are to expire while the next round lasts, and waits until it begins. */
+/** Writes the keys that expire during the next round, and waits for its start. */
 async function expireSoon(port: number): Promise<void> {
   if (expiring === 0) return;
   const startMs = Date.now() + 200 + expiring * WRITE_MS;

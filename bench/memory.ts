@@ -13,9 +13,9 @@ import { KeyWriter } from './support/key-writer.ts';
 import { cachectlCommand, startPinned, type Contender } from './support/redis-servers.ts';
 
 const VALUE_BYTES = [100, 10_000, 100_000, 500_000, 900_000, 100] as const;
-/** How much is written of each size, as a share of the limit. */
+/** The bytes written for each value size, as a fraction of the limit. */
 const WRITTEN_SHARE = 1.2;
-/** About what a key costs beside its value. */
+/** The approximate overhead of a key. */
 const KEY_BYTES = 60;
 const BATCHES_A_LOOK = 10;
 const MB = 1_000_000;
@@ -40,7 +40,7 @@ async function residentBytes(pid: number): Promise<number> {
   return Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1]) * 1024;
 }
 
-/** Writes keys from the first on, each over what it had; gives the most that was resident meanwhile. */
+/** Overwrites the keys in order, and returns the peak resident memory. */
 async function write(writer: KeyWriter, pid: number, valueBytes: number): Promise<number> {
   const count = Math.ceil((limitBytes * WRITTEN_SHARE) / (valueBytes + KEY_BYTES));
   let most = 0;
@@ -86,7 +86,7 @@ const startNode = (): Promise<Contender> =>
     ...['--policy', 'allkeys-lru', '--listen', `127.0.0.1:${port}`],
   ]);
 
-// The first start of changed sources loads what makes JavaScript of them, some 20 MB; a package has none.
+// The first start after a source change loads the TypeScript stripper, about 20 MB.
 await (await startNode()).stop();
 const ours = await measure(await startNode());
 const redis = await measure(

@@ -1,10 +1,10 @@
 /**
  * Metadata writes on three peers with fsync, compared with etcd on the same disk.
  *
- * One process of clients drives either: over the RPC port of ours, over gRPC of etcd's, a
- * connection for each client, a write at a time, always to the leader. Rounds alternate between the
- * two, and begin anew with empty directories; the figures are medians of the rounds. The clients
- * share the two cores with the servers, so that their own cost counts: `client CPU` shows it.
+ * One process runs the clients, over our RPC or etcd's gRPC. Each has its own connection to the
+ * leader, with one write in flight. Rounds alternate between the two stores, each with empty
+ * directories, and the figures are medians. The clients share the cores with the servers, so their
+ * cost matters: `client CPU` shows it.
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { cpus, release, tmpdir } from 'node:os';
@@ -34,7 +34,7 @@ interface Writer {
 
 interface Target {
   readonly name: string;
-  /** @returns what makes a client of the leader, and what ends it all */
+  /** @returns a factory for clients of the leader, and a function that stops the cluster */
   start(directory: string): Promise<{ client: () => Writer; stop: () => Promise<void> }>;
 }
 

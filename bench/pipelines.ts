@@ -36,9 +36,9 @@ const VALUE_BYTES = 100;
 const NODES = 3;
 const SHARDS = 64;
 const SWITCH_GAP_MS = 250;
-/** Clients learn the new map in it. */
+/** The time for clients to learn the new map. */
 const AFTER_MS = 8000;
-/** A Redis Cluster takes a node for dead after 15 s, unless it is told otherwise. */
+/** By default, Redis Cluster marks a node as failed after 15 s. */
 const AFTER_KILL_MS = 25_000;
 const KILLED = 'a primary killed';
 const BURN = 'setInterval(() => { const end = Date.now() + 50; while (Date.now() < end); });';
@@ -60,7 +60,7 @@ async function underLoad(name: string, port: number, changes: readonly Change[])
       transactions: Number(values.transactions),
       hasChannels: values.channels,
     });
-    // One at a time: many that start together would not get connected in the time that they allow.
+    // Start them one at a time, or they would exceed their connect timeouts.
     await load.untilBegun();
     clients.push({ client, load });
   }
@@ -79,7 +79,7 @@ async function underLoad(name: string, port: number, changes: readonly Change[])
   }
 }
 
-/** Ends with this process. */
+/** Starts a CPU-bound process that exits with this one. */
 function burn(): void {
   const program = `process.on('disconnect', () => process.exit()); ${BURN}`;
   spawn(process.execPath, ['-e', program], { stdio: ['ignore', 'ignore', 'ignore', 'ipc'] });
@@ -100,7 +100,7 @@ async function ours(): Promise<void> {
   const switchAll = async (): Promise<void> => {
     for (let shard = 0; shard < SHARDS; shard++) {
       const ask = (): Promise<unknown> => cluster.ask('shard.failover', { shard });
-      // On a busy machine its replica may be taken for dead for a moment.
+      // On a busy machine, its replica may briefly be considered down.
       await ask().catch(() => cluster.untilHealthy().then(ask));
       await sleep(SWITCH_GAP_MS);
     }

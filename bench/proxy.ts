@@ -3,13 +3,12 @@
  *
  *     npm run bench -- proxy [--rounds 3] [--seconds 2] [--pipelines 1,16] [--connections 50]
  *
- * Both are before the same node, which is a cluster by itself: twemproxy could not find its way among several.
- * What is measured has a core, and the node shares the other with the client: on a machine with two cores
- * these are what bounds the throughput. So the processor time that an operation takes in the proxy is the
- * figure to compare.
+ * Both proxies serve the same single-node cluster, because twemproxy cannot route in a cluster. The
+ * proxy has one core, and the node shares the other with the client, which limits throughput on two
+ * cores. So the figure to compare is the proxy's CPU time per operation.
  *
- * Latency is that at a fixed rate, half of what the slowest can do unpipelined: waiting begins when a request
- * was due. Needs `nutcracker`, which is Debian's name for twemproxy, and `redis-benchmark`.
+ * Latency is measured from each request's scheduled time, at half the unpipelined rate of the
+ * slowest target. Needs `nutcracker` (Debian's name for twemproxy) and `redis-benchmark`.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -112,7 +111,7 @@ interface Side {
   readonly samples: Sample[];
 }
 
-/** Medians of the rounds, in which they take turns. */
+/** Prints the medians of alternating rounds. */
 async function compare(command: 'GET' | 'SET', pipeline: number): Promise<readonly Sample[]> {
   const load = { command, pipeline, connections, valueBytes: VALUE_BYTES, keyCount: KEYS };
   const sides: Side[] = contenders.map((server) => ({ server, samples: [] }));

@@ -23,7 +23,7 @@ const CONNECTIONS = 50;
 /** With this many random writes for each key, 2% of the keys are missing. */
 const FILLS_PER_KEY = 4;
 
-/** Of one round. The warm-up is two rounds. */
+/** Jobs per round. The warm-up is two rounds. */
 const JOBS = 3000;
 
 const { values: flags } = parseArgs({

@@ -3,10 +3,9 @@
  *
  *     npm run bench -- replication [--rounds 9] [--seconds 0.7] [--keys 20000] [--loads set:16,get:1] [--no-redis]
  *
- * All four clusters run all the time, and are loaded in alternating rounds by
- * `redis-benchmark --cluster`, which uses one slot of each node, with so many keys. Everything shares the machine's cores, so CPU an
- * operation, of all nodes together, says more than the rate: a write is carried out twice where there
- * is a replica.
+ * All four clusters run throughout. `redis-benchmark --cluster` loads them in alternating rounds,
+ * with `--keys` keys in one slot of each node. All processes share the cores, so the CPU time per
+ * operation of all nodes says more than the rate: with a replica, each write is executed twice.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,7 +20,7 @@ import { RedisCluster } from './support/redis-cluster.ts';
 const NODES = 3;
 const CONNECTIONS = 50;
 const VALUE_BYTES = 100;
-/** More than any run carries out. */
+/** More requests than any run executes. */
 const ENDLESS = 2_000_000_000;
 const SETTLE_MS = 200;
 const WARM_SECONDS = 10;
@@ -62,12 +61,12 @@ async function callsOf(clients: readonly Redis[], command: string): Promise<numb
   return replies.reduce((sum, text) => sum + Number(calls.exec(text)?.[1] ?? 0), 0);
 }
 
-/** A client that sends without end while it is let, and rests else. */
+/** A client that sends continuously, and is paused between rounds. */
 class Client implements AsyncDisposable {
   readonly #cluster: Cluster;
   readonly #command: string;
   readonly #process: ChildProcess;
-  /** For the nodes' counters: redis-benchmark itself looks at its clock four times a second. */
+  /** Connections for the nodes' counters: redis-benchmark reads its clock only every 250 ms. */
   readonly #asking: readonly Redis[];
 
   constructor(cluster: Cluster, { command, pipeline }: Load) {
@@ -85,7 +84,7 @@ class Client implements AsyncDisposable {
     this.#asking = cluster.nodes.slice(0, NODES).map(({ port }) => new Redis(port, '127.0.0.1'));
   }
 
-  /** Lets it send, and counts once it is under way. */
+  /** Resumes the client, and counts once it is sending. */
   async run(seconds: number): Promise<Round> {
     this.#process.kill('SIGCONT');
     await sleep(SETTLE_MS);
@@ -127,11 +126,11 @@ console.log(
 console.log('| | | ops/s without | with | ratio | CPU µs/op without | with | ratio |');
 console.log('| --- | --- | --: | --: | --: | --: | --: | --: |');
 
-/** Prints a row: medians of short rounds, the two in turn, so that a slow spell meets both. */
+/** Prints the medians of short, alternating rounds, so that a slow period affects both alike. */
 async function compare(name: string, pair: readonly [Cluster, Cluster], load: Load): Promise<void> {
   await using plain = new Client(pair[0], load);
   await using replicating = new Client(pair[1], load);
-  // Until the keys are there and the code is compiled.
+  // Warm up until the keys exist and the code is compiled.
   for (const client of [plain, replicating]) await client.run(WARM_SECONDS);
   const rounds: Array<readonly [Round, Round]> = [];
   for (let round = 0; round < Number(values.rounds); round++) {

@@ -4,12 +4,12 @@
  *     npm run bench -- reshard [--rounds 3] [--keys 1000000] [--rate 20000] [--replicas 0]
  *                              [--only ours|redis] [--drain]
  *
- * Side by side with `redis-cli --cluster reshard` of a quarter of the slots, with the same keys under
- * the same load. A stock client, ioredis, sends four reads for each write at an even rate. With
- * `--drain` the node is taken out again, too.
+ * It compares with `redis-cli --cluster reshard` of a quarter of the slots, with the same keys and
+ * load: ioredis sends four reads for each write at a fixed rate. `--drain` also removes the node
+ * again.
  *
- * What else the machine does in the moment at which shards change hands decides much of a single run:
- * so there are several, each with a cluster of its own, and one of Redis, which has no such moment.
+ * Other load on the machine during the switchovers dominates a single run. So cachectl runs several
+ * times, each with a new cluster. Redis has no such moment, and runs once.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -52,7 +52,7 @@ interface Outcome {
   readonly phases: readonly Phase[];
 }
 
-/** Runs `move` under load, and gives the phases before, during and after. */
+/** Runs `move` under load, and returns the phases before, during and after it. */
 async function underLoad(
   port: number,
   move: () => Promise<void>,
@@ -70,8 +70,8 @@ async function underLoad(
   return { tookMs, phases: [before, during, await client.phase(true)] };
 }
 
-function say(words: string): void {
-  process.stderr.write(`${words}\n`);
+function say(message: string): void {
+  process.stderr.write(`${message}\n`);
 }
 
 async function ours(): Promise<Outcome[]> {
@@ -160,7 +160,7 @@ function print({ what, movedBytes, tookMs, phases }: Outcome): void {
   }
 }
 
-/** Sums up the runs in which the node was added: the middle ones, and all in order. */
+/** Summarizes the runs that added the node: the medians, and all values in order. */
 function summarize(outcomes: readonly Outcome[]): void {
   const rates = new Map<string, number>();
   for (const [what, runs] of Map.groupBy(outcomes, (outcome) => outcome.what)) {

@@ -5,7 +5,7 @@
  *
  *     npm run bench -- scale [--nodes 1000] [--shards 10000] [--replicas 1]
  *
- * Times are those of the cluster. The simulation itself takes some minutes.
+ * Durations are in simulated time. The simulation itself takes a few minutes.
  */
 import { parseArgs } from 'node:util';
 import { describeMachine } from './support/redis-servers.ts';
@@ -29,7 +29,7 @@ if (!(options.nodes >= 10 && options.shards >= 1 && options.replicas >= 1)) {
 }
 
 const REST_MS = 2000;
-/** A part of the nodes die, all of one zone. */
+/** The fraction of the nodes that fail, all in one zone. */
 const DYING = 0.1;
 
 const world = new ScaleWorld(options);
@@ -40,10 +40,10 @@ const haveLeases = (): boolean => world.nodes.every(({ hasLease }) => hasLease);
 
 const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(1);
 
-function tell(words: string, span: Span): void {
+function report(message: string, span: Span): void {
   const { seconds, processorMs, longestTurnMs, nodeMs, nodeLongestTurnMs } = span;
   const cells = [
-    words,
+    message,
     `${seconds.toFixed(2)} s`,
     `${Math.round(processorMs)} ms`,
     `${Math.round(longestTurnMs)} ms`,
@@ -60,28 +60,28 @@ console.log(
   '| until | time | leader’s processor | longest turn | a node’s processor | longest turn | MB to nodes | MB from nodes |',
 );
 console.log('| --- | --: | --: | --: | --: | --: | --: | --: |');
-tell(
+report(
   'a new cluster serves',
   world.until('all shards are led', () => areLed() && haveOneMap() && haveLeases()),
 );
 world.pass(REST_MS);
-tell('two seconds at rest are over', world.pass(REST_MS));
+report('two seconds at rest are over', world.pass(REST_MS));
 for (const command of ['CLUSTER SLOTS', 'CLUSTER SLOTS', 'CLUSTER SHARDS']) {
   const span = world.ask(command);
-  tell(`a client has its ${megabytes(span.replyBytes)} MB of ${command}`, span);
+  report(`a client has its ${megabytes(span.replyBytes)} MB of ${command}`, span);
 }
 world.killNodes(Math.floor(options.nodes * DYING));
-tell(
+report(
   'a tenth of the nodes has died, and their shards are led by others',
   world.until('the shards are led again', areLed),
 );
-tell('all nodes know the new map', world.until('all know the map', haveOneMap));
+report('all nodes know the new map', world.until('all know the map', haveOneMap));
 world.killLeader();
-tell(
+report(
   'the meta leader has died, and another leads',
   world.until('another peer leads', () => world.leading !== undefined),
 );
-tell('two seconds later', world.pass(REST_MS));
+report('two seconds later', world.pass(REST_MS));
 const leased = world.nodes.filter(({ hasLease }) => hasLease).length;
 console.log(`\n${leased} of ${world.nodes.length} nodes hold their leases.`);
 process.exitCode = leased === world.nodes.length ? 0 : 1;

@@ -3,9 +3,9 @@
  *
  *     npm run bench -- sdk-failover [--kills 5]
  *
- * Each client is in a process of its own, and calls at an even rate. Counted are the calls of ten
- * seconds, from two before the kill: the share that failed, the longest wait for any answer, and the
- * longest time that a key went without one.
+ * Each client runs in its own process at a fixed rate. It reports on ten seconds, starting two
+ * before the kill: the fraction of failed calls, the longest call, and the longest time that a key
+ * had no reply.
  */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -4,10 +4,10 @@
  *     npm run bench -- sdk [--rounds 7] [--ms 1000]
  *     npm run bench -- sdk --against bentocache,cacheable,cache-manager
  *
- * The second compares it with libraries that load what a cache lacks: see `support/sdk-against.ts`.
+ * The second form compares it with read-through libraries: see `support/sdk-against.ts`.
  *
- * The node has one core and the clients the other, each in a process of its own. They take turns,
- * so that a slow spell of the machine meets all; printed are the medians of the rounds.
+ * The node has one core and the clients the other, each in its own process. Rounds alternate, so
+ * that a slow period affects all alike, and the figures are medians.
  */
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';

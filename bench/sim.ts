@@ -4,8 +4,8 @@
  * Runs Raft (3 peers, 3 clients of 40 operations, faults) and a whole cluster (3 peers, 6 nodes,
  * 20 clients), both under load and nearly idle.
  *
- * Seeds are run on as many threads as there are cores, as `cachectl sim run` does it. Beside the wall
- * clock stands the CPU time, since whatever else runs on the machine slows the one and not the other.
+ * Seeds run on one thread per core, as in `cachectl sim run`. CPU time is printed as well as wall
+ * time, because other load on the machine affects it less.
  *
  *     npm run bench -- sim [seeds of Raft]
  */
@@ -13,9 +13,9 @@ import { availableParallelism } from 'node:os';
 import { runCampaign } from '../src/sim/host/index.ts';
 
 const RAFT = { text: 'version: 1\nworld: raft\npeers: 3\n', seeds: 2000 };
-/** The first seconds of a thread go into making its code fast. */
+/** A thread spends its first seconds on JIT compilation. */
 const CLUSTER_SEEDS = 24;
-/** Calls a second, of all clients. */
+/** Calls per second, of all clients together. */
 const CLUSTER_RATES = [1000, 50];
 const clusterText = (rate: number): string => `
 version: 2

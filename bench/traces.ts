@@ -7,8 +7,8 @@
  * A trace is gzip or plain text with one request a line, `KEY` or `KEY BYTES`. A capacity is a
  * number of entries, or with a unit (`512b`, `128mb`) of object bytes, without overhead.
  *
- * With `--curve`: what a node that has one of these capacities would tell of others (`tenant show
- * --curve`), and what they do hit. Where nothing is published, capacities are parts of the keys there are.
+ * `--curve` compares a node's estimated hit ratios at other sizes (`tenant show --curve`) with the
+ * real ones. Without published results, capacities are fractions of the number of keys.
  */
 import { curveOf } from './support/trace-curves.ts';
 import { readTrace, type Trace } from './support/trace-file.ts';
@@ -108,7 +108,7 @@ function checkUnits(trace: Trace, capacities: readonly Capacity[]): void {
   );
 }
 
-/** Rounded to 0.00, without a sign of its own. */
+/** Formats a difference with its sign, except if it rounds to 0.00. */
 function signed(difference: number): string {
   const text = difference.toFixed(2);
   if (Number(text) === 0) return '0.00';

@@ -1,18 +1,17 @@
 /**
- * Times calls one by one, and says of each long one where its time went: to the garbage collector,
- * to whatever else ran on the core, or to the call itself.
+ * Times individual calls, and attributes each long one to garbage collection, to preemption, or to
+ * the call itself.
  *
- * What the thread did not spend on the CPU is known from its CPU time, read every few hundred calls
- * and after each long one, so it is exact to what the calls in between took. A collection is known
- * from Node's own record of it. What the host of a virtual machine does to its memory shows as time
- * of the call, so for such machines two more things are told: how long the same loop stalls where
- * no engine runs (`machineStalls`), and which of the long calls are long in a second run as well
- * (`recurring`): runs with the same seed make the same calls, so a stall of the engine's recurs.
+ * Preemption follows from the thread's CPU time, which is read every few hundred calls and after
+ * each long one. Collections come from Node's performance entries. Stalls caused by a hypervisor
+ * look like time in the call, so two more figures help: the stalls of the same loop without an
+ * engine (`machineStalls`), and the calls that are also long in a second run (`recurring`). Runs
+ * with the same seed make the same calls, so the engine's own stalls recur.
  */
 import { PerformanceObserver, type PerformanceEntry } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
 
-/** From here on a call is long. */
+/** The threshold for a long call. */
 const LONG_MS = 0.5;
 const CALLS_PER_CHECKPOINT = 256;
 const PAGE_BYTES = 4096;
@@ -64,7 +63,7 @@ export async function timeCalls(calls: number, call: (index: number) => void): P
     checkpointMs = performance.now();
     checkpointCpuMs = cpuNowMs;
   }
-  // Node hands the records out in the turns of the event loop that follow.
+  // Node delivers the entries in later turns of the event loop.
   await turn();
   await turn();
   collections.push(...observer.takeRecords());
@@ -94,7 +93,7 @@ export function recurring(runs: readonly Timing[]): Array<{ index: number; wallM
     .filter(({ wallMs }) => wallMs >= LONG_MS);
 }
 
-/** Calls that do nothing but write to four random places of so much memory, already in use. */
+/** Times calls that only write to four random places in this much resident memory. */
 export async function machineStalls(bytes: number, calls: number): Promise<Timing> {
   const memory = new Uint8Array(bytes);
   for (let at = 0; at < bytes; at += PAGE_BYTES) memory[at] = 1;

@@ -1,4 +1,4 @@
-/** A process with one client, which is asked over its channel and answers each order once. */
+/** A child process with one client, which answers each IPC message once. */
 import { type ChildProcess, spawn } from 'node:child_process';
 
 export class ClientProcess {
@@ -8,7 +8,7 @@ export class ClientProcess {
     this.#child = child;
   }
 
-  /** Waits until it says that it is ready. */
+  /** Waits until it reports that it is ready. */
   static async start([command, ...args]: readonly string[]): Promise<ClientProcess> {
     const child = spawn(command, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
     const client = new ClientProcess(child);

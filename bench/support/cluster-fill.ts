@@ -8,7 +8,7 @@ const BATCH_BYTES = 256 * 1024;
 const REPLY_BYTES = '+OK\r\n'.length;
 const AHEAD_BYTES_MAX = 1024 * 1024;
 
-/** As any node of ours, or of Redis, tells it; 0 where it does not know. */
+/** The port of each slot's primary, from a cachectl or Redis node; 0 if unknown. */
 function portBySlot(port: number): number[] {
   const { stdout } = spawnSync('redis-cli', ['-p', `${port}`, 'cluster', 'nodes'], {
     encoding: 'utf8',
@@ -77,7 +77,7 @@ class Writer {
   }
 }
 
-/** Keys are named `key:0` and on. */
+/** The keys are `key:0`, `key:1` and so on. */
 export async function fillCluster(port: number, keys: number, valueBytes: number): Promise<void> {
   let ports = portBySlot(port);
   while (ports.includes(0)) {

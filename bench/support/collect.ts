@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** Collects all garbage, twice: what a first pass frees late is gone after the second. */
+/** Runs two full collections, since the first frees some objects late. */
 export function collect(): void {
   setFlagsFromString('--expose-gc');
   runInNewContext('gc(); gc();');

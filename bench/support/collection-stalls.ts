@@ -1,5 +1,5 @@
 /**
- * How long a server keeps others waiting while a large collection is read, copied or goes, and while it is sent
+ * How long a server stalls other clients while a large collection is read, copied, deleted or moved
  * to another node: see `stall-probe.ts`.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,20 +10,20 @@ import { StallProbe } from './stall-probe.ts';
 
 const KEY = 'large';
 const OTHER_KEY = 'other';
-/** Is copied for each way in which a collection can go: to fill one takes ten times as long. */
+/** Copied for each kind of deletion, because filling a collection takes ten times as long. */
 const KEPT_KEY = 'kept';
 const FILLED_TOGETHER = 1000;
 const NUMBER_DIGITS = 12;
-/** What a command leaves is freed afterwards. */
+/** The time for background freeing after a command. */
 const SETTLE_MS = 2000;
-const PRACTICE_MS = 10_000;
+const WARM_UP_MS = 10_000;
 
 interface Kind {
   readonly name: string;
   readonly add: string;
-  /** An element with this number. */
+  /** The arguments for the element with this number. */
   readonly element: (number: string) => readonly string[];
-  /** What replies with all of it, and what puts it together anew. */
+  /** A command that returns the whole collection, and one that rebuilds it. */
   readonly read: readonly string[];
   readonly store: readonly string[];
 }
@@ -59,7 +59,7 @@ const KINDS: readonly Kind[] = [
   },
 ];
 
-/** What has a collection go; the last one takes all along. */
+/** The ways to delete a collection. The last one removes all keys. */
 const ENDS: ReadonlyArray<readonly string[]> = [
   ['DEL', KEY],
   ['UNLINK', KEY],
@@ -78,7 +78,7 @@ async function fill(client: Redis | Cluster, { add, element }: Kind, size: numbe
   }
 }
 
-/** The longest stall while `work` is under way, and in what follows on it. */
+/** The longest stall during `work` and the background work that follows it. */
 async function stallOf(
   server: Pick<Contender, 'port' | 'pid'>,
   work: () => Promise<unknown>,
@@ -92,7 +92,9 @@ async function stallOf(
 const clientOf = ({ port }: { readonly port: number }): Redis =>
   new Redis(port, { commandTimeout: 600_000 });
 
-/** @param readSize elements of those that are read and copied, since a client has to take them */
+/**
+ * @param readSize the size for reads and copies, which is smaller because a client must receive it
+ */
 export async function compareStalls(
   contenders: readonly Contender[],
   size: number,
@@ -124,7 +126,7 @@ export async function compareStalls(
   }
 }
 
-/** A third node takes the place of one of two that have all: it gets a copy, and its shards. */
+/** A third node replaces one of two that hold all data: it gets a full sync, then the shards. */
 export async function stallsOfMoves(size: number, types: readonly string[]): Promise<void> {
   console.log(
     `\nThe same of each node while a third one takes the place of the first; ${size} elements`,
@@ -139,8 +141,8 @@ export async function stallsOfMoves(size: number, types: readonly string[]): Pro
     await fill(client, kind, size);
     client.disconnect();
     await cluster.addNode();
-    // What it does for practice at its start is over then.
-    await sleep(PRACTICE_MS);
+    // Wait for the node's warm-up to end.
+    await sleep(WARM_UP_MS);
     const nodes = await Promise.all(cluster.nodes.map(serverOf));
     const probes = await Promise.all(nodes.map((node) => StallProbe.begin(node)));
     const { code, output } = await cluster.cachectl('node', 'drain', first.name, '--wait');

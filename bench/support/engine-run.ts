@@ -1,4 +1,4 @@
-/** One run of `npm run bench -- engine`: the phases, one after the other, on an engine of its own. */
+/** One run of `npm run bench -- engine`: all phases in order, on a new engine. */
 import {
   Engine,
   TURN_BYTES,
@@ -12,12 +12,12 @@ import { timeCalls, type Timing } from './call-timer.ts';
 const KEY_BYTES = 16;
 const TTL_MS = 3_600_000;
 /**
- * Housekeeping comes as a node does it: a round about every 100 ms, in turns of a few milliseconds'
- * distance as long as there is more to do. A turn's time is part of the call's that it comes with.
+ * Maintenance is scheduled as in a node: a round about every 100 ms, in steps a few milliseconds
+ * apart while work remains. A step's time counts towards the call that triggers it.
  */
 const CALLS_PER_TURN = 1500;
 const TURNS_PER_ROUND = 33;
-/** As many turns as it takes to free or to hand over so many records, and some to spare. */
+/** A low estimate of the records that one step frees or moves. */
 const RECORDS_PER_TURN = 200;
 const IDLE_MS = 11_000;
 
@@ -38,7 +38,7 @@ export interface Phase {
   readonly moved: number;
 }
 
-/** The same numbers in every run, so that the same calls are made. */
+/** A seeded sequence, so that every run makes the same calls. */
 function sequence(seed: number): Random {
   let state = seed | 1;
   const uint32 = (): number => {
@@ -114,7 +114,7 @@ export async function runPhases(options: RunOptions): Promise<Phase[]> {
   await phase('maintain until it is changed', turns, maintain);
   engine.nowMs = deadline + 500;
   await phase('maintain while all expires', 2000, maintain);
-  // One record elsewhere, so that a flush does not find the memory to be all of one domain.
+  // One record in another domain, so that a flush cannot simply free all memory.
   engine.set(other, key, 0, KEY_BYTES, value, 0, valueBytesMin, 0);
   await phase('flush one domain of two', 1, () => engine.flush(domain));
   await phase('maintain until it is freed', turns, maintain);

@@ -1,10 +1,10 @@
 /**
- * A client that asks for too much, in a process of its own: see `isolation.ts`. It prints how much of it was
- * admitted a second: requests, bytes of values, or connections.
+ * A client process that exceeds its quota: see `isolation.ts`. It prints the admitted rate of
+ * requests, value bytes or connections.
  *
  *     node bench/support/isolation-flood.ts KIND PORT TENANT RATE SECONDS
  *
- * The secret is `CACHECTL_SECRET`. Like any impatient client it asks again at once where it is refused.
+ * The secret is `CACHECTL_SECRET`. It retries refused requests immediately.
  */
 import { connect, type Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
@@ -36,7 +36,7 @@ const REQUESTS: Readonly<Record<string, () => Buffer>> = {
 
 let admitted = 0;
 let due = 0;
-/** The time counts from the first reply on: the first login takes long. */
+/** Timing starts at the first reply, because the first login is slow. */
 let untilMs: number | undefined;
 const begin = (): unknown => (untilMs ??= performance.now() + Number(seconds) * 1000);
 const isOver = (): boolean => performance.now() >= (untilMs ?? Infinity);
@@ -71,7 +71,7 @@ class Lane {
   }
 }
 
-/** Connects, logs in, asks for one thing, and goes. */
+/** Connects, logs in, sends one request, and disconnects. */
 function visit(): void {
   const socket = connect(Number(port), '127.0.0.1');
   let text = '';

@@ -1,4 +1,4 @@
-/** Writes many keys with a value of one length, at next to no cost for the client: a batch is one array. */
+/** Writes many keys with values of one length. A batch is one buffer, so the client is cheap. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 
@@ -25,9 +25,9 @@ export class KeyWriter {
   }
 
   /**
-   * Sets the keys from the first to `count`.
+   * Sets the first `count` keys.
    *
-   * @param onBatch called after each of them
+   * @param onBatch called after each batch
    */
   async write(count: number, valueBytes: number, onBatch: () => Promise<void>): Promise<void> {
     const value = Buffer.alloc(valueBytes, 'v');

@@ -1,6 +1,6 @@
 /**
- * A node as the meta leader knows it, and no more: it says what a real one says, keeps of each map only
- * its own shards, and has every copy at once. A thousand of them fit into one process, or a simulation.
+ * A stub node that sends the control traffic of a real one. It keeps only its own shards of each
+ * map, and completes every sync instantly. A thousand fit into one process or simulation.
  */
 import {
   asRevision,
@@ -34,13 +34,13 @@ export interface LightNodeOptions {
   readonly host: string;
 }
 
-/** Taken as the leader means it: to check each would take the processor of a thousand machines. */
+/** Skips validation, which for a thousand nodes would dominate the CPU time. */
 function known<Topic extends PushTopic>(_topic: Topic, body: unknown): Push<Topic> {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the leader's code is of this checkout
   return body as Push<Topic>;
 }
 
-/** The nodes of a map: kept once for all that have been told the same. */
+/** The nodes of a map, shared by all stubs that received the same list. */
 class NodeList {
   static #last: NodeList | undefined;
   readonly #text: string;
@@ -123,7 +123,7 @@ export class LightNode {
       },
     });
     this.#register();
-    // Not all at the same moment.
+    // Stagger the nodes.
     const [first] = runtime.random.bytes(1);
     runtime.timers.after((HEARTBEAT_MS * first) / 256, () => this.#beat());
   }
@@ -140,7 +140,7 @@ export class LightNode {
     return this.#runtime.clock.monotonicUs() < this.#leasedUntilUs;
   }
 
-  /** As a process that is killed. */
+  /** Stops abruptly, like a killed process. */
   close(): void {
     this.#isClosed = true;
     this.#client.close();

@@ -1,4 +1,4 @@
-/** Three peers as processes on this machine, and how to kill them. */
+/** Meta peers as local processes. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
@@ -37,18 +37,18 @@ export class RealCluster {
     return cluster;
   }
 
-  /** @throws where it does not come up; with what it has said. */
+  /** @throws with the peer's error output if it does not start */
   async startPeer(peer: PeerProcess): Promise<void> {
     const plan = JSON.stringify(this.#plans.get(peer.name));
     const child = spawn(process.execPath, [SCRIPT, plan], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     peer.child = child;
-    const words = text(child.stderr);
+    const message = text(child.stderr);
     const ended = once(child, 'exit').then(async () => {
-      // Whoever kills it has let go of it before.
+      // `kill` clears the field first.
       if (peer.child !== child) return;
-      throw new Error(`peer ${peer.name} has ended by itself: ${await words}`);
+      throw new Error(`peer ${peer.name} exited: ${await message}`);
     });
     await Promise.race([once(child.stdout, 'data'), ended]);
     ended.catch((error: unknown) => {

@@ -1,12 +1,11 @@
 /**
- * A client of etcd that costs next to nothing, so that what is measured is etcd: gRPC over HTTP/2,
- * written by hand for the one call that it makes, one at a time on a connection.
+ * A minimal gRPC client for etcd's `Put`, with one call in flight per connection. It uses little
+ * CPU, so that the benchmark measures etcd.
  *
- * Its two dear alternatives were measured: Node's own HTTP/2 client takes 118 µs of CPU a write, on
- * a machine where etcd needs the core, and the JSON gateway has etcd itself do the same again.
- * What a bare client may leave out: the headers of an answer are not decoded, since a gRPC call that
- * fails answers with headers alone and one that succeeds has a message before the last headers; and
- * windows are opened wide once, and never exceeded with one small request under way.
+ * Node's HTTP/2 client takes 118 µs of CPU per write, and the JSON gateway adds as much in etcd.
+ * Response headers are not decoded: a failed gRPC call has only headers, and a successful one has a
+ * message before its trailers. Flow control windows are opened wide once, and one small request at
+ * a time never exceeds them.
  */
 import { connect, type Socket } from 'node:net';
 
@@ -23,7 +22,7 @@ export class EtcdClient {
   readonly #authority: string;
   #received: Buffer = Buffer.alloc(0);
   #lastStream = -1;
-  /** Whether the call under way has its message. */
+  /** Whether the call in flight has received its message. */
   #hasMessage = false;
   #settle: ((error: Error | undefined) => void) | undefined;
 
@@ -114,7 +113,7 @@ function frame(
   return Buffer.concat([head, body]);
 }
 
-/** In HPACK: `POST` and `http` by their static numbers, the others remembered by the server. */
+/** In HPACK: `POST` and `http` from the static table; the others enter the dynamic table. */
 function firstHeaders(authority: string): Buffer {
   const METHOD_POST = 0x83;
   const SCHEME_HTTP = 0x86;
@@ -133,7 +132,7 @@ function firstHeaders(authority: string): Buffer {
   ]);
 }
 
-/** The same by numbers: what was remembered last has 62, what was remembered first 65. */
+/** The same headers by index: the newest entry of the dynamic table is 62, the oldest 65. */
 const LATER_HEADERS = Buffer.from([0x83, 0x86, 0x80 | 65, 0x80 | 64, 0x80 | 63, 0x80 | 62]);
 
 function hpackText(text: string): Buffer {

@@ -14,7 +14,7 @@ const statusAnswer = z.object({
   leader: z.string().optional(),
 });
 
-/** What `etcd --version` says, or undefined where there is none. */
+/** The output of `etcd --version`, or undefined if etcd is not installed. */
 export function etcdVersion(): string | undefined {
   const { error, stdout } = spawnSync('etcd', ['--version'], { encoding: 'utf8' });
   return error === undefined ? /etcd Version: (\S+)/.exec(stdout)?.[1] : undefined;
@@ -57,7 +57,7 @@ export class EtcdCluster {
     return cluster;
   }
 
-  /** The port of the member that leads, once there is one. */
+  /** Waits for a leader, and returns its port. */
   async leaderPort(): Promise<number> {
     for (;;) {
       for (const port of this.clientPorts) {

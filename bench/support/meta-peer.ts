@@ -1,6 +1,6 @@
 /**
- * One metadata peer as a process: `npm run bench -- meta` starts three of them. The store over Raft on a real
- * disk, reached by RPC: `put {key, value}` answers the revision, `role` what the peer is.
+ * One meta peer process of `npm run bench -- meta`: the Raft store on a real disk, behind RPC. `put
+ * {key, value}` returns the revision, and `role` the peer's Raft role.
  */
 import { z } from 'zod';
 import { CachectlError } from '../../src/model/index.ts';

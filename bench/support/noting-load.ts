@@ -1,7 +1,7 @@
 /**
- * An open load from this process that notes each request, and leaves out those that it was itself too busy
- * for: while another process has its core, or while its own garbage is collected, it neither sends nor
- * reads, and the server has no part in that.
+ * An open-loop load generator that records each request's latency. It excludes the requests that
+ * overlap its own stalls, from preemption or garbage collection, since the server did not cause
+ * those.
  */
 import { Driver } from '../../src/tools/load/driver.ts';
 import type { Workload } from '../../src/tools/load/index.ts';
@@ -16,7 +16,7 @@ export interface Span {
 }
 
 const CONNECTIONS = 50;
-/** The load looks for work all the time: a longer gap between two looks is a stall of its own. */
+/** The generator polls continuously, so a longer gap between polls is a stall of its own. */
 const STALL_MS = 0.2;
 const GIVEN_UP_MS = 30_000;
 
@@ -35,7 +35,7 @@ export class NotingLoad extends Driver {
   readonly #writer = new RequestWriter(NOTED_WORKLOAD);
   #waits: Span[] = [];
   #stalls: Span[] = [];
-  #lookedAtMs = 0;
+  #polledAtMs = 0;
   #isRunning = false;
   #streams = 0;
 
@@ -53,13 +53,13 @@ export class NotingLoad extends Driver {
     return load;
   }
 
-  /** Each request from when it was due until its reply came, in the order of the replies. */
+  /** Returns each request's span from its scheduled time to its reply, in reply order. */
   async measure(ratePerSecond: number, durationMs: number): Promise<Span[]> {
     this.#waits = [];
     this.#stalls = [];
-    this.#lookedAtMs = performance.now();
+    this.#polledAtMs = performance.now();
     this.#isRunning = true;
-    this.#look();
+    this.#poll();
     const source = new LoadSource(NOTED_WORKLOAD, this.#writer, this.#streams++);
     const shape = { pipeline: 1, requests: Infinity, stallMs: GIVEN_UP_MS };
     const order = { ...shape, source, durationMs, ratePerSecond };
@@ -74,17 +74,17 @@ export class NotingLoad extends Driver {
     super.onReply(...reply);
   }
 
-  #look(): void {
+  #poll(): void {
     const nowMs = performance.now();
-    const gapMs = nowMs - this.#lookedAtMs;
-    // What was due meanwhile comes at once, and the server needs about as long for it.
-    if (gapMs > STALL_MS) this.#stalls.push({ startMs: this.#lookedAtMs, endMs: nowMs + gapMs });
-    this.#lookedAtMs = nowMs;
-    if (this.#isRunning) this.#runtime.timers.defer(() => this.#look());
+    const gapMs = nowMs - this.#polledAtMs;
+    // The delayed requests arrive in a burst, which takes the server about as long again.
+    if (gapMs > STALL_MS) this.#stalls.push({ startMs: this.#polledAtMs, endMs: nowMs + gapMs });
+    this.#polledAtMs = nowMs;
+    if (this.#isRunning) this.#runtime.timers.defer(() => this.#poll());
   }
 }
 
-/** Both are in the order of their ends. */
+/** Both lists are sorted by end time. */
 function withoutStalled(waits: readonly Span[], stalls: readonly Span[]): Span[] {
   let next = 0;
   return waits.filter(({ startMs, endMs }) => {

@@ -1,13 +1,13 @@
-/** A Raft peer as a process of its own: what its parent tells it, and how it opens. */
+/** The options of a Raft peer process, and its startup. */
 import { z } from 'zod';
 import { asClusterId, asPeerId, openPeer, PeerTransport } from '../../src/raft/index.ts';
 import type { PeerOptions, RaftPeer } from '../../src/raft/index.ts';
 import type { Address } from '../../src/base/runtime/index.ts';
 
-/** What the parent says on the command line, as JSON. */
+/** Passed by the parent on the command line, as JSON. */
 export const peerPlan = z.object({
   name: z.string(),
-  /** All peers, this one among them. */
+  /** All peers, including this one. */
   peers: z.array(z.object({ name: z.string(), port: z.number() })),
   clientPort: z.number(),
   dataDirectory: z.string(),
@@ -18,7 +18,7 @@ export type PeerPlan = z.infer<typeof peerPlan>;
 
 export const HOST = '127.0.0.1';
 
-/** Ends the process where the peer cannot open, or fails later. */
+/** Exits the process if the peer cannot open, or fails later. */
 export function openPlanned(
   plan: PeerPlan,
   options: Pick<PeerOptions, 'runtime' | 'stateMachine' | 'onSync'>,
@@ -60,7 +60,7 @@ export function openPlanned(
   );
 }
 
-export function stop(words: string): never {
-  process.stderr.write(`${words}\n`);
+export function stop(message: string): never {
+  process.stderr.write(`${message}\n`);
   process.exit(1);
 }

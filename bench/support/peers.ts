@@ -1,5 +1,5 @@
 /**
- * What a node is compared with, by options that several benchmarks share:
+ * The options, shared by several benchmarks, that select the servers to compare with:
  *
  *     --server PATH             the program of another server that takes Redis' settings, such as a
  *                               Valkey that you have built. May be given several times. Without it:
@@ -7,8 +7,8 @@
  *     --io-threads N            starts each of them a second time, with so many I/O threads
  *     --against-checkout PATH   another checkout of cachectl, with its packages installed
  *
- * All take turns on the core of the servers. I/O threads may use all cores but the client's: with two
- * cores that is the same one, so only their CPU time tells something there.
+ * All run in turn on the servers' core. I/O threads may use all cores but the client's. With two
+ * cores that is the same core, so only their CPU time is meaningful.
  */
 import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
@@ -35,7 +35,7 @@ export interface PeerFlags {
   readonly 'against-checkout'?: string | undefined;
 }
 
-/** Ours first. All have the same keys. */
+/** Starts all servers, ours first, with the same keys. */
 export async function startAll(
   flags: PeerFlags,
   keyCount: number,
@@ -61,7 +61,7 @@ export async function stopAll(contenders: readonly Contender[]): Promise<void> {
   await Promise.all(contenders.map((contender) => contender.stop()));
 }
 
-/** All, beginning with another one each round: so a slow spell of the machine meets all. */
+/** Rotates the order in each round, so that a slow period affects all alike. */
 export function inTurn<Item>(items: readonly Item[], round: number): readonly Item[] {
   const first = round % items.length;
   return [...items.slice(first), ...items.slice(0, first)];

@@ -1,4 +1,4 @@
-/** One round of redis-benchmark against one server, and what the server spent on it. */
+/** One round of redis-benchmark against one server, and the server's CPU time for it. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
@@ -10,7 +10,7 @@ const ARGUMENT_BYTES_MAX = 1000;
 export type Command = 'GET' | 'SET';
 
 export interface Load {
-  /** One that redis-benchmark knows, or a whole request. */
+  /** A test that redis-benchmark has built in, or a whole request. */
   readonly command: Command | readonly string[];
   readonly pipeline: number;
   readonly connections: number;
@@ -23,7 +23,7 @@ export interface Load {
 
 export interface Sample {
   readonly operationsPerSecond: number;
-  /** CPU time of the server an operation, in its own code. */
+  /** The server's user CPU time per operation. */
   readonly userUs: number;
   /** The same, in the kernel. */
   readonly systemUs: number;
@@ -60,14 +60,14 @@ async function redisBenchmark(port: number, load: Load): Promise<string> {
   const { asked, input } = askedBy(load);
   const options = [...flags.flat().map(String), ...(load.options ?? []), '--csv', ...asked];
   const child = spawn('taskset', ['-c', `${CLIENT_CORE}`, 'redis-benchmark', ...options]);
-  // It has failed before it read its input: the exit code tells.
+  // If it fails before reading its input, the exit code reports that.
   child.stdin.on('error', () => {}).end(input);
-  const [output, words] = await Promise.all([
+  const [output, message] = await Promise.all([
     text(child.stdout),
     text(child.stderr),
     once(child, 'exit'),
   ]);
-  if (child.exitCode !== 0) throw new Error(`redis-benchmark failed on port ${port}: ${words}`);
+  if (child.exitCode !== 0) throw new Error(`redis-benchmark failed on port ${port}: ${message}`);
   return output;
 }
 

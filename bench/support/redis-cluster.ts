@@ -1,4 +1,4 @@
-/** A Redis Cluster of real processes, to be measured beside ours. */
+/** A Redis Cluster of real processes, for comparisons. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -69,13 +69,13 @@ export class RedisCluster implements AsyncDisposable {
     await ended;
   }
 
-  /** What `redis-cli` prints. */
+  /** Runs `redis-cli`, and returns its output. */
   cli(...args: readonly string[]): string {
     const { stdout, stderr } = spawnSync('redis-cli', [...args], { encoding: 'utf8' });
     return `${stdout}${stderr}`;
   }
 
-  /** Every node that lives agrees that all slots are served. */
+  /** Waits until every live node reports that all slots are served. */
   async untilOk(): Promise<void> {
     for (let attempt = 0; attempt < READY_ATTEMPTS; attempt++) {
       const alive = this.nodes.filter(

@@ -12,7 +12,7 @@ import { freePort } from '../../test/harness/redis-server.ts';
 export const SERVER_CORE = 0;
 export const CLIENT_CORE = 1;
 
-/** Of servers that were built between two releases. */
+/** The version of development builds. */
 const DEVELOPMENT_VERSION = '255.255.255';
 const READY_ATTEMPTS = 1000;
 const READY_GAP_MS = 50;
@@ -49,9 +49,9 @@ export function cachectlCommand(...args: readonly string[]): readonly string[] {
 }
 
 /**
- * Waits until it answers.
+ * Waits until the server replies.
  *
- * @param name `redis`: what the server says that it is
+ * @param name `redis` is replaced by the name that the server reports
  */
 export async function startPinned(
   name: string,
@@ -83,14 +83,14 @@ export async function startPinned(
   }
 }
 
-/** Such as `valkey 9.0.1`, with the allocator where that is not its own. */
+/** Such as `valkey 9.0.1`, with the allocator if that is not the default. */
 function nameIn(info: string): string {
   const valueOf = (field: string) => new RegExp(`^${field}:(.+)$`, 'm').exec(info)?.[1].trim();
   const kind = valueOf('server_name') ?? 'redis';
   const version = valueOf(`${kind}_version`) ?? valueOf('redis_version') ?? '';
   const allocator = valueOf('mem_allocator') ?? '';
-  const words = `${kind} ${version === DEVELOPMENT_VERSION ? 'unstable' : version}`;
-  return allocator.startsWith('jemalloc') ? words : `${words} with ${allocator}`;
+  const name = `${kind} ${version === DEVELOPMENT_VERSION ? 'unstable' : version}`;
+  return allocator.startsWith('jemalloc') ? name : `${name} with ${allocator}`;
 }
 
 async function askForInfo(port: number): Promise<string> {
@@ -104,7 +104,7 @@ async function askForInfo(port: number): Promise<string> {
   }
 }
 
-/** Keys as redis-benchmark names them, all present. */
+/** Writes all the keys that redis-benchmark uses. */
 export async function fill(port: number, keyCount: number, valueBytes: number): Promise<void> {
   const workload: Workload = {
     keyCount,

@@ -40,7 +40,7 @@ const INPUT_BYTES_MAX = 16 * 1024;
 const PIECES_MAX = 6;
 const MUTATIONS_MAX = 6;
 
-/** Half of the inputs are read under limits that they reach. */
+/** Half of the inputs are parsed with limits small enough to be reached. */
 const REQUEST_LIMITS_SMALL: RequestLimits = {
   argumentCountMax: 16,
   argumentBytesMax: 1024,
@@ -125,7 +125,7 @@ export class RespFuzzer {
   readonly #chance: Chance;
   readonly #input = new Uint8Array(INPUT_BYTES_MAX);
   #length = 0;
-  /** Where the input is cut: ends of pieces, the last one its length. */
+  /** The end offsets of the input's chunks. The last is its length. */
   readonly #ends: number[] = [];
   readonly #shared = new Uint8Array(INPUT_BYTES_MAX + 64);
 
@@ -143,8 +143,8 @@ export class RespFuzzer {
         this.#readReplies(isSmall ? REPLY_LIMITS_SMALL : REPLY_LIMITS);
       } catch (error) {
         const input = Buffer.from(this.#input.subarray(0, this.#length)).toString('latin1');
-        const words = `after ${this.counts.inputs} inputs, cut at ${this.#ends.join(', ')}`;
-        throw new Error(`${words}: ${JSON.stringify(input)}`, { cause: error });
+        const message = `after ${this.counts.inputs} inputs, cut at ${this.#ends.join(', ')}`;
+        throw new Error(`${message}: ${JSON.stringify(input)}`, { cause: error });
       }
       this.counts.inputs++;
       this.counts.bytes += this.#length;
@@ -215,7 +215,7 @@ export class RespFuzzer {
     this.#ends.sort((a, b) => a - b);
   }
 
-  /** Hands each piece to `read`, at some place in the shared array, until that is true. */
+  /** Passes each chunk to `read`, at a random offset of the shared array, until it returns true. */
   #eachPiece(read: (bytes: Uint8Array, start: number, end: number) => boolean): void {
     const shared = this.#shared;
     let start = 0;
@@ -324,7 +324,7 @@ export class RespFuzzer {
   }
 }
 
-/** 32 bits of FNV-1a: two equal ones mean equal contents, but for one case in four billion. */
+/** A 32-bit FNV-1a hash, to compare contents. */
 class Digest {
   value = 0x811c9dc5 | 0;
 

@@ -1,9 +1,8 @@
 /**
- * A large cluster in a simulation: three meta peers, whose code is the real one, and nodes that are no
- * more than what the peers see of them.
+ * A large simulated cluster: three real meta peers, and stub nodes that send only control traffic.
  *
- * What a peer's code takes of this machine's processor passes in the simulation, too: so a leader that has
- * much to do is late, and times do not depend on what else this machine does.
+ * The CPU time of a peer's code is charged to the simulated clock. So a busy leader falls behind,
+ * and durations do not depend on other load on this machine.
  */
 import { LEASE_TIMES } from '../../src/model/index.ts';
 import { adminCalls } from '../../src/meta/admin/index.ts';
@@ -29,12 +28,12 @@ const WHOLE_NODE = 'whole';
 const CLIENT_PORT = 7400;
 const FACTS = { pid: 1, residentBytes: 0, userCpuUs: 0, systemCpuUs: 0, version: '0' };
 
-/** What the code of a process takes of the processor, it takes in the simulation. */
+/** A simulation that charges each process's real CPU time to the simulated clock. */
 class TimedSimulation extends Simulation {
   readonly timed = new Set<SimProcess>();
-  /** By process: all that it has taken, and the longest turn. */
+  /** The total CPU time of each process. */
   readonly usedUs = new Map<SimProcess, number>();
-  /** The longest turn of each. */
+  /** The longest event loop turn of each process. */
   readonly longestUs = new Map<SimProcess, number>();
 
   override step(process: SimProcess, what: string, run: () => void): void {
@@ -54,15 +53,15 @@ class TimedSimulation extends Simulation {
   }
 }
 
-/** What a span of time has cost. */
+/** The cost of a period of time. */
 export interface Span {
   readonly seconds: number;
-  /** Processor time of the peer that leads. */
+  /** The leader's CPU time. */
   readonly processorMs: number;
   readonly longestTurnMs: number;
   readonly toNodesBytes: number;
   readonly fromNodesBytes: number;
-  /** Processor time of a whole node that has no shards, and its longest turn. */
+  /** The CPU time of a real node without shards, and its longest turn. */
   readonly nodeMs: number;
   readonly nodeLongestTurnMs: number;
 }
@@ -137,7 +136,7 @@ export class ScaleWorld {
     return leader === undefined ? undefined : this.#peers.get(leader);
   }
 
-  /** Those that are there. */
+  /** The live nodes. */
   get nodes(): readonly LightNode[] {
     return [...this.#nodes].flatMap(([process, node]) =>
       process.status === 'running' && node !== undefined ? [node] : [],
@@ -148,12 +147,12 @@ export class ScaleWorld {
     return this.#simulation.queue.nowUs / 1000;
   }
 
-  /** @returns what it has cost until then */
-  until(words: string, isSo: () => boolean, limitMs = 60_000): Span {
+  /** Runs until the condition holds, and returns the cost. */
+  until(message: string, isSo: () => boolean, limitMs = 60_000): Span {
     return this.#measure(() => {
       const endMs = this.nowMs + limitMs;
       while (!isSo()) {
-        if (this.nowMs > endMs) throw new Error(`not within ${limitMs / 1000} s: ${words}`);
+        if (this.nowMs > endMs) throw new Error(`not within ${limitMs / 1000} s: ${message}`);
         this.#simulation.queue.runUntil(this.#simulation.queue.nowUs + STEP_US);
       }
     });
@@ -200,7 +199,7 @@ export class ScaleWorld {
     return { to, from };
   }
 
-  /** A part of the nodes of one zone, so that each shard has a copy left. */
+  /** Kills nodes of one zone, so that each shard keeps a copy. */
   killNodes(count: number): void {
     const zone = [...this.#nodes.keys()].filter((node) => node.zone === 'z0');
     for (const process of zone.slice(0, count)) process.kill();
@@ -213,7 +212,7 @@ export class ScaleWorld {
     leader.kill();
   }
 
-  /** Has a client ask the whole node, as each client does when it comes and when it is redirected. */
+  /** Sends a command to the real node, as a client does when it connects or is redirected. */
   ask(command: string): Span & { readonly replyBytes: number } {
     let replyBytes = 0;
     const client = this.#add(`client-${this.nowMs}`, 'z0', (runtime) => {
@@ -250,7 +249,7 @@ export class ScaleWorld {
   }
 }
 
-/** One that takes no shards: what it does is follow the map, and answer clients. */
+/** A real node without shards, which only follows the map and answers clients. */
 function startWholeNode(runtime: Runtime, meta: readonly Address[]): void {
   const options = {
     listen: { host: WHOLE_NODE, port: CLIENT_PORT },

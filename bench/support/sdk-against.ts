@@ -14,7 +14,7 @@ import { startNode } from './redis-servers.ts';
 const PROCESSES = 6;
 const LOAD_MS = 300;
 const ROUNDS = 20;
-/** So long an old value is on its way before the source changes. */
+/** How long a load has been in flight when the source changes. */
 const CHANGE_MS = 50;
 const HITS = { verb: 'hits', ms: 1_000, inFlight: 50 } as const;
 
@@ -27,7 +27,7 @@ type Name = 'cachectl' | (typeof RIVALS)[number];
 interface Figures {
   readonly loads: number;
   readonly failedMs: number;
-  /** Of so many reads after a deletion, those that gave the value from before it. */
+  /** How many of the reads after a deletion returned the stale value. */
   readonly oldOfLoad: string;
   readonly oldOfMemory: string;
   readonly hitsOfServer: number;
@@ -55,7 +55,7 @@ class Processes implements Disposable {
     return this.#all[0];
   }
 
-  /** All at one time. */
+  /** Reads from all processes at once. */
   async readAll(key: string, order: { changesAtMs?: number; loadMs: number; fails?: boolean }) {
     const answers = await Promise.all(
       this.#all.map((one) => one.ask({ verb: 'read', key, ...order })),
@@ -87,7 +87,7 @@ async function measure(name: Name, port: number): Promise<Figures> {
     failures.push(Math.max(...failed.map(({ ms }) => ms)));
   }
   for (let round = 0; round < ROUNDS; round++) {
-    // The source changes while an old value is on its way.
+    // The source changes while a load of the stale value is in flight.
     const changesAtMs = Date.now() + CHANGE_MS;
     const loading = processes.readAll(`load:${round}`, { changesAtMs, loadMs: 2 * CHANGE_MS });
     await sleep(CHANGE_MS + 1);
@@ -140,8 +140,8 @@ export async function compareCaches(rivals: ReadonlyArray<(typeof RIVALS)[number
   installFromNpm();
   const all: ReadonlyMap<Name, Figures> = await measureAll(['cachectl', ...rivals]);
   console.log(`| | ${[...all.keys()].join(' | ')} |\n|${' --- |'.repeat(all.size + 1)}`);
-  for (const [words, pick] of ROWS) {
-    console.log(`| ${words} | ${Array.from(all.values(), pick).join(' | ')} |`);
+  for (const [label, pick] of ROWS) {
+    console.log(`| ${label} | ${Array.from(all.values(), pick).join(' | ')} |`);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * A process with one client, that keeps so many calls in flight for as long as it is told to, and
- * says how many were answered and what CPU time it took.
+ * A client process that keeps a number of calls in flight for a given time, and reports the
+ * completed calls and its CPU time.
  */
 import { z } from 'zod';
 import { CONTENDERS } from './sdk-contenders.ts';

@@ -10,8 +10,8 @@ export interface Contender {
 }
 
 const HOST = '127.0.0.1';
-/** Far above what any call takes: the machine may stand still for a while. */
-const PATIENCE_MS = 30_000;
+/** Far above any call's duration, because the machine may stall. */
+const TIMEOUT_MS = 30_000;
 
 async function openIoredis(port: number, enableAutoPipelining: boolean): Promise<Contender> {
   const client = new Redis({ host: HOST, port, enableAutoPipelining, lazyConnect: true });
@@ -22,10 +22,10 @@ async function openIoredis(port: number, enableAutoPipelining: boolean): Promise
 /** Ours first. */
 export const CONTENDERS: Readonly<Record<string, (port: number) => Promise<Contender>>> = {
   cachectl: (port) =>
-    connect({ seeds: [`${HOST}:${port}`], timeout: PATIENCE_MS, onReadError: 'throw' }),
+    connect({ seeds: [`${HOST}:${port}`], timeout: TIMEOUT_MS, onReadError: 'throw' }),
   ioredis: (port) => openIoredis(port, false),
   'ioredis, auto-pipelining': (port) => openIoredis(port, true),
   'node-redis': (port) => createClient({ socket: { host: HOST, port } }).connect(),
   'valkey-glide': (port) =>
-    GlideClient.createClient({ addresses: [{ host: HOST, port }], requestTimeout: PATIENCE_MS }),
+    GlideClient.createClient({ addresses: [{ host: HOST, port }], requestTimeout: TIMEOUT_MS }),
 };

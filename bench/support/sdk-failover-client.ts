@@ -1,6 +1,6 @@
 /**
- * A process with one cluster client that reads and writes at an even rate, never waiting for an answer,
- * and says what its callers noticed.
+ * A process with one cluster client under an open-loop load of reads and writes. It reports the
+ * errors and delays that callers saw.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from 'ioredis';
@@ -11,9 +11,9 @@ import type { Contender } from './sdk-contenders.ts';
 
 export const noticedSchema = z.object({
   failedPercent: z.number(),
-  /** For any answer. */
+  /** The longest call. */
   waitMs: z.number(),
-  /** That a key went without an answer. */
+  /** The longest time that a key had no reply. */
   gapMs: z.number(),
 });
 export type Noticed = z.infer<typeof noticedSchema>;

@@ -1,4 +1,4 @@
-/** A hit in the near cache beside `lru-cache` alone, by CPU time: others may want the core, too. */
+/** The CPU time of a near cache hit, compared with `lru-cache`. */
 import { LRUCache } from 'lru-cache';
 import { median } from '../../src/tools/load/index.ts';
 import { connect } from '../../src/sdk/connect.ts';
@@ -6,7 +6,7 @@ import { connect } from '../../src/sdk/connect.ts';
 const KEYS = 10_000;
 const CALLS = 200_000;
 
-/** Both hold bytes, and are asked by an `await`, as their callers do where a miss may have to wait. */
+/** Both hold bytes, and each read is awaited, as by a caller that may have to wait for a miss. */
 export async function compareNearHits(port: number, rounds: number): Promise<void> {
   const value = Buffer.alloc(100, 'v');
   const names = Array.from({ length: KEYS }, (_, number) => `near:${number}`);
@@ -19,7 +19,7 @@ export async function compareNearHits(port: number, rounds: number): Promise<voi
   await cache.setMany(names.map((name) => [name, value]));
   await cache.getMany(names);
   for (const name of names) lru.set(name, value);
-  // As keys are popular: the second is asked for half as often as the first, and so on.
+  // Zipfian: the second key is read half as often as the first, and so on.
   const asked = Array.from({ length: CALLS }, () => names[Math.floor(KEYS ** Math.random()) - 1]);
   const sides = [
     { name: 'near cache', get: (key: string) => cache.get(key), times: new Array<number>() },

@@ -1,6 +1,6 @@
 /**
- * For how long a server keeps its clients waiting, in processor time: what its main thread takes from a
- * PING to the reply. So what else the machine does has no part in it.
+ * Measures how long a server stalls its clients: its main thread's CPU time between a PING and the
+ * reply, which other load on the machine does not affect.
  */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -28,7 +28,7 @@ export class StallProbe {
     return new StallProbe(socket, pid);
   }
 
-  /** Gives the longest wait since it began, in milliseconds. */
+  /** Returns the longest stall since the start, in milliseconds. */
   async end(): Promise<number> {
     this.#isOver = true;
     await this.#done;
@@ -45,7 +45,7 @@ export class StallProbe {
     }
   }
 
-  /** What the thread has had of the processor. */
+  /** The thread's CPU time so far. */
   #processorMs(): number {
     return Number(readFileSync(this.#file, 'latin1').split(' ', 1)[0]) / 1e6;
   }

@@ -1,4 +1,4 @@
-/** Messages on shard channels, published and heard by one stock client: which are lost, which come twice. */
+/** Counts the lost and duplicated shard channel messages that one client publishes and receives. */
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
 import type { ClientName, MessagesSeen } from './steady-plan.ts';
@@ -6,7 +6,7 @@ import type { ClientName, MessagesSeen } from './steady-plan.ts';
 const host = '127.0.0.1';
 const CHANNELS = 16;
 const GAP_MS = 10;
-/** By then a message has come, on a busy machine too. */
+/** A message counts as lost after this time, which allows for a busy machine. */
 const LATE_MS = 3000;
 
 type Publish = (channel: string, message: string) => Promise<unknown>;
@@ -49,10 +49,13 @@ const OPEN: Readonly<Partial<Record<ClientName, Open>>> = {
   },
 };
 
-/** Begins, where the client has shard channels; gives what tells of the messages since the last time. */
+/**
+ * Starts if the client supports shard channels. The result reports on the period since its last
+ * call.
+ */
 export async function watchChannels(client: ClientName, port: number): Promise<() => MessagesSeen> {
   const open = OPEN[client];
-  /** Messages that were published: since when, and how often each was heard. */
+  /** The published messages: when each was sent, and how often it was received. */
   const published = new Map<string, number>();
   const heard = new Map<string, number>();
   if (open !== undefined) {

@@ -1,9 +1,9 @@
 /**
- * A process with one stock cluster client that sends requests at an even rate, and says how long
- * they took: each from when it was due, so that what a stall keeps waiting counts.
+ * A process with one third-party cluster client under an open-loop load. Latency counts from each
+ * request's scheduled time, so it includes the queueing behind a stall.
  *
- * Told over its channel when a phase ends; answers with what it saw in it. Counts in buckets: to sort
- * what each of them took would hold the next requests up.
+ * An IPC message ends a phase, and is answered with its results. Latencies go into a histogram,
+ * because sorting them would delay the next requests.
  */
 import type { z } from 'zod';
 import { watchChannels } from './steady-channels.ts';
@@ -11,14 +11,14 @@ import { clientPlanSchema, type MessagesSeen, type Phase } from './steady-plan.t
 import { STOCK_CLIENTS } from './steady-stock.ts';
 
 const TICK_MS = 1;
-/** Until the first phase has ended: what a client that is not compiled yet would fall behind by. */
+/** Limits the backlog in the first phase, while the client's code is not compiled yet. */
 const BEHIND_MS_MAX = 5;
 const AGAIN_MS = 50;
 const BUCKET_MS = 0.05;
-/** Up to 5 s; what takes longer counts as that, but for the longest of all. */
+/** Up to 5 s. Longer requests count as 5 s, except in the maximum. */
 const BUCKETS = 100_000;
 
-/** Runs in the process of its own. */
+/** Runs in the child process. */
 async function serve(
   plan: z.infer<typeof clientPlanSchema>,
   answer: (phase: Phase, isLast: boolean) => void,
@@ -29,7 +29,7 @@ async function serve(
   let max = 0;
   let errors = 0;
   let gap = 0;
-  let words: Record<string, number> = {};
+  let errorCounts: Record<string, number> = {};
   let phaseAtMs = performance.now();
   let sent = 0;
   let startedAtMs = performance.now();
@@ -67,13 +67,13 @@ async function serve(
       },
       (error: unknown) => {
         errors++;
-        const said = wordsOf(error);
-        words[said] = (words[said] ?? 0) + 1;
+        const message = messageOf(error);
+        errorCounts[message] = (errorCounts[message] ?? 0) + 1;
         setTimeout(again, AGAIN_MS);
       },
     );
   };
-  // Who asked for it is gone.
+  // The parent has exited.
   process.on('disconnect', () => process.exit());
   process.on('message', (message) => {
     isWarm = true;
@@ -90,7 +90,7 @@ async function serve(
       max,
       errors,
       gap,
-      words,
+      errorCounts,
       messages: messages(),
     };
     answer(phase, message === 'end');
@@ -99,7 +99,7 @@ async function serve(
     max = 0;
     errors = 0;
     gap = 0;
-    words = {};
+    errorCounts = {};
     phaseAtMs = performance.now();
   });
   const client = await STOCK_CLIENTS[plan.client](plan);
@@ -108,16 +108,16 @@ async function serve(
   setInterval(tick, TICK_MS);
 }
 
-/** Slots and addresses differ from one to the next. */
-function wordsOf(error: unknown): string {
+/** The error's text without slots and addresses, so that errors can be grouped. */
+function messageOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  // Some of node-redis' say nothing but what they are.
+  // Some errors of node-redis have no message.
   return (error.message || error.constructor.name).replaceAll(/\d{3,}/g, 'N');
 }
 
 process.once('message', (plan) => {
   void serve(clientPlanSchema.parse(plan), (phase, isLast) => {
-    // The client may be in the middle of finding nodes that are about to go, and would not end.
+    // Exit explicitly: the client may be reconnecting to nodes that are shutting down.
     process.send?.(phase, () => isLast && process.exit());
   });
 });

@@ -1,4 +1,4 @@
-/** A stock client at an even rate, in a process of its own: see `steady-client.ts`. */
+/** Controls a client process under a fixed-rate load: see `steady-client.ts`. */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ export class SteadyClient {
     });
   }
 
-  /** What it saw since the last time. */
+  /** Ends the current phase, and returns its results. */
   async phase(isLast = false): Promise<Phase> {
     const answer = once(this.#child, 'message');
     this.#child.send(isLast ? 'end' : 'next');
@@ -27,13 +27,13 @@ export class SteadyClient {
     return phaseSchema.parse(messages[0]);
   }
 
-  /** Until it has made its first calls. */
+  /** Waits for its first calls. */
   async untilBegun(): Promise<void> {
     do await sleep(BEGUN_GAP_MS);
     while ((await this.phase()).operations === 0);
   }
 
-  /** Until it is compiled and connected, requests fall behind when they are due. */
+  /** Waits until it keeps up with its schedule, after connecting and compiling. */
   async untilCaughtUp(): Promise<void> {
     for (let second = 0; second < CATCH_UP_SECONDS_MAX; second++) {
       await sleep(1000);

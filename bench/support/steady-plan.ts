@@ -1,4 +1,4 @@
-/** What `steady-client.ts` is told to do, and what it answers. */
+/** The input and output of `steady-client.ts`. */
 import { z } from 'zod';
 
 export const clientName = z.enum([
@@ -19,7 +19,7 @@ export const clientPlanSchema = z.object({
   client: clientName.default('ioredis'),
   /** The share of writes that are transactions. */
   transactions: z.number().default(0),
-  /** Whether it publishes on shard channels and hears them, too. */
+  /** Whether it also publishes and subscribes to shard channels. */
   hasChannels: z.boolean().default(false),
 });
 
@@ -34,20 +34,20 @@ export const phaseSchema = z.object({
   p50: z.number(),
   p99: z.number(),
   max: z.number(),
-  /** Calls that failed at first; each is made again until it is carried out. */
+  /** Calls whose first attempt failed. Each is retried until it succeeds. */
   errors: z.number(),
-  /** From when a call was due until it was carried out, after errors as well: the longest. */
+  /** The longest time from a call's scheduled start to its success, including retries. */
   gap: z.number(),
-  /** What was said of them, and how often. */
-  words: z.record(z.string(), z.number()),
+  /** The error messages, with their counts. */
+  errorCounts: z.record(z.string(), z.number()),
   messages: messagesSchema,
 });
 
 export type ClientPlan = z.input<typeof clientPlanSchema>;
 export type Phase = z.infer<typeof phaseSchema>;
 
-/** What clients were told, and how often. */
-export const describeErrors = ({ words }: Pick<Phase, 'words'>): string =>
-  Object.entries(words)
+/** Lists the error messages, with their counts. */
+export const describeErrors = ({ errorCounts }: Pick<Phase, 'errorCounts'>): string =>
+  Object.entries(errorCounts)
     .map(([text, count]) => `${count} × ${text}`)
     .join('; ');

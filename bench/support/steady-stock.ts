@@ -1,4 +1,7 @@
-/** Stock cluster clients as `steady-client.ts` uses them: one request, or one transaction, a call. */
+/**
+ * Adapters of third-party cluster clients for `steady-client.ts`: one request or transaction per
+ * call.
+ */
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
 import { createCluster as createCluster5 } from 'redis-5';
@@ -8,7 +11,7 @@ import { lineClient } from './stock/line-client.ts';
 export interface StockClient {
   get(key: string): Promise<unknown>;
   set(key: string, value: string): Promise<unknown>;
-  /** Writes and reads the key as one. */
+  /** Writes and reads the key in one transaction. */
   transact(key: string, value: string): Promise<unknown>;
 }
 
@@ -18,7 +21,7 @@ interface Wanted {
 }
 
 const host = '127.0.0.1';
-/** It gives a call up after a quarter of a second by itself, as a busy machine has it do at any server. */
+/** Its default timeout of 250 ms would expire on a busy machine with any server. */
 const GLIDE_MS = 5000;
 
 async function ioredis({ port, enableAutoPipelining }: Wanted): Promise<StockClient> {

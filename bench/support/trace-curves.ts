@@ -1,8 +1,8 @@
 /**
- * What a ghost says of other sizes while a cache replays a trace, beside what caches of those sizes really hit.
+ * Compares a ghost cache's estimated hit ratios with those of real caches of the same sizes.
  *
- * The cache has been up for a minute, and gets the trace at the pace of a tenant that is not busy. It has a node
- * of 1 GB for itself. Both forget alike: a ghost speaks of what was asked of late.
+ * The cache has been up for a minute, has a node of 1 GB to itself, and gets the trace at a low
+ * rate. Both sides decay their counts alike, because a ghost describes recent requests.
  */
 import { CAPACITY_FACTORS, Ghost } from '../../src/engine/ghost.ts';
 import {
@@ -16,9 +16,9 @@ import type { Trace } from './trace-file.ts';
 
 const WARM_SECONDS = 60;
 const REQUESTS_A_SECOND = 1000;
-/** What such a node lets its ghost have. */
+/** The memory that such a node gives to its ghost. */
 const GHOST_BYTES = 2 ** 24;
-/** As `Ghost` has it. */
+/** As in `Ghost`. */
 const READS_PER_RECORD = 8;
 const READS_MIN = 65_536;
 

@@ -5,9 +5,9 @@ import { gunzipSync } from 'node:zlib';
 import { UsageError } from './trace-options.ts';
 
 export interface Trace {
-  /** The file's name without its endings. */
+  /** The file's name without its extensions. */
   readonly name: string;
-  /** By request: a hash of its key. Two keys never have the same. */
+  /** By request: a collision-free hash of its key. */
   readonly hashes: Int32Array;
   /** By request: its object's size; 1 where the trace has no sizes. */
   readonly bytes: Float64Array;

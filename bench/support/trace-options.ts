@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { formatSize, parseSize, SIZE_FORM } from '../../src/model/index.ts';
 import { POLICY_NAMES, type PolicyName } from '../../src/engine/policy/index.ts';
 
-/** How much a cache holds: so many entries, or objects of so many bytes together. */
+/** A cache's capacity, in entries or in object bytes. */
 export interface Capacity {
   readonly amount: number;
   readonly unit: 'entries' | 'bytes';
@@ -12,10 +12,10 @@ export interface Capacity {
 export interface TraceOptions {
   readonly files: readonly string[];
   readonly policies: readonly PolicyName[];
-  /** Undefined: those for which results are published. */
+  /** Undefined: the capacities with published results. */
   readonly capacities: readonly Capacity[] | undefined;
   readonly seed: number;
-  /** Whether it is the curves of ghosts that are compared. */
+  /** Whether to compare the ghost cache's estimates instead. */
   readonly isCurve: boolean;
 }
 

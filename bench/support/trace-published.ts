@@ -43,7 +43,7 @@ export const PUBLISHED: Readonly<Record<string, PublishedTable>> = {
   },
 };
 
-/** What is published of a policy on a trace, as percent of hits; undefined where nothing is. */
+/** The published hit ratio of a policy on a trace, in percent; undefined if there is none. */
 export function publishedHitPercent(
   traceName: string,
   requests: number,

@@ -1,4 +1,4 @@
-/** Runs a policy by itself against a trace: each miss is followed by a fill, as a cache-aside. */
+/** Replays a trace against a policy alone. Each miss is followed by a fill, as in cache-aside. */
 import { createPolicy, MiniatureCache, type PolicyName } from '../../src/engine/policy/index.ts';
 import type { Capacity } from './trace-options.ts';
 import type { Trace } from './trace-file.ts';

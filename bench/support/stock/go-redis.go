@@ -14,7 +14,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 )
 
-func carryOut(ctx context.Context, client *redis.ClusterClient, words []string) error {
+func execute(ctx context.Context, client *redis.ClusterClient, words []string) error {
 	key := words[2]
 	switch words[1] {
 	case "get":
@@ -40,7 +40,7 @@ func main() {
 	fmt.Println(0)
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		go func(words []string) {
-			if err := carryOut(ctx, client, words); err != nil && !errors.Is(err, redis.Nil) {
+			if err := execute(ctx, client, words); err != nil && !errors.Is(err, redis.Nil) {
 				fmt.Println(words[0], strings.ReplaceAll(err.Error(), "\n", " "))
 			} else {
 				fmt.Println(words[0])

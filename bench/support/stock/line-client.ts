@@ -1,14 +1,14 @@
 /**
- * A stock client of another language, as a process that is asked in lines: `NUMBER get KEY`,
- * `NUMBER set KEY VALUE` or `NUMBER transact KEY VALUE`. It answers with the number, in any order; an error
- * follows it on the line. It says `0` when it is ready, and ends with its input.
+ * A client in another language, as a process with a line protocol: `NUMBER get KEY`, `NUMBER set
+ * KEY VALUE` or `NUMBER transact KEY VALUE`. It replies with the number, in any order, followed by
+ * the error if there is one. It prints `0` when ready, and exits at end of input.
  */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { StockClient } from '../steady-stock.ts';
 
-/** @param command what runs the file, which is beside this one and is given the port */
+/** @param command runs the file, which is in this folder and takes the port as its argument */
 export const lineClient =
   ([program, ...args]: readonly string[], file: string) =>
   async ({ port }: { readonly port: number }): Promise<StockClient> => {
