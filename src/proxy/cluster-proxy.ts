@@ -22,7 +22,7 @@ import { drain } from './draining.ts';
 import { ERRORS } from './errors.ts';
 import { Everywhere } from './everywhere.ts';
 import { Feeds } from './feeds.ts';
-import { waitsForMap } from './first-map.ts';
+import { HOLD_MS } from './held-shard.ts';
 import { HANDLING_RULES } from './handling.ts';
 import { APART, commonSlot, NO_KEYS, slotWithoutKeys } from './key-places.ts';
 import { KeySpaces } from './key-spaces.ts';
@@ -523,3 +523,11 @@ export class ClusterProxy implements Front {
 }
 
 const sizeOf = ({ starts, ends, count }: Call): number => ends[count - 1] - starts[0];
+
+/** Blocks the client until there is a map. Returns false if its wait has timed out. */
+function waitsForMap(call: Call): boolean {
+  const { session } = call;
+  if (session.overdue === 'map') return false;
+  session.block({ reason: 'map', request: call.keep(), timeoutMs: HOLD_MS });
+  return true;
+}

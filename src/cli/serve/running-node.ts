@@ -8,14 +8,21 @@ import {
   type MakeNode,
   type NodeOptions,
   type ProcessFacts,
+  knownNodesSchema,
+  type KnownNodes,
+  type KnownNodesStore,
 } from '../../node/index.ts';
-import type { Address } from '../../base/runtime/index.ts';
+import type { Address, Log } from '../../base/runtime/index.ts';
 import { createRuntime, type NodeRuntimeOptions } from '../../base/runtime/node/index.ts';
 import { filesLeft } from '../../base/runtime/node/machine.ts';
 import { connectionsFor } from './machine-fit.ts';
 import { holdAddress } from './held-address.ts';
 import type { RunningNodeHttp } from '../../observe/http/node-server.ts';
-import { openKnownNodes } from './known-nodes-file.ts';
+import { hash } from 'node:crypto';
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { formatAddress } from '../../model/index.ts';
+import { statePath } from '../../base/runtime/node/run-record.ts';
 import { listenError } from './listen-error.ts';
 import { recordRun } from './run-record.ts';
 
@@ -226,4 +233,26 @@ function processFacts(): ProcessFacts {
     executable: process.execPath,
     systemMemoryBytes: totalmem(),
   };
+}
+
+/** The file in which the proxies of a machine keep the addresses of their cluster's nodes. */
+async function openKnownNodes(meta: readonly Address[], log: Log): Promise<KnownNodesStore> {
+  const key = hash('sha256', meta.map(formatAddress).toSorted().join()).slice(0, 16);
+  const path = statePath(`nodes-${key}.json`);
+  const atStart = await readFile(path, 'utf8')
+    .then((text) => knownNodesSchema.parse(JSON.parse(text)))
+    .catch(() => undefined);
+  const write = async (known: KnownNodes): Promise<void> => {
+    const partial = `${path}.${process.pid}`;
+    try {
+      await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+      await writeFile(partial, JSON.stringify(known), { mode: 0o600, flush: true });
+      await rename(partial, path);
+    } catch (error) {
+      const message = `cannot write ${path}, so this proxy cannot restart without a meta leader`;
+      log.write('warn', message, { reason: String(error) });
+    }
+  };
+  let written = Promise.resolve();
+  return { atStart, save: (known) => void (written = written.then(async () => write(known))) };
 }

@@ -18,6 +18,8 @@ import {
   type Namespace,
   type Revision,
   type Tenant,
+  guardrailsSchema,
+  type Priority,
 } from '../../model/index.ts';
 import { type Draft, settled, type Stored } from '../change/index.ts';
 import { deleteRecordsOfNamespace, deleteRecordsOfTenant } from './dependents.ts';
@@ -32,7 +34,6 @@ import {
   type Writing,
 } from './handlers.ts';
 import { readLosses } from './losses.ts';
-import { priorityOf, putPriority } from './priorities.ts';
 import type { CheckedInput } from './schemas.ts';
 import { putTenantRollout, refuseWhileRolling } from './tenant-rollouts.ts';
 import { usageOf } from './usage.ts';
@@ -387,4 +388,19 @@ function warnOfMissingNodes({ draft, warnings }: Writing, replicas: number): voi
   const more = missing === 1 ? '1 more is needed' : `${missing} more are needed`;
   const copies = `${replicas} ${replicas === 1 ? 'replica needs' : 'replicas need'} ${replicas + 1} nodes`;
   warnings.push(`${copies}, and ${has} that can take shards: ${more} for full replication`);
+}
+
+/** A tenant's priority. It is stored with its guardrails, which older releases ignore too. */
+function priorityOf(draft: Draft, tenant: string): Priority {
+  const found = draft.read(METADATA_KEYS.guardrail(tenant), guardrailsSchema);
+  return found?.value.priority ?? 'normal';
+}
+
+/** @returns whether the priority changed */
+function putPriority(draft: Draft, tenant: string, priority: Priority | undefined): boolean {
+  if (priority === undefined || priority === priorityOf(draft, tenant)) return false;
+  const key = METADATA_KEYS.guardrail(tenant);
+  const { rules = {} } = draft.read(key, guardrailsSchema)?.value ?? {};
+  draft.put(key, { tenant, rules, priority });
+  return true;
 }

@@ -20,9 +20,8 @@ import {
   type LeaseTimes,
   type NodeId,
 } from '../../model/index.ts';
-import { invariant } from '../../base/runtime/index.ts';
+import { invariant, Lag } from '../../base/runtime/index.ts';
 import type { ControllerRules } from '../rules.ts';
-import { MachineLags } from './machine-lags.ts';
 
 /** How often leases are checked for expiry. */
 export const LOOK_MS = 50;
@@ -341,5 +340,34 @@ export class Leases {
 
   #heldUs(): number {
     return this.#rules.heldMs(this.#times) * 1000;
+  }
+}
+
+/**
+ * How late the heartbeats of each machine have recently been.
+ *
+ * One late machine says nothing about the others. Lag that two machines show probably has a shared
+ * cause, such as their host or the network, so it counts for all.
+ */
+class MachineLags {
+  readonly #lags = new Map<string, Lag>();
+
+  note(machine: string, dueAtUs: number, nowUs: number): void {
+    const lag = this.#lags.get(machine) ?? new Lag();
+    this.#lags.set(machine, lag);
+    lag.note(dueAtUs, nowUs);
+  }
+
+  /** Returns the lag to expect of each machine now. */
+  expected(nowUs: number): (machine: string) => number {
+    let worstUs = 0;
+    let sharedUs = 0;
+    for (const [machine, lag] of this.#lags) {
+      const us = lag.us(nowUs);
+      if (lag.isEmpty) this.#lags.delete(machine);
+      sharedUs = Math.max(sharedUs, Math.min(worstUs, us));
+      worstUs = Math.max(worstUs, us);
+    }
+    return (machine) => Math.max(sharedUs, this.#lags.get(machine)?.us(nowUs) ?? 0);
   }
 }

@@ -2,7 +2,6 @@
 import { OutputBuffer } from '../../runtime/index.ts';
 import type { LuaFunction, LuaMachine } from '../machine.ts';
 import { toLong, toUnsignedLong } from '../numbers.ts';
-import { StringArgument } from './string-argument.ts';
 
 interface Item {
   readonly option: string;
@@ -253,4 +252,27 @@ export function structLibrary(lua: LuaMachine): Readonly<Record<string, LuaFunct
     unpack: () => structs.unpack(),
     size: () => structs.size(),
   };
+}
+
+/**
+ * A zero-copy view of a string argument, so that reading a part of it costs only that part. The
+ * string must stay at its stack index.
+ */
+class StringArgument {
+  readonly #lua: LuaMachine;
+  readonly #index: number;
+  #bytes: Uint8Array;
+
+  constructor(lua: LuaMachine, index: number) {
+    this.#lua = lua;
+    this.#index = index;
+    this.#bytes = lua.stringBytes(index);
+  }
+
+  /** Read this again after pushing anything. */
+  get bytes(): Uint8Array {
+    // Growing the memory detaches old views, whose length becomes 0.
+    if (this.#bytes.length === 0) this.#bytes = this.#lua.stringBytes(this.#index);
+    return this.#bytes;
+  }
 }

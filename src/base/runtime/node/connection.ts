@@ -28,7 +28,6 @@ import {
   writeAtOnce,
   type WriteRequest,
 } from './stream-binding.ts';
-import { EarlyInput } from './early-input.ts';
 import { WaitingOutput } from './waiting-output.ts';
 
 /** All connections of the process read into this; it is free again when `onData` returns. */
@@ -345,4 +344,26 @@ export function connectionOver(socket: Socket, origin?: Origin): HandleConnectio
 
 export function toSystemError(error: NodeJS.ErrnoException): SystemError {
   return new SystemError(error.code ?? 'EIO', error.message);
+}
+
+/** Buffers a connection's input, in order, until its owner is ready for it. */
+class EarlyInput {
+  readonly #pieces: Array<{ readonly bytes: Uint8Array; readonly result: number }> = [];
+
+  get isEmpty(): boolean {
+    return this.#pieces.length === 0;
+  }
+
+  /**
+   * @param result the byte count, or a negative errno
+   * @param bytes copied
+   */
+  add(result: number, bytes: Uint8Array): void {
+    this.#pieces.push({ bytes: bytes.slice(0, Math.max(0, result)), result });
+  }
+
+  /** The buffer must not be empty. */
+  next(): { readonly bytes: Uint8Array; readonly result: number } {
+    return this.#pieces.shift() ?? { bytes: new Uint8Array(0), result: 0 };
+  }
 }

@@ -23,10 +23,11 @@ import {
   type Revision,
   type Shard,
   type ShardMap,
+  digestOfFunctionRecords,
+  type FunctionsRecord,
 } from '../../../model/index.ts';
 import { encodePush, type RpcSession } from '../../../base/rpc/index.ts';
 import { type ClusterState, configOf } from '../../fleet/index.ts';
-import { FunctionFeed } from './function-feed.ts';
 import { WholeMaps } from './whole-maps.ts';
 
 /** Time for a node to confirm a push before it is repeated. */
@@ -369,4 +370,27 @@ function listed(all: readonly Namespace[]): Pick<Push<'tenants'>, 'namespaces' |
   const oneShard = all.filter(({ slot }) => slot !== undefined);
   const namespaces = all.filter(({ slot }) => slot === undefined);
   return oneShard.length === 0 ? { namespaces } : { namespaces, oneShard };
+}
+
+/** Tracks the function libraries sent to one node. Sends nothing if no tenant has any. */
+class FunctionFeed {
+  #changes = -1;
+  /** By tenant number; undefined before the first feed in this session. */
+  #sent: ReadonlyMap<number, FunctionsRecord> | undefined;
+
+  /** @param nodeDigest from the node's last heartbeat */
+  feed(session: RpcSession, { changes, functions }: ClusterState, nodeDigest = ''): void {
+    if (this.#changes === changes.functions) return;
+    this.#changes = changes.functions;
+    const sent = this.#sent;
+    this.#sent = new Map(functions);
+    const digest = digestOfFunctionRecords(functions.values());
+    if (sent === undefined && nodeDigest === digest) return;
+    const records = [...functions.values()].filter(
+      (record) => sent?.get(record.number)?.digest !== record.digest,
+    );
+    const removed = [...(sent?.keys() ?? [])].filter((number) => !functions.has(number));
+    if (sent !== undefined && records.length + removed.length === 0) return;
+    session.push('functions', { isWhole: sent === undefined, records, removed, digest });
+  }
 }
