@@ -11,4 +11,4 @@
  * `shard-judge.ts` (when a write may be lost).
  */
 export { CLUSTER_MUTANTS } from './mutants.ts';
-export { clusterWorld, clusterWorldWith } from './world.ts';
+export { clusterWorld } from './world.ts';

@@ -541,7 +541,7 @@ const isAdministration = (operation: ClusterOperation): operation is AdminOperat
 
 export const clusterWorld = clusterWorldWith({});
 
-export function clusterWorldWith(
+function clusterWorldWith(
   mistakes: ClusterMistakes,
 ): World<ClusterOptions, ClusterOperation> {
   return {

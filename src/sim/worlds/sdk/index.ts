@@ -7,7 +7,6 @@
  *
  * Start with `process.ts`, `judge.ts` and `world.ts`.
  */
-export { SDK_MUTANTS } from './mutants.ts';
 export { sdkWorld } from './world.ts';
 export { Origin } from './origin.ts';
 export { ServiceProcess, type ServiceOptions } from './process.ts';
