@@ -4,11 +4,14 @@
  *     npm run bench -- calibration [--runs 5] [--seeds 5]
  *
  * A stampede, a resharding and a failover are each described once. The simulator runs them once for
- * each seed, and `support/real-scenario.ts` plays them against a new cluster on loopback. Both
+ * each seed, and `sim live`'s runner plays them against a new cluster on loopback. Both
  * sides are evaluated by the same measures, and the medians are compared.
  */
 import { cpus, release } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { retrying } from '../src/cli/live/admin.ts';
+import { LiveScenario } from '../src/cli/live/live-scenario.ts';
 import { median } from '../src/tools/load/index.ts';
 import { rounded } from '../src/sim/scenarios/service/expectation.ts';
 import { compile, recordRun } from '../src/sim/scenarios/service/index.ts';
@@ -20,8 +23,9 @@ import {
   type ServiceFile,
 } from '../src/sim/scenarios/service/schema.ts';
 import type { ScenarioInput } from '../src/sim/scenarios/service/simulate.ts';
-import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
-import { playReally } from './support/real-scenario.ts';
+import { cachectlBin } from '../test/harness/cachectl.ts';
+
+const MOVES_MS_MAX = 300_000;
 
 const { values } = parseArgs({
   options: { runs: { type: 'string', default: '5' }, seeds: { type: 'string', default: '5' } },
@@ -31,9 +35,8 @@ if (![runs, seeds].every((count) => Number.isInteger(count) && count > 0)) {
   throw new Error('--runs and --seeds must be positive integers');
 }
 
-const CLUSTER = { nodes: 3, proxies: 1, replicas: 1, shards: 12, memory: '32mb' };
-const ZONES = ['a', 'b', 'c', 'd'];
-const cluster = { ...CLUSTER, zones: ZONES };
+const zones = ['a', 'b', 'c', 'd'];
+const cluster = { nodes: 3, proxies: 1, replicas: 1, shards: 12, memory: '32mb', zones };
 const steady = { rate: '300/s', keys: 600, size: '1kb' };
 const cacheAside = { ...steady, client: 'plain', loads: true, reads: '80%' } as const;
 
@@ -48,7 +51,6 @@ function define(title: string, input: ScenarioInput, measures: Array<[Compared, 
   return { raw, service: serviceFileSchema.parse(raw), samples };
 }
 
-/** In this order one real cluster serves for all three: the resharding adds the fourth node. */
 const CASES = [
   define(
     'Stampede',
@@ -145,16 +147,39 @@ for (const each of CASES) {
   process.stderr.write(`${each.service.title}: simulated\n`);
 }
 
-for (let seed = 1; seed <= runs; seed += 1) {
-  await using real = await ClusterProcesses.start({
-    nodes: CLUSTER.nodes,
-    replicas: CLUSTER.replicas,
-    zoneOf: (node) => ZONES[node],
-    nodeFlags: ['--memory', CLUSTER.memory],
-    metaFlags: ['--shards', String(CLUSTER.shards)],
+async function playLive(service: ServiceFile, trafficSeed: number): Promise<Recorder> {
+  const warn = (message: string): void => void process.stderr.write(`warning: ${message}\n`);
+  await using live = new LiveScenario({
+    service,
+    trafficSeed,
+    program: cachectlBin,
+    say: () => {},
+    warn,
   });
-  const proxy = await real.startProxy();
-  for (const each of CASES) note(each, 'real', await playReally(each.service, seed, real, proxy));
+  await live.start();
+  const { admin, traffic } = live;
+  if (admin === undefined || traffic === undefined) throw new Error('the run has not started');
+  const beganMs = performance.now();
+  const recordMoves = async (atMs: number): Promise<void> => {
+    await sleep(atMs);
+    await retrying(MOVES_MS_MAX, new AbortController().signal, async () => {
+      const { moves } = await admin.ask('move.list', { all: true });
+      const {
+        moves: { active },
+      } = await admin.ask('cluster.status', {});
+      if (moves.length === 0 || active > 0) throw new Error('the resharding does not end');
+    });
+    const atUs = (performance.now() - beganMs) * 1000;
+    traffic.recorder.happenings.push({ atUs, kind: 'move', who: undefined, words: 'all done' });
+  };
+  const rebalances = service.timeline.filter((step) => step.do === 'rebalance');
+  await Promise.all([live.play(), ...rebalances.map(async ({ at }) => recordMoves(at))]);
+  if (live.shortfalls().length > 0) throw new Error(live.shortfalls().join('; '));
+  return traffic.recorder;
+}
+
+for (let seed = 1; seed <= runs; seed += 1) {
+  for (const each of CASES) note(each, 'real', await playLive(each.service, seed));
   process.stderr.write(`real run ${seed} of ${runs}\n`);
 }
 

@@ -305,6 +305,7 @@ test('local commands are not affected by the environment of a cluster', async ()
   await run(`sim replay @/${failure}`);
   await show({ [`sim explain @/${failure}`]: 'failureRate' });
   await run(`sim shrink @/${failure} --runs 1 --out @`);
+  await run('sim live @/failing.yaml -- true');
 
   const port = await freeBasePort();
   await using dev = start(`dev --nodes 1 --meta 1 --replicas 0 --base-port ${port}`, {

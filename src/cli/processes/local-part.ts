@@ -24,6 +24,8 @@ export interface PartPlan {
   readonly portFlag?: string;
   /** How long it may take to stop before it is killed. */
   readonly stopMs?: number;
+  /** The path of `bin/cachectl.js`. Default: the program of this process. */
+  readonly program?: string;
 }
 
 type PartState = 'starting' | 'running' | 'frozen' | 'cut off' | 'ended';
@@ -93,7 +95,7 @@ export class LocalPart {
    * @throws {CachectlError} `ERR_CACHECTL_FAILED`, with the child's error message
    */
   async start(): Promise<void> {
-    const command = [...LEAN.flags, process.argv[1] ?? '', ...this.plan.args];
+    const command = [...LEAN.flags, this.plan.program ?? process.argv[1], ...this.plan.args];
     const child = spawn(process.execPath, command, {
       // IPC lets it notice that this process is gone. It is detached, so Ctrl-C does not reach it.
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
@@ -139,6 +141,11 @@ export class LocalPart {
     const killTimer = timers.after(this.plan.stopMs ?? STOP_MS, () => child.kill('SIGKILL'));
     await ended;
     killTimer.cancel();
+  }
+
+  /** Sends an IPC message, unless the process has exited. */
+  send(message: object): void {
+    if (this.#child?.connected === true) this.#child.send(message, () => {});
   }
 
   signal(signal: NodeJS.Signals): void {

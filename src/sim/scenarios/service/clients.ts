@@ -13,7 +13,7 @@ import { Jobs } from './jobs.ts';
 import { skipsOriginInWarmUp, withFanOut, type Load } from './loader.ts';
 import { PlainClient } from './plain-client.ts';
 import { Producer } from './producer.ts';
-import { isRefusal, type Recorder } from './recorder.ts';
+import { isRefusal, recordedLoad, type Recorder } from './recorder.ts';
 import { RetryPolicy } from './retries.ts';
 import type { Group, ServiceFile, Workload } from './schema.ts';
 import { SdkClient } from './sdk-client.ts';
@@ -63,7 +63,7 @@ export class Clients {
       simulation,
       { latencyMs, capacity, failures },
       { onLoad: (load) => this.#loaded(load) },
-      (process, load) => this.#loadedBytes(process, load),
+      ({ name }, load) => this.#loadedBytes(simulation.processNamed(name), load),
     );
     for (const [order, one] of clientsOf(service).entries()) {
       const usesOrigin = one.role === 'traffic' && hasOrigin(service.traffic[one.of]);
@@ -268,7 +268,7 @@ export class Clients {
     return process && this.#clients.get(process)?.of;
   }
 
-  #loadedBytes(process: SimProcess, load: number): number {
+  #loadedBytes(process: SimProcess | undefined, load: number): number {
     const { simulation, service } = this.#options;
     const group = this.#groupOf(process);
     if (group === undefined) return 0;
@@ -280,19 +280,7 @@ export class Clients {
     const { simulation, service, recorder } = this.#options;
     const group = this.#groupOf(simulation.processNamed(load.service));
     if (this.#beganUs === undefined || group === undefined || this.#isOver) return;
-    recorder.loads.push({
-      group,
-      tenant: service.traffic[group].tenant,
-      key: load.key,
-      atUs: load.beganUs - this.#beganUs,
-      // The record changes until the load has ended.
-      get tookUs() {
-        return load.endedUs - load.beganUs;
-      },
-      get hasFailed() {
-        return load.hasFailed;
-      },
-    });
+    recorder.loads.push(recordedLoad(load, group, service.traffic[group].tenant, this.#beganUs));
   }
 }
 

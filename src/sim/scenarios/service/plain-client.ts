@@ -79,12 +79,6 @@ export class PlainClient implements ServiceClient {
     for (let i = 0; i < calls; i += 1) this.#make(this.#options.traffic.draw());
   }
 
-  /** Closes its connections. */
-  close(done: () => void): void {
-    if (this.#life === undefined) done();
-    else this.#life.transport.close(done);
-  }
-
   #warm(runtime: Runtime, transport: Transport): void {
     const call = this.#first.shift();
     if (call === undefined) return;

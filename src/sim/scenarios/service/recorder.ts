@@ -4,6 +4,7 @@
  */
 import { CachectlError } from '../../../model/index.ts';
 import type { Decision } from '../../worlds/cluster/chronicle.ts';
+import type { LoadRecord } from '../../worlds/sdk/types.ts';
 
 /**
  * How a call ended: with a cached value (`hit`, `stale`), a value from the origin (`loaded`), a
@@ -102,6 +103,27 @@ export class Recorder {
   readonly lostSessions: Array<RecordedLoss & { readonly group: string }> = [];
   losses: readonly RecordedLoss[] = [];
   jobs: readonly RecordedJob[] = [];
+}
+
+/** A view of the origin's record, which changes until the load has ended. */
+export function recordedLoad(
+  load: LoadRecord,
+  group: string,
+  tenant: string,
+  beganUs: number,
+): RecordedLoad {
+  return {
+    group,
+    tenant,
+    key: load.key,
+    atUs: load.beganUs - beganUs,
+    get tookUs() {
+      return load.endedUs - load.beganUs;
+    },
+    get hasFailed() {
+      return load.hasFailed;
+    },
+  };
 }
 
 export const isOfCache = ({ outcome }: Pick<RecordedCall, 'outcome'>): boolean =>

@@ -13,7 +13,7 @@ export type TrafficShape = Pick<
 >;
 
 export interface GroupTrafficOptions {
-  readonly simulation: Simulation;
+  readonly simulation: Pick<Simulation, 'stream'>;
   readonly name: string;
   readonly group: TrafficShape;
   /** The index of the process in its group, from 0. */

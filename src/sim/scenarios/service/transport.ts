@@ -31,6 +31,8 @@ export interface Route {
   readonly addresses: readonly Address[];
   /** As in `AUTH`; `default` needs no login. */
   readonly user: string;
+  /** Simulated tenants have none. */
+  readonly secret?: string | undefined;
 }
 
 const CONNECT_TIMEOUT_MS = 1000;
@@ -40,8 +42,8 @@ export const RETRY_MS = 50;
 
 const ignore = (): void => {};
 
-const credentialsOf = ({ user }: Route) =>
-  user === 'default' ? undefined : { tenant: user, secret: 'any' };
+const credentialsOf = ({ user, secret = 'any' }: Route) =>
+  user === 'default' ? undefined : { tenant: user, secret };
 
 export function transportOf(runtime: Runtime, route: Route): Transport {
   if (route.via === 'proxies') return new ProxyConnection(runtime, route);

@@ -229,30 +229,17 @@ export class ServiceSubject implements Subject {
         this.#clients.burst(operation.traffic, operation.calls);
         return;
       case 'origin':
-        this.#disturbOrigin(operation);
+        this.#simulation.schedule(
+          operation.forMs * 1000,
+          'origin',
+          this.#clients.origin.disturb(operation),
+        );
     }
   }
 
   #operate(run: () => void): void {
     const process = this.#simulation.processNamed(OPERATOR);
     process?.enter(process.life, 'operator', run);
-  }
-
-  #disturbOrigin({
-    forMs,
-    latencyMs,
-    capacity,
-    failures,
-  }: Extract<ServiceOperation, { kind: 'origin' }>): void {
-    const { origin } = this.#clients;
-    const before = origin.settings;
-    origin.settings = {
-      ...before,
-      latencyMs: latencyMs ?? before.latencyMs,
-      capacity: capacity ?? before.capacity,
-      failures: failures ?? before.failures,
-    };
-    this.#simulation.schedule(forMs * 1000, 'origin', () => (origin.settings = before));
   }
 
   #happens({ kind, node, words }: Decision): void {

@@ -28,14 +28,21 @@ export interface OriginWrite {
   readonly value: OriginValue | undefined;
 }
 
-type FirstBytes = (process: SimProcess, load: number) => number;
+/** Time and randomness: those of a simulation, or real ones for `sim live`. */
+interface OriginHost extends Pick<Simulation, 'stream' | 'schedule'> {
+  readonly queue: { readonly nowUs: number };
+}
+
+type Requester = Pick<SimProcess, 'name' | 'life' | 'enter'>;
+
+type FirstBytes = (process: Requester, load: number) => number;
 
 type Draft<T> = { -readonly [Name in keyof T]: T[Name] };
 
 export class Origin {
   /** May be changed at any time; requests in progress are not affected. */
   settings: OriginSettings;
-  readonly #simulation: Simulation;
+  readonly #simulation: OriginHost;
   readonly #listener: ServiceListener;
   readonly #firstBytes: FirstBytes;
   readonly #applied = new Map<string, AppliedWrite[]>();
@@ -47,7 +54,7 @@ export class Origin {
 
   /** @param firstBytes the size of a key's initial value, by loader and load number */
   constructor(
-    simulation: Simulation,
+    simulation: OriginHost,
     settings: OriginSettings,
     listener: ServiceListener = {},
     firstBytes: FirstBytes = () => 0,
@@ -64,7 +71,7 @@ export class Origin {
   }
 
   /** Rejects if the request fails. */
-  load(process: SimProcess, key: string): Promise<OriginValue | undefined> {
+  load(process: Requester, key: string): Promise<OriginValue | undefined> {
     const { queue } = this.#simulation;
     const load: Draft<LoadRecord> = {
       load: (this.#loads += 1),
@@ -92,7 +99,7 @@ export class Origin {
   }
 
   /** Applies the writes atomically. They may have been applied even if it rejects. */
-  save(process: SimProcess, writes: readonly OriginWrite[]): Promise<void> {
+  save(process: Requester, writes: readonly OriginWrite[]): Promise<void> {
     return this.request(process, {
       carryOut: () => {
         const atUs = this.#simulation.queue.nowUs;
@@ -106,12 +113,26 @@ export class Origin {
     });
   }
 
+  /** Overrides the given settings. @returns a function that restores the previous ones */
+  disturb(changes: {
+    readonly [Name in 'latencyMs' | 'capacity' | 'failures']?: number | undefined;
+  }): () => void {
+    const before = this.settings;
+    const {
+      latencyMs = before.latencyMs,
+      capacity = before.capacity,
+      failures = before.failures,
+    } = changes;
+    this.settings = { ...before, latencyMs, capacity, failures };
+    return () => (this.settings = before);
+  }
+
   /** Returns what a load would, at once and without recording it. */
-  peek(process: SimProcess, key: string): OriginValue | undefined {
+  peek(process: Requester, key: string): OriginValue | undefined {
     return this.#loaded(process, this.history(key).at(-1)?.value, (this.#loads += 1));
   }
 
-  #loaded(process: SimProcess, value: OriginValue | undefined, load: number) {
+  #loaded(process: Requester, value: OriginValue | undefined, load: number) {
     if (value === undefined) return undefined;
     const padding = value === FIRST ? 'x'.repeat(this.#firstBytes(process, load)) : value.padding;
     return { ...value, padding, load };
@@ -119,7 +140,7 @@ export class Origin {
 
   /** Queues any request. `carryOut` runs at the moment at which it takes effect. */
   request<Result>(
-    process: SimProcess,
+    process: Requester,
     request: { carryOut(): Result; ended(hasFailed: boolean): void },
   ): Promise<Result> {
     const { life } = process;
