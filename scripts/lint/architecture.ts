@@ -57,6 +57,7 @@ export const REAL_PROCESS: readonly string[] = [
   'src/observe/http/',
   'src/sim/kernel/globals.ts',
   'src/sim/host/',
+  'src/sim/scenarios/instances/',
   'src/sim/node-version.ts',
   'src/sim/kernel/promises.ts',
   'src/sdk/connect.ts',

@@ -1,7 +1,7 @@
 /** `cachectl`, the package's main entry: the client on the real network and clock. */
 import './node-version.ts';
 import type { ClientRuntime } from '../base/runtime/index.ts';
-import { clientRuntime } from '../base/runtime/node/client.ts';
+import { clientRuntime, simulatedRuntime } from '../base/runtime/node/client.ts';
 import { CacheClient } from './client.ts';
 import { readTls, type CacheOptions } from './options.ts';
 
@@ -23,6 +23,8 @@ export async function connect(options: CacheOptions): Promise<CacheClient> {
 /** @throws {CachectlError} `ERR_CACHECTL_VALUE` */
 async function runtimeFor(options: CacheOptions): Promise<ClientRuntime> {
   const tls = readTls(options);
+  const simulated = simulatedRuntime();
+  if (simulated !== undefined) return simulated;
   if (tls === undefined) return clientRuntime;
   const { serverName, ca, cert, key } = tls;
   const { secureClientRuntime } = await import('../base/runtime/node/tls/secure-client.ts');

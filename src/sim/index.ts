@@ -56,6 +56,17 @@ export {
   type SimulateOptions,
   type Simulated,
 } from './scenarios/service/simulate.ts';
+export {
+  ServiceFailure,
+  type Invariant,
+  type InvariantContext,
+  type OriginView,
+  type RandomFaults,
+  type ServiceContext,
+  type ServiceOptions,
+  type SimulatedOrigin,
+  type SimulatedService,
+} from './scenarios/instances/index.ts';
 export { scenarioArbitrary } from './runner/arbitrary.ts';
 export { WORLDS } from './worlds/index.ts';
 export type { Fault } from './faults/index.ts';

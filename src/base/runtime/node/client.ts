@@ -23,6 +23,17 @@ export const clientRuntime: ClientRuntime = {
   warn: (message) => process.emitWarning(message, 'CachectlWarning'),
 };
 
+/**
+ * A global that holds a `ClientRuntime` for code that runs in the simulator. The symbol is
+ * registered, because the client and the simulator may come from different packages.
+ */
+export const SIMULATED_RUNTIME = Symbol.for('cachectl.simulatedRuntime');
+
+export function simulatedRuntime(): ClientRuntime | undefined {
+  const globals: typeof globalThis & { [SIMULATED_RUNTIME]?: ClientRuntime } = globalThis;
+  return globals[SIMULATED_RUNTIME];
+}
+
 function connectTo(address: Address, handler: ConnectHandler): ConnectAttempt {
   let connection: SocketConnection | undefined;
   const socket = connect({

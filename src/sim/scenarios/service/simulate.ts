@@ -9,12 +9,17 @@ import { stringify } from 'yaml';
 import type { z } from 'zod';
 import { parseManifest } from '../../../tools/manifest/index.ts';
 import { applyManifest } from '../capture/index.ts';
+import {
+  readWithInstances,
+  simulateService,
+  type ServiceOptions,
+  type SimulatedService,
+} from '../instances/index.ts';
 import { openTarget } from '../target.ts';
 import { isRecord, Source } from '../scenario-source.ts';
 import type { Failure } from '../../runner/run.ts';
 import type { Verdict, World } from '../../runner/world.ts';
 import { serviceFileArbitrary } from './arbitrary.ts';
-import { readServiceFile } from './service-file.ts';
 import { SERVICE_FILE_VERSION, type serviceFileSchema } from './schema.ts';
 import { serviceWorld } from './world.ts';
 
@@ -76,17 +81,30 @@ export function scenario(
       ? input
       : stringify({ version: SERVICE_FILE_VERSION, title: 'A scenario', ...input });
   const source = new Source(text, NAME);
-  if (manifest === undefined) return { title: readServiceFile(source).service.title, text };
+  if (manifest === undefined) return { title: readWithInstances(source).service.title, text };
   const parsed = parseManifest([{ name: 'manifest', text: manifest }]);
   const { service, raw } = applyManifest(source, parsed);
   return { title: service.title, text: stringify(raw) };
 }
 
+/**
+ * Runs a scenario in virtual time, with several instances of your own `service`.
+ *
+ * @throws {TypeError} for an invalid option
+ */
+export function simulate<State = Record<string, unknown>, Row = unknown>(
+  checked: CheckedScenario,
+  options: SimulateOptions & ServiceOptions<State, Row>,
+): Promise<SimulatedService<State>>;
 /** Runs a scenario in virtual time. */
+export function simulate(checked: CheckedScenario, options?: SimulateOptions): Promise<Simulated>;
 export async function simulate(
   { text }: CheckedScenario,
-  { seed: first = 1, seeds = 1, without }: SimulateOptions = {},
+  options: SimulateOptions | (SimulateOptions & ServiceOptions) = {},
 ): Promise<Simulated> {
+  if (typeof text !== 'string') throw new TypeError('simulate: pass the result of scenario()');
+  if ('service' in options) return simulateService(new Source(text, NAME), options);
+  const { seed: first = 1, seeds = 1, without } = options;
   const left = without === undefined ? {} : { without };
   const runnable = openTarget({ kind: 'file', name: NAME, text, ...left }, WORLDS);
   let seed = first;

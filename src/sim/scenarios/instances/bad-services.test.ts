@@ -1,0 +1,168 @@
+import { execFile, execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { get } from 'node:http';
+import { connect as connectSocket, createServer, type AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Redis } from 'ioredis';
+import { afterAll, expect, test } from 'vitest';
+import { connect } from '../../../sdk/connect.ts';
+import { scenario, simulate } from '../service/simulate.ts';
+import { failureOf, logOf, tiny } from './test-support.ts';
+import type { ServiceOptions } from './types.ts';
+
+type Case = readonly [name: string, service: ServiceOptions['service'], expected: string];
+
+const boom = (): never => {
+  throw new Error('boom');
+};
+
+test.for<Case>([
+  ['throws', boom, 'i1 threw: Error: boom'],
+  ['rejects later', () => sleep(5).then(boom), 'i1 threw: Error: boom'],
+  ['throws in a timer', () => setTimeout(boom), 'i1 has an uncaught exception: Error: boom'],
+  ['throws in an immediate', () => setImmediate(boom), 'uncaught exception: Error: boom'],
+  ['throws in a tick', () => process.nextTick(boom), 'uncaught exception: Error: boom'],
+  ['throws in a microtask', () => queueMicrotask(boom), 'uncaught exception: Error: boom'],
+  ['drops a rejection', () => void sleep(5).then(boom), 'unhandled rejection: Error: boom'],
+  ['exits', () => process.exit(3), 'i1 called process.exit(3)'],
+  ['never settles', () => new Promise(() => {}), 'awaits a promise that nothing resolves'],
+  ['sleeps too long', () => sleep(600_000), 'It still has a timeout of 600000 ms'],
+  ['leaks an interval', () => setInterval(() => {}, 700), 'leaks a timer: an interval of 700 ms'],
+  ['leaks a timeout', () => setTimeout(boom, 60_000), 'leaks a timer: a timeout of 60000 ms'],
+  [
+    'waits for the clock',
+    () => {
+      for (const endMs = Date.now() + 5; Date.now() < endMs;) continue;
+    },
+    'i1 spins: it keeps reading the clock',
+  ],
+  [
+    'blocks on a list',
+    ({ seeds }) => new Redis(seeds[0]).blpop('jobs', 0),
+    'It still waits for the reply to BLPOP jobs 0',
+  ],
+])('a service that %s gets a message with the cause', async ([, service, expected]) => {
+  expect((await failureOf(service)).sentence).toContain(expected);
+});
+
+test('the report names the line that created a leaked timer', async () => {
+  const failure = await failureOf(() => setInterval(() => {}, 1000));
+  expect(failure.message).toMatch(/ in i1, \S*bad-services\.test\.ts:\d+/);
+});
+
+test('timers that run out or are unreferenced, and a wait that is aborted, are no failure', async () => {
+  const log = await logOf(async ({ signal, state }) => {
+    setInterval(() => {}, 100).unref();
+    setTimeout(() => state.push('late'), 3000);
+    await sleep(60_000, undefined, { signal });
+  });
+  expect(log).toEqual(['late']);
+});
+
+const tickForever = (): void => process.nextTick(tickForever);
+
+test.for<readonly [string, () => unknown]>([
+  [
+    'a loop',
+    () =>
+      setTimeout(() => {
+        for (;;) continue;
+      }),
+  ],
+  [
+    'promises',
+    async () => {
+      for (;;) await Promise.resolve();
+    },
+  ],
+  ['ticks', tickForever],
+])('a service that spins in %s is stopped, and the next run works', async ([, service]) => {
+  const failure = await failureOf(service, { spinTimeoutMs: 200 });
+  expect(failure.sentence).toContain('i1 spins: it ran for 0.2 s of real time');
+  expect(await logOf(({ state }) => sleep(5).then(() => state.push('ok')))).toEqual(['ok']);
+});
+
+let accepted = 0;
+const server = createServer((socket) => {
+  accepted += 1;
+  socket.resume();
+});
+await once(server.listen(0, '127.0.0.1'), 'listening');
+const { port } = server.address() as AddressInfo;
+const address = `127.0.0.1:${port}`;
+const folder = mkdtempSync(join(tmpdir(), 'cachectl-'));
+const file = join(folder, 'written');
+afterAll(() => {
+  server.close();
+  rmSync(folder, { recursive: true });
+});
+
+test.for<Case>([
+  ['net', () => connectSocket(port, '127.0.0.1'), `a connection to ${address}`],
+  ['ioredis', () => new Redis(address).on('error', () => {}), `a connection to ${address}`],
+  ['the SDK', () => connect({ seeds: [address] }), `a connection to ${address}`],
+  ['http', () => get(`http://${address}/`), `a connection to ${address}`],
+  ['fetch', () => fetch(`http://${address}/`), `fetch(http://${address}/)`],
+  ['listen', () => createServer().listen(0, '127.0.0.1'), 'a server that listens'],
+  ['execFile', () => execFile('touch', [file]), 'the child process touch'],
+  ['execFileSync', () => execFileSync('touch', [file]), 'the child process touch'],
+  ['writeFileSync', () => writeFileSync(file, ''), `fs.writeFileSync(${file})`],
+  ['open', () => open(file, 'a'), `fs.open(${file}) for writing`],
+])('real I/O by %s is refused by name, even if the error is caught', async ([, use, expected]) => {
+  const before = accepted;
+  const failure = await failureOf(async (context) => {
+    try {
+      await use(context);
+    } catch {
+      // The run must fail all the same.
+    }
+  });
+  expect(failure.oracle).toBe('real-io');
+  expect(failure.sentence).toContain(`i1 used real I/O: ${expected}`);
+  expect([accepted, existsSync(file)]).toEqual([before, false]);
+});
+
+test('a connection from outside the run, or from another instance, is refused', async () => {
+  const real = connectSocket(port, '127.0.0.1').on('error', () => {});
+  await Promise.all([once(real, 'connect'), once(server, 'connection')]);
+  const outside = await failureOf(() => real.write('PING\r\n'));
+  real.destroy();
+  expect(outside.sentence).toContain(`${address} that was opened outside the run`);
+
+  let shared: Redis | undefined;
+  const { sentence } = await failureOf(
+    async ({ seeds }) => {
+      shared ??= new Redis(seeds[0]);
+      await sleep(100);
+      await shared.get('key');
+    },
+    {},
+    { instances: 2 },
+  );
+  expect(sentence).toMatch(/^i\d used a connection of i\d\. Create each client inside/);
+});
+
+test('a service that a real event resumes is reported', async () => {
+  const [started, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  void started.promise.then(() => setImmediate(released.resolve));
+  const service = (): Promise<void> => {
+    started.resolve();
+    return released.promise;
+  };
+  const { sentence } = await failureOf(service, {}, { lasts: '10m' });
+  expect(sentence).toContain('it waited for something outside the simulation');
+});
+
+test('invalid options and scenarios are refused by name', async () => {
+  const run = (options: object) => simulate(tiny(), { service: () => {}, ...options });
+  await expect(run({ service: undefined })).rejects.toThrow('service: must be a function');
+  await expect(run({ atend: () => {} })).rejects.toThrow('"atend"');
+  await expect(run({ randomFaults: { who: 'proxies' } })).rejects.toThrow("matches 'proxies'");
+  expect(() => tiny({ timeline: [{ at: 0, do: 'crash', who: 'i2' }] })).toThrow('there is no i2');
+  await expect(simulate(tiny())).rejects.toThrow('instances: needs your code');
+  await expect(simulate(scenario({}))).rejects.toThrow('traffic: is missing or empty');
+});

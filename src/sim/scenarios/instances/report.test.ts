@@ -1,0 +1,159 @@
+import { Cluster, Redis } from 'ioredis';
+import { expect, test } from 'vitest';
+import { Source } from '../scenario-source.ts';
+import { scenario, simulate } from '../service/simulate.ts';
+import { drawFaults } from './random-faults.ts';
+import { readWithInstances } from './simulate-service.ts';
+import { failureOf, logOf, tiny } from './test-support.ts';
+
+const partition = {
+  at: '500ms',
+  do: 'partition',
+  between: 'n1',
+  and: ['n2', 'n3', 'peers'],
+  for: '2s',
+} as const;
+
+test('a failure shows the faults that it needs, and the commands on its key', async () => {
+  const failover = scenario({
+    lasts: '3s',
+    instances: 2,
+    timeline: [
+      { at: '100ms', do: 'pause', who: 'i1', for: '50ms' },
+      { ...partition, and: [...partition.and] },
+    ],
+  });
+  const { failure } = await simulate(failover, {
+    state: () => new Set<number>(),
+    async service({ seeds, signal, sleep, state, invariant }) {
+      const redis = new Cluster(seeds);
+      while (!signal.aborted) {
+        await redis.set('{order-id}other', 'unrelated');
+        const id = await redis.incr('order-id');
+        invariant(!state.has(id), `order-id ${id} was issued twice`);
+        state.add(id);
+        await sleep(200);
+      }
+    },
+  });
+  expect(failure?.faults).toEqual([partition]);
+  const [, id] = /^order-id (\d+) was issued twice\n/.exec(failure?.message ?? '') ?? [];
+  const story = [
+    'Faults, shrunk from 2:',
+    'Commands on order-id:',
+    '0.5000s  -- partition n1',
+    `i\\d > n1 +INCR order-id +${id}\\n`,
+    'failover to n[23]',
+    `i\\d > n[23] +INCR order-id +${id}\\n`,
+    'Replay: CACHECTL_SIM_REPLAY=1@\\w+ npx vitest run \\S+report.test.ts -t ',
+  ];
+  expect(failure?.message).toMatch(new RegExp(story.join('[^]*')));
+  expect(failure?.message).not.toContain('unrelated');
+});
+
+test('the story has transactions, messages and the origin, and no secret', async () => {
+  const { message } = await failureOf(async ({ seeds, origin, sleep, invariant }) => {
+    const [redis, subscriber] = [new Redis(seeds[0], { password: 'hunter2' }), new Redis(seeds[0])];
+    await subscriber.subscribe('other', 'user:1');
+    await redis.multi().set('user:1', 'ada').strlen('user:1').exec();
+    await redis.publish('user:1', 'changed');
+    await origin.set('user:1', { name: 'ada' });
+    await redis.get('user:12');
+    await sleep(5);
+    invariant(false, 'wrong', 'user:1');
+  });
+  const lines = message.split('\n').filter((line) => line.includes(' > '));
+  expect(lines.map((line) => line.replaceAll(/^ *\S+ +| +(?= )/g, ''))).toEqual([
+    'i1 > n1 SET user:1 ada OK (at EXEC)',
+    'i1 > n1 STRLEN user:1 3 (at EXEC)',
+    'i1 > n1 PUBLISH user:1 changed 1',
+    'i1 > n1 (pushed) [message, user:1, changed]',
+    "i1 > origin set user:1 { name: 'ada' } OK",
+  ]);
+  expect(message).not.toContain('hunter2');
+});
+
+test('an invariant fails the run although the service catches it', async () => {
+  const failure = await failureOf(({ invariant }) => {
+    expect(() => invariant(false, 'caught')).toThrow('caught');
+  });
+  expect(failure).toMatchObject({ oracle: 'invariant', sentence: 'caught' });
+});
+
+test('`always` sees each state of the origin, and `atEnd` the last one', async () => {
+  const run = (checks: object) =>
+    simulate(tiny(), {
+      shrink: false,
+      origin: { stock: 1 },
+      service: ({ origin }) =>
+        Promise.all([
+          origin.update('stock', (n = 0) => n - 2),
+          origin.update('stock', (n = 0) => n * n),
+        ]).then(() => origin.set('stock', 7)),
+      ...checks,
+    });
+  type Context = { origin: { peek(key: string): number } };
+  const always = await run({ always: ({ origin }: Context) => origin.peek('stock') >= 0 });
+  expect(always.failure?.sentence).toBe('`always` returned false');
+  const atEnd = await run({ atEnd: ({ origin }: Context) => expect(origin.peek('stock')).toBe(8) });
+  expect(atEnd.failure?.sentence).toContain('expected 7 to be 8');
+  expect((await run({ always: async () => {} })).failure?.sentence).toContain(
+    'must be synchronous',
+  );
+});
+
+test('the origin has the latency and the failures of the scenario, and rolls back', async () => {
+  const log = await logOf(
+    async ({ origin, sleep, state }) => {
+      const start = performance.now();
+      await origin.set('row', [1]);
+      state.push(performance.now() - start >= 50);
+      await origin.update('row', () => JSON.parse('{')).catch(() => state.push('rolled back'));
+      state.push(await origin.get('row'));
+      await sleep(600 - (performance.now() - start));
+      await origin.get('row').catch(() => state.push('down'));
+    },
+    {
+      origin: { latency: '100ms' },
+      timeline: [{ at: '500ms', do: 'origin', failures: '100%', for: '400ms' }],
+    },
+  );
+  expect(log).toEqual([true, 'rolled back', [1], 'down']);
+});
+
+test('a service that keeps state between runs is reported as not reproducible', async () => {
+  let runs = 0;
+  const failure = await failureOf(
+    async ({ sleep, invariant }) => {
+      await sleep((runs += 1));
+      invariant(false, 'wrong');
+    },
+    { shrink: true },
+  );
+  expect(failure.message).toContain('a second run of this seed was different');
+});
+
+test('random faults are a valid timeline, with one process of the cluster affected at a time', () => {
+  const fields = { lasts: '10s', cluster: { proxies: 2 } };
+  const { service } = readWithInstances(new Source(scenario(fields).text, 'scenario'));
+  const seen = new Set<string>();
+  for (let seed = 1; seed <= 40; seed += 1) {
+    const timeline = drawFaults(service, {}, seed) as Array<Record<string, string>>;
+    scenario({ ...fields, timeline: timeline as never });
+    let freeMs = 0;
+    for (const {
+      at,
+      do: action,
+      between,
+      who = between,
+      restart,
+      for: length = restart,
+    } of timeline) {
+      seen.add(`${action} ${who[0]}`);
+      if (who.startsWith('i')) continue;
+      expect(Number.parseInt(at)).toBeGreaterThanOrEqual(freeMs);
+      freeMs = Number.parseInt(at) + Number.parseInt(length) + 2000;
+    }
+  }
+  expect(seen.size).toBe(10);
+});

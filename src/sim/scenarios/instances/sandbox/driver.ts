@@ -1,0 +1,207 @@
+/**
+ * Drives a run whose instances are ordinary Node.js code.
+ *
+ * The run proceeds in slices. Within a slice nothing else in the process runs, and a watchdog
+ * interrupts code that never yields. Between slices the real event loop turns, so the test runner
+ * keeps its timers and I/O. The result does not depend on where slices end.
+ */
+import { url as debuggerUrl } from 'node:inspector';
+import { syncBuiltinESMExports } from 'node:module';
+import { setImmediate } from 'node:timers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createContext, Script } from 'node:vm';
+import { exclusively } from '../../../kernel/globals.ts';
+import { activeProcess } from '../../../kernel/simulation.ts';
+import type { Resumable, RunResult } from '../../../runner/run.ts';
+import { patchClocks } from './clocks.ts';
+import { context, fieldOf, invoke, Patches } from './context.ts';
+import { patchEscapes } from './escapes.ts';
+import type { EventLoop } from './event-loop.ts';
+import { Problem } from './problem.ts';
+import { patchRandomness } from './randomness.ts';
+import { patchLocalWork, watchResources } from './resources.ts';
+import { patchSdk } from './sdk.ts';
+import { patchSockets } from './sockets.ts';
+import { VitestImports } from './vitest.ts';
+
+export interface DriverOptions {
+  /** The real time for which an instance may run without yielding. */
+  readonly spinTimeoutMs: number;
+  /** Multiplies that time, on a machine that is too busy to give the run its share. */
+  readonly slowdown: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+const SLICE_MS = 25;
+/** A slice that times out with less than this share of the CPU was starved, and did not spin. */
+const SPIN_CPU_SHARE = 0.3;
+/** The real time that a turn waits for its local work. */
+const LOCAL_WORK_MS_MAX = 60_000;
+
+/** Saved, because instances get others, and tests may install fake timers. */
+const realNowMs = performance.now.bind(performance);
+const watched = { script: new Script('slice()'), context: createContext({ slice: () => {} }) };
+
+/**
+ * @returns undefined if the run had to be abandoned. `loop.first` has the reason, unless the
+ * machine was too busy; then the run must be repeated with a larger `slowdown`.
+ * @throws the reason of `signal`
+ */
+export function drive(
+  steps: Resumable<RunResult>,
+  loop: EventLoop,
+  options: DriverOptions,
+): Promise<RunResult | undefined> {
+  if (context.getStore() !== undefined) throw new Error('a service cannot call simulate');
+  return exclusively(async () => {
+    if ('clock' in globalThis.setTimeout) {
+      throw new Error('simulate has its own virtual time: turn fake timers off before you call it');
+    }
+    const patches = new Patches();
+    try {
+      for (const patch of PATCHES) patch(patches);
+      syncBuiltinESMExports();
+      watchResources(loop);
+      return await new Driver(steps, loop, options).run();
+    } finally {
+      loop.close();
+      watchResources(undefined);
+      patches.restore();
+      syncBuiltinESMExports();
+    }
+  });
+}
+
+const PATCHES = [
+  ...[patchClocks, patchRandomness, patchSockets, patchSdk],
+  ...[patchLocalWork, patchEscapes, patchUncaught],
+];
+
+/** Thrown on purpose after an interruption; see `Driver.#interrupted`. */
+const UNWIND = new Error('unwinding the asynchronous stack of an interrupted service');
+
+const UNCAUGHT: ReadonlyMap<unknown, string> = new Map([
+  ['unhandledRejection', 'has an unhandled rejection'],
+  ['uncaughtException', 'has an uncaught exception'],
+  ['uncaughtExceptionMonitor', 'has an uncaught exception'],
+]);
+
+/** What an instance leaves uncaught fails the run, and never reaches the test runner. */
+function patchUncaught(patches: Patches): void {
+  const emit = fieldOf(process, 'emit');
+  const value = (...args: unknown[]): unknown => {
+    const [event, error] = args;
+    const how = UNCAUGHT.get(event);
+    if (how === undefined) return invoke(emit, args, process);
+    if (error === UNWIND) return true;
+    const sandbox = context.getStore();
+    sandbox?.threw(how, error);
+    return sandbox !== undefined || invoke(emit, args, process);
+  };
+  patches.define(process, 'emit', { value, writable: true });
+  // Node.js has left the context by the time that it reports the exception of a microtask.
+  const { queueMicrotask } = globalThis;
+  patches.intercept(globalThis, 'queueMicrotask', ({ sandbox, args: [callback] }) =>
+    queueMicrotask(() => sandbox.guard(() => invoke(callback, []))),
+  );
+}
+
+class Driver {
+  readonly #steps: Resumable<RunResult>;
+  readonly #loop: EventLoop;
+  readonly #options: DriverOptions;
+  readonly #imports = new VitestImports();
+  #result: RunResult | undefined;
+
+  constructor(steps: Resumable<RunResult>, loop: EventLoop, options: DriverOptions) {
+    this.#steps = steps;
+    this.#loop = loop;
+    this.#options = options;
+  }
+
+  async run(): Promise<RunResult | undefined> {
+    const loop = this.#loop;
+    while (this.#result === undefined && !loop.isOver) {
+      this.#options.signal?.throwIfAborted();
+      await this.#watchedSlice();
+      const deadlineMs = realNowMs() + LOCAL_WORK_MS_MAX;
+      while (this.#hasLocalWork && !loop.isOver) {
+        if (realNowMs() > deadlineMs)
+          this.#abandon('real-io', 'waits for a file or an import that does not complete');
+        this.#options.signal?.throwIfAborted();
+        await sleep(1);
+      }
+    }
+    return this.#result;
+  }
+
+  get #hasLocalWork(): boolean {
+    return this.#loop.localWork.size > 0 || this.#imports.isPending;
+  }
+
+  /** Runs a slice from a real immediate, since promise reactions cannot be run from within one. */
+  #watchedSlice(): Promise<void> {
+    const { spinTimeoutMs, slowdown } = this.#options;
+    // A breakpoint is not a spin.
+    const limit = debuggerUrl() === undefined ? { timeout: spinTimeoutMs * slowdown + SLICE_MS } : {};
+    return new Promise((resolve, reject) => {
+      setImmediate(() => {
+        const cpu = process.threadCpuUsage();
+        watched.context['slice'] = () => this.#slice();
+        try {
+          watched.script.runInContext(watched.context, limit);
+          resolve();
+        } catch (error) {
+          if (fieldOf(error, 'code') === 'ERR_SCRIPT_EXECUTION_TIMEOUT') {
+            this.#interrupted(process.threadCpuUsage(cpu).user / 1000, resolve);
+          }
+          reject(error instanceof Error ? error : new Error(String(error)));
+        }
+      });
+    });
+  }
+
+  #slice(): void {
+    const loop = this.#loop;
+    const endMs = realNowMs() + SLICE_MS;
+    loop.isInTurn = true;
+    for (;;) {
+      loop.finishTurn();
+      if (this.#hasLocalWork) return;
+      if (realNowMs() > endMs) break;
+      const step = this.#steps.next();
+      if (step.done !== true) continue;
+      this.#result = step.value;
+      break;
+    }
+    loop.isInTurn = false;
+  }
+
+  /**
+   * The watchdog has terminated JavaScript in the middle of a callback, which leaves the stack of
+   * async ids unbalanced. Node.js would abort for that, but resets it after an uncaught exception.
+   */
+  #interrupted(cpuMs: number, then: () => void): never {
+    context.enterWith(undefined);
+    const { spinTimeoutMs } = this.#options;
+    const isInstance = [...this.#loop.sandboxes].some((each) => each.process === activeProcess());
+    if (isInstance && cpuMs >= spinTimeoutMs * SPIN_CPU_SHARE) {
+      this.#abandon(
+        'spin',
+        `spins: it ran for ${spinTimeoutMs / 1000} s of real time without awaiting a timer or a reply. ` +
+          'If it needs that long, raise `spinTimeoutMs`',
+      );
+    }
+    this.#loop.close();
+    setImmediate(then);
+    throw UNWIND;
+  }
+
+  #abandon(oracle: Problem['oracle'], what: string): void {
+    const name = activeProcess()?.name ?? 'the service';
+    const problem = new Problem(oracle, name, `${name} ${what}`);
+    problem.site = {};
+    this.#loop.report(problem);
+    this.#loop.close();
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * The event loop of all instances in one run.
+ *
+ * A turn is one simulated event of an instance, with all the ticks, promise reactions and
+ * immediates that follow from it. They run in the order of Node.js, at one instant of virtual
+ * time, so no fault falls between them. If the turn has started local work on a real thread, such
+ * as reading a module, it lasts until that work is done.
+ */
+import { AsyncResource } from 'node:async_hooks';
+import { clearImmediate, setTimeout } from 'node:timers';
+import { fieldOf, invoke } from './context.ts';
+import type { Problem } from './problem.ts';
+import type { Sandbox } from './sandbox.ts';
+
+/** Further immediates wait for a millisecond, so that a loop of them lets virtual time pass. */
+const ROUNDS_MAX = 32;
+
+/** The fields that Node.js gives an immediate. */
+export interface NodeImmediate extends NodeJS.Immediate {
+  _argv: unknown[] | undefined;
+  _destroyed: boolean;
+}
+
+export const isImmediate = (resource: object): resource is NodeImmediate =>
+  '_onImmediate' in resource && '_destroyed' in resource;
+
+interface QueuedImmediate {
+  readonly immediate: NodeImmediate;
+  readonly scope: AsyncResource;
+}
+
+/** Runs the pending ticks and promise reactions, and reports unhandled rejections. */
+const runTicks = (): unknown => invoke(fieldOf(process, '_tickCallback'), []);
+
+export class EventLoop {
+  readonly sandboxes = new Set<Sandbox>();
+  /** Local work in progress on real threads, by async id or by an object of the caller's. */
+  readonly localWork = new Set<unknown>();
+  /** The timers that stand in for postponed immediates. */
+  readonly postponed = new WeakMap<object, NodeJS.Timeout>();
+  /** False while the real event loop runs between two turns. */
+  isInTurn = false;
+  /** No code of an instance runs once this is set. */
+  isOver = false;
+  readonly #nowUs: () => number;
+  #problem: { readonly problem: Problem; readonly atUs: number } | undefined;
+  #immediates: QueuedImmediate[] = [];
+
+  constructor(nowUs: () => number) {
+    this.#nowUs = nowUs;
+  }
+
+  /** The first problem of the run. */
+  get first(): { readonly problem: Problem; readonly atUs: number } | undefined {
+    return this.#problem;
+  }
+
+  report(problem: Problem): void {
+    this.#problem ??= { problem, atUs: this.#nowUs() };
+  }
+
+  adoptImmediate(immediate: NodeImmediate): void {
+    this.#immediates.push({ immediate, scope: new AsyncResource('VirtualImmediate') });
+  }
+
+  /** Runs what the last event has left to do. Must not be called from a promise reaction. */
+  finishTurn(): void {
+    runTicks();
+    for (let round = 1; this.#immediates.length > 0; round += 1) {
+      for (const { immediate, scope } of this.#immediates.splice(0)) {
+        if (immediate._destroyed) continue;
+        const callback = fieldOf(immediate, '_onImmediate');
+        const args = immediate._argv ?? [];
+        const run = (): unknown => invoke(callback, args, immediate);
+        const hasRef = immediate.hasRef();
+        clearImmediate(immediate);
+        scope.runInAsyncScope(() => {
+          if (round <= ROUNDS_MAX) run();
+          else
+            this.postponed.set(immediate, hasRef ? setTimeout(run, 1) : setTimeout(run, 1).unref());
+        });
+        runTicks();
+      }
+    }
+  }
+
+  close(): void {
+    this.isOver = true;
+    for (const { immediate } of this.#immediates.splice(0)) clearImmediate(immediate);
+    for (const { timers } of this.sandboxes) timers.clear();
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * Moves an instance's timers to virtual time.
+ *
+ * Every timer of Node.js is a `Timeout`: those of `setTimeout`, `timers/promises`,
+ * `AbortSignal.timeout` and sockets, also if a library has saved the function before the run. So
+ * the functions stay as they are, and each new `Timeout` is adopted instead: its real delay is set
+ * to the maximum, and a simulated timer fires it. Clearing and `unref` need no replacement.
+ */
+import { AsyncResource } from 'node:async_hooks';
+import { clearTimeout } from 'node:timers';
+import type { Timer, Timers } from '../../../../base/runtime/index.ts';
+import { invoke } from './context.ts';
+import { callSite, isInLibrary, type CallSite } from './problem.ts';
+
+/** The fields that Node.js gives a timer. */
+export interface NodeTimeout extends NodeJS.Timeout {
+  _idleTimeout: number;
+  _timerArgs: unknown[] | undefined;
+  _repeat: number | null;
+}
+
+export const isTimeout = (resource: object): resource is NodeTimeout =>
+  '_idleTimeout' in resource && '_onTimeout' in resource;
+
+const TIMEOUT_MS_MAX = 2 ** 31 - 1;
+
+export interface PendingTimer {
+  /** Such as "an interval of 100 ms". */
+  readonly description: string;
+  readonly site: CallSite;
+}
+
+interface TimersHost {
+  readonly runtime: { readonly timers: Timers };
+  admit(): boolean;
+  guard(callback: () => unknown): void;
+}
+
+/** Undefined once the timer is cleared. */
+const callbackOf = (timeout: NodeTimeout): unknown =>
+  Reflect.get(timeout, '_onTimeout') ?? undefined;
+
+export class VirtualTimers {
+  readonly #host: TimersHost;
+  readonly #pending = new Map<NodeTimeout, { delayMs: number; site: CallSite }>();
+
+  constructor(host: TimersHost) {
+    this.#host = host;
+  }
+
+  /** Called from the constructor of `timeout`, before Node.js schedules it. */
+  adopt(timeout: NodeTimeout): void {
+    const delayMs = Math.trunc(timeout._idleTimeout);
+    const args = timeout._timerArgs ?? [];
+    const scope = new AsyncResource('VirtualTimeout');
+    const pending = { delayMs, site: timeout.hasRef() ? callSite() : {} };
+    let timer: Timer | undefined;
+    const arm = (): void => {
+      timer?.cancel();
+      this.#pending.set(timeout, pending);
+      // A cleared timer keeps its event: the garbage collector clears some, at any time.
+      if (this.#host.admit()) timer = this.#host.runtime.timers.after(delayMs, fire);
+    };
+    const fire = (): void => {
+      const callback = callbackOf(timeout);
+      if (callback !== undefined && timeout._repeat !== null) {
+        arm();
+      } else {
+        this.#pending.delete(timeout);
+        clearTimeout(timeout);
+        // A timer that has fired can be refreshed.
+        Reflect.set(timeout, '_onTimeout', callback);
+      }
+      scope.runInAsyncScope(() => this.#host.guard(() => invoke(callback, args, timeout)));
+    };
+    timeout._idleTimeout = TIMEOUT_MS_MAX;
+    timeout.refresh = () => {
+      if (callbackOf(timeout) !== undefined) arm();
+      return timeout;
+    };
+    arm();
+  }
+
+  /**
+   * The oldest timer that would keep a real process alive. A library's timeouts do not count: some
+   * are left to run out after a correct shutdown, such as BullMQ's check for stalled jobs.
+   */
+  get keepingAlive(): PendingTimer | undefined {
+    for (const [timeout, { delayMs, site }] of this.#pending) {
+      if (callbackOf(timeout) === undefined || !timeout.hasRef()) continue;
+      if (timeout._repeat === null && isInLibrary(site)) continue;
+      const kind = timeout._repeat === null ? 'a timeout' : 'an interval';
+      return { description: `${kind} of ${delayMs} ms`, site };
+    }
+    return undefined;
+  }
+
+  /** Removes the real timers. */
+  clear(): void {
+    for (const timeout of this.#pending.keys()) clearTimeout(timeout);
+    this.#pending.clear();
+  }
+}
