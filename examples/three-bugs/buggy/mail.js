@@ -9,7 +9,7 @@ export async function queueMail({ redis }, job) {
 }
 
 export async function sendQueuedMails({ redis, db }) {
-  for (let job; (job = await redis.lmove('mail', 'mail', 'RIGHT', 'LEFT')); ) {
+  for (let job; (job = await redis.lmove('mail', 'mail', 'RIGHT', 'LEFT'));) {
     await db.set(`sent:${job}`, true);
     await redis.lrem('mail', 0, job);
   }

@@ -8,12 +8,15 @@ import type { SimProcess } from './process.ts';
 export const SCRIPT_STEPS_A_MS = 1000;
 /** The time that passes between two clock reads. */
 const CLOCK_READ_US = 10_000;
+/** The same at about the speed of a real machine. */
+export const REAL_CLOCK_READ_US = 100;
 
 /** @param isInScript whether the process is executing a script now */
 export function withScriptTime(
   runtime: Runtime,
   process: SimProcess,
   isInScript: () => boolean,
+  clockReadUs = CLOCK_READ_US,
 ): Runtime {
   const { clock } = runtime;
   return {
@@ -21,7 +24,7 @@ export function withScriptTime(
     clock: {
       wallUs: () => clock.wallUs(),
       monotonicUs: () => {
-        if (isInScript()) process.work(CLOCK_READ_US);
+        if (isInScript()) process.work(clockReadUs);
         return clock.monotonicUs();
       },
     },

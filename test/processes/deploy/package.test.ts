@@ -290,6 +290,41 @@ test('a project with simulated tests passes as its users run it', { timeout: 300
   expect(run.status, run.stdout).toBe(0);
 });
 
+test('the planted bugs of a service are found, and a replay tells the same story', () => {
+  const cwd = join(app, 'three-bugs');
+  cpSync(join(root, 'examples', 'three-bugs'), cwd, { recursive: true });
+  const options = {
+    cwd,
+    encoding: 'utf8',
+    env: { PATH: process.env['PATH'], SEEDS: '1' },
+  } as const;
+  const run = spawnSync(process.execPath, ['shop.test.js'], options);
+  expect(run.status, run.stdout + run.stderr).toBe(0);
+  const [story = '', command = ''] = /^job-.*\n"Mail"[^]*?Replay: (.*)/m.exec(run.stdout) ?? [];
+  const only = command.replace('shop.test.js', '--test-name-pattern=buggy/mail shop.test.js');
+  expect(story).toContain('LPUSH mail job-');
+  expect(spawnSync('sh', ['-c', only], options).stdout).toContain(story);
+});
+
+test("under Vitest's own loader, a service may import its client, and a replay works", () => {
+  const cwd = join(app, 'vitest-project');
+  cpSync(join(root, 'test', 'fixtures', 'vitest-project'), cwd, { recursive: true });
+  const PATH = `${dirname(process.execPath)}:${process.env['PATH']}`;
+  const shell = (command: string): string => {
+    // The installed modules are links, which `npx` does not find.
+    const direct = command.replace('npx vitest', 'node ../node_modules/vitest/vitest.mjs');
+    const env = { PATH, NO_COLOR: '1' };
+    const run = spawnSync('sh', ['-c', direct], { cwd, encoding: 'utf8', env });
+    return run.stdout + run.stderr;
+  };
+  const output = shell('npx vitest run');
+  expect(output).toMatch(/Tests +1 failed \| 1 passed/);
+  expect(output).not.toContain('Unhandled');
+  const [story = '', command = ''] = /ServiceFailure: [^]*?Replay: (.*)/.exec(output) ?? [];
+  expect(story).toMatch(/i\d > n1 +INCR visits +3/);
+  expect(shell(command)).toContain(story);
+});
+
 test('every link of its pages leads to a page', () => {
   const dead: string[] = [];
   // The sources are in the repository alone.

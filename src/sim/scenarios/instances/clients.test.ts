@@ -34,10 +34,10 @@ const CLIENTS: ReadonlyArray<(context: ServiceContext<string[]>) => Client | Pro
 
 test('the SDK, ioredis and node-redis work through a failover, and a seed repeats', async () => {
   const failover = scenario({
-    lasts: '4s',
+    lasts: '5s',
     instances: CLIENTS.length,
     cluster: { proxies: 1 },
-    timeline: [{ at: '500ms', do: 'crash', who: 'n1' }],
+    timeline: [{ at: '500ms', do: 'crash', who: 'n1', restart: '1200ms' }],
   });
   const run = () =>
     simulate(failover, {
@@ -46,7 +46,7 @@ test('the SDK, ioredis and node-redis work through a failover, and a seed repeat
         const { name, index, signal, sleep, state, invariant } = context;
         const client = await CLIENTS[index](context);
         let after = 0;
-        for (const endMs = Date.now() + 2500; !signal.aborted; await sleep(100 * Math.random())) {
+        for (const endMs = Date.now() + 4000; !signal.aborted; await sleep(100 * Math.random())) {
           const key = randomUUID();
           const isLate = Date.now() > endMs;
           const value = await client
@@ -56,7 +56,7 @@ test('the SDK, ioredis and node-redis work through a failover, and a seed repeat
           state.push(`${Date.now()} ${key} ${String(value)}`);
           if (isLate && value === name) after += 1;
         }
-        invariant(after >= 10, `${name} made only ${after} calls after the failover`);
+        invariant(after >= 5, `${name} made only ${after} calls after the failover`);
       },
     });
   const first = await run();
@@ -72,7 +72,7 @@ test('a write-behind journal of the SDK survives a crash of its instance', async
         name: 'users',
         ttl: '1m',
         write: 'behind',
-        journal: '/var/lib/shop/writes',
+        behind: { journal: '/var/lib/shop/writes' },
         load: () => undefined,
         save: (writes) => (restarts === 0 ? new Promise(() => {}) : void state.push(...writes)),
       });

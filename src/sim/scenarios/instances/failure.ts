@@ -3,6 +3,7 @@ import { inspect } from 'node:util';
 import type { Failure } from '../../runner/run.ts';
 import { endOf } from '../service/topology.ts';
 import type { ServiceRun, TimelineStep } from './run.ts';
+import { CHECKER } from './world.ts';
 import { seconds, storyOf, type Event } from './story.ts';
 
 export interface Findings {
@@ -67,7 +68,8 @@ function reportOf(findings: Findings, failure: Failure): string {
   const events = eventsOf(smallest, findings.lastsMs).filter((event) => event.atUs <= atUs);
   const story = storyOf(subject.history.exchanges, events, problem, subject.beganUs);
   const place = problem?.place;
-  const where = problem === undefined ? '' : ` in ${problem.instance}`;
+  const where =
+    problem === undefined || problem.instance === CHECKER ? '' : ` in ${problem.instance}`;
   const faults = steps.map(({ raw }) => inspect(raw, { breakLength: Infinity, compact: true }));
   const all = original.steps.length;
   let heading = steps.length < all ? `Faults, shrunk from ${all}:` : 'Faults:';

@@ -55,7 +55,7 @@ export class Instance {
 }
 
 export function invariantOf(sandbox: Sandbox): Invariant {
-  return (condition, message: string | undefined = 'an invariant is violated', key = []) => {
+  return (condition, message = 'an invariant is violated', key = []) => {
     if (condition) return;
     const problem = new Problem('invariant', sandbox.name, message);
     problem.keys = [key].flat().map(String);

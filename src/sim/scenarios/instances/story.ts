@@ -56,53 +56,68 @@ export function storyOf(
 
 export const seconds = (us: number): string => `${(us / 1_000_000).toFixed(4)}s`;
 
+/** What a failure is about. */
+interface Subject {
+  readonly keys: readonly string[];
+  /** Ids, such as `job-17`. */
+  readonly values: readonly string[];
+  readonly numbers: readonly string[];
+}
+
+/** Takes the subject from the service if it has named one, and else from the message. */
+function subjectOf({ keys: given, message, oracle }: Problem, known: readonly string[]): Subject {
+  const isOwnText = oracle === 'invariant' || oracle === 'no-exception';
+  const words = isOwnText ? (message.match(/[^\s,;'"`()[\]]*[^\s,;'"`()[\].:]/g) ?? []) : [];
+  const isId = (word: string): boolean => word.length > 3 && /\d/.test(word) && /[a-z]/i.test(word);
+  const named =
+    given.length > 0 ? given : words.filter((word) => known.includes(word) && word.length > 1);
+  const keys = new Set(named.filter((term) => known.some((key) => isSameKey(key, term))));
+  return {
+    keys: [...keys],
+    values: [...new Set([...given, ...words.filter(isId)])].filter((term) => !keys.has(term)),
+    numbers: words.filter((word) => /^\d+$/.test(word)),
+  };
+}
+
 function select(all: readonly Exchange[], problem: Problem): { subject: string; rows: Row[] } {
   const exchanges = all.filter(({ keys }) => keys.length > 0);
-  const known = new Set(exchanges.flatMap(({ keys }) => keys));
-  const words = problem.message.match(/[^\s,;'"`()[\]]*[^\s,;'"`()[\].:]/g) ?? [];
-  const named = problem.keys.length > 0 ? problem.keys : words.filter((word) => known.has(word));
-  // Such as `job-17`. A plain word or number would match by accident.
-  const ids =
-    problem.oracle === 'invariant' || problem.oracle === 'no-exception'
-      ? words.filter((word) => word.length > 3 && /\d/.test(word) && /[a-z]/i.test(word))
-      : [];
-  const isKey = (term: string): boolean => [...known].some((key) => contains(key, term));
-  const keys = [...new Set(named.filter(isKey))];
-  const values = [...named, ...ids].filter((term) => !keys.includes(term));
-  const hasValue = ({ request, reply }: Exchange): boolean =>
-    values.some((value) => contains(request, value) || contains(reply?.text ?? '', value));
-  if (keys.length === 0) {
-    const found = exchanges.filter(hasValue);
-    if (found.length > 0) {
-      const shown = values.filter((value) =>
-        found.some(({ request, reply }) => contains(`${request} ${reply?.text}`, value)),
-      );
-      return {
-        subject: `Commands with ${[...new Set(shown)].join(', ')}`,
-        rows: collapse(found).slice(-ROWS_MAX),
-      };
-    }
-    const own = exchanges.findLast(({ instance }) => instance === problem.instance);
-    keys.push(...((own ?? exchanges.at(-1))?.keys.slice(0, 1) ?? []));
+  const subject = subjectOf(problem, [...new Set(exchanges.flatMap(({ keys }) => keys))]);
+  const onKeys = (keys: readonly string[]): Row[] =>
+    window(collapse(exchanges.filter((one) => keys.some((key) => concerns(one, key)))), subject);
+  if (subject.keys.length > 0) {
+    return { subject: `Commands on ${subject.keys.join(', ')}`, rows: onKeys(subject.keys) };
   }
-  const rows = collapse(
-    exchanges.filter((exchange) => keys.some((key) => concerns(exchange, key))),
-  );
-  const note = named.some(isKey) ? '' : ', the key that was used last';
-  return { subject: `Commands on ${keys.join(', ')}${note}`, rows: window(rows, hasValue) };
+  const values = subject.values.filter((value) => exchanges.some((one) => mentions(one, [value])));
+  if (values.length > 0) {
+    const rows = collapse(exchanges.filter((one) => mentions(one, values)));
+    return { subject: `Commands with ${values.join(', ')}`, rows: rows.slice(-ROWS_MAX) };
+  }
+  const last =
+    exchanges.findLast(({ instance }) => instance === problem.instance) ?? exchanges.at(-1);
+  const keys = last?.keys.slice(0, 1) ?? [];
+  return { subject: `Commands on ${keys.join()}, the key that was used last`, rows: onKeys(keys) };
 }
+
+const mentions = ({ request, keys, reply }: Exchange, values: readonly string[]): boolean =>
+  values.some((value) =>
+    [request, ...keys, reply?.text ?? ''].some((text) => contains(text, value)),
+  );
 
 /**
  * The last rows, or, on a busy key such as a queue, those around the value concerned. An instance
  * that acts at the end may have been paused or cut off, so its previous rows are added.
  */
-function window(rows: readonly Row[], hasValue: (exchange: Exchange) => boolean): Row[] {
-  const marked = rows.flatMap(({ exchange }, i) => (hasValue(exchange) ? [i] : []));
+function window(rows: readonly Row[], { values, numbers }: Subject): Row[] {
+  const marked = rows.flatMap(({ exchange }, i) => (mentions(exchange, values) ? [i] : []));
   const isRecent = marked.every((i) => i >= rows.length - ROWS_MAX);
   const shown = new Set(rows.slice(isRecent ? -ROWS_MAX : -CONTEXT_ROWS));
   for (const i of marked.slice(-ROWS_MAX / 2)) {
     for (const row of rows.slice(Math.max(0, i - CONTEXT_ROWS), i + CONTEXT_ROWS + 1))
       shown.add(row);
+  }
+  for (const number of numbers) {
+    const same = rows.filter(({ exchange }) => exchange.reply?.text === number);
+    for (const row of same.slice(-CONTEXT_ROWS)) shown.add(row);
   }
   // The first answers of a new primary show what a failover has lost.
   const last = marked.at(-1) ?? rows.length;
@@ -123,9 +138,11 @@ function window(rows: readonly Row[], hasValue: (exchange: Exchange) => boolean)
   return rows.filter((row) => shown.has(row));
 }
 
-/** A row of the origin concerns the cache keys that contain its key, such as `lock:KEY`. */
-function concerns({ server, keys }: Exchange, key: string): boolean {
-  return keys.some((own) => contains(own, key) || (server === 'origin' && contains(key, own)));
+/** Whether `key` is `name`, or has a prefix before it, such as `lock:`. */
+const isSameKey = (key: string, name: string): boolean => key === name || key.endsWith(`:${name}`);
+
+function concerns({ server, keys }: Exchange, name: string): boolean {
+  return keys.some((key) => isSameKey(key, name) || (server === 'origin' && isSameKey(name, key)));
 }
 
 /** Whether `term` occurs as a whole: `job:1` does not in `job:12`. */
@@ -137,15 +154,15 @@ function contains(text: string, term: string): boolean {
   return false;
 }
 
-/** Folds polls and retries: exchanges without effect that repeat one of the rows just before. */
+/** Folds polls and retries into their first row. Who has read what from the origin is kept apart. */
 function collapse(exchanges: readonly Exchange[]): Row[] {
   const rows: Row[] = [];
   let recent = new Map<string, Row>();
   for (const [i, exchange] of exchanges.entries()) {
-    const { server, request, reply } = exchange;
+    const { instance, server, request, reply } = exchange;
     const isRefused = /^\((?:nil|error|no reply)/.test(reply?.text ?? '');
     const what = isRefused ? request.split(' ', 2).join(' ') : request;
-    const identity = `${server} ${what} ${reply?.text}`;
+    const identity = `${server === 'origin' ? instance : server} ${what} ${reply?.text}`;
     const earlier = recent.get(identity);
     if (earlier !== undefined && i < exchanges.length - 1) {
       earlier.repeats += 1;

@@ -31,7 +31,7 @@ export interface SimulatedOrigin<Row = unknown> extends OriginView<Row> {
  */
 export type Invariant = (
   condition: unknown,
-  message: string,
+  message?: string,
   key?: string | readonly string[],
 ) => void;
 

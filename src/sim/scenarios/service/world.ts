@@ -15,6 +15,7 @@ import { isMetaPeer, isNode, isProxy } from '../../worlds/cluster/scenario.ts';
 import { ClusterSubject, clusterWorld } from '../../worlds/cluster/world.ts';
 import type { Draws } from '../../kernel/keyed-random.ts';
 import type { SimProcess } from '../../kernel/process.ts';
+import { REAL_CLOCK_READ_US } from '../../kernel/script-time.ts';
 import { OracleViolation, type Simulation } from '../../kernel/simulation.ts';
 import type { BuildHooks, Oracle, Subject, Verdict, World } from '../../runner/world.ts';
 import { serviceFileArbitrary } from './arbitrary.ts';
@@ -86,6 +87,11 @@ export class ServiceSubject implements Subject {
     this.#cluster = new ClusterSubject(simulation, cluster, mistakesOf(service), hooks, {
       accounts: this.#cast.watchers,
       mayBeFull: true,
+      // A user's code runs scripts all the time, and must not wait for those of the probes.
+      ...(service.instances !== undefined && {
+        isQuiet: true,
+        scriptClockReadUs: REAL_CLOCK_READ_US,
+      }),
       onDecision: (decision) => this.#happens(decision),
     });
     const names = scenario.peers.map(({ name }) => name);

@@ -91,6 +91,8 @@ export interface ClusterExtras {
   readonly onDecision?: (decision: Decision) => void;
   /** Clients run only their own operations, without job queues and reply checks. */
   readonly isQuiet?: boolean;
+  /** The speed of scripts: see `withScriptTime`. */
+  readonly scriptClockReadUs?: number;
 }
 
 export class ClusterSubject implements Subject {
@@ -107,6 +109,7 @@ export class ClusterSubject implements Subject {
   readonly #accounts: readonly Account[];
   readonly #workloads: Workloads;
   readonly #mayBeFull: boolean;
+  readonly #scriptClockReadUs: number | undefined;
   readonly #administrator: Administrator;
   readonly #ledger: Ledger;
   readonly #chronicle: Chronicle;
@@ -135,6 +138,7 @@ export class ClusterSubject implements Subject {
     const { accounts = accountsOf(scenario.options), mayBeFull = false, isQuiet = false } = extras;
     this.#accounts = [...accounts, ...workloadAccounts(scenario)];
     this.#mayBeFull = mayBeFull;
+    this.#scriptClockReadUs = extras.scriptClockReadUs;
     this.#simulation = simulation;
     this.#supervisor = new Supervisor(simulation, 'cluster');
     this.#scenario = scenario;
@@ -485,7 +489,12 @@ export class ClusterSubject implements Subject {
     const scenario = this.#scenario;
     const options = cacheNodeOptions(process, scenario, this.#mistakes, workloadBytes(scenario));
     let isInScript = (): boolean => false;
-    const own = withScriptTime(nodeRuntime(runtime, this.#mistakes), process, () => isInScript());
+    const own = withScriptTime(
+      nodeRuntime(runtime, this.#mistakes),
+      process,
+      () => isInScript(),
+      this.#scriptClockReadUs,
+    );
     const node = new CacheNode(own, options, () => PROCESS_FACTS);
     isInScript = () => node.scripts.isRunning;
     this.nodes.set(process, node);
@@ -541,9 +550,7 @@ const isAdministration = (operation: ClusterOperation): operation is AdminOperat
 
 export const clusterWorld = clusterWorldWith({});
 
-function clusterWorldWith(
-  mistakes: ClusterMistakes,
-): World<ClusterOptions, ClusterOperation> {
+function clusterWorldWith(mistakes: ClusterMistakes): World<ClusterOptions, ClusterOperation> {
   return {
     name: 'cluster',
     summary: 'three meta peers, cache nodes with replication, moves and failover, and clients',

@@ -143,7 +143,8 @@ class Driver {
   #watchedSlice(): Promise<void> {
     const { spinTimeoutMs, slowdown } = this.#options;
     // A breakpoint is not a spin.
-    const limit = debuggerUrl() === undefined ? { timeout: spinTimeoutMs * slowdown + SLICE_MS } : {};
+    const limit =
+      debuggerUrl() === undefined ? { timeout: spinTimeoutMs * slowdown + SLICE_MS } : {};
     return new Promise((resolve, reject) => {
       setImmediate(() => {
         const cpu = process.threadCpuUsage();

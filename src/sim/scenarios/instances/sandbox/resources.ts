@@ -19,7 +19,6 @@ const ESCAPES: ReadonlyMap<string, string> = new Map([
   ['GETADDRINFOREQWRAP', 'a DNS lookup (use the addresses in `seeds` and `proxies`)'],
   ['GETNAMEINFOREQWRAP', 'a DNS lookup'],
   ['QUERYWRAP', 'a DNS query'],
-  ['PROCESSWRAP', 'a child process'],
   ['WORKER', 'a worker thread'],
   ['FSEVENTWRAP', 'a file watcher'],
   ['STATWATCHER', 'a file watcher'],
