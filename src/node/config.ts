@@ -26,6 +26,8 @@ export interface NodeOptions {
   tlsListen?: Address;
   /** Whether other proxies listen on the same ports; the kernel then picks one for each client. */
   sharesPorts?: boolean;
+  /** Whether the process of a cluster node starts without a `WarmUp`. */
+  skipsWarmUp?: boolean;
   /** 40 hex digits. Default: random. */
   nodeId?: string;
   name?: string;

@@ -210,6 +210,14 @@ export const nodeSettings = {
     1,
     'Placement weight: shards per unit of memory, relative to other nodes. 0: no shards.',
   ),
+  'jit-warm-up': {
+    ...cluster(
+      yesOrNo,
+      true,
+      'Compile the code for shard moves at startup, which takes about a second of CPU. Without it, the first moves delay clients longer.',
+    ),
+    isSwitch: true,
+  },
   machine: cluster(
     word('1 to 255 printable characters', /^[!-~]{1,255}$/),
     undefined,
@@ -441,6 +449,7 @@ export function nodeOptionsOf(
     listen,
     isTlsOnly,
     ...(sharesPorts ? { sharesPorts } : {}),
+    skipsWarmUp: values['jit-warm-up'] === false,
     ...(tlsListen === undefined || isTlsOnly ? {} : { tlsListen }),
     version,
     ...(ownName === undefined ? {} : { name: ownName }),

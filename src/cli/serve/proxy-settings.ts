@@ -15,6 +15,7 @@ const {
   'data-dir': _dataDirectory,
   'max-downtime': _maxDowntime,
   weight: _weight,
+  'jit-warm-up': _jitWarmUp,
   'announce-replication-port': _announceReplicationPort,
   'replication-port': _replicationPort,
   'replica-port': _replicaPort,

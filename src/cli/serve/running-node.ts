@@ -132,7 +132,7 @@ export async function runNode(
   }
   // Released when it ends, so that the memory of its scratch nodes is freed.
   let warmUp: WarmUp | undefined;
-  if (options.cluster !== undefined && makeFront === undefined) {
+  if (options.cluster !== undefined && makeFront === undefined && options.skipsWarmUp !== true) {
     const makeNode: MakeNode = (...given) => new CacheNode(...given);
     warmUp = new WarmUp(runtime, makeNode, () => (warmUp = undefined));
   }
