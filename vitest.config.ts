@@ -22,6 +22,8 @@ const PROCESSES = {
   sequence: { groupOrder: 1 },
   maxWorkers: Math.min(cores + 1, 8),
   globalSetup,
+  // A node that gets no CPU for a moment must not lose its shards.
+  env: { CACHECTL_TEST_LEASE_MS: '3000' },
 } satisfies Options;
 /** One file at a time, in a process of its own, with the real lease. */
 const TIMING = {
@@ -50,6 +52,8 @@ const project = (name: string, phase: Options, options: Options) => ({
 
 // Keeps the state files of started processes out of the user's home.
 process.env['XDG_STATE_HOME'] = join(import.meta.dirname, '.cache/state');
+// The warm-up is two thirds of a node's start. The production row of the conformance matrix has it.
+process.env['CACHECTL_JIT_WARM_UP'] = 'no';
 
 export default defineConfig({
   test: {

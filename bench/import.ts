@@ -19,7 +19,7 @@ import { until } from '../test/harness/until.ts';
 import { startCachectl } from '../test/harness/cachectl.ts';
 import { freePort, startRedisServer, type RedisServer } from '../test/harness/redis-server.ts';
 import { clientOf, fill, send, type Words } from '../test/processes/transfer/data.ts';
-import { at, resultOf, urlOf } from '../test/processes/transfer/run.ts';
+import { at, urlOf } from '../test/processes/transfer/run.ts';
 import { describeMachine } from './support/redis-servers.ts';
 
 const LIMIT_MS = 3_600_000;
@@ -91,7 +91,7 @@ async function replicate(source: RedisServer, keys: number): Promise<Run> {
   const startMs = performance.now();
   await client.replicaof('127.0.0.1', source.port);
   const isUp = async () => (await client.info('replication')).includes('master_link_status:up');
-  await until('the replica is in sync', isUp, LIMIT_MS);
+  await until('the replica is in sync', isUp, { timeoutMs: LIMIT_MS });
   const seconds = secondsSince(startMs);
   assert.equal(await client.dbsize(), keys);
   const sourceCpu = cpuOf(source.pid) - sourceBefore;
@@ -119,10 +119,10 @@ async function importFrom(
     peakMb = peakMbOf(command.process.pid) || peakMb;
     importerCpu = cpuOf(command.process.pid) || importerCpu;
   }, SAMPLE_MS);
-  const { exit, text } = await resultOf(command);
+  const { exit, output } = await command.ended();
   const seconds = secondsSince(startMs);
   clearInterval(timer);
-  assert.equal(exit, 0, text);
+  assert.equal(exit, 0, output);
   using client = clientOf(port);
   assert.equal(await client.dbsize(), keys);
   const sourceCpu = cpuOf(source.pid) - sourceBefore;

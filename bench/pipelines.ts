@@ -94,8 +94,8 @@ async function ours(): Promise<void> {
   const [{ port }, , last] = cluster.nodes;
   await fillCluster(port, KEYS, VALUE_BYTES);
   const run = async (...args: string[]): Promise<void> => {
-    const { code, output } = await cluster.cachectl(...args, '--wait');
-    if (code !== 0) throw new Error(output);
+    const { exit, output } = await cluster.cachectl(...args, '--wait');
+    if (exit !== 0) throw new Error(output);
   };
   const switchAll = async (): Promise<void> => {
     for (let shard = 0; shard < SHARDS; shard++) {

@@ -86,8 +86,8 @@ async function ours(): Promise<Outcome[]> {
   say('ours: filled');
   const fourth = await cluster.addNode();
   const run = async (...args: string[]): Promise<void> => {
-    const { code, output } = await cluster.cachectl(...args, '--wait');
-    if (code !== 0) throw new Error(output);
+    const { exit, output } = await cluster.cachectl(...args, '--wait');
+    if (exit !== 0) throw new Error(output);
   };
   const added = await underLoad(port, () => run('rebalance', '--yes'));
   const { slots, copies } = await heldBy(cluster, fourth.name);

@@ -42,11 +42,11 @@ await cache.close();
 `;
 const IMPORT = /(?:from|import|import\()\s*['"]([^'"]+)['"]/g;
 
-/** @param root the repository, with `dist` built */
-export async function writeClientPackage(root: string): Promise<void> {
-  const target = join(root, 'build', 'client');
+/** @param out has `dist`, and gets `build/client` */
+export async function writeClientPackage(root: string, out: string): Promise<void> {
+  const target = join(out, 'build', 'client');
   rmSync(target, { recursive: true, force: true });
-  const dist = join(root, 'dist');
+  const dist = join(out, 'dist');
   const entries = Object.values(ENTRIES).flatMap((entry) =>
     ['js', 'd.ts'].map((ending) => join(dist, `${entry}.${ending}`)),
   );

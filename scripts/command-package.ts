@@ -10,10 +10,11 @@ import { z } from 'zod';
 const manifestSchema = z.looseObject({ files: z.array(z.string()) });
 /** npm always includes these, whatever `files` says. */
 const ALWAYS = ['README.md', 'LICENSE'];
+const BUILT = ['dist', 'program'];
 
-/** @param root the repository, with `dist` and `program` built */
-export function writeCommandPackage(root: string): void {
-  const target = join(root, 'build', 'cachectl');
+/** @param out has the built folders, and gets `build/cachectl` */
+export function writeCommandPackage(root: string, out: string): void {
+  const target = join(out, 'build', 'cachectl');
   rmSync(target, { recursive: true, force: true });
   mkdirSync(target, { recursive: true });
   const text = readFileSync(join(root, 'package.json'), 'utf8');
@@ -24,7 +25,7 @@ export function writeCommandPackage(root: string): void {
     ...manifest
   } = manifestSchema.parse(JSON.parse(text));
   for (const path of [...manifest.files, ...ALWAYS]) {
-    cpSync(join(root, path), join(target, path), { recursive: true });
+    cpSync(join(BUILT.includes(path) ? out : root, path), join(target, path), { recursive: true });
   }
   writeFileSync(join(target, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
 }

@@ -19,7 +19,7 @@ function isStale(): boolean {
     'scripts/{,optimize/}*.ts',
     'package*.json',
   ];
-  return globSync(made, { cwd: root }).some(
+  return globSync(made, { cwd: root, exclude: ['**/*.test.ts'] }).some(
     (path) => statSync(join(root, path)).mtimeMs > builtAtMs,
   );
 }

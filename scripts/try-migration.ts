@@ -9,10 +9,11 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { startProduction } from '../test/conformance/shapes.ts';
+import { cachectl } from '../test/harness/cachectl.ts';
 import { until } from '../test/harness/until.ts';
 import { startRedisServer } from '../test/harness/redis-server.ts';
 import { clientOf, fill, keepWriting } from '../test/processes/transfer/data.ts';
-import { run, startLive, urlOf } from '../test/processes/transfer/run.ts';
+import { startLive, urlOf } from '../test/processes/transfer/run.ts';
 
 const LIMIT_MS = 1_800_000;
 /** How long the writes continue once the copy is in sync. */
@@ -47,7 +48,10 @@ async function migrate(
   await using live = startLive([...args, ...liveFlags], environment);
   const inSync = live.untilInSync(LIMIT_MS);
   const isQuarterCopied = async () => (await to.dbsize()) > keys / 4;
-  await Promise.race([inSync, until('a quarter is copied', isQuarterCopied, LIMIT_MS)]);
+  await Promise.race([
+    inSync,
+    until('a quarter is copied', isQuarterCopied, { timeoutMs: LIMIT_MS }),
+  ]);
   const node = cluster.nodes[victim];
   await cluster.kill(node);
   say(`${args[0]}: killed ${node.name}`);
@@ -57,20 +61,20 @@ async function migrate(
   await writer[Symbol.asyncDispose]();
   const achieved = Math.round(writer.writes / Number(secondsSince(writingMs)));
   const cutoverMs = performance.now();
-  const { exit, out, text } = await live.cutOver();
-  assert.equal(exit, 0, text);
+  const { exit, out, output } = await live.cutOver();
+  assert.equal(exit, 0, output);
   say(
     `${achieved} writes/s, cutover in ${secondsSince(cutoverMs)} s. ${out.replaceAll('\n', ' ')}`,
   );
 
-  const equal = await run([...args, '--verify'], environment);
-  assert.equal(equal.exit, 0, equal.text);
+  const equal = await cachectl([...args, '--verify'], environment);
+  assert.equal(equal.exit, 0, equal.output);
   // A count that does not depend on the comparison. The last TTLs of 1 ms may not be reaped yet.
   await until('both have as many keys', async () => (await from.dbsize()) === (await to.dbsize()));
   say(equal.out.trim());
   await to.hset('hash:1', 'name', `planted after ${args[0]}`);
-  const planted = await run([...args, '--verify', '-o', 'name'], environment);
-  assert.deepEqual([planted.exit, planted.out], [5, 'hash:1\n'], planted.text);
+  const planted = await cachectl([...args, '--verify', '-o', 'name'], environment);
+  assert.deepEqual([planted.exit, planted.out], [5, 'hash:1\n'], planted.output);
   say('--verify found the planted difference');
   await cluster.start(node);
   await cluster.untilHealthy();

@@ -145,9 +145,9 @@ export async function stallsOfMoves(size: number, types: readonly string[]): Pro
     await sleep(WARM_UP_MS);
     const nodes = await Promise.all(cluster.nodes.map(serverOf));
     const probes = await Promise.all(nodes.map((node) => StallProbe.begin(node)));
-    const { code, output } = await cluster.cachectl('node', 'drain', first.name, '--wait');
+    const { exit, output } = await cluster.cachectl('node', 'drain', first.name, '--wait');
     const stalls = await Promise.all(probes.map((probe) => probe.end()));
-    if (code !== 0) throw new Error(output);
+    if (exit !== 0) throw new Error(output);
     console.log(`  ${kind.name}: ${stalls.map((stall) => stall.toFixed(1)).join(', ')}`);
   }
 }

@@ -1,7 +1,7 @@
 /** The conformance matrix. Each shape is started once, and all checks run against it. */
 import assert from 'node:assert/strict';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { EFFORT } from '../harness/effort.ts';
+import { EFFORT, IS_ALL } from '../harness/effort.ts';
 import { redisServerIsMissing } from '../harness/redis-server.ts';
 import { CHANGES, checkBlocked, NO_CHANGE } from './blocking.ts';
 import {
@@ -36,7 +36,7 @@ const ALL_ROUTES = ['direct', 'forwarded', 'proxy'] as const;
 const BUFFERS = ['--max-input', '1gb', '--max-unread', '1gb'];
 const processes = async () => startStandalone(3, ...MEMORY, ...BUFFERS);
 const cluster = async () => startCluster(...MEMORY);
-const production = async () => startProduction(...MEMORY);
+const production = async () => startProduction(...MEMORY, '--jit-warm-up');
 const ROWS: readonly Row[] = [
   { name: 'standalone', start: async () => startStandalone(1, ...MEMORY), routes: ['direct'] },
   { name: 'three processes', start: processes, routes: ['proxy'] },
@@ -44,6 +44,9 @@ const ROWS: readonly Row[] = [
   { name: 'switching', start: cluster, routes: ['proxy'], hasTenants: true, isSwitching: true },
   { name: 'production', start: production, routes: ALL_ROUTES, hasTenants: true },
 ];
+
+/** The production shape has every route and guard. */
+const rows = ROWS.filter(({ name }) => IS_ALL || name === 'production');
 
 vi.setConfig({ testTimeout: 300_000 * EFFORT });
 
@@ -66,7 +69,7 @@ test('the example of each command on data is valid', async () => {
   expect(failures).toEqual([]);
 });
 
-describe.each(ROWS)('$name', ({ name, start, routes, hasTenants = false, isSwitching = false }) => {
+describe.each(rows)('$name', ({ name, start, routes, hasTenants = false, isSwitching = false }) => {
   const running = new AsyncDisposableStack();
   // The output limit of nodes cannot be changed through a proxy.
   const reachesNodes = hasTenants || routes.includes('direct');

@@ -211,7 +211,9 @@ class Run implements AsyncDisposable {
   async #invalidations({ redis, ours }: Twin): Promise<void> {
     const has = ({ pushes }: WireClient, text: string) => pushes.some((one) => one.includes(text));
     for (const key of [A, B, LIST].filter((one) => has(redis, one))) {
-      await until(`${key} is invalidated`, () => has(ours, key) || has(ours, '\n_'), 10_000);
+      await until(`${key} is invalidated`, () => has(ours, key) || has(ours, '\n_'), {
+        timeoutMs: 10_000,
+      });
     }
   }
 }

@@ -6,7 +6,6 @@
  *     const { username, password } = shape.account.login;
  *     new Redis({ port: shape.ports[0], username, password, tls: { ca: shape.ca } });
  */
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { get as getHttp, type IncomingMessage } from 'node:http';
 import { get as getHttps } from 'node:https';
@@ -110,23 +109,21 @@ class StandaloneShape extends Shape {
   readonly account = { tenant: DEFAULT_TENANT, owner: this.operator, login: this.operator };
   readonly ca = undefined;
   readonly #node: Started;
-  #log = '';
 
   constructor(port: number, node: Started) {
     super();
     this.ports = [port];
     this.#node = node;
-    node.process.stderr?.on('data', (chunk) => (this.#log += String(chunk)));
   }
 
   failures(): string[] {
-    return failuresOf({ name: 'node', child: this.#node.process, log: this.#log });
+    return failuresOf({ name: 'node', started: this.#node });
   }
 
   /** SIGTERM lets a node with several processes stop its children. */
   async [Symbol.asyncDispose](): Promise<void> {
-    const { process: child } = this.#node;
-    if (child.kill('SIGTERM')) await once(child, 'exit');
+    this.#node.process.kill('SIGTERM');
+    await this.#node.ended();
   }
 }
 
@@ -280,7 +277,8 @@ export class ClusterShape extends Shape {
   }
 }
 
-function failuresOf({ name, child, log = '' }: Pick<Part, 'name' | 'child' | 'log'>): string[] {
+function failuresOf({ name, started }: Pick<Part, 'name' | 'started'>): string[] {
+  const { process: child, log = '' } = started ?? {};
   const exit = child?.exitCode ?? child?.signalCode ?? null;
   if (exit !== null) return [`${name} exited with ${exit}: ${log}`];
   return log.includes('"level":"error"') ? [`${name} logged an error: ${log}`] : [];
@@ -331,8 +329,8 @@ export async function startProduction(...nodeFlags: string[]): Promise<ClusterSh
     },
   });
   return startClusterShape({ ...files.shape, nodeFlags }, 2, PRODUCTION_ACCOUNT, async (shape) => {
-    const { code, output } = await shape.cluster.cachectl('apply', '-f', manifest);
-    if (code !== 0) throw new Error(`cachectl apply: ${output}`);
+    const { exit, output } = await shape.cluster.cachectl('apply', '-f', manifest);
+    if (exit !== 0) throw new Error(`cachectl apply: ${output}`);
     shape.operator = { username: DEFAULT_TENANT, password: files.secret('default') };
     const owner = { username: 'shop', password: files.secret('app') };
     shape.account = { tenant: 'shop', owner, login: { ...owner, username: 'shop:app' } };

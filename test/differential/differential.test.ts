@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { runs } from '../harness/effort.ts';
 import { redisServerIsMissing } from '../harness/redis-server.ts';
 import { WireClient } from '../harness/wire-client.ts';
 import { compareReplies } from './compare.ts';
@@ -55,39 +56,39 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
   });
 
   test('any sequence about keys and values gets the same replies', async () => {
-    await checkSequences(pair, dataSequences, { numRuns: 300 });
+    await checkSequences(pair, dataSequences, { numRuns: runs(300) });
   });
 
   test('any sequence about collections gets the same replies', async () => {
-    await checkSequences(pair, collectionSequences, { numRuns: 300 });
+    await checkSequences(pair, collectionSequences, { numRuns: runs(300) });
   });
 
   test('any sequence about streams gets the same replies', async () => {
-    await checkSequences(pair, streamSequences, { numRuns: 300 });
+    await checkSequences(pair, streamSequences, { numRuns: runs(300) });
   });
 
   test('any sequence about positions and HyperLogLogs gets the same replies', async () => {
-    await checkSequences(pair, geoAndCountSequences, { numRuns: 200 });
+    await checkSequences(pair, geoAndCountSequences, { numRuns: runs(200) });
   });
 
   test('any sequence about connection and server gets the same replies', async () => {
-    await checkSequences(pair, serverSequences, { numRuns: 150 });
+    await checkSequences(pair, serverSequences, { numRuns: runs(150) });
   });
 
   test('any sequence of transactions gets the same replies', async () => {
-    await checkSequences(pair, transactionSequences, { numRuns: 200 });
+    await checkSequences(pair, transactionSequences, { numRuns: runs(200) });
   });
 
   test('any sequence about the cluster gets the same replies', async () => {
     await using cluster = await Pair.start('cluster');
-    await checkSequences(cluster, clusterSequences, { numRuns: 100 });
+    await checkSequences(cluster, clusterSequences, { numRuns: runs(100) });
   });
 
   test('any sequence gets the same replies through a proxy before three nodes', async () => {
     await using proxied = await Pair.start('proxy');
-    await checkSequences(proxied, dataSequences, { numRuns: 150 });
-    await checkSequences(proxied, transactionSequences, { numRuns: 100 });
-    await checkSequences(proxied, serverSequences, { numRuns: 20 });
+    await checkSequences(proxied, dataSequences, { numRuns: runs(150) });
+    await checkSequences(proxied, transactionSequences, { numRuns: runs(100) });
+    await checkSequences(proxied, serverSequences, { numRuns: runs(20) });
   });
 
   test('INCRBYFLOAT gives the same digits for numbers of any size', async () => {
@@ -111,7 +112,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
         expect(await to.ask('GET', 'key')).toEqual(await from.ask('GET', 'key'));
       }
     });
-    await fc.assert(property, { numRuns: 100 });
+    await fc.assert(property, { numRuns: runs(100) });
   });
 
   test('what either dumps of collections the other restores', async () => {
@@ -176,7 +177,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
         expect(compareReplies(words, there, here)).toEqual({ kind: 'alike' });
       },
     );
-    await fc.assert(property, { numRuns: 50 });
+    await fc.assert(property, { numRuns: runs(50) });
   });
 
   test.for(EXAMPLES)('%s', async ([, ...requests]) => {

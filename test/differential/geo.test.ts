@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, test } from 'vitest';
-import { EFFORT } from '../harness/effort.ts';
+import { EFFORT, runs } from '../harness/effort.ts';
 import { redisServerIsMissing } from '../harness/redis-server.ts';
 import { Pair } from './pair.ts';
 
@@ -81,7 +81,7 @@ describe.skipIf(redisServerIsMissing())('geospatial searches, compared with redi
         await compare([['GEOADD', 'g', ...places(at, degrees, 60)], ...reads, ...steps], version);
       },
     );
-    await fc.assert(property, { numRuns: 80 * EFFORT });
+    await fc.assert(property, { numRuns: runs(80) * EFFORT });
   });
 
   test('that run in steps give the same result', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, test } from 'vitest';
-import { EFFORT } from '../harness/effort.ts';
+import { EFFORT, runs } from '../harness/effort.ts';
 import { redisServerIsMissing } from '../harness/redis-server.ts';
 import { Pair } from './pair.ts';
 
@@ -37,7 +37,7 @@ describe.skipIf(redisServerIsMissing())('HyperLogLogs, compared with redis-serve
     const property = fc.asyncProperty(fc.array(request, { maxLength: 12 }), async (requests) =>
       compare(requests.flatMap((words) => [words, ['GET', words[1]]])),
     );
-    await fc.assert(property, { numRuns: 30 * EFFORT });
+    await fc.assert(property, { numRuns: runs(30) * EFFORT });
   });
 
   test('become dense with the same element, and count alike up to 200,000', async () => {
@@ -66,6 +66,6 @@ describe.skipIf(redisServerIsMissing())('HyperLogLogs, compared with redis-serve
         ...[change, ['PFCOUNT', 'a'], ['PFCOUNT', 'b', 'a'], ['PFMERGE', 'b', 'a'], ['GET', 'b']],
       ]),
     );
-    await fc.assert(property, { numRuns: 100 * EFFORT });
+    await fc.assert(property, { numRuns: runs(100) * EFFORT });
   });
 });

@@ -7,8 +7,9 @@ import { expect, test } from 'vitest';
 import { mapOf } from '../../src/node/cluster/test-support.ts';
 import { Pair } from './pair.ts';
 import { startCacheNode } from '../harness/cache-node.ts';
-import { startClusterNodes, until } from '../harness/cluster-nodes.ts';
+import { startClusterNodes } from '../harness/cluster-nodes.ts';
 import { redisServerIsMissing } from '../harness/redis-server.ts';
+import { until } from '../harness/until.ts';
 import { elementsOf, WireClient, type Request } from '../harness/wire-client.ts';
 
 const keys = fc.constantFrom('a', 'b', 'c');
@@ -248,11 +249,9 @@ test('CLUSTERSCAN finds every key of a cluster', async () => {
   const { ids, leader, nodes } = cluster;
   const primaries = Array.from({ length: 16 }, (_, shard) => ids[shard % 3]);
   leader.pushMap(mapOf(2, primaries));
-  await until(() => {
+  await until('all nodes serve', () => {
     for (const { cluster: part } of nodes) part?.beginBatch();
-    return (
-      nodes.every((node) => node.cluster?.isOpen && node.cluster.routing.map.epoch > 0) || undefined
-    );
+    return nodes.every((node) => node.cluster?.isOpen && node.cluster.routing.map.epoch > 0);
   });
   await using stack = new AsyncDisposableStack();
   const clients = new Map<string, WireClient>();

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { startCacheNode, type RunningNode } from '../harness/cache-node.ts';
 import { startProxiedCluster } from '../harness/proxied-cluster.ts';
 import { startRedisServer, type RedisServer } from '../harness/redis-server.ts';
+import { until } from '../harness/until.ts';
 import { WireClient } from '../harness/wire-client.ts';
 import { compareReplies } from './compare.ts';
 import type { Sequence, Step, Token } from './requests.ts';
@@ -81,7 +82,9 @@ export class Pair implements AsyncDisposable {
 async function ownAllSlots(port: number): Promise<void> {
   await using client = await WireClient.to(port);
   await client.ask('CLUSTER', 'ADDSLOTSRANGE', '0', '16383');
-  while (!(await client.ask('CLUSTER', 'INFO')).includes('cluster_state:ok')) await sleep(20);
+  await until('the cluster is up', async () =>
+    (await client.ask('CLUSTER', 'INFO')).includes('cluster_state:ok'),
+  );
 }
 
 /** One attempt, in which what is due soon is due after `soonMs`. */

@@ -5,6 +5,7 @@ import { Pair } from './pair.ts';
 import { SHARED } from './property.ts';
 import { requests, type Token } from './requests.ts';
 import { startCacheNode } from '../harness/cache-node.ts';
+import { runs } from '../harness/effort.ts';
 import { redisServerIsMissing } from '../harness/redis-server.ts';
 import { elementsOf, WireClient } from '../harness/wire-client.ts';
 
@@ -103,7 +104,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
         }
         expect(heard[1]).toEqual(heard[0]);
       }),
-      { numRuns: 50 },
+      { numRuns: runs(50) },
     );
   });
 
@@ -138,7 +139,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
         }
         expect(heard[1]).toEqual(heard[0]);
       }),
-      { numRuns: 150 },
+      { numRuns: runs(150) },
     );
   });
 

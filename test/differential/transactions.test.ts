@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Pair } from './pair.ts';
+import { runs } from '../harness/effort.ts';
 import { redisServerIsMissing } from '../harness/redis-server.ts';
 import { WireClient } from '../harness/wire-client.ts';
 
@@ -47,7 +48,7 @@ test.skipIf(redisServerIsMissing())('watched keys keep transactions apart', asyn
       }
       expect(answers[1]).toEqual(answers[0]);
     }),
-    { numRuns: 150 },
+    { numRuns: runs(150) },
   );
 });
 

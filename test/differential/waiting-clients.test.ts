@@ -5,7 +5,9 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { startCacheNode } from '../harness/cache-node.ts';
 import { Pair } from './pair.ts';
+import { runs } from '../harness/effort.ts';
 import { redisServerIsMissing } from '../harness/redis-server.ts';
+import { until } from '../harness/until.ts';
 import { WireClient } from '../harness/wire-client.ts';
 
 const WAITERS = 3;
@@ -84,7 +86,7 @@ test.skipIf(redisServerIsMissing())('who waits is served as by redis-server', as
       );
       expect(ours).toEqual(theirs);
     }),
-    { numRuns: 100 },
+    { numRuns: runs(100) },
   );
 });
 
@@ -133,7 +135,10 @@ test('a client that waits hears when its time is up, when it is freed, and of wh
   expect(String(await waiter.ask('BLPOP', 'queue', '0.01'))).toBe('*-1\r\n');
   const id = String(await waiter.ask('CLIENT', 'ID')).slice(1, -2);
   const freed = waiter.ask('BLPOP', 'queue', '0');
-  while (String(await other.ask('CLIENT', 'UNBLOCK', id)) !== ':1\r\n');
+  await until(
+    'it is unblocked',
+    async () => String(await other.ask('CLIENT', 'UNBLOCK', id)) === ':1\r\n',
+  );
   expect(String(await freed)).toBe('*-1\r\n');
   // What comes behind a request that waits is carried out after it.
   const both = waiter.exchange([
@@ -153,7 +158,10 @@ test('a client that is gone takes nothing, however it has left', async () => {
     socket.write('CLIENT SETNAME worker\r\nBLPOP queue 0\r\n');
     await once(socket, 'data');
     socket[leave]();
-    while (String(await other.ask('CLIENT', 'LIST')).includes('name=worker'));
+    await until(
+      'the worker is gone',
+      async () => !String(await other.ask('CLIENT', 'LIST')).includes('name=worker'),
+    );
     expect(String(await other.ask('RPUSH', 'queue', 'job'))).toBe(':1\r\n');
     expect(String(await other.ask('LPOP', 'queue'))).toBe('$3\r\njob\r\n');
   }
@@ -164,7 +172,9 @@ test('a client that waits stands in line once, also after a pause', async () => 
   await using waiter = await WireClient.to(node.port);
   await using other = await WireClient.to(node.port);
   const taken = waiter.ask('BLPOP', 'queue', '0');
-  while (!String(await other.ask('INFO', 'clients')).includes('total_blocking_keys:1\r\n'));
+  await until('the key is waited for', async () =>
+    String(await other.ask('INFO', 'clients')).includes('total_blocking_keys:1\r\n'),
+  );
   await other.ask('CLIENT', 'PAUSE', '10000', 'WRITE');
   await other.ask('CLIENT', 'UNPAUSE');
   await other.ask('RPUSH', 'queue', '1', '2');

@@ -120,11 +120,11 @@ describe.skipIf(storeIsMissing('consul'))('Consul', { timeout: 120_000 }, () => 
       ['on-disk', 'embedded'],
     ]) {
       // A migration is refused, without effect, if a busy machine delays its trial.
-      const { code, output } = await until('the store answers in time', async () => {
+      const { exit, output } = await until('the store answers in time', async () => {
         const ran = await cluster.cachectl('meta', 'migrate', '--to', to, '--yes');
         return !ran.output.includes('no answer within') && ran;
       });
-      expect(code, output).toBe(0);
+      expect(exit, output).toBe(0);
       expect(output).not.toContain(tokens.write);
       await cluster.ask('tenant.create', { name });
     }

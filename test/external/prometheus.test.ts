@@ -20,6 +20,7 @@ import {
   startPrometheus,
 } from '../harness/prometheus.ts';
 import { freePort } from '../harness/redis-server.ts';
+import { until } from '../harness/until.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'cachectl-watched-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -295,7 +296,10 @@ describe.skipIf(prometheusIsMissing())('Prometheus', () => {
     await Promise.all([leader, survivor, victim].map(async (it) => it.line(/ serves /)));
 
     const peers = { addresses: [{ host: '127.0.0.1', port: meta }] };
-    while ((await askPeers(peers, 'shard.list', {})).shards.length === 0) await sleep(50);
+    await until(
+      'there are shards',
+      async () => (await askPeers(peers, 'shard.list', {})).shards.length > 0,
+    );
     await askPeers(peers, 'objective.set', {
       tenant: 'default',
       objectives: [{ kind: 'availability', target: 0.999 }],
@@ -328,10 +332,11 @@ describe.skipIf(prometheusIsMissing())('Prometheus', () => {
       expect(faultsOfMetrics(page)).toBe('');
     }
     await victim[Symbol.asyncDispose]();
-    while (!(await isFiring()) || alerts.length === 0) {
+    const isAlerted = async () => {
       await use(first);
-      await sleep(100);
-    }
+      return (await isFiring()) && alerts.length > 0;
+    };
+    await until('the alert fires', isAlerted, { timeoutMs: 240_000 });
     expect(alerts[0]).toMatchObject({ tenant: 'default', kind: 'availability', isAlerting: true });
     webhook.closeAllConnections();
     webhook.close();

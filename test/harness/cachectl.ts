@@ -1,44 +1,93 @@
-/** The real command, started as a process. */
+/** The real command, started as a process. Every wait has a deadline, and then prints its output. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { StringDecoder } from 'node:string_decoder';
 import { installed, setup } from '../../scripts/test-program.ts';
+import { EFFORT } from './effort.ts';
+import { stateReporters, withDeadline } from './until.ts';
 
 export const cachectlBin = join(installed, 'bin', 'cachectl.js');
 await setup();
 
-export interface Started extends AsyncDisposable {
-  readonly process: ChildProcess;
-  /** Resolves with the first line on stdout that matches; rejects where the process ends before. */
-  line(pattern: RegExp): Promise<RegExpExecArray>;
-  /** Resolves when the process has ended. */
-  ended(): Promise<{ exit: number | null; out: string; words: string }>;
+/** Just below the timeout of a test. The commands of benchmarks take longer. */
+const TIMEOUT_MS = process.env['VITEST'] === undefined ? 3_600_000 : 280_000 * EFFORT;
+const INHERITED = ['PATH', 'HOME', 'XDG_STATE_HOME', 'CACHECTL_JIT_WARM_UP'];
+const TAIL_LENGTH = 1000;
+
+export interface Ran {
+  readonly exit: number | null;
+  /** Standard output. */
+  readonly out: string;
+  /** Standard error. */
+  readonly words: string;
+  /** Standard output followed by standard error. */
+  readonly output: string;
+  /** Standard output, not decoded. */
+  readonly bytes: Buffer;
 }
 
-const passedOn = () =>
-  Object.fromEntries(['PATH', 'HOME', 'XDG_STATE_HOME'].map((name) => [name, process.env[name]]));
+export interface Started extends AsyncDisposable {
+  readonly process: ChildProcess;
+  /** Standard error so far. */
+  readonly log: string;
+  /** The next line on standard output that matches. Rejects if the process exits first. */
+  line(pattern: RegExp): Promise<RegExpExecArray>;
+  ended(): Promise<Ran>;
+}
 
+type Environment = Readonly<Record<string, string | undefined>>;
+
+interface Options {
+  readonly cwd?: string | undefined;
+  /** The path of the command. Default: this build's. */
+  readonly program?: string;
+  /** Standard input. Default: empty. */
+  readonly input?: string | Uint8Array;
+}
+
+/** Runs a command to its end, as a shell without a terminal would. */
+export async function cachectl(
+  args: readonly string[],
+  environment: Environment = {},
+  options: Options = {},
+): Promise<Ran> {
+  await using command = startCachectl(args, environment, options);
+  return await command.ended();
+}
+
+/** Disposing it kills the process. */
 export function startCachectl(
   args: readonly string[],
-  environment: Readonly<Record<string, string>> = {},
+  environment: Environment = {},
+  { cwd, program = cachectlBin, input }: Options = {},
 ): Started {
-  const child = spawn(process.execPath, [cachectlBin, ...args], {
-    stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...passedOn(), ...environment },
+  const inherited = Object.fromEntries(INHERITED.map((name) => [name, process.env[name]]));
+  const child = spawn(process.execPath, [program, ...args], {
+    cwd,
+    env: { ...inherited, ...environment },
   });
+  // A command may exit without reading its input.
+  child.stdin.on('error', () => {}).end(input);
+  const chunks: Buffer[] = [];
+  const decoder = new StringDecoder();
   let out = '';
   let words = '';
-  child.stdout.on('data', (chunk) => (out += String(chunk)));
-  child.stderr.on('data', (chunk) => (words += String(chunk)));
-  const closed = once(child, 'close');
-  const ended = async () => {
-    await closed;
-    return { exit: child.exitCode, out, words };
-  };
+  child.stdout.on('data', (chunk: Buffer) => {
+    chunks.push(chunk);
+    out += decoder.write(chunk);
+  });
+  child.stderr.setEncoding('utf8').on('data', (chunk: string) => (words += chunk));
+  const report = () =>
+    `$ cachectl ${args.join(' ')}\n${out.slice(-TAIL_LENGTH)}${words.slice(-TAIL_LENGTH)}`;
+  stateReporters.add(report);
   let isClosed = false;
-  void closed.then(() => (isClosed = true));
-  /** Up to where lines have been looked at. */
+  const closed = once(child, 'close').finally(() => {
+    isClosed = true;
+    stateReporters.delete(report);
+  });
+  /** The start of the first line that has not been examined. */
   let read = 0;
   const line = async (pattern: RegExp): Promise<RegExpExecArray> => {
     for (;;) {
@@ -51,18 +100,35 @@ export function startCachectl(
       await Promise.race([closed, once(child.stdout, 'data')]);
     }
   };
-  const dispose = async () => {
-    child.kill('SIGKILL');
-    await closed;
+  return {
+    process: child,
+    get log() {
+      return words;
+    },
+    line: async (pattern) => withDeadline(`a line matches ${pattern}`, line(pattern), TIMEOUT_MS),
+    async ended() {
+      await withDeadline(`cachectl ${args.join(' ')} exits`, closed, TIMEOUT_MS);
+      return {
+        exit: child.exitCode,
+        out,
+        words,
+        output: out + words,
+        bytes: Buffer.concat(chunks),
+      };
+    },
+    async [Symbol.asyncDispose]() {
+      child.kill('SIGKILL');
+      await closed;
+    },
   };
-  return { process: child, line, ended, [Symbol.asyncDispose]: dispose };
 }
 
 /** Sends bytes to a port of 127.0.0.1 and gives what comes back, up to a length or to what matches. */
 export async function exchange(port: number, bytes: string, end: number | RegExp): Promise<string> {
   const socket = connect(port, '127.0.0.1');
-  socket.write(bytes);
   let reply = '';
+  socket.setTimeout(TIMEOUT_MS, () => socket.destroy(new Error(`the reply ends after '${reply}'`)));
+  socket.write(bytes);
   for await (const chunk of socket) {
     reply += String(chunk);
     if (typeof end === 'number' ? reply.length >= end : end.test(reply)) break;

@@ -8,6 +8,7 @@ import {
 } from '../../src/node/cluster/test-support.ts';
 import { CacheNode, type ClusterOptions, type NodeOptions } from '../../src/node/index.ts';
 import { createRuntime } from '../../src/base/runtime/node/index.ts';
+import { until } from './until.ts';
 
 export interface ClusterNodes extends AsyncDisposable {
   readonly leader: TestLeader;
@@ -25,7 +26,7 @@ export async function startClusterNodes(
 ): Promise<ClusterNodes> {
   const runtime = createRuntime({ log: { level: 'error' } });
   const leader = new TestLeader(runtime, { host: '127.0.0.1', port: 0 });
-  const meta = await until(() => leader.address);
+  const meta = await until('the leader listens', () => leader.address ?? false);
   const names = Array.from({ length: count }, (_, index) => `n${index + 1}`);
   const nodes = names.map(
     (name) =>
@@ -57,7 +58,7 @@ export async function startClusterNodes(
       node.start((error) => (error === undefined ? resolve() : reject(error)));
     });
   }
-  await until(() => (leader.registered.size === count ? true : undefined));
+  await until('all nodes are registered', () => leader.registered.size === count);
   leader.push(
     'tenants',
     tenantsPush(1, [tenantOf('default', 0)], [namespaceOf('default', 'default', 0)]),
@@ -74,11 +75,13 @@ export async function startClusterNodes(
   };
 }
 
-/** Waits until there is something. */
-export async function until<T>(look: () => T | undefined): Promise<T> {
-  for (;;) {
-    const found = look();
-    if (found !== undefined) return found;
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
+/** Waits until each node has the map of this epoch, and a lease. */
+export async function untilServing(nodes: readonly CacheNode[], epoch: number): Promise<void> {
+  const stateOf = ({ cluster }: CacheNode) => {
+    cluster?.beginBatch();
+    return { isOpen: cluster?.isOpen === true, epoch: cluster?.routing.map.epoch };
+  };
+  await until(`all nodes serve epoch ${epoch}`, () => nodes.map(stateOf), {
+    isDone: (states) => states.every((state) => state.isOpen && state.epoch === epoch),
+  });
 }

@@ -1,33 +1,34 @@
 /**
- * A cluster of real processes: meta peers and nodes, each started by the command that a person
- * would use, on ports of their own, to be killed, frozen and started again one by one.
+ * A cluster of real processes. Each is started by the command that an operator would use, on a port of
+ * its own, and can be killed, frozen and restarted.
  */
-import { spawn, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
+import { fail } from 'node:assert/strict';
+import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
 import { formatAddress, nodeIdOfName } from '../../src/model/index.ts';
 import type {
+  NodeView,
   OperationInput,
   OperationName,
   OperationOutput,
   PeerView,
 } from '../../src/meta/admin/index.ts';
 import { askPeers } from './admin.ts';
-import { cachectlBin } from './cachectl.ts';
+import { cachectl, cachectlBin, startCachectl, type Ran, type Started } from './cachectl.ts';
 import { FaultProxy, PROXY_HOST } from './fault-proxy.ts';
 import { BUS_PORT_OFFSET, freePort } from './redis-server.ts';
+import { until } from './until.ts';
 
-/** The timeout of commands that name none: a busy machine takes long. */
-const PATIENCE = '60s';
-const HEALTHY_ATTEMPTS = 600;
-const HEALTHY_GAP_MS = 100;
+/** For commands without a `--timeout`: a busy machine takes long. */
+const COMMAND_TIMEOUT = '60s';
+/** Set in the processes phase of the tests. Timing tests and benchmarks have the default lease. */
+const LEASE_MS = process.env['CACHECTL_TEST_LEASE_MS'];
 
 export interface ClusterShape {
+  /** With 0, only the meta peers start, and the first node that is added gets the shards. */
   readonly nodes: number;
   readonly replicas: number;
   readonly metaPeers?: number;
@@ -37,8 +38,8 @@ export interface ClusterShape {
   readonly nameOf?: (node: number) => string;
   readonly nodeFlags?: readonly string[];
   readonly metaFlags?: readonly string[];
-  /** Has the metadata, in the place of the directories of the peers; as `--store` takes it. */
-  readonly store?: string | undefined;
+  /** The `--store` of each meta peer, which replaces its directory. */
+  readonly storeOf?: (peer: string) => string | undefined;
   /** The address of this machine at which all listen. Default: 127.0.0.1. */
   readonly host?: string;
   /** All connections go through a proxy that can cut a node off. */
@@ -58,34 +59,16 @@ export interface ClusterShape {
   readonly hasMetrics?: boolean;
 }
 
-/** One process, which may be started again under the same name and port. */
+/** One process, which can be restarted under the same name and port. */
 export interface Part {
   readonly name: string;
   readonly port: number;
   readonly args: readonly string[];
   /** Which build it runs: the path of its command. */
   program: string;
-  child: ChildProcess | undefined;
-  /** The end of its standard error. */
-  log?: string;
-}
-
-/** What came of a command. */
-export interface Ran {
-  readonly code: number | null;
-  /** What it wrote to its output alone, and with what it said beside it. */
-  readonly data: string;
-  readonly output: string;
-}
-
-export interface ClusterStatus {
-  readonly isHealthy: boolean;
-  readonly shards: {
-    readonly total: number;
-    readonly healthy: number;
-    readonly degraded: number;
-    readonly down: number;
-  };
+  /** Of its last start. */
+  started?: Started;
+  child?: ChildProcess;
 }
 
 export class ClusterProcesses implements AsyncDisposable {
@@ -96,24 +79,36 @@ export class ClusterProcesses implements AsyncDisposable {
   readonly metricsPorts: number[] = [];
   /** Of the meta peer with `--http` that was started last. */
   consoleUrl = '';
+  /** Holds the data directory of each process, by its name. Removed with the cluster. */
+  readonly directory = mkdtempSync(join(tmpdir(), 'cachectl-cluster-'));
   readonly #shape: ClusterShape;
   readonly #started = new Set<Part>();
   /** How many there have been. */
   #metas = 0;
-  readonly #directory = mkdtempSync(join(tmpdir(), 'cachectl-cluster-'));
 
   private constructor(shape: ClusterShape) {
     this.#shape = shape;
     if (shape.isProxied === true) this.network = new FaultProxy();
   }
 
-  static async start(shape: ClusterShape): Promise<ClusterProcesses> {
+  /** Chooses the names and ports of all processes, and starts none. */
+  static async define(shape: ClusterShape): Promise<ClusterProcesses> {
     const cluster = new ClusterProcesses(shape);
+    await cluster.#defineMetas();
+    for (let index = 0; index < shape.nodes; index++) await cluster.#defineNode();
+    return cluster;
+  }
+
+  static async start(shape: ClusterShape): Promise<ClusterProcesses> {
+    const cluster = await ClusterProcesses.define(shape);
     try {
-      await cluster.#startMetas();
-      for (let index = 0; index < shape.nodes; index++) await cluster.#define();
-      await Promise.all(cluster.nodes.map(async (part) => cluster.start(part)));
-      await cluster.untilHealthy();
+      await cluster.start(...cluster.metas);
+      if (LEASE_MS !== undefined) {
+        const lease = { leaseMs: Number(LEASE_MS) };
+        await until('the lease is set', async () => cluster.ask('meta.set-lease', lease));
+      }
+      await cluster.start(...cluster.nodes);
+      if (shape.nodes > 0) await cluster.untilHealthy();
     } catch (error) {
       await cluster[Symbol.asyncDispose]();
       throw error;
@@ -133,6 +128,11 @@ export class ClusterProcesses implements AsyncDisposable {
   /** The addresses of the meta peers, for `--meta`. */
   get meta(): string {
     return this.metas.map(({ port }) => this.#place(port)).join(',');
+  }
+
+  /** The names and addresses of the meta peers, for `--peers`. */
+  get peers(): string {
+    return this.metas.map(({ name, port }) => `${name}=${this.#place(port)}`).join(',');
   }
 
   #place(port: number, host = this.host): string {
@@ -186,7 +186,7 @@ export class ClusterProcesses implements AsyncDisposable {
    * @param host by which the others are to find it
    */
   async addNode(host = this.host): Promise<Part> {
-    const part = await this.#define(host);
+    const part = await this.#defineNode(host);
     await this.start(part);
     return part;
   }
@@ -205,44 +205,33 @@ export class ClusterProcesses implements AsyncDisposable {
     return part;
   }
 
-  async start(part: Part): Promise<void> {
-    const { machineFolder: cwd } = this.#shape;
+  async start(...parts: readonly Part[]): Promise<void> {
+    await Promise.all(parts.map(async (part) => this.#start(part)));
+  }
+
+  async #start(part: Part): Promise<void> {
+    const { machineFolder: cwd, tls } = this.#shape;
     const [role] = part.args;
     const config = cwd === undefined ? [] : ['--config', `${role}.yaml`];
-    const child = spawn(process.execPath, [part.program, ...part.args, ...config], {
-      cwd,
-      stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...process.env, ...(this.tokensOf(role) ?? this.credentials) },
-    });
-    part.child = child;
+    const environment = { ...process.env, ...(this.tokensOf(role) ?? this.credentials) };
+    const options = { cwd, program: part.program };
+    part.started = startCachectl([...part.args, ...config], environment, options);
+    part.child = part.started.process;
     this.#started.add(part);
-    part.log = '';
-    child.stderr.on('data', (chunk) => (part.log = `${part.log}${String(chunk)}`.slice(-4000)));
-    for await (const line of createInterface(child.stdout)) {
-      if (!line.includes(' serves ')) continue;
-      const http = /and HTTP at (\S+)/.exec(line)?.[1];
-      if (role === 'meta' && http) this.consoleUrl = `http${this.#shape.tls ? 's' : ''}://${http}/`;
-      child.stdout.resume();
-      return;
-    }
-    throw new Error(`${part.name} did not start: ${part.log}`);
+    const { input: line } = await part.started.line(/ serves /);
+    const http = /and HTTP at (\S+)/.exec(line)?.[1];
+    if (role === 'meta' && http) this.consoleUrl = `http${tls ? 's' : ''}://${http}/`;
   }
 
-  /** Ends it as `kill -9` does; returns once it is gone. */
-  async kill(part: Part): Promise<void> {
-    const { child } = part;
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
-    const ended = once(child, 'close');
-    child.kill('SIGKILL');
-    await ended;
+  /** Sends SIGKILL, and waits for the exit. */
+  async kill(...parts: readonly Part[]): Promise<void> {
+    await Promise.all(parts.map(async ({ started }) => started?.[Symbol.asyncDispose]()));
   }
 
-  /** Has it end in order; returns once it is gone. */
-  async stop({ child }: Part): Promise<void> {
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
-    const ended = once(child, 'close');
-    child.kill('SIGTERM');
-    await ended;
+  /** Sends SIGTERM, and waits for the exit. */
+  async stop({ started }: Part): Promise<void> {
+    started?.process.kill('SIGTERM');
+    await started?.ended();
   }
 
   freeze({ child }: Part): void {
@@ -260,13 +249,13 @@ export class ClusterProcesses implements AsyncDisposable {
     const { metaFlags = [] } = this.#shape;
     const args = [
       ...['meta', 'start', '--name', name, '--listen', this.#place(port, this.#listenHost)],
-      ...['--data-dir', join(this.#directory, name), '--log-level', 'error', ...metaFlags],
+      ...['--data-dir', join(this.directory, name), '--log-level', 'error', ...metaFlags],
     ];
     const part = this.#part(name, port, args);
     await this.network?.forward(port);
     await this.start(part);
     await this.ask('meta.add', { name, address: this.#place(port) });
-    await this.#until(`${name} votes`, async () =>
+    await until(`${name} votes`, async () =>
       (await this.#peers()).some((peer) => peer.name === name && peer.isVoter),
     );
     await this.ask('meta.remove', { name: old.name });
@@ -275,18 +264,20 @@ export class ClusterProcesses implements AsyncDisposable {
     return part;
   }
 
+  /** Waits for an election if there is no leader. */
   async leader(): Promise<Part> {
-    const leader = (await this.#peers()).find(({ role }) => role === 'leader');
-    const part = this.metas.find(({ name }) => name === leader?.name);
-    if (part === undefined) throw new Error('nobody leads');
-    return part;
+    return until('a meta peer leads', async () => {
+      const peers = await this.#peers();
+      const leader = peers.find(({ role }) => role === 'leader');
+      return this.metas.find(({ name }) => name === leader?.name) ?? fail(JSON.stringify(peers));
+    });
   }
 
   async #peers(): Promise<readonly PeerView[]> {
     return (await this.ask('meta.peers', {})).peers;
   }
 
-  /** Has an operation carried out as a command would, and starts no process for it. */
+  /** Calls the admin API as a command would, without starting a process. */
   async ask<Name extends OperationName>(
     operation: Name,
     input: OperationInput<Name>,
@@ -296,87 +287,66 @@ export class ClusterProcesses implements AsyncDisposable {
     return askPeers({ addresses, token, tlsCa: tls?.ca }, operation, input);
   }
 
-  /** @param isSo may fail meanwhile */
-  async #until(what: string, isSo: () => Promise<boolean>): Promise<void> {
-    let cause: unknown;
-    for (let attempt = 0; attempt < HEALTHY_ATTEMPTS; attempt++) {
-      try {
-        if (await isSo()) return;
-      } catch (error) {
-        cause = error;
-      }
-      await sleep(HEALTHY_GAP_MS);
-    }
-    throw new Error(`it does not come about that ${what}`, { cause });
-  }
-
-  /** Runs a command of the admin client. */
+  /** Runs a command against this cluster. */
   async cachectl(...args: readonly string[]): Promise<Ran> {
-    const child = spawn(process.execPath, [cachectlBin, ...args, '--meta', this.meta], {
-      stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...process.env, ...this.credentials, CACHECTL_TIMEOUT: PATIENCE },
-    });
-    let data = '';
-    let output = '';
-    child.stdout.on('data', (chunk) => {
-      data += String(chunk);
-      output += String(chunk);
-    });
-    child.stderr.on('data', (chunk) => (output += String(chunk)));
-    const [code] = await once(child, 'close');
-    return { code: typeof code === 'number' ? code : null, data, output };
+    const target = { CACHECTL_META: this.meta, CACHECTL_TIMEOUT: COMMAND_TIMEOUT };
+    return cachectl(args, { ...this.credentials, ...target });
   }
 
-  /** What a command with `-o json` answers, without its envelope. */
+  /** The `data` of a command's JSON output. Fails if there is none. */
   async data(...args: readonly string[]): Promise<unknown> {
-    const ran = await this.cachectl(...args, '-o', 'json');
-    const envelope: unknown = JSON.parse(ran.data);
-    return envelope instanceof Object && 'data' in envelope ? envelope.data : undefined;
+    const { out, output } = await this.cachectl(...args, '-o', 'json');
+    const envelope: unknown = JSON.parse(out);
+    const data = envelope instanceof Object && 'data' in envelope ? envelope.data : undefined;
+    return data ?? fail(`cachectl ${args.join(' ')}: ${output}`);
   }
 
-  /** Waits until there are shards, and every one has all of its copies. */
+  /** Waits until there are shards, and each has all of its copies. */
   async untilHealthy(): Promise<void> {
-    await this.#until('the cluster is healthy', async () => {
+    await until('the cluster is healthy', async () => {
       const { health, shards, problems } = await this.ask('cluster.status', {});
-      if (health !== 'healthy') throw new Error(problems.join('; '));
-      return shards.total > 0;
+      return health === 'healthy' ? shards.total > 0 : fail(`${health}: ${problems.join('; ')}`);
     });
+  }
+
+  /** Waits until the leader's view of a node satisfies `isDone`. */
+  async untilNode({ name }: Part, isDone: (view: NodeView) => boolean): Promise<void> {
+    const view = async () => (await this.ask('node.show', { node: name })).node;
+    await until(`node ${name} satisfies ${String(isDone)}`, view, { isDone });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    const parts = [...this.#started];
-    for (const part of parts) this.resume(part);
-    await Promise.all(parts.map(async (part) => this.kill(part)));
+    await this.kill(...this.#started);
     await this.network?.[Symbol.asyncDispose]();
-    rmSync(this.#directory, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true });
   }
 
-  async #startMetas(): Promise<void> {
-    const { metaPeers = 3, nodes, replicas, metaFlags = [], store } = this.#shape;
+  async #defineMetas(): Promise<void> {
+    const { metaPeers = 3, nodes, replicas, metaFlags = [], storeOf } = this.#shape;
     const ports: number[] = [];
     while (ports.length < metaPeers) ports.push(await freePort());
     const peers = ports.map((port, index) => `m${index + 1}=${this.#place(port)}`).join(',');
-    for (const [index, port] of ports.entries()) {
-      const name = `m${index + 1}`;
-      this.#metas++;
+    for (const port of ports) {
+      const name = `m${++this.#metas}`;
+      const store = storeOf?.(name);
+      const embedded = ['--peers', peers, '--data-dir', join(this.directory, name)];
       const args = [
         ...['meta', 'start', '--name', name, '--listen', this.#place(port, this.#listenHost)],
-        ...(store === undefined ? ['--peers', peers] : ['--store', store]),
-        ...['--data-dir', join(this.#directory, name), '--replicas', String(replicas)],
-        ...['--initial-nodes', String(nodes), '--log-level', 'error', ...metaFlags],
+        ...(store === undefined ? embedded : ['--store', store]),
+        ...(nodes > 0 ? ['--initial-nodes', String(nodes)] : []),
+        ...['--replicas', String(replicas), '--log-level', 'error', ...metaFlags],
       ];
       this.metas.push(this.#part(name, port, args));
       await this.network?.forward(port);
     }
-    await Promise.all(this.metas.map(async (part) => this.start(part)));
   }
 
   #part(name: string, port: number, args: readonly string[]): Part {
     const { program = cachectlBin } = this.#shape;
-    return { name, port, args, program, child: undefined };
+    return { name, port, args, program };
   }
 
-  async #define(host = this.host): Promise<Part> {
+  async #defineNode(host = this.host): Promise<Part> {
     const index = this.nodes.length;
     const { zoneOf = (node) => `z${node + 1}`, nodeFlags = [] } = this.#shape;
     const { nameOf = (node) => `n${node + 1}` } = this.#shape;
@@ -386,7 +356,7 @@ export class ClusterProcesses implements AsyncDisposable {
       ...['node', 'start', '--name', name, ...this.#clientListener(port), '--meta', this.meta],
       ...['--zone', zoneOf(index), '--machine', name, '--log-level', 'error', ...nodeFlags],
       ...['--announce-host', host],
-      ...(nodeFlags.includes('--warm-restart') ? ['--data-dir', join(this.#directory, name)] : []),
+      ...(nodeFlags.includes('--warm-restart') ? ['--data-dir', join(this.directory, name)] : []),
       ...(await this.#metricsListener()),
     ];
     await this.network?.forward(port);

@@ -2,7 +2,7 @@
  * How much the tests do. `npm test` has a time budget; `npm test -- --all` and CI run everything.
  *
  * To leave a test or a `describe` to `--all`, put `@all` in its title. To leave only some of its cases
- * or runs, use `sampled` or `IS_ALL`. Keep one test of each mechanism in the default run.
+ * or runs, use `sampled`, `runs` or `IS_ALL`. Keep one test of each mechanism in the default run.
  */
 export const ALL_TAG = '@all';
 
@@ -13,6 +13,9 @@ export const IS_ALL = process.env['CACHECTL_TEST_ALL'] !== 'no';
 export function sampled<Item>(items: readonly Item[], step: number): Item[] {
   return items.filter((_, index) => IS_ALL || index % step === 0);
 }
+
+/** The runs of a long search: `count` with `--all`, and otherwise a fifth. */
+export const runs = (count: number): number => (IS_ALL ? count : Math.ceil(count / 5));
 
 /** The multiplier for the runs of a search. `npm run campaign` raises it to look for new bugs. */
 export const EFFORT = Number(process.env['CACHECTL_TEST_EFFORT'] ?? 1);

@@ -64,7 +64,9 @@ export class KubernetesApi implements AsyncDisposable {
       contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
     };
     this.#write('config', JSON.stringify(config));
-    await until('the API server is ready', async () => this.kubectl('get --raw /readyz'), START_MS);
+    await until('the API server is ready', async () => this.kubectl('get --raw /readyz'), {
+      timeoutMs: START_MS,
+    });
     const own = { kubeconfig: 'config', 'secure-port': 0, 'leader-elect': 'false' };
     this.#start('kube-controller-manager', { ...own, controllers: 'statefulset,serviceaccount' });
     this.#start('kube-scheduler', own);

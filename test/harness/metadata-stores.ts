@@ -8,8 +8,8 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync }
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from './redis-server.ts';
+import { until } from './until.ts';
 
 export type StoreKind = 'etcd' | 'zookeeper' | 'consul';
 
@@ -201,14 +201,8 @@ export class MetadataStoreServers implements AsyncDisposable {
 }
 
 async function untilOpen(port: number): Promise<void> {
-  for (;;) {
+  await until(`port ${port} is open`, async () => {
     const socket = connect({ host: '127.0.0.1', port });
-    const isOpen = await new Promise<boolean>((resolve) => {
-      socket.once('connect', () => resolve(true));
-      socket.once('error', () => resolve(false));
-    });
-    socket.destroy();
-    if (isOpen) return;
-    await sleep(50);
-  }
+    await once(socket, 'connect').finally(() => socket.destroy());
+  });
 }

@@ -11,6 +11,7 @@ import { connect } from '../../src/sdk/connect.ts';
 import { ClientLoad, type LoadClient } from './client-load.ts';
 import { ClusterProcesses } from './cluster-processes.ts';
 import { MetadataStoreServers } from './metadata-stores.ts';
+import { until } from './until.ts';
 
 export const OUTAGES = ['peers down', 'etcd peers down', 'etcd down', 'etcd full'] as const;
 export type Outage = (typeof OUTAGES)[number];
@@ -60,7 +61,7 @@ export async function survive(outage: Outage, options: OutageOptions): Promise<S
   const { replicas, forMs, sdkTimeoutMs, isProduction = false } = options;
   await using store =
     outage === 'peers down' ? undefined : await MetadataStoreServers.start('etcd');
-  const shape = { nodes: 3, replicas, nodeFlags: ['--memory', '64mb'], store: store?.url };
+  const shape = { nodes: 3, replicas, nodeFlags: ['--memory', '64mb'], storeOf: () => store?.url };
   const tls = isProduction ? await testFiles() : undefined;
   await using cluster = await ClusterProcesses.start({
     ...shape,
@@ -91,7 +92,7 @@ export async function survive(outage: Outage, options: OutageOptions): Promise<S
   const change = cluster.cachectl('tenant', 'create', 'late', '--timeout', '1s');
   await sleep(LEASES_EXPIRE_MS);
   await using during = new ClientLoad(await clients(), LOAD);
-  const [{ code }] = await Promise.all([change, sleep(forMs - LEASES_EXPIRE_MS)]);
+  const [{ exit }] = await Promise.all([change, sleep(forMs - LEASES_EXPIRE_MS)]);
   await end();
   await cluster.untilHealthy();
   await sleep(LEASES_EXPIRE_MS);
@@ -106,7 +107,7 @@ export async function survive(outage: Outage, options: OutageOptions): Promise<S
     faults: loads.flatMap((load) => load.faults([])),
     failovers: receipts.length,
     longestMs: Math.round(took.reduce((most, { ms }) => Math.max(most, ms), 0)),
-    wasChangeRefused: code !== 0,
+    wasChangeRefused: exit !== 0,
   };
 }
 
@@ -117,8 +118,8 @@ async function begin(
   store: MetadataStoreServers | undefined,
 ): Promise<() => Promise<unknown>> {
   if (store === undefined || outage === 'etcd peers down') {
-    await Promise.all(cluster.metas.map(async (peer) => cluster.kill(peer)));
-    return async () => Promise.all(cluster.metas.map(async (peer) => cluster.start(peer)));
+    await cluster.kill(...cluster.metas);
+    return async () => cluster.start(...cluster.metas);
   }
   if (outage === 'etcd down') {
     await Promise.all(ETCD_MEMBERS.map(async (member) => store.killMember(member)));
@@ -166,18 +167,10 @@ async function free({ ports }: MetadataStoreServers): Promise<void> {
 
 /** A new tenant takes a moment to reach every process. */
 async function untilServed(port: number, access: Access): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
+  await until(`port ${port} serves the tenant`, async () => {
     const client = new Redis({ host: HOST, port, ...redisOptionsOf(access) }).on('error', () => {});
-    try {
-      await client.dbsize();
-      return;
-    } catch (error) {
-      if (attempt === 100) throw error;
-      await sleep(100);
-    } finally {
-      client.disconnect();
-    }
-  }
+    await client.dbsize().finally(() => client.disconnect());
+  });
 }
 
 async function clientsOf(

@@ -6,7 +6,8 @@ import { makeProxy } from '../../src/proxy/index.ts';
 import type { Network } from '../../src/base/runtime/index.ts';
 import { createRuntime } from '../../src/base/runtime/node/index.ts';
 import type { RunningNode } from './cache-node.ts';
-import { startClusterNodes, until, type ClusterNodes } from './cluster-nodes.ts';
+import { startClusterNodes, untilServing, type ClusterNodes } from './cluster-nodes.ts';
+import { until } from './until.ts';
 
 export interface ProxiedCluster extends RunningNode {
   readonly cluster: ClusterNodes;
@@ -69,7 +70,7 @@ export async function startProxiedCluster(
   await new Promise<void>((resolve, reject) => {
     node.start((error) => (error === undefined ? resolve() : reject(error)));
   });
-  await until(() => (cluster.leader.registered.size === nodes + 1 ? true : undefined));
+  await until('the proxy is registered', () => cluster.leader.registered.size === nodes + 1);
   await beforeMap(node.address.port);
   cluster.leader.push('tenants', {
     ...tenantsPush(2, [tenantOf('default', 0)], [namespaceOf('default', 'default', 0)]),
@@ -77,15 +78,11 @@ export async function startProxiedCluster(
     namespaceNext: 2,
   });
   cluster.leader.pushMap(roundRobin(cluster, 2));
-  await until(() => {
-    const isServed = cluster.nodes.every(({ cluster: own }) => {
-      own?.beginBatch();
-      return own?.isOpen === true && own.routing.map.epoch === 2;
-    });
-    return isServed && node.front?.isReady === true && node.cluster?.isOpenNow() === true
-      ? true
-      : undefined;
-  });
+  await untilServing(cluster.nodes, 2);
+  await until(
+    'the proxy is ready',
+    () => node.front?.isReady === true && node.cluster?.isOpenNow() === true,
+  );
   return {
     port: node.address.port,
     node,

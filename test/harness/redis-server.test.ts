@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, it } from 'vitest';
 import { redisServerIsMissing } from './redis-server.ts';
+import { until } from './until.ts';
 
 const SUPPORT = join(import.meta.dirname, 'redis-server.ts');
 const STARTS_ONE = `
@@ -36,6 +37,6 @@ it.skipIf(redisServerIsMissing())(
     expect(runs(pid)).toBe(true);
     tests.kill('SIGKILL');
     await once(tests, 'exit');
-    while (runs(pid)) await new Promise((resolve) => setTimeout(resolve, 10));
+    await until('the server is gone', () => !runs(pid));
   },
 );

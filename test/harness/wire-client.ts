@@ -9,6 +9,7 @@ export type Argument = string | Uint8Array;
 export type Request = readonly Argument[];
 
 const PUSH = 0x3e;
+const REPLY_TIMEOUT_MS = 120_000;
 
 export class WireClient implements AsyncDisposable {
   /** Push messages, in order of arrival. */
@@ -60,9 +61,20 @@ export class WireClient implements AsyncDisposable {
     const arrived = new Promise<void>((resolve) => (this.#wake = resolve));
     if (!this.isClosed) {
       this.#socket.write(bytes);
-      if (replyCount > this.#replies.length) await arrived;
+      if (replyCount > this.#replies.length) await this.#awaitReplies(arrived, bytes);
     }
     return this.#replies.splice(0, replyCount);
+  }
+
+  /** At the deadline it closes the connection, so that the caller fails on the missing replies. */
+  async #awaitReplies(arrived: Promise<void>, sent: Uint8Array): Promise<void> {
+    const timer = setTimeout(() => {
+      const request = JSON.stringify(Buffer.from(sent.subarray(0, 200)).toString());
+      console.error(`only ${this.#replies.length} of ${this.#wanted} replies came to ${request}`);
+      this.#socket.destroy();
+    }, REPLY_TIMEOUT_MS).unref();
+    await arrived;
+    clearTimeout(timer);
   }
 
   /** Reads nothing from now on. */

@@ -4,11 +4,10 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { z } from 'zod';
-import type { NodeView } from '../../src/meta/admin/index.ts';
 import { ClientLoad, nowUs, type LoadClient, type LossWindow } from '../harness/client-load.ts';
 import { ClusterProcesses, type Part } from '../harness/cluster-processes.ts';
 import { ioredisClient, nodeRedisClient } from '../harness/stock-clients.ts';
+import { until } from '../harness/until.ts';
 
 const COMMAND_MS = 4000;
 /** Each operation costs clients, proxy and nodes processor time: a thousand a second find what there is. */
@@ -28,8 +27,7 @@ beforeAll(async () => {
     nodeFlags: ['--memory', '64mb'],
     isProxied: true,
   });
-  const tenant = await cluster.data('tenant', 'create', 'safe', '--ack', 'quorum');
-  const { secret } = z.object({ secret: z.string() }).parse(tenant);
+  const { secret } = await cluster.ask('tenant.create', { name: 'safe', ack: 'quorum' });
   quorum = { tenant: 'safe', secret };
 });
 
@@ -58,7 +56,7 @@ async function underLoad(during: () => Promise<LossWindow[]>): Promise<ClientLoa
     await sleep(500);
     const windows = await during();
     await sleep(500);
-    await until(() => Promise.resolve(load.counts.writes > 100));
+    await until('clients have written', () => load.counts.writes > 100);
     await load.stop();
     expect(load.faults(windows)).toEqual([]);
   } finally {
@@ -73,32 +71,21 @@ function failover(): LossWindow {
   return { fromUs: at - LAG_US, toUs: at + LEASE_US };
 }
 
-async function nodeViews(): Promise<readonly NodeView[]> {
-  return (await cluster.ask('node.list', {})).nodes;
-}
-
-async function until(look: () => Promise<boolean>): Promise<void> {
-  while (!(await look())) await sleep(50);
-}
-
-async function untilLost({ name }: Part): Promise<void> {
-  await until(async () =>
-    (await nodeViews()).some((node) => node.name === name && node.primaries === 0),
-  );
+async function untilLost(node: Part): Promise<void> {
+  await cluster.untilNode(node, ({ primaries }) => primaries === 0);
 }
 
 /** No move is under way: a plan made now is one that can be applied. */
 async function untilStill(): Promise<void> {
-  await until(async () => {
-    const { moves } = await cluster.ask('move.list', {});
-    return moves.every(({ phase }) => phase === 'done' || phase === 'aborted');
+  await until('all moves have ended', async () => cluster.ask('move.list', {}), {
+    isDone: ({ moves }) => moves.every(({ phase }) => phase === 'done' || phase === 'aborted'),
   });
 }
 
 async function rebalance(...flags: readonly string[]): Promise<void> {
   await untilStill();
-  const { code, output } = await cluster.cachectl('rebalance', '--yes', ...flags);
-  expect(code, output).toBe(0);
+  const { exit, output } = await cluster.cachectl('rebalance', '--yes', ...flags);
+  expect(exit, output).toBe(0);
 }
 
 /** Every node serves its part again. */
@@ -127,7 +114,7 @@ describe('under the load of stock clients: nothing is lost', () => {
     await restore();
   });
 
-  test('when a primary is frozen for longer than its lease, and then goes on', async () => {
+  test('when a primary is frozen for longer than its lease, and then goes on @all', async () => {
     const [, victim] = cluster.nodes;
     await underLoad(async () => {
       const window = failover();
@@ -151,7 +138,7 @@ describe('under the load of stock clients: nothing is lost', () => {
     await restore();
   });
 
-  test('when a primary is cut off from everybody', async () => {
+  test('when a primary is cut off from everybody @all', async () => {
     const [, , , victim] = cluster.nodes;
     await underLoad(async () => {
       const window = failover();
@@ -163,7 +150,7 @@ describe('under the load of stock clients: nothing is lost', () => {
     await restore();
   });
 
-  test('when a primary and the leader are killed together', async () => {
+  test('when a primary and the leader are killed together @all', async () => {
     const [victim] = cluster.nodes;
     await underLoad(async () => {
       const window = failover();
@@ -176,7 +163,7 @@ describe('under the load of stock clients: nothing is lost', () => {
   });
 });
 
-describe('under the load of stock clients: nothing is noticed', () => {
+describe('under the load of stock clients: nothing is noticed @all', () => {
   const emptied: Part[] = [];
 
   // A node that got no processor for as long as a lease lasts has none, and its clients hear of it.
@@ -188,11 +175,9 @@ describe('under the load of stock clients: nothing is noticed', () => {
       const drained = cluster.nodes[emptied.length];
       emptied.push(drained);
       await cluster.cachectl('node', 'drain', drained.name);
-      await until(async () =>
-        (await nodeViews()).some(
-          ({ name, primaries, replicas, learners }) =>
-            name === drained.name && primaries + replicas + learners === 0,
-        ),
+      await cluster.untilNode(
+        drained,
+        (node) => node.primaries + node.replicas + node.learners === 0,
       );
       await cluster.untilHealthy();
       return [];
@@ -212,7 +197,7 @@ describe('under the load of stock clients: nothing is noticed', () => {
     // On a machine that has no time for an election, leases may run out before there is a leader.
     const words = Object.keys(load.errorWords);
     expect(words.filter((text) => !text.includes('CLUSTERDOWN'))).toEqual([]);
-    const views = await nodeViews();
+    const { nodes: views } = await cluster.ask('node.list', {});
     expect(views.every(({ isAlive, primaries }) => isAlive && primaries > 0)).toBe(true);
   });
 });

@@ -1,6 +1,4 @@
 /** What a cluster of real processes refuses, in which words, and that nothing is lost by it. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from 'ioredis';
@@ -14,8 +12,9 @@ import {
   writeFrame,
 } from '../../src/node/replication/frames.ts';
 import { OutputBuffer } from '../../src/base/runtime/index.ts';
-import { cachectlBin } from '../harness/cachectl.ts';
+import { startCachectl } from '../harness/cachectl.ts';
 import { ClusterProcesses, type Part } from '../harness/cluster-processes.ts';
+import { until } from '../harness/until.ts';
 import { WireClient } from '../harness/wire-client.ts';
 
 const REPLICATION = 10_000;
@@ -53,18 +52,9 @@ async function expectAllKept(): Promise<void> {
 }
 
 async function rebalance(): Promise<void> {
-  const { code, output } = await cluster.cachectl('rebalance', '--yes', '--wait');
-  expect(code, output).toBe(0);
+  const { exit, output } = await cluster.cachectl('rebalance', '--yes', '--wait');
+  expect(exit, output).toBe(0);
   await cluster.untilHealthy();
-}
-
-async function until(look: () => Promise<boolean>): Promise<void> {
-  while (!(await look())) await sleep(20);
-}
-
-async function primaries({ name }: Part): Promise<number> {
-  const { nodes } = await cluster.ask('node.list', {});
-  return nodes.find((view) => view.name === name)?.primaries ?? 0;
 }
 
 describe('a node', () => {
@@ -72,23 +62,12 @@ describe('a node', () => {
     const [taken] = cluster.nodes;
     const args = taken.args.map((arg) => (arg === `127.0.0.1:${taken.port}` ? '127.0.0.1:0' : arg));
     const level = args.map((arg) => (arg === 'error' ? 'warn' : arg));
-    const child = spawn(process.execPath, [cachectlBin, ...level], {
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    try {
-      let said = '';
-      let words = '';
-      child.stdout.on('data', (chunk) => (said += String(chunk)));
-      child.stderr.on('data', (chunk) => (words += String(chunk)));
-      await until(() => Promise.resolve(/not registered/.test(words) && / serves /.test(said)));
-      expect(words).toContain(`a process named '${taken.name}' is already in the cluster`);
-      const port = Number(/serves 127\.0\.0\.1:(\d+)/.exec(said)?.[1]);
-      await using visitor = await WireClient.to(port);
-      expect(String(await visitor.ask('GET', KEYS[0]))).toMatch(/^-CLUSTERDOWN /);
-    } finally {
-      child.kill('SIGKILL');
-      await once(child, 'close');
-    }
+    await using twin = startCachectl(level);
+    const [, port] = await twin.line(/serves 127\.0\.0\.1:(\d+)/);
+    await until('it is refused', () => twin.log.includes('not registered'));
+    expect(twin.log).toContain(`a process named '${taken.name}' is already in the cluster`);
+    await using visitor = await WireClient.to(Number(port));
+    expect(String(await visitor.ask('GET', KEYS[0]))).toMatch(/^-CLUSTERDOWN /);
     await expectAllKept();
   });
 
@@ -96,7 +75,7 @@ describe('a node', () => {
     const [victim] = cluster.nodes;
     await cluster.kill(victim);
     await cluster.start(victim);
-    await until(async () => (await primaries(victim)) === 0);
+    await cluster.untilNode(victim, ({ primaries }) => primaries === 0);
     await cluster.untilHealthy();
     await expectAllKept();
     await rebalance();
@@ -105,7 +84,7 @@ describe('a node', () => {
 
   test.each([
     ['hears what has become of its shards when it wakes', false],
-    ['hears from nobody but clients when it wakes', true],
+    ['hears from nobody but clients when it wakes @all', true],
   ])('that was frozen for longer than its lease, and %s, serves nothing old', async (_, isCut) => {
     const [, victim] = cluster.nodes;
     await rebalance();
@@ -116,7 +95,7 @@ describe('a node', () => {
     await patient.ask('READONLY');
     if (isCut) cluster.cutOff(victim, { mayClientsPass: true });
     cluster.freeze(victim);
-    await until(async () => (await primaries(victim)) === 0);
+    await cluster.untilNode(victim, ({ primaries }) => primaries === 0);
     // The other client waits for the frozen node, as it has no limit of time.
     const newcomer = new Cluster([{ host: cluster.host, port: cluster.nodes[0].port }]);
     await newcomer.set(key, 'new');
@@ -191,7 +170,7 @@ async function sayToSource(
   for (const frame of frames) writeFrame(out, frame);
   await sleep(silentMs);
   socket.write(Buffer.from(out.view()));
-  while (!enough(answers) && !socket.closed) await sleep(5);
+  await until('the source has answered', () => enough(answers) || socket.closed);
   socket.destroy();
   return answers;
 }
@@ -251,31 +230,28 @@ describe('an administrator', () => {
       .object({ plan: z.number() })
       .parse(await cluster.data('rebalance', '--dry-run'));
     const done = await cluster.cachectl('failover', '0', '--wait');
-    expect(done.code, done.output).toBe(0);
-    const { code, output } = await cluster.cachectl('rebalance', '--plan', `${plan}`, '--yes');
-    expect(code).toBe(6);
+    expect(done.exit, done.output).toBe(0);
+    const { exit, output } = await cluster.cachectl('rebalance', '--plan', `${plan}`, '--yes');
+    expect(exit).toBe(6);
     expect(output).toContain(`the plan is out of date: it is for epoch ${plan}`);
     await expectAllKept();
   });
 
   test('cannot remove a node that holds shards', async () => {
     const [node] = cluster.nodes;
-    const { code, output } = await cluster.cachectl('node', 'remove', node.name, '--yes');
-    expect(code).toBe(6);
+    const { exit, output } = await cluster.cachectl('node', 'remove', node.name, '--yes');
+    expect(exit).toBe(6);
     expect(output).toMatch(/node 'n1' still holds \d+ shards/);
     expect(output).toContain('cachectl node drain n1');
     await expectAllKept();
   });
 
-  test('is told where a drain has no room elsewhere, and everything stays', async () => {
+  test('is told where a drain has no room elsewhere, and everything stays @all', async () => {
     const [first, second] = cluster.nodes;
-    expect((await cluster.cachectl('node', 'drain', first.name)).code).toBe(0);
-    await until(async () => {
-      const { node } = await cluster.ask('node.show', { node: first.name });
-      return node.primaries + node.replicas === 0;
-    });
-    const { code, output } = await cluster.cachectl('node', 'drain', second.name);
-    expect(code).toBe(0);
+    expect((await cluster.cachectl('node', 'drain', first.name)).exit).toBe(0);
+    await cluster.untilNode(first, ({ primaries, replicas }) => primaries + replicas === 0);
+    const { exit, output } = await cluster.cachectl('node', 'drain', second.name);
+    expect(exit).toBe(0);
     expect(output).toMatch(/no other node can take any of its \d+ shards; they stay/);
     await sleep(500);
     await expectAllKept();

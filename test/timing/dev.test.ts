@@ -7,6 +7,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { cachectlBin, exchange } from '../harness/cachectl.ts';
 import { freeBasePort } from '../harness/redis-server.ts';
+import { until } from '../harness/until.ts';
 
 const hasTerminal = spawnSync('script', ['--version']).error === undefined;
 const SHOW_CURSOR = '\u001B[?25h';
@@ -37,7 +38,7 @@ async function startSession(): Promise<Session> {
   let output = '';
   script.stdout.on('data', (chunk) => (output += String(chunk)));
   const ended = once(script, 'close');
-  const until = async (words: string | RegExp) => {
+  const untilShown = async (words: string | RegExp) => {
     await expect.poll(() => stripVTControlCharacters(output), { interval: 20 }).toMatch(words);
   };
   const children = (pid: number) =>
@@ -46,7 +47,7 @@ async function startSession(): Promise<Session> {
     script,
     port,
     output: () => output,
-    until,
+    until: untilShown,
     press: (keys) => script.stdin.write(keys),
     pid: () => children(script.pid ?? 0)[0],
     [Symbol.asyncDispose]: async () => {
@@ -57,16 +58,14 @@ async function startSession(): Promise<Session> {
 }
 
 async function untilRefused(port: number): Promise<void> {
-  for (;;) {
-    const answer = await exchange(port, 'PING\r\n', 7).catch(() => undefined);
-    if (answer === undefined) return;
-  }
+  const ping = async () => exchange(port, 'PING\r\n', 7).catch(() => undefined);
+  await until(`port ${port} is closed`, ping, { isDone: (answer) => answer === undefined });
 }
 
 const leftovers = (pid: number) =>
   readdirSync(tmpdir()).filter((name) => name.startsWith(`cachectl-dev-${pid}-`));
 
-describe.skipIf(!hasTerminal)('cachectl dev on a terminal', () => {
+describe.skipIf(!hasTerminal)('cachectl dev on a terminal @all', () => {
   test('shows a killed primary, who took over and how fast, and its return', async () => {
     await using session = await startSession();
     await session.until(/64: 64 healthy[^]*q quit/);

@@ -4,11 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EXIT } from '../../src/model/index.ts';
+import { cachectl } from '../harness/cachectl.ts';
 import { ClusterProcesses } from '../harness/cluster-processes.ts';
-import { run } from '../harness/control-plane.ts';
 import { freePort } from '../harness/redis-server.ts';
 
-const SOON = { timeout: 60_000, interval: 100 };
 const caches = mkdtempSync(join(tmpdir(), 'cachectl-cache-'));
 let cluster: ClusterProcesses;
 let proxyHttp: number;
@@ -19,7 +18,7 @@ beforeAll(async () => {
   cluster = await ClusterProcesses.start({ nodes: 4, replicas: 0, metaPeers: 2, ...flags });
   proxyHttp = await freePort();
   await cluster.startProxy('--http', `127.0.0.1:${proxyHttp}`);
-}, 120_000);
+});
 
 afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
@@ -33,7 +32,7 @@ async function get(path: string): Promise<string> {
 
 /** @param user each has a cache of its own */
 async function command(user: string, ...args: readonly string[]) {
-  return run([...args, '--meta', cluster.meta], { XDG_CACHE_HOME: join(caches, user) });
+  return cachectl([...args, '--meta', cluster.meta], { XDG_CACHE_HOME: join(caches, user) });
 }
 
 async function cacheState(user: string, ...args: readonly string[]): Promise<unknown> {
@@ -46,60 +45,60 @@ async function cacheState(user: string, ...args: readonly string[]): Promise<unk
 const SERVING = { health: 'degraded', state: 'serving', shardsServed: 8, shardsTotal: 8 };
 
 test('with a leader, all is well', async () => {
-  await expect.poll(async () => (await command('regular', 'status')).exit, SOON).toBe(EXIT.ok);
-  await expect.poll(async () => get('/readyz'), SOON).toBe('200 ok\n');
+  await expect.poll(async () => (await command('regular', 'status')).exit).toBe(EXIT.ok);
+  await expect.poll(async () => get('/readyz')).toBe('200 ok\n');
 });
 
 test('without a quorum the cache is serving, and the remaining peer knows the nodes', async () => {
   await cluster.kill(cluster.metas[0]);
   await expect
-    .poll(async () => get('/readyz'), SOON)
+    .poll(async () => get('/readyz'))
     .toBe('200 ok: serving, but the control plane is down\n');
-  await expect.poll(async () => cacheState('newcomer', 'status'), SOON).toMatchObject(SERVING);
-  await expect.poll(async () => get('/metrics'), SOON).toMatch(/^cachectl_leader_reachable 0$/m);
-}, 120_000);
+  await expect.poll(async () => cacheState('newcomer', 'status')).toMatchObject(SERVING);
+  await expect.poll(async () => get('/metrics')).toMatch(/^cachectl_leader_reachable 0$/m);
+});
 
 test('without any peer, the nodes are remembered or given', async () => {
   await cluster.kill(cluster.metas[1]);
-  await expect.poll(async () => cacheState('regular', 'doctor'), SOON).toMatchObject(SERVING);
+  await expect.poll(async () => cacheState('regular', 'doctor')).toMatchObject(SERVING);
   const { out, words } = await command('newcomer', 'status', '--json', '--timeout', '500ms');
   expect(JSON.parse(out)).toMatchObject({ data: null, error: { details: { health: 'unknown' } } });
   expect(words).toContain('--nodes');
   const nodes = cluster.nodes.map(({ port }) => `127.0.0.1:${port}`).join(',');
   await expect
-    .poll(async () => cacheState('newcomer', 'status', '--nodes', nodes), SOON)
+    .poll(async () => cacheState('newcomer', 'status', '--nodes', nodes))
     .toMatchObject(SERVING);
-}, 120_000);
+});
 
-test('when a node dies as well, its shards are missed', async () => {
+test('when a node dies as well, its shards are missed @all', async () => {
   await cluster.kill(cluster.node('n1'));
-  await expect.poll(async () => get('/readyz'), SOON).toMatch(/^200 degraded: 2 of 8/);
+  await expect.poll(async () => get('/readyz')).toMatch(/^200 degraded: 2 of 8/);
   await expect
-    .poll(async () => cacheState('regular', 'status'), SOON)
+    .poll(async () => cacheState('regular', 'status'))
     .toMatchObject({ health: 'down', state: 'partial', shardsServed: 6 });
-}, 120_000);
+});
 
-test('when the other nodes lose their leases, nothing is served', async () => {
+test('when the other nodes lose their leases, nothing is served @all', async () => {
   await cluster.kill(cluster.node('n2'));
-  await expect.poll(async () => get('/readyz'), SOON).toMatch(/^503 8 of 8 shards/);
-  await expect.poll(async () => get('/metrics'), SOON).toMatch(/^cachectl_shards_unserved 8$/m);
+  await expect.poll(async () => get('/readyz')).toMatch(/^503 8 of 8 shards/);
+  await expect.poll(async () => get('/metrics')).toMatch(/^cachectl_shards_unserved 8$/m);
   const { words } = await command('regular', 'status', '--timeout', '2s');
   expect(words).toContain('The cache is not serving.');
   expect(words).toContain('n3, n4: the node has no lease');
-}, 120_000);
+});
 
-test('a leader that cannot fence the dead nodes says what to do, and that works', async () => {
+test('a leader that cannot fence the dead nodes says what to do, and that works @all', async () => {
   await cluster.kill(cluster.node('n3'));
-  await Promise.all(cluster.metas.map(async (part) => cluster.start(part)));
+  await cluster.start(...cluster.metas);
   const remedy = 'cachectl node remove n1 --force';
   for (const name of ['status', 'doctor']) {
     await expect
-      .poll(async () => (await command('regular', name)).out, SOON)
+      .poll(async () => (await command('regular', name)).out)
       .toMatch(new RegExp(`shards of n1, n2, n3 cannot fail over.*${remedy}`));
   }
   const { words } = await command('regular', 'rebalance', '--dry-run');
   expect(words).toContain('the plan ignores nodes that are down: n1, n2, n3');
   for (const node of ['n1', 'n2', 'n3']) await cluster.ask('node.remove', { node, force: true });
   await cluster.untilHealthy();
-  await expect.poll(async () => get('/readyz'), SOON).toBe('200 ok\n');
-}, 180_000);
+  await expect.poll(async () => get('/readyz')).toBe('200 ok\n');
+});

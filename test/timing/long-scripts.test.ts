@@ -14,7 +14,7 @@ const WRITE_AND_WAIT = `
   while os.clock() - start < ARGV[1] / 1000 do end
   return count`;
 
-test('a node inside a long script keeps its shards, and a proxy waits for it', async () => {
+test('a node inside a long script keeps its shards, and a proxy waits for it @all', async () => {
   const tls = await testFiles();
   await using cluster = await ClusterProcesses.start({ nodes: 2, replicas: 1, metaPeers: 1, tls });
   const { port } = await cluster.startProxy();

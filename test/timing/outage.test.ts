@@ -18,7 +18,7 @@ test('no call fails while all meta peers are down, with TLS, an ACL user and no 
   expect(calls).toBeGreaterThan(0);
 });
 
-test.skipIf(storeIsMissing('etcd'))('no call fails while etcd is down', async () => {
+test.skipIf(storeIsMissing('etcd'))('no call fails while etcd is down @all', async () => {
   const {
     calls,
     longestMs: _longest,
@@ -28,7 +28,7 @@ test.skipIf(storeIsMissing('etcd'))('no call fails while etcd is down', async ()
   expect(calls).toBeGreaterThan(0);
 });
 
-test('three of four nodes die: one is restarted, and its shards keep their data', async () => {
+test('three of four nodes die: one is restarted, and its shards keep their data @all', async () => {
   await using cluster = await ClusterProcesses.start({ nodes: 4, replicas: 3, metaPeers: 1 });
   const [survivor, ...others] = cluster.nodes;
   const proxy = await cluster.startProxy();
@@ -36,13 +36,13 @@ test('three of four nodes die: one is restarted, and its shards keep their data'
   await using client = await WireClient.to(proxy.port);
   await client.exchange(keys.map((key) => ['SET', key, 'kept']));
   expect(String(await client.ask('WAIT', '3', '0'))).toBe(':3\r\n');
-  await Promise.all(others.map(async (node) => cluster.kill(node)));
+  await cluster.kill(...others);
   const shardsDown = async () => (await cluster.ask('cluster.status', {})).shards.down;
-  await expect.poll(shardsDown, { timeout: 60_000 }).toBeGreaterThan(0);
+  await expect.poll(shardsDown).toBeGreaterThan(0);
 
   // One witness cannot rule out that the other three serve in a partition.
   await cluster.start(others[0]);
-  await expect.poll(shardsDown, { timeout: 60_000 }).toBe(0);
+  await expect.poll(shardsDown).toBe(0);
   await using direct = await WireClient.to(survivor.port);
   await expect.poll(async () => String(await direct.ask('DBSIZE'))).not.toBe(':0\r\n');
   const values = await client.exchange(keys.map((key) => ['GET', key]));

@@ -7,7 +7,7 @@ let cluster: ClusterProcesses;
 let proxy: Part;
 
 beforeAll(async () => {
-  cluster = await ClusterProcesses.start({ nodes: 3, replicas: 1 });
+  cluster = await ClusterProcesses.start({ nodes: 3, replicas: 1, metaPeers: 1 });
   proxy = await cluster.startProxy();
 });
 
@@ -67,7 +67,7 @@ test('a killed primary costs the writes that it had not answered, and nothing el
   expect([...errors]).toEqual([]);
 });
 
-test('who waits for the next entry of a stream gets it from whoever serves the stream by then', async () => {
+test('who waits for the next entry of a stream gets it from whoever serves the stream by then @all', async () => {
   const [first, second] = cluster.nodes;
   await cluster.start(first);
   await cluster.untilHealthy();

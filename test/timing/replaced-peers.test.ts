@@ -9,9 +9,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EXIT } from '../../src/model/index.ts';
+import { cachectl } from '../harness/cachectl.ts';
 import { ClientLoad } from '../harness/client-load.ts';
 import { ClusterProcesses } from '../harness/cluster-processes.ts';
-import { run } from '../harness/control-plane.ts';
 import { ioredisClient } from '../harness/stock-clients.ts';
 
 /** Longer than a lease: whoever finds no leader is down by then. */
@@ -28,11 +28,11 @@ beforeAll(async () => {
 
 afterAll(async () => cluster?.[Symbol.asyncDispose]());
 
-test('a cluster goes on when none of its first meta peers is left', async () => {
+test('a cluster goes on when none of its first meta peers is left @all', async () => {
   const home = mkdtempSync(join(tmpdir(), 'cachectl-home-'));
   const { host, meta, nodes } = cluster;
   const environment = { XDG_CONFIG_HOME: home };
-  await run(['context', 'add', 'here', '--meta', meta], environment);
+  await cachectl(['context', 'add', 'here', '--meta', meta], environment);
   const ports = nodes.map(({ port }) => port);
   const client = ioredisClient('io', { host, ports, commandMs: 10_000 });
   const load = new ClientLoad([client], { workers: 4, keysAWorker: 8, gapMs: 4 });
@@ -40,7 +40,7 @@ test('a cluster goes on when none of its first meta peers is left', async () => 
     for (const old of cluster.metas.slice()) {
       await cluster.replaceMeta(old);
       // A busy machine may have a node late for its lease, which is said: but there is an answer.
-      expect([EXIT.ok, EXIT.unhealthy]).toContain((await run(['status'], environment)).exit);
+      expect([EXIT.ok, EXIT.unhealthy]).toContain((await cachectl(['status'], environment)).exit);
     }
     const leader = await cluster.leader();
     await cluster.kill(leader);
@@ -53,7 +53,7 @@ test('a cluster goes on when none of its first meta peers is left', async () => 
     expect(words.filter((text) => !text.includes('CLUSTERDOWN'))).toEqual([]);
     expect(load.faults([])).toEqual([]);
     await cluster.untilHealthy();
-    expect((await run(['status'], environment)).exit).toBe(0);
+    expect((await cachectl(['status'], environment)).exit).toBe(0);
     await expect(client.set('still', 'there')).resolves.toBe('OK');
   } finally {
     await load[Symbol.asyncDispose]();
@@ -61,16 +61,16 @@ test('a cluster goes on when none of its first meta peers is left', async () => 
   }
 });
 
-test('a node that the others do not find where it says that it is gets no shards', async () => {
+test('a node that the others do not find where it says that it is gets no shards @all', async () => {
   const { name } = await cluster.addNode(NOWHERE);
   const words = `other nodes cannot reach ${name} at ${NOWHERE}:`;
-  const isNamed = async (): Promise<boolean> =>
-    JSON.stringify(await cluster.ask('cluster.status', {})).includes(words);
-  while (!(await isNamed())) await sleep(100);
-  expect((await cluster.cachectl('rebalance', '--wait', '--yes')).code).toBe(0);
+  await expect
+    .poll(async () => JSON.stringify(await cluster.ask('cluster.status', {})))
+    .toContain(words);
+  expect((await cluster.cachectl('rebalance', '--wait', '--yes')).exit).toBe(0);
   const shown = await cluster.ask('node.show', { node: name });
   expect(shown).toMatchObject({ node: { primaries: 0, replicas: 0, learners: 0 } });
   const drained = await cluster.cachectl('node', 'drain', 'n1', '--wait');
-  expect(drained.code).not.toBe(0);
+  expect(drained.exit).not.toBe(0);
   expect(drained.output).toContain(words);
 });

@@ -172,7 +172,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
   });
 });
 
-test('a script that does not end is ended, whatever it does about it', async () => {
+test('a script that does not end is ended, whatever it does about it @all', async () => {
   const endless = [
     'while true do end',
     'while true do pcall(function() while true do end end) end',

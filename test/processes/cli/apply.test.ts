@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '../../harness/until.ts';
-import { startCachectl } from '../../harness/cachectl.ts';
+import { cachectl } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
@@ -31,16 +31,15 @@ afterAll(async () => {
 });
 
 async function run(args: string[], exit = 0, variables: Record<string, string> = {}) {
-  await using command = startCachectl(args, {
+  const ended = await cachectl(args, {
     CACHECTL_META: cluster.meta,
     CACHECTL_ADMIN_TOKEN: ADMIN_TOKEN,
     CACHECTL_TIMEOUT: '60s',
     REPORTS_SECRET,
     ...variables,
   });
-  const ended = await command.ended();
-  expect(ended.exit, ended.out + ended.words).toBe(exit);
-  expect(ended.out + ended.words).not.toMatch(/the-secret-of|scrypt/);
+  expect(ended.exit, ended.output).toBe(exit);
+  expect(ended.output).not.toMatch(/the-secret-of|scrypt/);
   return ended;
 }
 

@@ -1,10 +1,7 @@
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { createInterface } from 'node:readline';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { cachectlBin, startCachectl, type Started } from '../../harness/cachectl.ts';
+import { cachectl, startCachectl, type Started } from '../../harness/cachectl.ts';
 import { freePort, redisServerIsMissing, startRedisServer } from '../../harness/redis-server.ts';
+import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 /** A short one: fill 500 keys, no warm-up, 2,000 requests. */
@@ -19,17 +16,12 @@ beforeAll(async () => {
 });
 afterAll(() => node[Symbol.asyncDispose]());
 
-function bench(args: readonly string[]) {
-  const run = spawnSync(process.execPath, [cachectlBin, 'bench', ...args], {
-    encoding: 'utf8',
-    env: { PATH: process.env['PATH'], HOME: process.env['HOME'], CACHECTL_ADDRESS: address },
-  });
-  return { exit: run.status, out: run.stdout, words: run.stderr };
-}
+const bench = async (args: readonly string[]) =>
+  cachectl(['bench', ...args], { CACHECTL_ADDRESS: address });
 
 describe('cachectl bench', () => {
-  test('measures one node: all keys are there, nothing fails, its process is looked at', () => {
-    const { exit, out } = bench([...SHORT, '--reads', '0.8', '--zipf', '0.99', '--json']);
+  test('measures one node: all keys are there, nothing fails, its process is looked at', async () => {
+    const { exit, out } = await bench([...SHORT, '--reads', '0.8', '--zipf', '0.99', '--json']);
     expect(JSON.parse(out)).toMatchObject({
       kind: 'Bench',
       data: {
@@ -55,8 +47,14 @@ describe('cachectl bench', () => {
     expect(exit).toBe(0);
   });
 
-  test('shows a table, and says on stderr what it does', () => {
-    const { exit, out, words } = bench([...SHORT, '--pipeline', '16', '--value-size', '1-2kb']);
+  test('shows a table, and says on stderr what it does', async () => {
+    const { exit, out, words } = await bench([
+      ...SHORT,
+      '--pipeline',
+      '16',
+      '--value-size',
+      '1-2kb',
+    ]);
     expect(out).toMatch(/^operations\/s +[\d,]+$/m);
     expect(out).toMatch(/^read p99 +[\d.]+ (µs|ms)$/m);
     expect(out).toMatch(/^hit ratio +100\.00 %$/m);
@@ -65,8 +63,8 @@ describe('cachectl bench', () => {
     expect(exit).toBe(0);
   });
 
-  test('counts the errors of a server and warns of them', () => {
-    const { exit, out, words } = bench([
+  test('counts the errors of a server and warns of them', async () => {
+    const { exit, out, words } = await bench([
       ...SHORT,
       ...['--reads', '0.5', '--value-size', '1kb-200kb', '--no-prefill', '--json'],
     ]);
@@ -82,8 +80,8 @@ describe('cachectl bench', () => {
     expect(exit).toBe(0);
   });
 
-  test('keeps to a rate', () => {
-    const { out } = bench([
+  test('keeps to a rate', async () => {
+    const { out } = await bench([
       ...['--keys', '500', '--warm-up', '0', '--duration', '500ms'],
       ...['--rate', '400', '--connections', '3', '--json'],
     ]);
@@ -98,9 +96,11 @@ describe('cachectl bench', () => {
     await using redis = await startRedisServer(...partial);
     await using client = await WireClient.to(redis.port);
     await client.ask('CLUSTER', 'ADDSLOTSRANGE', '9000', '9999');
-    while (!(await client.ask('CLUSTER', 'INFO')).includes('cluster_state:ok')) await sleep(20);
+    await until('the cluster is up', async () =>
+      (await client.ask('CLUSTER', 'INFO')).includes('cluster_state:ok'),
+    );
     const other = `127.0.0.1:${redis.port}`;
-    const { out } = bench([...SHORT, '--against', other, '--rounds', '1', '--json']);
+    const { out } = await bench([...SHORT, '--against', other, '--rounds', '1', '--json']);
     const [, { answered, errors, hitRatio }] = JSON.parse(out).data.servers;
     expect({ answered, errors, hitRatio }).toEqual({ answered: 2000, errors: [], hitRatio: 1 });
   });
@@ -108,7 +108,14 @@ describe('cachectl bench', () => {
   test.skipIf(redisServerIsMissing())('compares with another server, in turns', async () => {
     await using redis = await startRedisServer();
     const other = `127.0.0.1:${redis.port}`;
-    const { exit, out, words } = bench([...SHORT, '--against', other, '--rounds', '2', '--json']);
+    const { exit, out, words } = await bench([
+      ...SHORT,
+      '--against',
+      other,
+      '--rounds',
+      '2',
+      '--json',
+    ]);
     const { servers, ratios } = JSON.parse(out).data;
     expect(servers).toMatchObject([{ address }, { address: other }]);
     expect(servers[0].readLatencyUs.count).toBe(servers[1].readLatencyUs.count);
@@ -134,27 +141,24 @@ describe('cachectl bench', () => {
     await using client = await WireClient.to(redis.port);
     await client.ask('SET', 'own', 'kept');
     const other = `127.0.0.1:${redis.port}`;
-    expect(bench([...SHORT, '--against', other]).words).toContain(`Deleting 500 keys of ${other}`);
+    expect((await bench([...SHORT, '--against', other])).words).toContain(
+      `Deleting 500 keys of ${other}`,
+    );
     expect(String(await client.ask('DBSIZE'))).toMatch(/^:?1\b/);
     const long = ['--keys', '500', '--duration', '60s', '--against', other];
-    const child = spawn(process.execPath, [cachectlBin, 'bench', ...long], {
-      stdio: ['ignore', 'ignore', 'pipe'],
-      env: { PATH: process.env['PATH'], HOME: process.env['HOME'], CACHECTL_ADDRESS: address },
-    });
-    const ended = once(child, 'exit');
-    for await (const line of createInterface(child.stderr)) {
-      if (line.startsWith(`Warming up ${other}`)) child.kill('SIGINT');
-    }
-    expect(await ended).toEqual([130, null]);
+    await using running = startCachectl(['bench', ...long], { CACHECTL_ADDRESS: address });
+    await until('it loads the other server', () => running.log.includes(`Warming up ${other}`));
+    running.process.kill('SIGINT');
+    expect((await running.ended()).exit).toBe(130);
     expect(String(await client.ask('DBSIZE'))).toMatch(/^:?1\b/);
   });
 
   test('exits with 4 where nobody answers, and names the address', async () => {
     const nobody = `127.0.0.1:${await freePort()}`;
-    const { exit, words } = bench([...SHORT, '--address', nobody]);
+    const { exit, words } = await bench([...SHORT, '--address', nobody]);
     expect(words).toContain(`Error: ${nobody}: cannot connect: ECONNREFUSED`);
     expect(exit).toBe(4);
-    expect(bench([...SHORT, '--against', nobody]).exit).toBe(4);
+    expect((await bench([...SHORT, '--against', nobody])).exit).toBe(4);
   });
 
   test.each([
@@ -167,8 +171,8 @@ describe('cachectl bench', () => {
     [['--rate', '-1'], "--rate is '-1', which is not a whole number"],
     [['--duration', '10'], "--duration is '10', which is not a duration"],
     [['--duration', '1s', '--requests', '5'], 'cannot also be provided when using'],
-  ])('exits with 2 for %j', (args, words) => {
-    const run = bench(args);
+  ])('exits with 2 for %j', async (args, words) => {
+    const run = await bench(args);
     expect(run.words).toContain(words);
     expect(run.exit).toBe(2);
   });

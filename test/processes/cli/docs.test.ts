@@ -33,7 +33,7 @@ function blocksOf(content: string): Block[] {
   }));
 }
 
-describe('the commands that the pages show', () => {
+describe('the commands that the pages show @all', () => {
   const home = mkdtempSync(join(tmpdir(), 'cachectl-docs-'));
   let cluster: ClusterProcesses;
 
@@ -98,7 +98,7 @@ describe('the commands that the pages show', () => {
     expect(exit, `${out}${words}`).toBe(0);
     // One page has a node stopped, and the next one needs it.
     const stopped = cluster.nodes.filter(({ child }) => child?.exitCode !== null);
-    await Promise.all(stopped.map(async (node) => cluster.start(node)));
+    await cluster.start(...stopped);
     await cluster.untilHealthy();
   });
 });

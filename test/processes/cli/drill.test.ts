@@ -9,17 +9,15 @@ import { SeededRandom } from '../../../src/tools/load/random.ts';
 import { Zipf } from '../../../src/tools/load/zipf.ts';
 import { Source } from '../../../src/sim/scenarios/scenario-source.ts';
 import { readServiceFile } from '../../../src/sim/scenarios/service/index.ts';
-import { startCachectl } from '../../harness/cachectl.ts';
+import { cachectl, startCachectl } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 
 const SLOW = { timeout: 600_000 };
 const directory = mkdtempSync(join(tmpdir(), 'cachectl-drill-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-async function sim(args: readonly string[], environment: Record<string, string> = {}) {
-  await using started = startCachectl(['sim', ...args], environment);
-  return await started.ended();
-}
+const sim = async (args: readonly string[], environment = {}) =>
+  cachectl(['sim', ...args], environment);
 
 /** 75% reads of 1,000 keys with a skew of 1, until the signal. */
 async function sendTraffic(client: Cluster | Redis, ttl: string[], signal: AbortSignal) {
@@ -36,69 +34,73 @@ async function sendTraffic(client: Cluster | Redis, ttl: string[], signal: Abort
   client.disconnect();
 }
 
-test("a viewer captures each tenant's workload, and no key, value or secret", SLOW, async () => {
-  const adminToken = 'private-admin-token';
-  const shape = { nodes: 2, replicas: 1, metaPeers: 1, adminToken };
-  await using cluster = await ClusterProcesses.start(shape);
-  const proxy = await cluster.startProxy();
-  const { port } = proxy;
-  const shop = await cluster.ask('tenant.create', { name: 'shop', policy: 'lfu' });
-  const blog = await cluster.ask('tenant.create', { name: '2nd_blog' });
-  const viewer = await cluster.ask('token.create', { name: 'ci', role: 'viewer' });
-  const direct = new Cluster(
-    cluster.nodes.map((node) => ({ host: cluster.host, port: node.port })),
-    { redisOptions: { username: 'shop', password: shop.secret } },
-  );
-  const proxied = new Redis(port, cluster.host, { username: '2nd_blog', password: blog.secret });
-  for (const client of [direct, proxied]) client.on('error', () => {});
-  const stop = new AbortController();
-  const traffic = Promise.all([
-    sendTraffic(direct, ['EX', '300'], stop.signal),
-    sendTraffic(proxied, [], stop.signal),
-  ]);
-  const capture = async () => {
-    const args = ['capture', '--for', '2s', '--meta', cluster.meta, '--timeout', '60s'];
-    const { exit, out, words } = await sim(args, { CACHECTL_ADMIN_TOKEN: viewer.secret });
-    expect(exit, words).toBe(0);
-    for (const text of ['private', shop.secret, blog.secret, viewer.secret]) {
-      expect(out).not.toContain(text);
+test(
+  "a viewer captures each tenant's workload, and no key, value or secret @all",
+  SLOW,
+  async () => {
+    const adminToken = 'private-admin-token';
+    const shape = { nodes: 2, replicas: 1, metaPeers: 1, adminToken };
+    await using cluster = await ClusterProcesses.start(shape);
+    const proxy = await cluster.startProxy();
+    const { port } = proxy;
+    const shop = await cluster.ask('tenant.create', { name: 'shop', policy: 'lfu' });
+    const blog = await cluster.ask('tenant.create', { name: '2nd_blog' });
+    const viewer = await cluster.ask('token.create', { name: 'ci', role: 'viewer' });
+    const direct = new Cluster(
+      cluster.nodes.map((node) => ({ host: cluster.host, port: node.port })),
+      { redisOptions: { username: 'shop', password: shop.secret } },
+    );
+    const proxied = new Redis(port, cluster.host, { username: '2nd_blog', password: blog.secret });
+    for (const client of [direct, proxied]) client.on('error', () => {});
+    const stop = new AbortController();
+    const traffic = Promise.all([
+      sendTraffic(direct, ['EX', '300'], stop.signal),
+      sendTraffic(proxied, [], stop.signal),
+    ]);
+    const capture = async () => {
+      const args = ['capture', '--for', '2s', '--meta', cluster.meta, '--timeout', '60s'];
+      const { exit, out, words } = await sim(args, { CACHECTL_ADMIN_TOKEN: viewer.secret });
+      expect(exit, words).toBe(0);
+      for (const text of ['private', shop.secret, blog.secret, viewer.secret]) {
+        expect(out).not.toContain(text);
+      }
+      return { words, service: readServiceFile(new Source(out, 'captured.yaml')).service };
+    };
+    const near = (wanted: number, within: number): unknown =>
+      expect.toSatisfy((value: number) => Math.abs(value - wanted) <= within, `about ${wanted}`);
+    const common = { reads: near(0.75, 0.05), skew: near(1, 0.15), size: { from: 500, to: 500 } };
+    try {
+      // The first reports of the nodes include the time in which the keys were written.
+      await expect
+        .poll(async () => (await capture()).service, { timeout: 300_000 })
+        .toMatchObject({
+          cluster: { peers: 1, nodes: 2, proxies: 1, replicas: 1 },
+          tenants: { shop: { policy: 'lfu' }, '2nd_blog': {} },
+          traffic: {
+            shop: { ...common, ttl: 300_000, keys: near(1000, 10) },
+            'n2nd-blog': { ...common, tenant: '2nd_blog', via: 'proxies', ttl: 0 },
+          },
+        });
+    } finally {
+      stop.abort();
+      await traffic;
     }
-    return { words, service: readServiceFile(new Source(out, 'captured.yaml')).service };
-  };
-  const near = (wanted: number, within: number): unknown =>
-    expect.toSatisfy((value: number) => Math.abs(value - wanted) <= within, `about ${wanted}`);
-  const common = { reads: near(0.75, 0.05), skew: near(1, 0.15), size: { from: 500, to: 500 } };
-  try {
-    // The first reports of the nodes include the time in which the keys were written.
+    await cluster.kill(proxy);
     await expect
-      .poll(async () => (await capture()).service, { timeout: 300_000 })
-      .toMatchObject({
-        cluster: { peers: 1, nodes: 2, proxies: 1, replicas: 1 },
-        tenants: { shop: { policy: 'lfu' }, '2nd_blog': {} },
-        traffic: {
-          shop: { ...common, ttl: 300_000, keys: near(1000, 10) },
-          'n2nd-blog': { ...common, tenant: '2nd_blog', via: 'proxies', ttl: 0 },
-        },
-      });
-  } finally {
-    stop.abort();
-    await traffic;
-  }
-  await cluster.kill(proxy);
-  await expect
-    .poll(async () => (await cluster.ask('cluster.status', {})).proxies, { timeout: 120_000 })
-    .toBeUndefined();
-  await cluster.kill(cluster.nodes[1]);
-  await expect
-    .poll(async () => (await cluster.ask('cluster.status', {})).health, { timeout: 120_000 })
-    .not.toBe('healthy');
-  const { words, service } = await capture();
-  expect(words).toMatch(/Warning: The cluster is (degraded|down)/);
-  expect(words).toContain(`Warning: Proxies have stopped in the last hour: ${proxy.name}.`);
-  expect(service.cluster.nodes).toBe(2);
-});
+      .poll(async () => (await cluster.ask('cluster.status', {})).proxies, { timeout: 120_000 })
+      .toBeUndefined();
+    await cluster.kill(cluster.nodes[1]);
+    await expect
+      .poll(async () => (await cluster.ask('cluster.status', {})).health, { timeout: 120_000 })
+      .not.toBe('healthy');
+    const { words, service } = await capture();
+    expect(words).toMatch(/Warning: The cluster is (degraded|down)/);
+    expect(words).toContain(`Warning: Proxies have stopped in the last hour: ${proxy.name}.`);
+    expect(service.cluster.nodes).toBe(2);
+  },
+);
 
-describe('the CI example', () => {
+describe('the CI example @all', () => {
   function copy(name: string, replicas: number) {
     const project = join(directory, name);
     cpSync(join(import.meta.dirname, '../../../examples/drill-in-ci'), project, {

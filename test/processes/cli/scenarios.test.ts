@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { cachectlBin } from '../../harness/cachectl.ts';
+import { cachectl } from '../../harness/cachectl.ts';
 import { IS_CAMPAIGN } from '../../harness/effort.ts';
 
 const shipped = join(import.meta.dirname, '../../../scenarios/service');
@@ -17,7 +17,6 @@ const hashesSchema = z.object({
 
 const BROWSERS = ['chromium', 'google-chrome', 'chromium-browser'];
 const browser = BROWSERS.find((name) => spawnSync(name, ['--version']).status === 0);
-const TIMEOUT_MS = 300_000;
 
 const SCENARIO = `version: 2
 title: 'A <script>document.title = "taken"</script> title'
@@ -30,13 +29,13 @@ expect:
   all: [hitRate >= 2]
 `;
 
-test('a failed run is shown whole, and users’ text stays text', { timeout: TIMEOUT_MS }, () => {
+test('a failed run is shown whole, and users’ text stays text @all', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'cachectl-page-'));
   const [scenario, page] = ['scenario.yaml', 'page.html'].map((name) => join(directory, name));
   writeFileSync(scenario, SCENARIO);
   const args = ['sim', 'run', scenario, '--report', page, '--failures', directory];
-  const run = spawnSync(process.execPath, [cachectlBin, ...args], { encoding: 'utf8' });
-  expect(run.status, run.stderr).toBe(1);
+  const run = await cachectl(args);
+  expect(run.exit, run.words).toBe(1);
   const html = readFileSync(page, 'utf8');
   expect(html).not.toMatch(/<script|https?:\/\//);
   if (browser === undefined) {
@@ -56,33 +55,27 @@ test('a failed run is shown whole, and users’ text stays text', { timeout: TIM
   }
 });
 
-test(
-  'what ships is the same run in another process, event by event',
-  { timeout: TIMEOUT_MS },
-  () => {
-    // The tests of `src/sim/scenarios/service` run all of them: some tell whether another process sees the same.
-    const files = readdirSync(shipped)
-      .toSorted()
-      .filter((_, index) => (IS_CAMPAIGN ? index % 7 === 0 : index === 0))
-      .map((name) => join(shipped, name));
-    const hashes = () => {
-      const run = spawnSync(process.execPath, [cachectlBin, 'sim', 'run', ...files, '--json'], {
-        encoding: 'utf8',
-      });
-      expect(run.status, run.stderr).toBe(0);
-      return hashesSchema.parse(JSON.parse(run.stdout)).data;
-    };
-    const first = hashes();
-    expect(first).toHaveLength(files.length);
-    expect(hashes()).toEqual(first);
-  },
-);
+test('what ships is the same run in another process, event by event @all', async () => {
+  // The tests of `src/sim/scenarios/service` run all of them: some tell whether another process sees the same.
+  const files = readdirSync(shipped)
+    .toSorted()
+    .filter((_, index) => (IS_CAMPAIGN ? index % 7 === 0 : index === 0))
+    .map((name) => join(shipped, name));
+  const hashes = async () => {
+    const run = await cachectl(['sim', 'run', ...files, '--json']);
+    expect(run.exit, run.words).toBe(0);
+    return hashesSchema.parse(JSON.parse(run.out)).data;
+  };
+  const first = await hashes();
+  expect(first).toHaveLength(files.length);
+  expect(await hashes()).toEqual(first);
+});
 
-test('a file that is not as it should be is named with its place, and exits with 2', () => {
+test('a file that is not as it should be is named with its place, and exits with 2', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'cachectl-page-'));
   const file = join(directory, 'bad.yaml');
   writeFileSync(file, SCENARIO.replace('timeline', 'timelin'));
-  const run = spawnSync(process.execPath, [cachectlBin, 'sim', 'run', file], { encoding: 'utf8' });
-  expect(run.status).toBe(2);
-  expect(run.stderr).toContain("bad.yaml:6:1: timelin: no such field; did you mean 'timeline'?");
+  const run = await cachectl(['sim', 'run', file]);
+  expect(run.exit).toBe(2);
+  expect(run.words).toContain("bad.yaml:6:1: timelin: no such field; did you mean 'timeline'?");
 });

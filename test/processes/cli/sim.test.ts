@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, describe, expect, test } from 'vitest';
-import { startCachectl } from '../../harness/cachectl.ts';
+import { cachectl, startCachectl } from '../../harness/cachectl.ts';
 
 /** Bounded by what is to be done, however busy the machine is. */
 const TIMEOUT_MS = 900_000;
@@ -25,10 +25,7 @@ interface Campaign {
   readonly traceHashes: Readonly<Record<string, string>>;
 }
 
-async function run(...args: string[]) {
-  await using started = startCachectl(['sim', ...args]);
-  return await started.ended();
-}
+const run = async (...args: string[]) => cachectl(['sim', ...args]);
 
 async function campaign(...args: string[]): Promise<Campaign & { readonly exit: number | null }> {
   const { exit, out, words } = await run('run', ...args, '--json', '--failures', directory);
@@ -38,7 +35,7 @@ async function campaign(...args: string[]): Promise<Campaign & { readonly exit: 
 }
 
 test(
-  `Raft keeps its promises in ${SEEDS} seeds of all faults, and another process sees the same runs`,
+  `Raft keeps its promises in ${SEEDS} seeds of all faults, and another process sees the same runs @all`,
   { timeout: TIMEOUT_MS },
   async () => {
     const all = ['raft', '--seeds', String(SEEDS), '--jobs', '2', '--require-points'];
@@ -97,7 +94,7 @@ describe('a file that is not as it should be exits with 2, naming line and field
   });
 });
 
-test('a campaign lasts as long as it is told to, and leaves a JUnit file', async () => {
+test('a campaign lasts as long as it is told to, and leaves a JUnit file @all', async () => {
   const path = join(directory, 'sim.xml');
   const { exit, out, words } = await run('run', 'raft', '--for', '1s', '--junit', path);
   expect(exit, words).toBe(0);
@@ -105,7 +102,7 @@ test('a campaign lasts as long as it is told to, and leaves a JUnit file', async
   expect(readFileSync(path, 'utf8')).toMatch(/<testsuite name="sim raft" tests="\d+" failures="0"/);
 });
 
-test.each(['1', '2'])('Ctrl-C abandons the runs under way, with --jobs %s', async (jobs) => {
+test.each(['1', '2'])('Ctrl-C abandons the runs under way, with --jobs %s @all', async (jobs) => {
   const [failing, long] = ['failing.yaml', 'long.yaml'].map((name) => join(directory, name));
   const traffic = 'version: 2\ntitle: Shop\ntraffic: { shop: { rate: 400/s } }\n';
   writeFileSync(failing, `${traffic}seed: 1\nlasts: 1s\nexpect: { all: [failureRate > 50%] }\n`);

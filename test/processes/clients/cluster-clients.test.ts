@@ -5,8 +5,9 @@ import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { mapOf } from '../../../src/node/cluster/test-support.ts';
-import { startClusterNodes, until, type ClusterNodes } from '../../harness/cluster-nodes.ts';
+import { startClusterNodes, type ClusterNodes } from '../../harness/cluster-nodes.ts';
 import { redisServerIsMissing } from '../../harness/redis-server.ts';
+import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 const run = promisify(execFile);
@@ -20,7 +21,7 @@ beforeAll(async () => {
   const primaries = Array.from({ length: 64 }, (_, shard) => ids[shard % 3]);
   cluster.leader.pushMap(mapOf(2, primaries, ids));
   ports = cluster.nodes.map(({ address }) => address.port);
-  await until(() => (cluster.nodes.every((node) => isOpen(node)) ? true : undefined));
+  await until('all nodes serve', () => cluster.nodes.every((node) => isOpen(node)));
 });
 
 afterAll(() => cluster[Symbol.asyncDispose]());

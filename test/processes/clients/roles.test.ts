@@ -62,7 +62,7 @@ print(json.dumps(dict(found=found, listed=listed, counted=counted, read=read, le
 
 function clientsGetWholeAnswers(): void {
   test.skipIf(redisPyIsMissing())(
-    'redis-py finds, counts, reads and flushes all keys',
+    'redis-py finds, counts, reads and flushes all keys @all',
     async () => {
       const { port } = cluster.nodes[1];
       const all = KEYS.length;
@@ -165,10 +165,10 @@ test('what clients cache is fresh a second after a node was drained', async () =
   expect(cache.stats().hitCount).toBe(KEYS.length);
 
   await cluster.addNode();
-  const { code, output } = await cluster.cachectl(
+  const { exit, output } = await cluster.cachectl(
     ...['node', 'drain', cluster.nodes[0].name, '--wait'],
   );
-  expect(code, output).toBe(0);
+  expect(exit, output).toBe(0);
   await Promise.all(KEYS.map(async (key) => writer.set(key, 'new')));
   await sleep(1000);
   const values = await Promise.all(KEYS.map(async (key) => cached.get(key)));

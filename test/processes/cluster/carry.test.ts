@@ -5,7 +5,8 @@ import { asEpoch, asRevision, type NodeId, type ShardMap } from '../../../src/mo
 import { mapOf } from '../../../src/node/cluster/test-support.ts';
 import { encodeRequest } from '../../../src/base/resp/index.ts';
 import { OutputBuffer } from '../../../src/base/runtime/index.ts';
-import { startClusterNodes, until, type ClusterNodes } from '../../harness/cluster-nodes.ts';
+import { startClusterNodes, untilServing, type ClusterNodes } from '../../harness/cluster-nodes.ts';
+import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 /** The second of two shards has gone to the other node. */
@@ -38,13 +39,7 @@ function mapAfter(epoch: number, handedOver: number | undefined): ShardMap {
 
 async function push(map: ShardMap): Promise<void> {
   cluster.leader.pushMap(map);
-  await until(() => {
-    const isKnown = cluster.nodes.every((node) => {
-      node.cluster?.beginBatch();
-      return node.cluster?.isOpen === true && node.cluster.routing.map.epoch === map.epoch;
-    });
-    return isKnown ? true : undefined;
-  });
+  await untilServing(cluster.nodes, map.epoch);
 }
 
 beforeAll(async () => {
@@ -213,13 +208,13 @@ test('who is not told yet that it is the primary has what is carried to it wait 
   cluster.leader.push('seal', seal);
   const [first, second] = cluster.nodes;
   cluster.leader.registered.get(one)?.session.push('map', { map, nodes: cluster.known });
-  await until(() => (first.cluster?.routing.map.epoch === map.epoch ? true : undefined));
+  await until('the first node has the map', () => first.cluster?.routing.map.epoch === map.epoch);
   const incr = ['INCR', counter];
   let hasAnswered = false;
   const replies = old.exchange([incr, ['MULTI'], incr, ['EXEC'], incr]);
   void replies.then(() => (hasAnswered = true));
   const isWaiting = (): boolean => [...second.sessions.values()].some((it) => it.isHeldBack);
-  await until(() => (isWaiting() || hasAnswered ? true : undefined));
+  await until('the request waits or is answered', () => isWaiting() || hasAnswered);
   await push(map);
   expect((await replies).map(String)).toEqual([
     ...[':1\r\n', '+OK\r\n', '+QUEUED\r\n', '*1\r\n:2\r\n', ':3\r\n'],
@@ -271,17 +266,16 @@ test('before a node ends it sends those away who send nothing but pipelines', as
     handedOver: asEpoch(2),
   }));
   const [first, second] = ending.nodes;
-  await until(() => (first.cluster?.routing.map.epoch === 2 ? true : undefined));
+  await until('the first node has epoch 2', () => first.cluster?.routing.map.epoch === 2);
   ending.leader.pushMap({ epoch: asEpoch(3), shards: handedOver });
-  await until(() => (second.cluster?.routing.map.epoch === 3 ? true : undefined));
+  await until('the second node has epoch 3', () => second.cluster?.routing.map.epoch === 3);
   await using client = await WireClient.to(first.address.port);
   const get = ['GET', `${MOVED}a`];
   const ask = async (): Promise<string[]> => (await client.exchange([get, get])).map(String);
   expect(await ask()).toEqual(['$-1\r\n', '$-1\r\n']);
   let hasEnded = false;
   first.cluster?.stop(() => (hasEnded = true));
-  let replies = await ask();
-  while (replies[0] === '$-1\r\n') replies = await ask();
+  const replies = await until('it redirects', ask, { isDone: ([reply]) => reply !== '$-1\r\n' });
   expect(hasEnded).toBe(false);
   const { port } = second.address;
   const moved = `-MOVED 9084 127.0.0.1:${port}\r\n`;

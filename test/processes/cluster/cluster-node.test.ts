@@ -11,7 +11,8 @@ import {
   tenantOf,
   tenantsPush,
 } from '../../../src/node/cluster/test-support.ts';
-import { startClusterNodes, until, type ClusterNodes } from '../../harness/cluster-nodes.ts';
+import { startClusterNodes, type ClusterNodes } from '../../harness/cluster-nodes.ts';
+import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 const OTHER = idOf('b');
@@ -32,7 +33,7 @@ class Bed implements AsyncDisposable {
     const cluster = await startClusterNodes(1, options);
     const bed = new Bed(cluster, await WireClient.to(cluster.nodes[0].address.port));
     bed.map(2, bed.self, OTHER);
-    await until(() => (bed.part.routing.map.epoch === 2 ? true : undefined));
+    await until('the node has the map', () => bed.part.routing.map.epoch === 2);
     await bed.eventually('OK', 'SET', HERE, '1');
     return bed;
   }
@@ -65,8 +66,8 @@ class Bed implements AsyncDisposable {
     const namespaces = all.map(({ name, number }) => namespaceOf(name, 'default', number));
     const push = tenantsPush(this.revision, all, namespaces);
     this.cluster.leader.push('tenants', push);
-    await until(() =>
-      this.cluster.leader.heartbeats.find((beat) => beat.tenantsRevision === push.revision),
+    await until('the node has the tenants', () =>
+      this.cluster.leader.heartbeats.some((beat) => beat.tenantsRevision === push.revision),
     );
   }
 
@@ -80,11 +81,9 @@ class Bed implements AsyncDisposable {
 
   /** Asks until the reply is a simple string or error that begins so. */
   async eventually(expected: string, ...words: string[]): Promise<void> {
-    for (;;) {
-      const reply = await this.ask(...words);
-      if (reply.slice(1).startsWith(expected)) return;
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
+    await until(`the reply is ${expected}`, async () => this.ask(...words), {
+      isDone: (reply) => reply.slice(1).startsWith(expected),
+    });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -109,12 +108,12 @@ describe('a node of a cluster', () => {
   it('has clients forget what they cache when it is cut off, or gives a shard away', async () => {
     await using bed = await Bed.open();
     await using caching = await bed.connect();
-    const isTold = () => (caching.pushes.length > 0 ? true : undefined);
+    const isTold = () => caching.pushes.length > 0;
     await caching.ask('HELLO', '3');
     await caching.ask('CLIENT', 'TRACKING', 'ON');
     await caching.ask('GET', HERE);
     bed.map(3, OTHER, OTHER);
-    await until(isTold);
+    await until('the client is invalidated', isTold);
     expect(caching.pushes.splice(0).map(String)).toEqual(['>2\r\n$10\r\ninvalidate\r\n_\r\n']);
 
     bed.map(4, bed.self, OTHER);
@@ -122,7 +121,7 @@ describe('a node of a cluster', () => {
     await caching.ask('GET', HERE);
     caching.pushes.splice(0);
     bed.cluster.leader.answerHeartbeat = () => undefined;
-    await until(isTold);
+    await until('the client is invalidated', isTold);
     expect(String(caching.pushes[0])).toBe('>2\r\n$10\r\ninvalidate\r\n_\r\n');
   });
 
@@ -181,17 +180,19 @@ describe('a node of a cluster', () => {
     const { shards } = bed.part.routing.map;
     const [{ id: shard, epoch }] = shards;
     leader.push('freeze', { id: 10, shard, epoch });
-    await until(() =>
-      leader.reports.find(({ id, positions }) => id === 10 && positions.length === 1),
+    await until('the freeze is reported', () =>
+      leader.reports.some(({ id, positions }) => id === 10 && positions.length === 1),
     );
     let isAnswered = false;
     const held = other.ask('INCR', HERE).finally(() => (isAnswered = true));
-    await until(() => leader.heartbeats.find((beat) => beat.shards[0]?.frozenBy === 10));
+    await until('a heartbeat has the freeze', () =>
+      leader.heartbeats.some((beat) => beat.shards[0]?.frozenBy === 10),
+    );
     expect(isAnswered).toBe(false);
     leader.push('thaw', { id: 11, shard, epoch });
     expect(String(await held)).toBe(':2\r\n');
     leader.push('freeze', { id: 12, shard, epoch });
-    await until(() => leader.reports.find(({ id }) => id === 12));
+    await until('the second order is reported', () => leader.reports.some(({ id }) => id === 12));
     const moved = other.ask('INCR', HERE);
     bed.map(3, OTHER, OTHER);
     expect(String(await moved)).toBe('-MOVED 2127 10.0.0.9:6379\r\n');
@@ -201,7 +202,9 @@ describe('a node of a cluster', () => {
     await using bed = await Bed.open();
     const [{ id: shard, epoch }] = bed.part.routing.map.shards;
     bed.cluster.leader.push('freeze', { id: 10, shard, epoch });
-    await until(() => bed.cluster.leader.reports.find(({ id }) => id === 10));
+    await until('the freeze is reported', () =>
+      bed.cluster.leader.reports.some(({ id }) => id === 10),
+    );
     expect(await bed.ask('INCR', HERE)).toBe(DOWN);
     expect(await bed.ask('PING')).toBe('+PONG\r\n');
   });
@@ -210,14 +213,16 @@ describe('a node of a cluster', () => {
     await using bed = await Bed.open();
     await bed.ask('SET', `${HERE}a`, 'x'.repeat(500));
     await bed.ask('SET', `${HERE}b`, 'y');
-    const report = await until(() =>
-      bed.cluster.leader.heartbeats.at(-1)?.shards.find(({ items }) => items === 3),
+    const report = await until(
+      'a heartbeat has the items',
+      () => bed.cluster.leader.heartbeats.at(-1)?.shards.find(({ items }) => items === 3) ?? false,
     );
     expect(report.role).toBe('primary');
     expect(report.bytes).toBe(bed.node.defaultDomain.bytes);
     await bed.ask('FLUSHALL');
-    await until(() =>
-      bed.cluster.leader.heartbeats.at(-1)?.shards.find(({ bytes }) => bytes === 0),
+    await until(
+      'a heartbeat has an empty shard',
+      () => bed.cluster.leader.heartbeats.at(-1)?.shards.find(({ bytes }) => bytes === 0) ?? false,
     );
   });
 
@@ -265,7 +270,7 @@ describe('tenants', () => {
     const tenant = tenantOf('default', 0, { secretHash: hashOf('open') });
     const push = tenantsPush(bed.revision, [tenant], [namespaceOf('default', 'default', 0)]);
     bed.cluster.leader.push('tenants', push);
-    await until(() => (bed.node.needsSecret() ? true : undefined));
+    await until('a secret is required', () => bed.node.needsSecret());
     await using late = await bed.connect();
     expect(String(await late.ask('GET', HERE))).toBe('-NOAUTH Authentication required.\r\n');
     expect(String(await late.ask(...auth('open')))).toBe('+OK\r\n');
@@ -285,7 +290,7 @@ describe('tenants', () => {
     expect(String(await shop.ask('PING'))).toBe(
       '-ERR the tenant or namespace of this connection was deleted\r\n',
     );
-    await until(() => (shop.isClosed && domain?.items === 0 ? true : undefined));
+    await until('the tenant is gone', () => shop.isClosed && domain?.items === 0);
     expect(await bed.ask('DBSIZE')).toBe(':1\r\n');
     await bed.tenants(tenantOf('shop', 8));
     await using again = await bed.connect();
@@ -317,10 +322,12 @@ describe('tenants', () => {
     expect(String(await shop.ask('GET', HERE))).toMatch(
       /^-QUOTA bandwidth retry-after-ms=\d+\r\n$/,
     );
-    await until(() =>
-      bed.cluster.leader.heartbeats
-        .at(-1)
-        ?.tenants.find((usage) => usage.tenant === 'shop' && usage.bytes > 15_000),
+    await until(
+      'a heartbeat has the usage',
+      () =>
+        bed.cluster.leader.heartbeats
+          .at(-1)
+          ?.tenants.find((usage) => usage.tenant === 'shop' && usage.bytes > 15_000) ?? false,
     );
   });
 
@@ -400,9 +407,9 @@ describe('tenants', () => {
     expect(account?.bytes).toBeLessThanOrEqual(quotaBytes);
     expect(account?.bytes).toBeGreaterThan(0.9 * quotaBytes);
     const shares = [{ tenant: 'shop', memoryBytes: quotaBytes / 2 }];
-    await until(() => {
+    await until('the node has its share', () => {
       bed.cluster.leader.push('quotas', { ttlMs: 60_000, shares });
-      return account?.bytesMax === quotaBytes / 2 ? true : undefined;
+      return account?.bytesMax === quotaBytes / 2;
     });
     await shop.exchange(sets);
     expect(account?.bytes).toBeLessThanOrEqual(quotaBytes / 2);
@@ -422,10 +429,14 @@ describe('configuration', () => {
     const { leader } = bed.cluster;
     const key = `${HERE}${'k'.repeat(30)}`;
     leader.push('config', { version: 'a@1', values: { 'max-key-size': 20 } });
-    await until(() => leader.heartbeats.find(({ configVersion }) => configVersion === 'a@1'));
+    await until('the first version is applied', () =>
+      leader.heartbeats.some(({ configVersion }) => configVersion === 'a@1'),
+    );
     expect(await bed.ask('SET', key, 'v')).toMatch(/^-ERR key of 35 bytes exceeds/);
     leader.push('config', { version: 'a@2', values: {} });
-    await until(() => leader.heartbeats.find(({ configVersion }) => configVersion === 'a@2'));
+    await until('the second version is applied', () =>
+      leader.heartbeats.some(({ configVersion }) => configVersion === 'a@2'),
+    );
     expect(await bed.ask('SET', key, 'v')).toBe('+OK\r\n');
   });
 });

@@ -10,8 +10,9 @@ import {
   tenantsPush,
 } from '../../../src/node/cluster/test-support.ts';
 import { startCacheNode } from '../../harness/cache-node.ts';
-import { startClusterNodes, until, type ClusterNodes } from '../../harness/cluster-nodes.ts';
+import { startClusterNodes, untilServing, type ClusterNodes } from '../../harness/cluster-nodes.ts';
 import { redisPyIsMissing, runPython } from '../../harness/python.ts';
+import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 const SHARDS = 64;
@@ -26,13 +27,7 @@ async function lead(turn: number, areFollowed = false): Promise<void> {
   const primaries = Array.from({ length: SHARDS }, (_, shard) => ids[(shard + turn) % 3]);
   const map = mapOf(++epoch, primaries, areFollowed ? ids : []);
   cluster.leader.pushMap(map);
-  await until(() => {
-    const isKnown = cluster.nodes.every(({ cluster: part }) => {
-      part?.beginBatch();
-      return part?.isOpen === true && part.routing.map.epoch === map.epoch;
-    });
-    return isKnown ? true : undefined;
-  });
+  await untilServing(cluster.nodes, map.epoch);
 }
 
 beforeAll(async () => {
@@ -64,9 +59,8 @@ test('no tenant hears another', async () => {
   const tenants = [tenantOf('default', 0), tenantOf('other', 1)];
   const namespaces = [namespaceOf('default', 'default', 0), namespaceOf('other', 'default', 1)];
   cluster.leader.push('tenants', tenantsPush(2, tenants, namespaces));
-  await until(
-    () =>
-      cluster.nodes.every((node) => node.cluster?.tenants.find('other', 'default')) || undefined,
+  await until('all nodes have the tenant', () =>
+    cluster.nodes.every((node) => node.cluster?.tenants.find('other', 'default')),
   );
   await using own = await WireClient.to(ports[0]);
   await using others = await WireClient.to(ports[0]);
@@ -128,7 +122,10 @@ test('a node that takes no messages is left alone, and the others get them', asy
   const id = nodeIdOfName('other');
   const apart = { ...known[0], id, name: 'other', bootId: 'f'.repeat(16), port: other.port };
   leader.pushMap(leader.map, [...known, apart]);
-  await until(() => (nodes[0].cluster?.routing.nodes.has(id) === true ? true : undefined));
+  await until(
+    'the first node knows the new one',
+    () => nodes[0].cluster?.routing.nodes.has(id) === true,
+  );
   await using subscriber = await WireClient.to(ports[1]);
   await using publisher = await WireClient.to(ports[0]);
   await subscriber.ask('HELLO', '3');
@@ -184,7 +181,7 @@ describe('clients that people use', () => {
     subscriber.destroy();
   });
 
-  it.skipIf(redisPyIsMissing())('redis-py publishes and subscribes', async () => {
+  it.skipIf(redisPyIsMissing())('redis-py publishes and subscribes @all', async () => {
     const script = `
 import json, sys
 from redis.cluster import RedisCluster

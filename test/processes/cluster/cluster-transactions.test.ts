@@ -1,7 +1,7 @@
 /** Transactions at a node of a cluster: within one slot, where that is served. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { mapOf } from '../../../src/node/cluster/test-support.ts';
-import { startClusterNodes, until, type ClusterNodes } from '../../harness/cluster-nodes.ts';
+import { startClusterNodes, untilServing, type ClusterNodes } from '../../harness/cluster-nodes.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 const HERE = '{two}';
@@ -18,13 +18,7 @@ async function lead(isFirstHere = true): Promise<void> {
   const [one, other] = cluster.ids;
   const map = mapOf(++epoch, [isFirstHere ? one : other, other]);
   cluster.leader.pushMap(map);
-  await until(() => {
-    const isKnown = cluster.nodes.every((node) => {
-      node.cluster?.beginBatch();
-      return node.cluster?.isOpen === true && node.cluster.routing.map.epoch === map.epoch;
-    });
-    return isKnown ? true : undefined;
-  });
+  await untilServing(cluster.nodes, map.epoch);
 }
 
 const ask = async (...requests: string[][]): Promise<string[]> =>

@@ -41,12 +41,12 @@ function rowsOf(data: string): string[][] {
 test('a failover says who was primary, and its receipt is listed', async () => {
   const before = await primaryOf(3);
   const other = cluster.nodes.map(({ name }) => name).find((name) => name !== before);
-  const { code, data } = await cluster.cachectl('failover', '3', '--wait');
-  expect(code).toBe(0);
-  expect(rowsOf(data)[0].slice(1, 6)).toEqual(['3', 'switch', before, other, 'done']);
+  const { exit, out } = await cluster.cachectl('failover', '3', '--wait');
+  expect(exit).toBe(0);
+  expect(rowsOf(out)[0].slice(1, 6)).toEqual(['3', 'switch', before, other, 'done']);
   expect(await primaryOf(3)).toBe(other);
   const moves = await cluster.cachectl('move', 'list', '--all');
-  expect(rowsOf(moves.data).at(-1)?.slice(1, 6)).toEqual(['3', 'switch', before, other, 'done']);
+  expect(rowsOf(moves.out).at(-1)?.slice(1, 6)).toEqual(['3', 'switch', before, other, 'done']);
 
   await cluster.cachectl('failover', '5', '--wait');
   expect(await receipts()).toHaveLength(2);
@@ -65,16 +65,16 @@ test('a failover says who was primary, and its receipt is listed', async () => {
 });
 
 test('receipts have every form that lists have', async () => {
-  const { data: table } = await cluster.cachectl('receipt', 'list', '--shard', '3');
+  const { out: table } = await cluster.cachectl('receipt', 'list', '--shard', '3');
   expect(table).toMatch(/^EPOCH +SHARD +KIND +FROM +TO +WHEN +WRITES AT RISK +BYTES +TIME\n/);
-  const { data: wide } = await cluster.cachectl('receipt', 'list', '-o', 'wide');
+  const { out: wide } = await cluster.cachectl('receipt', 'list', '-o', 'wide');
   expect(wide).toMatch(/^EPOCH .* OFFSET BEFORE +OFFSET AFTER\n/);
   const [{ epoch }] = await receipts('--shard', '3');
   const names = await cluster.cachectl('receipt', 'list', '--shard', '3', '-o', 'name');
-  expect(names.data).toBe(`${epoch}/3\n`);
+  expect(names.out).toBe(`${epoch}/3\n`);
   const yaml = await cluster.cachectl('receipt', 'list', '--shard', '3', '-o', 'yaml');
-  expect(yaml.data).toContain('kind: ReceiptList\n');
+  expect(yaml.out).toContain('kind: ReceiptList\n');
   const bad = await cluster.cachectl('receipt', 'list', '--shard', '16384');
-  expect(bad.code).toBe(2);
+  expect(bad.exit).toBe(2);
   expect(bad.output).toContain("--shard is '16384'");
 });

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { networkInterfaces } from 'node:os';
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
+import { cachectl } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
-import { run } from '../../harness/control-plane.ts';
 
 const HOST = '::1';
 const hasIpv6 = Object.values(networkInterfaces())
@@ -23,8 +23,8 @@ test.skipIf(!hasIpv6)('peers, a node and commands meet at [::1]', async () => {
   expect(status.output).toContain('3 of 3 peers');
   const [{ port }] = cluster.nodes;
   const at = ['--address', `[${HOST}]:${port}`];
-  expect((await run(['kv', 'set', 'here', 'six', ...at])).exit).toBe(0);
-  expect((await run(['kv', 'get', 'here', ...at])).out).toBe('six');
+  expect((await cachectl(['kv', 'set', 'here', 'six', ...at])).exit).toBe(0);
+  expect((await cachectl(['kv', 'get', 'here', ...at])).out).toBe('six');
   // Clients are listed, and ended, by such addresses, too.
   const client = new Redis({ host: HOST, port, retryStrategy: () => null });
   const other = new Redis({ host: HOST, port });
@@ -38,6 +38,6 @@ test.skipIf(!hasIpv6)('peers, a node and commands meet at [::1]', async () => {
   other.disconnect();
   // As they are printed: each can be asked, also one that does not lead.
   const peers = await cluster.cachectl('meta', 'peers');
-  const places = peers.data.match(/\[::1\]:\d+/g) ?? [];
+  const places = peers.out.match(/\[::1\]:\d+/g) ?? [];
   expect(places.toSorted()).toEqual(cluster.meta.split(',').toSorted());
 });

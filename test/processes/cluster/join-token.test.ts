@@ -14,9 +14,9 @@ test('a node with a join token replicates, never sees the admin token, and can b
   const shape = { nodes: 2, replicas: 1, metaPeers: 1, metaFlags: ['--shards', '6'] };
   await using cluster = await ClusterProcesses.start({ ...shape, adminToken: ADMIN_TOKEN });
   const start = async (role: 'node' | 'proxy', port: number, ...flags: string[]) => {
-    const { data } = await cluster.cachectl('token', 'create', role, '--role', 'join');
+    const { out } = await cluster.cachectl('token', 'create', role, '--role', 'join');
     const args = [role, 'start', '--name', role, '--listen', `127.0.0.1:${port}`, ...flags];
-    return startCachectl([...args, '--meta', cluster.meta], { CACHECTL_META_TOKEN: data.trim() });
+    return startCachectl([...args, '--meta', cluster.meta], { CACHECTL_META_TOKEN: out.trim() });
   };
   const [port, proxyPort, relayPort] = [await freePort(), await freePort(), await freePort()];
   // Records what the other nodes send to the replication port of the new one.
@@ -42,7 +42,7 @@ test('a node with a join token replicates, never sees the admin token, and can b
       (await client.ask('SET', key, 'a')).includes('+OK'),
     );
   }
-  expect((await cluster.cachectl('rebalance', '--yes', '--wait')).code).toBe(0);
+  expect((await cluster.cachectl('rebalance', '--yes', '--wait')).exit).toBe(0);
   await cluster.untilHealthy();
   expect(await primariesOfNode()).toBeGreaterThan(0);
   expect(received).toContain('HELLO');

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, describe, expect, test } from 'vitest';
-import { exchange, startCachectl } from '../../harness/cachectl.ts';
+import { cachectl, exchange, startCachectl } from '../../harness/cachectl.ts';
 import { freePort } from '../../harness/redis-server.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'cachectl-metrics-'));
@@ -132,15 +132,14 @@ describe('the metrics of a node that stands alone', () => {
   test('are not begun where the port is taken: that is said', async () => {
     const port = await freePort();
     const at = ['--listen', `127.0.0.1:${port}`, '--http', `127.0.0.1:${port}`];
-    await using node = startCachectl(['node', 'start', ...at, '--memory', '32mb']);
-    const { exit, words } = await node.ended();
+    const { exit, words } = await cachectl(['node', 'start', ...at, '--memory', '32mb']);
     expect(exit).toBe(1);
     expect(words).toContain(`cannot listen on 127.0.0.1:${port}`);
     expect(words).toContain('--http');
   });
 });
 
-test('a cluster shows its lease, its lag and its Raft, and a node that it is cut off', async () => {
+test('a cluster shows its lease, its lag and its Raft, and a node that it is cut off @all', async () => {
   const [meta, metaHttp] = [await freePort(), await freePort()];
   const place = `127.0.0.1:${meta}`;
   const own = ['--listen', place, '--peers', `m1=${place}`, '--http', `127.0.0.1:${metaHttp}`];
@@ -190,8 +189,7 @@ test('a cluster shows its lease, its lag and its Raft, and a node that it is cut
   expect((one.get(done) ?? 0) + (other.get(done) ?? 0)).toBe(20);
 
   const limit = ['tenant', 'update', 'default', '--max-qps', '2', '--meta', place];
-  await using update = startCachectl(limit);
-  expect(await update.ended()).toMatchObject({ exit: 0 });
+  expect(await cachectl(limit)).toMatchObject({ exit: 0 });
   const refused = 'cachectl_quota_refusals_total{tenant="default",family="string"}';
   for (let attempt = 0; attempt < 100 && !(await scrape(http)).has(refused); attempt++) {
     await write(0);

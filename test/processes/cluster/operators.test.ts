@@ -3,9 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { AdminClient } from '../../../src/cli/admin/admin-client.ts';
 import { connect } from '../../../src/sdk/connect.ts';
-import { startCachectl } from '../../harness/cachectl.ts';
+import { cachectl, startCachectl } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
-import { run } from '../../harness/control-plane.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 const PATIENTLY = { timeout: 60_000 };
@@ -65,12 +64,12 @@ async function loadWhile(use: () => Promise<unknown>): Promise<Load> {
 }
 
 test('every part tells the build that it is of, and the ports that it has', async () => {
-  const { out } = await run(['version', '--json']);
+  const { out } = await cachectl(['version', '--json']);
   const { cachectl: build } = (JSON.parse(out) as { data: { cachectl: string } }).data;
   expect(build).toMatch(/^\d+\.\d+\.\d+\+\w/);
   const status = (await cluster.data('status')) as ClusterStatus;
   for (const { version } of [...status.peers, ...status.nodes]) expect(version).toBe(build);
-  expect((await cluster.cachectl('status')).data).toContain(`version  ${build}\n`);
+  expect((await cluster.cachectl('status')).out).toContain(`version  ${build}\n`);
   const [{ name, httpPort, replicaPort }] = status.nodes;
   await using client = await WireClient.to(cluster.node(name).port);
   expect(String(await client.ask('INFO', 'server'))).toContain(`cachectl_version:${build}\r\n`);
@@ -101,10 +100,10 @@ describe('doctor', () => {
       [...(await checks()).values()].filter((one) => one.remedy !== null);
     await expect.poll(troubles, PATIENTLY).toEqual([]);
     const ran = await cluster.cachectl('doctor');
-    expect(ran.data).toMatch(/^CHECK +RESULT +FINDING\n/);
-    expect(ran.data).toMatch(/^clocks +ok +the node clocks are in sync$/m);
-    expect(ran.data).toMatch(/^meta disk +\w+ +m1 syncs its log in \d+m?s/m);
-    expect(ran.data).not.toContain('\u001B');
+    expect(ran.out).toMatch(/^CHECK +RESULT +FINDING\n/);
+    expect(ran.out).toMatch(/^clocks +ok +the node clocks are in sync$/m);
+    expect(ran.out).toMatch(/^meta disk +\w+ +m1 syncs its log in \d+m?s/m);
+    expect(ran.out).not.toContain('\u001B');
   });
 
   test('warns of a quota that is nearly used up, and names the tenant', async () => {
@@ -136,17 +135,17 @@ describe('why', () => {
       reasons: [],
     });
     const ran = await cluster.cachectl('why', 'cart:7');
-    expect(ran.data).toMatch(/^expires +in (?:1h|\d+min)$/m);
-    expect(ran.data).toMatch(/^replicas +n[12] caught up, lag /m);
-    expect(ran.code).toBe(0);
+    expect(ran.out).toMatch(/^expires +in (?:1h|\d+min)$/m);
+    expect(ran.out).toMatch(/^replicas +n[12] caught up, lag /m);
+    expect(ran.exit).toBe(0);
   });
 
   test('says that a key is missing, and that keys expired where it would be', async () => {
     await cluster.cachectl('kv', 'set', 'brief', 'x', '--ttl', '1ms');
     const ran = await cluster.cachectl('why', 'brief');
-    expect(ran.data).toMatch(/^key +brief: missing$/m);
-    expect(ran.data).toMatch(/^- it expired, like 1 key of the tenant on n[12] /m);
-    expect(ran.code).toBe(3);
+    expect(ran.out).toMatch(/^key +brief: missing$/m);
+    expect(ran.out).toMatch(/^- it expired, like 1 key of the tenant on n[12] /m);
+    expect(ran.exit).toBe(3);
   });
 });
 
@@ -213,17 +212,17 @@ test('event list --follow ends when nobody reads it any more', async () => {
 });
 
 describe('top', () => {
-  test('prints one table elsewhere than on a terminal, with the hits of one interval', async () => {
+  test('prints one table elsewhere than on a terminal, with the hits of one interval @all', async () => {
     const { nodes, tenants, shards } = await loadWhile(async () => {
       const ran = await cluster.cachectl('top', '--interval', '1s', '--limit', '2');
-      expect(ran.data).toMatch(
+      expect(ran.out).toMatch(
         /^KIND +NAME +OPS\/S +HITS +EVICTED\/S +MEMORY +CONNECTIONS +CPU +TRAFFIC\/S\n/,
       );
-      expect(ran.data).toMatch(/^tenant +default +[1-9]\d* +75\.\d%/m);
-      expect(ran.data.match(/^(?:node|tenant|shard) /gm)).toHaveLength(6);
-      expect(ran.data).not.toContain('\u001B');
+      expect(ran.out).toMatch(/^tenant +default +[1-9]\d* +75\.\d%/m);
+      expect(ran.out.match(/^(?:node|tenant|shard) /gm)).toHaveLength(6);
+      expect(ran.out).not.toContain('\u001B');
       const wide = await cluster.cachectl('top', '--interval', '1s', '-o', 'wide');
-      expect(wide.data).toMatch(/ TRAFFIC\/S +GET P50\/P99 +SET P50\/P99\n/);
+      expect(wide.out).toMatch(/ TRAFFIC\/S +GET P50\/P99 +SET P50\/P99\n/);
       return cluster.data('top', '--interval', '1s', '--limit', '1');
     });
     expect(tenants).toEqual([expect.objectContaining({ tenant: 'default' })]);
@@ -241,7 +240,7 @@ describe('hotkeys', () => {
     const reads = Array.from({ length: 100 }, () => ['GET', key]);
     const shown = async (...flags: readonly string[]): Promise<string> => {
       await client.exchange(reads);
-      return (await cluster.cachectl('hotkeys', ...flags)).data;
+      return (await cluster.cachectl('hotkeys', ...flags)).out;
     };
     const row = new RegExp(String.raw`^ +\d+ .+ ${owner} +default +\{cart:7\}\\x1b\[2J\n$`, 'm');
     await expect.poll(async () => shown(), PATIENTLY).toMatch(row);
@@ -249,10 +248,10 @@ describe('hotkeys', () => {
     expect(await shown()).toMatch(/^OPS\/S +TRAFFIC\/S +SPREAD +NODE +TENANT +KEY\n/);
     await cluster.ask('tenant.create', { name: 'quiet' });
     expect(await cluster.data('hotkeys', '--tenant', 'quiet')).toEqual([]);
-    expect((await cluster.cachectl('hotkeys', '--tenant', 'queit')).code).toBe(3);
+    expect((await cluster.cachectl('hotkeys', '--tenant', 'queit')).exit).toBe(3);
   });
 
-  test('a hot key is an event, and replicas answer for it whoever allows that', async () => {
+  test('a hot key is an event, and replicas answer for it whoever allows that @all', async () => {
     for (const { port } of cluster.nodes) {
       await using admin = await WireClient.to(port);
       await admin.ask('CONFIG', 'SET', 'hot-key-rate', '50');
@@ -292,8 +291,8 @@ describe('after the death of a node', () => {
         finding: 'down: n2',
       });
     const ran = await cluster.cachectl('doctor');
-    expect(ran.code).toBe(5);
-    expect(ran.data).toMatch(/^copies +failure +.*2 nodes are needed, but only 1 can take shards/m);
+    expect(ran.exit).toBe(5);
+    expect(ran.out).toMatch(/^copies +failure +.*2 nodes are needed, but only 1 can take shards/m);
   });
 
   test('why names the new owner of its keys', async () => {

@@ -75,7 +75,7 @@ test('one that dies is started again', async () => {
 
 test('it is drained and ends as one', async () => {
   const drained = await cluster.cachectl('node', 'drain', 'big', '--wait');
-  expect(drained.code, drained.output).toBe(0);
+  expect(drained.exit, drained.output).toBe(0);
   expect((await parts()).map(({ primaries, replicas }) => primaries + replicas)).toEqual([0, 0]);
   node.process.kill('SIGTERM');
   expect((await node.ended()).exit).toBe(0);
@@ -83,7 +83,7 @@ test('it is drained and ends as one', async () => {
   expect(removed.output).toContain("Removed node 'big-p1', 'big-p2'.");
 });
 
-test('alone it serves clients that know nothing of clusters, with what they need of one node', async () => {
+test('alone it serves clients that know nothing of clusters, with what they need of one node @all', async () => {
   const port = await freePort();
   await using alone = startCachectl(
     ['node', 'start', '--listen', `127.0.0.1:${port}`, '--memory', '64mb', '--processes', '2'],

@@ -1,7 +1,8 @@
 /** What a node answers at the port where clients read its copies: to them it is a node of its own. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { mapOf } from '../../../src/node/cluster/test-support.ts';
-import { startClusterNodes, until, type ClusterNodes } from '../../harness/cluster-nodes.ts';
+import { startClusterNodes, type ClusterNodes } from '../../harness/cluster-nodes.ts';
+import { until } from '../../harness/until.ts';
 import { elementsOf, WireClient } from '../../harness/wire-client.ts';
 
 let cluster: ClusterNodes;
@@ -11,9 +12,8 @@ beforeAll(async () => {
   cluster = await startClusterNodes(3, { replicaPort: 0, zone: 'default' });
   const [first, second] = cluster.ids;
   cluster.leader.pushMap(mapOf(2, [first, first], [second]));
-  await until(() => {
-    const isKnown = cluster.nodes.every(({ cluster: part }) => part?.routing.map.epoch === 2);
-    return isKnown ? true : undefined;
+  await until('all nodes have the map', () => {
+    return cluster.nodes.every(({ cluster: part }) => part?.routing.map.epoch === 2);
   });
 });
 

@@ -11,9 +11,8 @@ import { createCluster } from 'redis';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { testFiles, type TestFiles } from '../../../src/base/runtime/node/tls/test-support.ts';
 import { connect } from '../../../src/sdk/connect.ts';
-import { startCachectl } from '../../harness/cachectl.ts';
+import { cachectl, startCachectl } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
-import { run as command } from '../../harness/control-plane.ts';
 import { glideOrNothing } from '../../harness/glide.ts';
 import { redisPyIsMissing, runPython } from '../../harness/python.ts';
 import { redisServerIsMissing } from '../../harness/redis-server.ts';
@@ -71,7 +70,7 @@ client = RedisCluster(host=sys.argv[1], port=int(sys.argv[2]), ssl=True, ssl_ca_
 for i in range(100): client.set(f"py:{i}", i)
 print(json.dumps([int(client.get(f"py:{i}")) for i in range(100)]))`;
 
-it.skipIf(redisPyIsMissing())('redis-py', async () => {
+it.skipIf(redisPyIsMissing())('redis-py @all', async () => {
   const values = await runPython(PYTHON_CALLS, host, String(port), files.ca);
   expect(values).toEqual(Array.from({ length: 100 }, (_, index) => index));
 });
@@ -105,7 +104,7 @@ it('the SDK, and commands of cachectl', async () => {
   const values = await cache.getMany(KEYS);
   expect(values.map(String)).toEqual(KEYS.map((key) => `sdk ${key}`));
   const ran = await cluster.cachectl('kv', 'get', 'key:7', '--tls-ca', files.ca);
-  expect(ran).toMatchObject({ code: 0, data: 'sdk key:7' });
+  expect(ran).toMatchObject({ exit: 0, out: 'sdk key:7' });
 });
 
 it('a command without a CA is told to pass --tls-ca, with or without a token', async () => {
@@ -124,13 +123,13 @@ it('a command without a CA is told to pass --tls-ca, with or without a token', a
   }
 });
 
-it('status and doctor reach nodes whose client ports are plaintext', async () => {
+it('status and doctor reach nodes whose client ports are plaintext @all', async () => {
   const tls = ['--tls-cert', files.cert, '--tls-key', files.key, '--tls-ca', files.ca];
   const shape = { nodes: 2, replicas: 0, metaPeers: 1, metaFlags: tls, nodeFlags: tls };
   await using plain = await ClusterProcesses.start(shape);
   const ask = async (...args: string[]) => {
     const flags = ['--meta', plain.meta, '--tls-ca', files.ca, '--timeout', '2s', '--json'];
-    return (await command([...args, ...flags])).out;
+    return (await cachectl([...args, ...flags])).out;
   };
   await expect.poll(async () => ask('doctor')).toMatch(/"clocks?",\s*"\w+": "ok"/);
   await plain.kill(plain.metas[0]);

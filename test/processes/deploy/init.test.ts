@@ -97,12 +97,14 @@ test('invalid input writes nothing', async () => {
   expect(contents()).toEqual([]);
 });
 
-test('init, one start for each machine and apply lead to a write over TLS', async () => {
+test('init, one start for each machine and apply lead to a write over TLS @all', async () => {
   const output = await shell(block('cachectl init prod --hosts'));
   for (const { text: secret } of contents('prod/secrets/*'))
     expect(output).not.toContain(secret.trim());
   for (const number of [1, 2, 3]) start(number);
-  await until('the cluster is healthy', async () => shell('cachectl status'), 90_000);
+  await until('the cluster is healthy', async () => shell('cachectl status'), {
+    timeoutMs: 90_000,
+  });
   await shell(
     block('cachectl apply').replace('cachectl status', 'until cachectl status; do :; done'),
   );
@@ -114,7 +116,7 @@ test('init, one start for each machine and apply lead to a write over TLS', asyn
   if (!redisServerIsMissing()) expect(await shell(block('redis-cli'))).toContain('OK');
 }, 180_000);
 
-test('the console and metrics are on, and nothing is open without a secret', async () => {
+test('the console and metrics are on, and nothing is open without a secret @all', async () => {
   expect(await statusOf('1:7580', '/')).toBe(200);
   expect(await statusOf('1:7580', '/v1/status', read('secrets/admin-token'))).toBe(200);
   expect(await statusOf('1:7580', '/v1/status', read('secrets/join-token'))).toBe(403);
@@ -128,7 +130,7 @@ test('the console and metrics are on, and nothing is open without a secret', asy
   expect(await shell(plain, 1)).toContain('--tls-ca');
 });
 
-test('git gets no secret', async () => {
+test('git gets no secret @all', async () => {
   const files = await shell(
     'git init -q prod 2>/dev/null; git -C prod ls-files -o --exclude-standard; rm -r prod/.git',
   );
@@ -136,7 +138,7 @@ test('git gets no secret', async () => {
   await shell('cachectl apply -f prod --dry-run --exit-code');
 });
 
-test('after a restore from a snapshot, the nodes rejoin over TLS with their data', async () => {
+test('after a restore from a snapshot, the nodes rejoin over TLS with their data @all', async () => {
   await shell('cachectl meta snapshot save cluster.snapshot');
   const peers = machines.flatMap(({ pid }) =>
     readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')
@@ -154,14 +156,16 @@ test('after a restore from a snapshot, the nodes rejoin over TLS with their data
     const cwd = join(home, folder);
     restored.push(spawn('sh', ['-c', startMeta], { cwd, env, stdio: 'ignore', detached: true }));
   }
-  await until('the cluster is healthy', async () => shell('cachectl status'), 90_000);
+  await until('the cluster is healthy', async () => shell('cachectl status'), {
+    timeoutMs: 90_000,
+  });
   const client = new Cluster([{ host: `${network}1`, port: 7400 }], { redisOptions: login() });
   client.on('error', () => {});
   for (const key of ['a', 'b', 'c']) expect(await client.get(key)).toBe(key);
   client.disconnect();
 }, 180_000);
 
-test('machines are added without overwriting anything, and only meta peers get the admin token', async () => {
+test('machines are added without overwriting anything, and only meta peers get the admin token @all', async () => {
   const own = () => contents().filter(({ path }) => !/\/data(\.old)?\/|inventory/.test(path));
   const before = own();
   expect(await shell(block('cachectl init prod --hosts'), 6)).toContain('--add');
@@ -198,7 +202,7 @@ test('machines are added without overwriting anything, and only meta peers get t
   await expect(statusOf('4:7480', '/healthz')).rejects.toThrow('ECONNREFUSED');
 }, 180_000);
 
-test('install.sh puts the files where the units read them, and replaces none', async () => {
+test('install.sh puts the files where the units read them, and replaces none @all', async () => {
   const install = (number: number) =>
     `DESTDIR="$PWD/root" prod/machines/10.0.0.${number}/install.sh`;
   await shell(`${install(1)}; ${install(1)}`);

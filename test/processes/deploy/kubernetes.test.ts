@@ -71,7 +71,7 @@ const OF_COMMANDS = ['CACHECTL_META', 'CACHECTL_ADMIN_TOKEN_FILE'];
 const MIB = 1024 ** 2;
 const overlays = readdirSync(join(import.meta.dirname, '../../../deploy/kubernetes/overlays'));
 
-describe.skipIf(kubectlIsMissing())('what kubectl makes of', () => {
+describe.skipIf(kubectlIsMissing())('what kubectl makes of @all', () => {
   describe.each(['base', ...overlays.map((name) => `overlays/${name}`)])('%s', (path) => {
     const resources = rendered(path);
     const workloads = resources.filter(isWorkload);
@@ -146,7 +146,7 @@ describe.skipIf(kubectlIsMissing())('what kubectl makes of', () => {
   });
 });
 
-describe('a pod that stops', () => {
+describe('a pod that stops @all', () => {
   const NODES = 4;
   const nameOf = (node: number): string => `cachectl-node-${node}`;
   /** What the API server says. */

@@ -19,6 +19,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { buildPackages } from '../../../scripts/packages.ts';
+import { installed } from '../../../scripts/test-program.ts';
 import { startCachectl } from '../../harness/cachectl.ts';
 import { SDK_PROGRAMS } from '../../harness/sdk-pages.ts';
 
@@ -27,7 +29,7 @@ let app: string;
 /** An application that has the client's package and no other. */
 let service: string;
 
-beforeAll(() => {
+beforeAll(async () => {
   app = mkdtempSync(join(tmpdir(), 'cachectl-package-'));
   service = join(app, 'service');
   const modules = join(app, 'node_modules');
@@ -35,12 +37,12 @@ beforeAll(() => {
   for (const name of readdirSync(join(root, 'node_modules'))) {
     if (!name.startsWith('.')) symlinkSync(join(root, 'node_modules', name), join(modules, name));
   }
-  execFileSync('npm', ['run', 'build'], { cwd: root, stdio: 'pipe' });
-  const command = join(root, 'build', 'cachectl');
+  await buildPackages(installed);
+  const command = join(installed, 'build', 'cachectl');
   execFileSync('npm', ['pack', command, '--pack-destination', app], { stdio: 'pipe' });
   unpack(app, 'cachectl');
   mkdirSync(join(service, 'node_modules', '@cachectl'), { recursive: true });
-  const client = join(root, 'build', 'client');
+  const client = join(installed, 'build', 'client');
   execFileSync('npm', ['pack', client, '--pack-destination', service], { stdio: 'pipe' });
   unpack(service, '@cachectl/client');
 });
@@ -66,15 +68,15 @@ test('the command runs, and knows all its commands', () => {
   expect(node(bin, 'node', 'start', '--help')).toContain('--memory=<size>');
 });
 
-test('npm installs the archive into an empty folder, where the command brings its own Node', () => {
+test('npm installs the archive into an empty folder, where the command brings its own Node @all', () => {
   const folder = join(app, 'empty');
   mkdirSync(folder);
   const archive = readdirSync(app).find((file) => file.endsWith('.tgz')) ?? '';
   const options = ['--prefix', folder, '--prefer-offline', '--no-audit', '--no-fund'];
-  const installed = spawnSync('npm', ['install', ...options, join(app, archive)], {
+  const npm = spawnSync('npm', ['install', ...options, join(app, archive)], {
     encoding: 'utf8',
   });
-  expect(installed.stderr).not.toMatch(/scripts|ERR!|npm error/);
+  expect(npm.stderr).not.toMatch(/scripts|ERR!|npm error/);
   const own = join(folder, 'node_modules', 'cachectl', 'bin', 'own-node.js');
   const script = `console.log((await import(${JSON.stringify(own)})).findOwnNode())`;
   const found = node('--input-type=module', '--eval', script).trim();
@@ -116,7 +118,7 @@ function typeErrors(
   return run.stdout.match(/^\S+\(\d+,\d+\): error \w+/gm) ?? [];
 }
 
-test('its types are there for a service', () => {
+test('its types are there for a service @all', () => {
   const lines = [
     "import { connect } from 'cachectl';",
     "import { runScenario } from 'cachectl/sim';",
@@ -143,7 +145,7 @@ test.each([
   expect(typeErrors(folder(), lines, { options })).toEqual(['service.ts(3,14): error TS2322']);
 });
 
-test('the client can be required, with its types, where there are no modules', () => {
+test('the client can be required, with its types, where there are no modules @all', () => {
   const folder = join(service, 'required');
   mkdirSync(folder);
   const lines = [
@@ -174,7 +176,7 @@ test.each([
   ['node16', 'module', ['--module', 'node16']],
   ['a bundler', 'module', ['--module', 'esnext', '--moduleResolution', 'bundler']],
   ['CommonJS', 'commonjs', ['--module', 'node16']],
-] as const)('the programs of its pages are sound for %s', (_name, type, options) => {
+] as const)('the programs of its pages are sound for %s @all', (_name, type, options) => {
   const folder = mkdtempSync(join(service, 'pages-'));
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ type }));
   const files = SDK_PROGRAMS.map(([page, program]) => {
@@ -224,7 +226,7 @@ test('the client works without anything beside it, and with access to the networ
   expect(execFileSync(process.execPath, args, options)).toBe('6000\n');
 });
 
-test('the first example of docs/sdk.md runs as plain JavaScript after the install it describes', async () => {
+test('the first example of docs/sdk.md runs as plain JavaScript after the install it describes @all', async () => {
   await using started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
   const [, port] = await started.line(/serves .*:(\d+)/);
   const folder = mkdtempSync(join(tmpdir(), 'cachectl-sdk-page-'));
@@ -236,7 +238,11 @@ test('the first example of docs/sdk.md runs as plain JavaScript after the instal
   );
   writeFileSync(join(folder, 'package.json'), '{}');
   const env = { ...process.env, npm_config_offline: 'true', npm_config_audit: 'false' };
-  execFileSync('sh', ['-ec', install.replace('PATH', root)], { cwd: folder, env, stdio: 'pipe' });
+  execFileSync('sh', ['-ec', install.replace('PATH', installed)], {
+    cwd: folder,
+    env,
+    stdio: 'pipe',
+  });
   const slow = program.replace(":7400']", `:${port}'], timeout: '10s'`);
   writeFileSync(join(folder, 'hello.mjs'), slow);
   // Node 20, the oldest that the page names, has no `await using`.
@@ -245,7 +251,7 @@ test('the first example of docs/sdk.md runs as plain JavaScript after the instal
   expect(out).toBe('hello\n');
 });
 
-test('the installed command runs the scenario of README.md outside a checkout', () => {
+test('the installed command runs the scenario of README.md outside a checkout @all', () => {
   const readme = readFileSync(join(root, 'README.md'), 'utf8');
   const [, path = ''] = /cachectl sim run (scenarios\/\S+)/.exec(readme) ?? [];
   const bin = join('node_modules', 'cachectl', 'bin', 'cachectl.js');
@@ -253,7 +259,7 @@ test('the installed command runs the scenario of README.md outside a checkout', 
   expect(node(bin, 'sim', 'run', path)).toContain('unavailableMs');
 });
 
-test('the example serves from the cache, and without it', async () => {
+test('the example serves from the cache, and without it @all', async () => {
   await using started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
   const [, port] = await started.line(/serves .*:(\d+)/);
   cpSync(join(root, 'examples', 'service'), service, { recursive: true });
@@ -283,7 +289,7 @@ test('the example serves from the cache, and without it', async () => {
   expect(example.exitCode).toBe(0);
 });
 
-test('a project with simulated tests passes as its users run it', { timeout: 300_000 }, () => {
+test('a project with simulated tests passes as its users run it @all', { timeout: 300_000 }, () => {
   const project = join(app, 'simulated-service');
   cpSync(join(root, 'examples', 'simulated-service'), project, { recursive: true });
   const run = spawnSync(process.execPath, ['--test'], { cwd: project, encoding: 'utf8' });

@@ -3,12 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { askPeers } from '../../harness/admin.ts';
-import { startCachectl, type Started } from '../../harness/cachectl.ts';
-import { run } from '../../harness/control-plane.ts';
+import { cachectl, startCachectl, type Started } from '../../harness/cachectl.ts';
 import { freePort } from '../../harness/redis-server.ts';
+import { until } from '../../harness/until.ts';
 
 const deploy = join(import.meta.dirname, '../../../deploy');
 const units = readdirSync(deploy).filter((name) => name.endsWith('.service'));
@@ -41,7 +40,7 @@ test('what the container starts is a command', async () => {
   expect((await node.ended()).exit).toBe(0);
 });
 
-describe('a cluster that is started by the files of deploy/', () => {
+describe('a cluster that is started by the files of deploy/ @all', () => {
   const directory = mkdtempSync(join(tmpdir(), 'cachectl-production-'));
   const ports = new Map<string, number>();
   const running = new Map<string, Started>();
@@ -82,7 +81,7 @@ describe('a cluster that is started by the files of deploy/', () => {
   }
 
   async function command(...args: readonly string[]): Promise<string> {
-    const { exit, out, words } = await run(args, { ...operator, CACHECTL_SECRET: secret });
+    const { exit, out, words } = await cachectl(args, { ...operator, CACHECTL_SECRET: secret });
     expect({ args, exit, words }).toMatchObject({ exit: 0 });
     return out;
   }
@@ -93,8 +92,10 @@ describe('a cluster that is started by the files of deploy/', () => {
       port: ports.get(peer) ?? 0,
     }));
     const look = async () => askPeers({ addresses, token: 'sesame' }, 'cluster.status', {});
-    do while ((await look()).health !== 'healthy') await sleep(100);
-    while ((await run(['status'], operator)).exit !== 0);
+    await until('the cluster is healthy', look, { isDone: ({ health }) => health === 'healthy' });
+    await until('status succeeds', async () => cachectl(['status'], operator), {
+      isDone: ({ exit }) => exit === 0,
+    });
   }
 
   beforeAll(async () => {
@@ -110,7 +111,7 @@ describe('a cluster that is started by the files of deploy/', () => {
 
   test('is named by a context with its token, and its data get a secret', async () => {
     const meta = ['m1', 'm2', 'm3'].map((name) => `127.0.0.1:${ports.get(name)}`).join(',');
-    const added = await run(['context', 'add', 'prod', '--meta', meta, '--save-token'], {
+    const added = await cachectl(['context', 'add', 'prod', '--meta', meta, '--save-token'], {
       ...operator,
       CACHECTL_ADMIN_TOKEN: 'sesame',
     });
@@ -119,7 +120,10 @@ describe('a cluster that is started by the files of deploy/', () => {
     await command('rebalance', '--yes', '--wait');
     secret = (await command('tenant', 'rotate-secret', 'default', '--yes')).trim();
     // Through the context: no node is named.
-    while ((await run(['kv', 'get', 'greeting'], operator)).exit !== 1) await sleep(50);
+    await until(
+      'a secret is required',
+      async () => (await cachectl(['kv', 'get', 'greeting'], operator)).exit === 1,
+    );
     await command('kv', 'set', 'greeting', 'hello', '--tenant', 'default');
   });
 

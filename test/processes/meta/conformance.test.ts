@@ -6,56 +6,58 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { CachectlError } from '../../../src/model/index.ts';
-import { ControlPlane, run } from '../../harness/control-plane.ts';
+import { ClusterProcesses } from '../../harness/cluster-processes.ts';
+import { IS_ALL } from '../../harness/effort.ts';
 import { Gate } from '../../harness/gate.ts';
 import { MetadataStoreServers, storeIsMissing } from '../../harness/metadata-stores.ts';
+import { until } from '../../harness/until.ts';
 
 const TIMEOUT_MS = 120_000;
 /** Their first map is one commit of some 200 KB. */
 const SHARDS = 1024;
 const PEERS = ['m1', 'm2', 'm3'];
-const KINDS = (['etcd', 'zookeeper', 'consul'] as const).filter((kind) => !storeIsMissing(kind));
+const KINDS = (['etcd', 'zookeeper', 'consul'] as const).filter(
+  (kind) => IS_ALL && !storeIsMissing(kind),
+);
 const WRITERS = 8;
 
 /** Asks again where the one that was asked has fallen silent: what it did then is not known. */
-async function create(cluster: ControlPlane, name: string): Promise<void> {
-  for (;;) {
-    try {
-      await cluster.ask('tenant.create', { name });
-      return;
-    } catch (error) {
-      if (error instanceof CachectlError && error.code === 'ERR_CACHECTL_EXISTS') return;
-      if (!(error instanceof CachectlError)) throw error;
-      await sleep(50);
-    }
-  }
+async function create(cluster: ClusterProcesses, name: string): Promise<void> {
+  await until(
+    `tenant ${name} exists`,
+    async () =>
+      cluster.ask('tenant.create', { name }).catch((error: unknown) => {
+        if (!(error instanceof CachectlError && error.code === 'ERR_CACHECTL_EXISTS')) throw error;
+      }),
+    { timeoutMs: TIMEOUT_MS },
+  );
 }
 
-const namesIn = async (cluster: ControlPlane): Promise<readonly string[]> =>
+const namesIn = async (cluster: ClusterProcesses): Promise<readonly string[]> =>
   (await cluster.ask('tenant.list', {})).tenants.map(({ name }) => name);
 
 describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
   let store: MetadataStoreServers | undefined;
-  let cluster: ControlPlane;
+  let cluster: ClusterProcesses;
   /** Between the peer m1 and the store. */
   const gate = new Gate();
 
   beforeAll(async () => {
     if (kind !== 'embedded') store = await MetadataStoreServers.start(kind);
     const ports = await Promise.all((store?.ports ?? []).map(async (port) => gate.leadTo(port)));
-    cluster = new ControlPlane({ CACHECTL_SHARDS: `${SHARDS}` }, (name) =>
-      name === 'm1' ? store?.urlAt(ports) : store?.url,
-    );
-    await cluster.start(...PEERS);
-    await cluster.start('n1');
-    await cluster.untilAlive(1);
-  }, TIMEOUT_MS);
+    cluster = await ClusterProcesses.start({
+      ...{ nodes: 0, replicas: 1, nodeFlags: ['--memory', '32mb'] },
+      metaFlags: ['--shards', `${SHARDS}`],
+      storeOf: (name) => (name === 'm1' ? store?.urlAt(ports) : store?.url),
+    });
+    await cluster.untilNode(await cluster.addNode(), ({ isAlive }) => isAlive);
+  });
 
   afterAll(async () => {
     await cluster[Symbol.asyncDispose]();
     await gate[Symbol.asyncDispose]();
     await store?.[Symbol.asyncDispose]();
-  }, TIMEOUT_MS);
+  });
 
   test('change by compare-and-set: of those who saw the same, one writes', async () => {
     await create(cluster, 'contended');
@@ -98,7 +100,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
     expect(shards.total).toBe(SHARDS);
   });
 
-  test('outlive a leader that is killed', { timeout: TIMEOUT_MS }, async () => {
+  test('outlive a leader that is killed', async () => {
     await create(cluster, 'before');
     const leader = await cluster.leader();
     await cluster.kill(leader);
@@ -109,20 +111,20 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
     expect(peers.map(({ name }) => name).toSorted()).toEqual(PEERS);
   });
 
-  test('are not changed by a leader that was stopped', { timeout: TIMEOUT_MS }, async () => {
+  test('are not changed by a leader that was stopped', async () => {
     const leader = await cluster.leader();
-    cluster.signal(leader, 'SIGSTOP');
+    cluster.freeze(leader);
     await create(cluster, 'meanwhile');
-    cluster.signal(leader, 'SIGCONT');
-    expect(await cluster.leader()).not.toBe(leader);
+    cluster.resume(leader);
+    expect((await cluster.leader()).name).not.toBe(leader.name);
     expect(await namesIn(cluster)).toContain('meanwhile');
   });
 
-  test('outlive all meta peers', { timeout: TIMEOUT_MS }, async () => {
+  test('outlive all meta peers', async () => {
     const before = await namesIn(cluster);
-    await cluster.kill(...PEERS);
-    await cluster.start(...PEERS);
-    await cluster.untilAlive(1);
+    await cluster.kill(...cluster.metas);
+    await cluster.start(...cluster.metas);
+    await cluster.untilNode(cluster.nodes[0], ({ isAlive }) => isAlive);
     expect(await namesIn(cluster)).toEqual(before);
   });
 
@@ -132,7 +134,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
       return store;
     };
 
-    test('are there while a member is stopped or killed', { timeout: TIMEOUT_MS }, async () => {
+    test('are there while a member is stopped or killed', async () => {
       for (const member of [1, 2]) {
         servers().signalMember(member, 'SIGSTOP');
         await sleep(1500);
@@ -147,37 +149,40 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
       );
     });
 
-    test('are led by another where the leader is cut off', { timeout: TIMEOUT_MS }, async () => {
-      while ((await cluster.leader()) !== 'm1') {
-        await cluster.ask('meta.transfer-leader', { to: 'm1' }).catch(() => undefined);
-        await sleep(50);
-      }
+    test('are led by another where the leader is cut off', async () => {
+      await until('m1 leads', async () => {
+        if ((await cluster.leader()).name === 'm1') return true;
+        await cluster.ask('meta.transfer-leader', { to: 'm1' });
+        return false;
+      });
       gate.cut();
       await create(cluster, 'without-the-leader');
-      expect(await cluster.leader()).not.toBe('m1');
+      expect((await cluster.leader()).name).not.toBe('m1');
       gate.heal();
       expect(await namesIn(cluster)).toContain('without-the-leader');
     });
 
-    test('are not begun anew where the store was emptied', { timeout: TIMEOUT_MS }, async () => {
+    test('are not begun anew where the store was emptied', async () => {
       const before = await namesIn(cluster);
       await servers().exchangeData();
       const words = /has lost data|was emptied|old backup/;
       await expect
-        .poll(
-          async () =>
-            (await run(['status', '--timeout', '1s'], { CACHECTL_META: cluster.meta })).words,
-          {
-            timeout: TIMEOUT_MS,
-          },
-        )
+        .poll(async () => (await cluster.cachectl('status', '--timeout', '1s')).words, {
+          timeout: TIMEOUT_MS,
+        })
         .toMatch(words);
       await servers().exchangeData();
       expect(await namesIn(cluster)).toEqual(before);
     });
 
-    test('stay there where a peer has no directory for them', { timeout: TIMEOUT_MS }, async () => {
-      const { exit, words } = await cluster.command('meta', 'migrate', '--to', 'embedded', '--yes');
+    test('stay there where a peer has no directory for them', async () => {
+      const { exit, words } = await cluster.cachectl(
+        'meta',
+        'migrate',
+        '--to',
+        'embedded',
+        '--yes',
+      );
       expect(words).toContain('both --data-dir and --store');
       expect(exit).not.toBe(0);
       await create(cluster, 'stayed');
@@ -193,7 +198,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
     const revision = async (): Promise<string> =>
       revisionSchema.parse(await ask('kv/range', { key: 'AA==' })).header.revision;
 
-    test('need none of its old revisions', { timeout: TIMEOUT_MS }, async () => {
+    test('need none of its old revisions', async () => {
       for (let round = 0; round < 10; round++) {
         await ask('kv/compaction', { revision: await revision() });
         await create(cluster, `compacted-${round}`);
@@ -201,7 +206,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
       expect(await namesIn(cluster)).toContain('compacted-0');
     });
 
-    test('stay as they are while it is full', { timeout: TIMEOUT_MS }, async () => {
+    test('stay as they are while it is full', async () => {
       const key = Buffer.from('of/others').toString('base64');
       const value = Buffer.alloc(40_000, 'x').toString('base64');
       for (let isFull = false; !isFull;) {
@@ -209,7 +214,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
         isFull = JSON.stringify(await Promise.all(puts)).includes('space exceeded');
       }
       const before = await namesIn(cluster);
-      const { exit, words } = await cluster.command('tenant', 'create', 'late', '--timeout', '2s');
+      const { exit, words } = await cluster.cachectl('tenant', 'create', 'late', '--timeout', '2s');
       expect(exit, words).not.toBe(0);
       const { problems } = await cluster.ask('cluster.status', {});
       expect(problems.join()).toContain('etcdctl alarm disarm');

@@ -2,39 +2,34 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ControlPlane, run } from '../../harness/control-plane.ts';
+import { cachectl } from '../../harness/cachectl.ts';
+import { ClusterProcesses } from '../../harness/cluster-processes.ts';
+import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
-async function until<T>(look: () => Promise<T | undefined>): Promise<T> {
-  for (;;) {
-    const found = await look();
-    if (found !== undefined) return found;
-    await sleep(20);
-  }
-}
-
-/** Logs in at a node; undefined where that is refused. */
-async function logIn(port: number, tenant: string, secret: string): Promise<true | undefined> {
+/** Logs in at a node, and says whether that was accepted. */
+async function logIn(port: number, tenant: string, secret: string): Promise<boolean> {
   await using client = await WireClient.to(port);
   const reply = await client.ask('AUTH', tenant, secret);
-  return reply.toString() === '+OK\r\n' ? true : undefined;
+  return reply.toString() === '+OK\r\n';
 }
 
 describe('a cluster of three peers and three nodes', () => {
-  const cluster = new ControlPlane();
+  let cluster: ClusterProcesses;
 
   beforeAll(async () => {
-    await cluster.start('m1', 'm2', 'm3');
-    await cluster.start('n1', 'n2', 'n3');
-    await cluster.untilAlive(3);
+    cluster = await ClusterProcesses.start({
+      nodes: 3,
+      replicas: 1,
+      nodeFlags: ['--memory', '32mb'],
+    });
   });
 
   afterAll(async () => cluster[Symbol.asyncDispose]());
 
   test('is shown by status, with its nodes and who leads', async () => {
-    const { out } = await cluster.command('status');
+    const { out } = await cluster.cachectl('status');
     expect(out).toMatch(/^cluster cachectl-[0-9a-f]{8}: /);
     expect(out).toMatch(/meta +3 of 3 peers, m[123] leads/);
     expect(out).toMatch(/nodes +3 of 3 up/);
@@ -43,41 +38,47 @@ describe('a cluster of three peers and three nodes', () => {
 
   test('gives a new tenant to all nodes at once, and takes a deleted one away', async () => {
     const flags = ['--max-memory', '64mb', '--max-qps', '5000', '--policy', 'lfu'];
-    const created = await cluster.data(['tenant', 'create', 'shop', ...flags, '--replicas', '2']);
+    const created = await cluster.data('tenant', 'create', 'shop', ...flags, '--replicas', '2');
     const startedAtMs = performance.now();
     const { secret } = created as { secret: string };
-    for (const name of ['n1', 'n2', 'n3']) {
-      const port = cluster.ports.get(name) ?? 0;
-      await until(async () => logIn(port, 'shop', secret));
+    for (const { name, port } of cluster.nodes) {
+      await until(`${name} has the tenant`, async () => logIn(port, 'shop', secret));
     }
     const tookMs = Math.round(performance.now() - startedAtMs);
     process.stdout.write(`a new tenant was on all nodes ${tookMs} ms after its creation\n`);
-    const rotated = await cluster.data(['tenant', 'rotate-secret', 'shop', '--yes']);
-    const port = cluster.ports.get('n2') ?? 0;
+    const rotated = await cluster.data('tenant', 'rotate-secret', 'shop', '--yes');
+    const { port } = cluster.node('n2');
     const { secret: next } = rotated as { secret: string };
-    await until(async () => logIn(port, 'shop', next));
-    expect(await logIn(port, 'shop', secret)).toBeUndefined();
-    expect((await cluster.command('tenant', 'delete', 'shop', '--yes')).exit).toBe(0);
-    await until(async () => ((await logIn(port, 'shop', next)) ? undefined : true));
+    await until('the new secret works', async () => logIn(port, 'shop', next));
+    expect(await logIn(port, 'shop', secret)).toBe(false);
+    expect((await cluster.cachectl('tenant', 'delete', 'shop', '--yes')).exit).toBe(0);
+    await until('the tenant is gone', async () => !(await logIn(port, 'shop', next)));
   });
 
-  test('keeps what was acknowledged when any one peer is killed, and all three', async () => {
+  test('keeps what was acknowledged when any one peer is killed, and all three @all', async () => {
     const names: string[] = [];
-    for (const peer of ['m1', 'm2', 'm3']) {
-      const name = `by-${peer}`;
+    for (const peer of cluster.metas) {
+      const name = `by-${peer.name}`;
       await cluster.kill(peer);
-      const { exit, words } = await cluster.command('tenant', 'create', name, '--timeout', '20s');
+      const { exit, words } = await cluster.cachectl('tenant', 'create', name, '--timeout', '20s');
       expect({ exit, words }).toMatchObject({ exit: 0 });
       expect(words).not.toContain('Error');
       names.push(name);
       await cluster.start(peer);
     }
-    await cluster.kill('m1', 'm2', 'm3');
-    await cluster.start('m1', 'm2', 'm3');
-    const { exit, out } = await cluster.command('tenant', 'list', '-o', 'name', '--timeout', '20s');
+    await cluster.kill(...cluster.metas);
+    await cluster.start(...cluster.metas);
+    const { exit, out } = await cluster.cachectl(
+      'tenant',
+      'list',
+      '-o',
+      'name',
+      '--timeout',
+      '20s',
+    );
     expect(exit).toBe(0);
     expect(out.trim().split('\n').toSorted()).toEqual(['by-m1', 'by-m2', 'by-m3', 'default']);
-    const events = (await cluster.data(['event', 'list'])) as Array<{ subject: string }>;
+    const events = (await cluster.data('event', 'list')) as Array<{ subject: string }>;
     for (const name of names) {
       expect(events.filter(({ subject }) => subject === `tenant ${name}`)).toHaveLength(1);
     }
@@ -86,23 +87,23 @@ describe('a cluster of three peers and three nodes', () => {
   test('takes the next write after its leader is killed, and lets another lead when asked', async () => {
     const leader = await cluster.leader();
     await cluster.kill(leader);
-    const created = await cluster.command('tenant', 'create', 'next', '--timeout', '20s');
+    const created = await cluster.cachectl('tenant', 'create', 'next', '--timeout', '20s');
     expect(created).toMatchObject({ exit: 0 });
     await cluster.start(leader);
-    const other = ['m1', 'm2', 'm3'].find((name) => name !== leader) ?? '';
-    await until(async () => {
-      const asked = await cluster.command('meta', 'transfer-leader', other);
+    const other = ['m1', 'm2', 'm3'].find((name) => name !== leader.name) ?? '';
+    await until('the transfer is accepted', async () => {
+      const asked = await cluster.cachectl('meta', 'transfer-leader', other);
       // It may lead already.
-      return asked.exit === 0 || asked.exit === 6 ? true : undefined;
+      return asked.exit === 0 || asked.exit === 6;
     });
-    await until(async () => ((await cluster.leader()) === other ? true : undefined));
+    await until(`${other} leads`, async () => (await cluster.leader()).name === other);
   });
 
-  test('exits with 4, and says which peers answered, where there is no majority', async () => {
-    await cluster.kill('m2', 'm3');
+  test('exits with 4, and says which peers answered, where there is no majority @all', async () => {
+    await cluster.kill(...cluster.metas.slice(1));
     try {
       const refused = [['status'], ['tenant', 'create', 'lost']].map(async (args) =>
-        cluster.command(...args, '--timeout', '8s', '--json'),
+        cluster.cachectl(...args, '--timeout', '8s', '--json'),
       );
       for (const { exit, out } of await Promise.all(refused)) {
         expect(exit).toBe(4);
@@ -112,31 +113,37 @@ describe('a cluster of three peers and three nodes', () => {
       }
     } finally {
       // What follows needs the cluster, whatever came of this.
-      await cluster.start('m2', 'm3');
+      await cluster.start(...cluster.metas.slice(1));
     }
     await cluster.leader();
   });
 
-  test('is restored from a snapshot into a new cluster, whole', async () => {
+  test('is restored from a snapshot into a new cluster, whole @all', async () => {
     const file = join(cluster.directory, 'all.snapshot');
-    expect((await cluster.command('meta', 'snapshot', 'save', file)).exit).toBe(0);
-    const before = await cluster.command('tenant', 'list', '-o', 'name');
-    await using restored = new ControlPlane();
-    await restored.reserve('m1', 'm2', 'm3');
+    expect((await cluster.cachectl('meta', 'snapshot', 'save', file)).exit).toBe(0);
+    const before = await cluster.cachectl('tenant', 'list', '-o', 'name');
+    await using restored = await ClusterProcesses.define({ nodes: 0, replicas: 1 });
     for (const name of ['m1', 'm2', 'm3']) {
       const args = [file, '--name', name, '--peers', restored.peers];
       const directory = join(restored.directory, name);
-      const done = await run(['meta', 'snapshot', 'restore', ...args, '--data-dir', directory]);
+      const done = await cachectl([
+        'meta',
+        'snapshot',
+        'restore',
+        ...args,
+        '--data-dir',
+        directory,
+      ]);
       expect(done.exit).toBe(0);
     }
-    await restored.start('m1', 'm2', 'm3');
-    const after = await restored.command('tenant', 'list', '-o', 'name', '--timeout', '20s');
+    await restored.start(...restored.metas);
+    const after = await restored.cachectl('tenant', 'list', '-o', 'name', '--timeout', '20s');
     expect(after.out).toBe(before.out);
-    expect((await restored.command('tenant', 'create', 'fresh', '--timeout', '20s')).exit).toBe(0);
+    expect((await restored.cachectl('tenant', 'create', 'fresh', '--timeout', '20s')).exit).toBe(0);
     const again = ['--peers', restored.peers, '--data-dir', join(restored.directory, 'm1')];
-    expect((await run(['meta', 'snapshot', 'restore', file, ...again])).exit).toBe(1);
+    expect((await cachectl(['meta', 'snapshot', 'restore', file, ...again])).exit).toBe(1);
     writeFileSync(file, readFileSync(file, 'utf8').replace('fresh', 'rotten').slice(0, -10));
-    const inspected = await run(['meta', 'snapshot', 'inspect', file]);
+    const inspected = await cachectl(['meta', 'snapshot', 'inspect', file]);
     expect(inspected.exit).toBe(1);
     expect(inspected.words).toContain('checksum');
   });
@@ -178,7 +185,7 @@ describe('a cluster of three peers and three nodes', () => {
     [['status', '--meta', '127.0.0.1:1', '--timeout', '500ms'], 4, '127.0.0.1:1'],
     [['meta', 'snapshot', 'inspect', '/nowhere'], 1, 'cannot read the snapshot'],
   ])('refuses %j with exit code %i', async (args, exit, message) => {
-    const ran = await cluster.command(...args);
+    const ran = await cluster.cachectl(...args);
     expect(ran.words).toContain(message);
     expect(ran.out).toBe('');
     expect(ran.exit).toBe(exit);
@@ -186,39 +193,45 @@ describe('a cluster of three peers and three nodes', () => {
 });
 
 test('a cluster with a token serves those alone who have it', async () => {
-  await using cluster = new ControlPlane({ CACHECTL_ADMIN_TOKEN: 'right' });
-  await cluster.start('m1');
-  expect((await cluster.command('tenant', 'list')).exit).toBe(0);
+  await using cluster = await ClusterProcesses.start({
+    nodes: 0,
+    replicas: 1,
+    metaPeers: 1,
+    adminToken: 'right',
+  });
+  expect((await cluster.cachectl('tenant', 'list')).exit).toBe(0);
   for (const token of ['wrong', '']) {
     const environment = { CACHECTL_META: cluster.meta, CACHECTL_ADMIN_TOKEN: token };
-    const { exit, words } = await run(['tenant', 'list'], environment);
+    const { exit, words } = await cachectl(['tenant', 'list'], environment);
     expect(exit).toBe(1);
     expect(words).toContain('CACHECTL_ADMIN_TOKEN');
   }
 });
 
-describe('contexts', () => {
+describe('contexts @all', () => {
   const home = mkdtempSync(join(tmpdir(), 'cachectl-home-'));
   const environment = { XDG_CONFIG_HOME: home };
   afterAll(() => rmSync(home, { recursive: true }));
 
   test('name clusters, and the one in use is asked', async () => {
-    expect((await run(['context', 'list', '-o', 'name'], environment)).out).toBe('');
-    await run(['context', 'add', 'one', '--meta', '127.0.0.1:1'], environment);
-    const added = await run(['context', 'add', 'two', '--meta', '127.0.0.1:2'], environment);
+    expect((await cachectl(['context', 'list', '-o', 'name'], environment)).out).toBe('');
+    await cachectl(['context', 'add', 'one', '--meta', '127.0.0.1:1'], environment);
+    const added = await cachectl(['context', 'add', 'two', '--meta', '127.0.0.1:2'], environment);
     expect(added.out).toMatch(/\* +one +127.0.0.1:1 +no\n/);
     const asked = ['status', '--timeout', '500ms'];
-    expect((await run(asked, environment)).words).toContain('127.0.0.1:1');
-    await run(['context', 'use', 'two'], environment);
-    expect((await run(asked, environment)).words).toContain('127.0.0.1:2');
-    expect((await run(['context', 'add', 'two', '--meta', '127.0.0.1:3'], environment)).exit).toBe(
-      6,
-    );
-    expect((await run(['context', 'add', 'Ü', '--meta', '127.0.0.1:3'], environment)).exit).toBe(2);
-    expect((await run(['context', 'use', 'three'], environment)).exit).toBe(3);
-    await run(['context', 'remove', 'two'], environment);
-    expect((await run(['context', 'list', '-o', 'name'], environment)).out).toBe('one\n');
+    expect((await cachectl(asked, environment)).words).toContain('127.0.0.1:1');
+    await cachectl(['context', 'use', 'two'], environment);
+    expect((await cachectl(asked, environment)).words).toContain('127.0.0.1:2');
+    expect(
+      (await cachectl(['context', 'add', 'two', '--meta', '127.0.0.1:3'], environment)).exit,
+    ).toBe(6);
+    expect(
+      (await cachectl(['context', 'add', 'Ü', '--meta', '127.0.0.1:3'], environment)).exit,
+    ).toBe(2);
+    expect((await cachectl(['context', 'use', 'three'], environment)).exit).toBe(3);
+    await cachectl(['context', 'remove', 'two'], environment);
+    expect((await cachectl(['context', 'list', '-o', 'name'], environment)).out).toBe('one\n');
     writeFileSync(join(home, 'cachectl', 'contexts.json'), '{');
-    expect((await run(['status'], environment)).exit).toBe(2);
+    expect((await cachectl(['status'], environment)).exit).toBe(2);
   });
 });

@@ -4,41 +4,41 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { exchange, startCachectl, type Started } from '../../harness/cachectl.ts';
-import { ControlPlane, run } from '../../harness/control-plane.ts';
+import { cachectl, exchange, startCachectl, type Started } from '../../harness/cachectl.ts';
+import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 import { freePort } from '../../harness/redis-server.ts';
 
 const released = join(import.meta.dirname, '../../../../shared/released/e95b7d1.tgz');
 const root = mkdtempSync(join(tmpdir(), 'cachectl-lost-disk-'));
 afterAll(() => rmSync(root, { recursive: true }));
 
+const PEERS_ONLY = { nodes: 0, replicas: 1 };
 const PATIENT = ['--timeout', '20s'];
 
-test('two lost disks of three cost no tenant: the group waits, and is made anew of what is left', async () => {
-  await using cluster = new ControlPlane();
-  await cluster.start('m1', 'm2', 'm3');
-  expect((await cluster.command('tenant', 'create', 'shop', ...PATIENT)).exit).toBe(0);
-  await cluster.kill('m1', 'm2', 'm3');
+test('two lost disks of three cost no tenant: the group waits, and is made anew of what is left @all', async () => {
+  await using cluster = await ClusterProcesses.start(PEERS_ONLY);
+  const [m1, m2, m3] = cluster.metas;
+  expect((await cluster.cachectl('tenant', 'create', 'shop', ...PATIENT)).exit).toBe(0);
+  await cluster.kill(m1, m2, m3);
   for (const name of ['m2', 'm3']) rmSync(join(cluster.directory, name), { recursive: true });
-  await cluster.start('m2', 'm3');
-  const beside = await cluster.command('tenant', 'list', '--timeout', '3s');
+  await cluster.start(m2, m3);
+  const beside = await cluster.cachectl('tenant', 'list', '--timeout', '3s');
   expect(beside.exit).not.toBe(0);
-  await cluster.start('m1');
-  expect((await cluster.command('tenant', 'list', '--timeout', '3s')).exit).not.toBe(0);
-  await cluster.kill('m1', 'm2', 'm3');
+  await cluster.start(m1);
+  expect((await cluster.cachectl('tenant', 'list', '--timeout', '3s')).exit).not.toBe(0);
+  await cluster.kill(m1, m2, m3);
 
   const file = join(root, 'left.snapshot');
   const left = join(cluster.directory, 'm1');
-  const saved = await run(['meta', 'snapshot', 'save', file, '--data-dir', left]);
+  const saved = await cachectl(['meta', 'snapshot', 'save', file, '--data-dir', left]);
   expect(saved.words).toContain('other peers may have acknowledged more');
   expect(saved.exit).toBe(0);
-  await using restored = new ControlPlane();
-  await restored.reserve('m1', 'm2', 'm3');
+  await using restored = await ClusterProcesses.define(PEERS_ONLY);
   const into = ['--peers', restored.peers, '--data-dir', join(restored.directory, 'm2')];
-  const done = await run(['meta', 'snapshot', 'restore', file, '--name', 'm2', ...into]);
+  const done = await cachectl(['meta', 'snapshot', 'restore', file, '--name', 'm2', ...into]);
   expect(done.exit).toBe(0);
-  await restored.start('m1', 'm2', 'm3');
-  const tenants = await restored.command('tenant', 'list', '-o', 'name', ...PATIENT);
+  await restored.start(...restored.metas);
+  const tenants = await restored.cachectl('tenant', 'list', '-o', 'name', ...PATIENT);
   expect(tenants.out.split('\n')).toContain('shop');
 });
 
@@ -58,7 +58,9 @@ test.runIf(isThere)('what an earlier release has stored goes on, whole', async (
   try {
     await Promise.all(started.map(async (peer) => peer.line(/ serves /)));
     const ask = async (...args: string[]): Promise<unknown> => {
-      const { out } = await run([...args, '--json', ...PATIENT], { CACHECTL_META: places.join() });
+      const { out } = await cachectl([...args, '--json', ...PATIENT], {
+        CACHECTL_META: places.join(),
+      });
       return JSON.parse(out);
     };
     const stored = (file: string): object =>

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startCachectl, type Started } from '../../harness/cachectl.ts';
+import { cachectl, startCachectl, type Started } from '../../harness/cachectl.ts';
 import { freePort } from '../../harness/redis-server.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'cachectl-roles-'));
@@ -36,8 +36,7 @@ afterAll(async () => {
 
 async function run(token: string, ...args: readonly string[]) {
   const environment = { CACHECTL_META: meta, CACHECTL_ADMIN_TOKEN: token, CACHECTL_TIMEOUT: '30s' };
-  await using started = startCachectl(args, environment);
-  return await started.ended();
+  return cachectl(args, environment);
 }
 
 it('users of a Redis are taken over with their secrets, or nothing is changed', async () => {

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { exchange, startCachectl } from '../../harness/cachectl.ts';
+import { cachectl, exchange, startCachectl } from '../../harness/cachectl.ts';
 import { freePort } from '../../harness/redis-server.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'cachectl-meta-start-'));
@@ -96,8 +96,7 @@ describe('cachectl meta start', () => {
   });
 
   test('refuses to go without a data directory, or with one that cannot be used', async () => {
-    await using none = startCachectl(['meta', 'start', '--peers', 'm1=127.0.0.1:7500']);
-    expect(await none.ended()).toMatchObject({
+    expect(await cachectl(['meta', 'start', '--peers', 'm1=127.0.0.1:7500'])).toMatchObject({
       exit: 2,
       words: expect.stringContaining('--data-dir is missing'),
     });
@@ -114,8 +113,7 @@ describe('cachectl meta start', () => {
     await first.line(/serves/);
     const listen = `127.0.0.1:${first.port}`;
     const flags = ['--listen', listen, '--peers', `m1=${listen}`, '--data-dir', newDirectory()];
-    await using second = startCachectl(['meta', 'start', ...flags]);
-    const { exit, words } = await second.ended();
+    const { exit, words } = await cachectl(['meta', 'start', ...flags]);
     expect(exit).toBe(1);
     expect(words).toContain('the port is in use');
   });

@@ -7,7 +7,7 @@ import {
   tenantsPush,
 } from '../../../src/node/cluster/test-support.ts';
 import { startCacheNode } from '../../harness/cache-node.ts';
-import { startClusterNodes, until, type ClusterNodes } from '../../harness/cluster-nodes.ts';
+import { startClusterNodes, untilServing, type ClusterNodes } from '../../harness/cluster-nodes.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 test('a client that caches hears of changes in every database', async () => {
@@ -59,13 +59,7 @@ describe('in a cluster', () => {
     const { ids } = cluster;
     const map = mapOf(++epoch, [ids[first]], ids);
     cluster.leader.pushMap(map);
-    await until(() => {
-      const isKnown = cluster.nodes.every(({ cluster: part }) => {
-        part?.beginBatch();
-        return part?.isOpen === true && part.routing.map.epoch === map.epoch;
-      });
-      return isKnown ? true : undefined;
-    });
+    await untilServing(cluster.nodes, map.epoch);
   }
 
   beforeAll(async () => {

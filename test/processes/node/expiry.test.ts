@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { startCacheNode } from '../../harness/cache-node.ts';
+import { runs } from '../../harness/effort.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 const START_MS = 1_700_000_000_123;
@@ -149,6 +150,6 @@ it('any sequence of commands and time leaves the deadline that the rules give', 
         expect(await client.ask('PTTL k')).toBe(model.remaining);
       }
     }),
-    { numRuns: 100 },
+    { numRuns: runs(100) },
   );
 });

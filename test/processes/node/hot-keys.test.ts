@@ -5,7 +5,8 @@ import { Zipf } from '../../../src/tools/load/zipf.ts';
 import { keyText } from '../../../src/node/observability/hot-keys/key-text.ts';
 import { mapOf } from '../../../src/node/cluster/test-support.ts';
 import { startCacheNode, type RunningNode } from '../../harness/cache-node.ts';
-import { startClusterNodes, until } from '../../harness/cluster-nodes.ts';
+import { startClusterNodes } from '../../harness/cluster-nodes.ts';
+import { until } from '../../harness/until.ts';
 import { elementsOf, WireClient, type Argument, type Request } from '../../harness/wire-client.ts';
 
 let running: RunningNode;
@@ -143,7 +144,7 @@ describe('HOTKEYS', () => {
     await using cluster = await startClusterNodes(1);
     const [node] = cluster.nodes;
     cluster.leader.pushMap(mapOf(2, cluster.ids));
-    await until(() => (node.cluster?.routing.map.epoch === 2 ? true : undefined));
+    await until('the node has the map', () => node.cluster?.routing.map.epoch === 2);
     await using member = await WireClient.to(node.address.port);
     const start = async (slots: string): Promise<string> =>
       String(await member.ask(...`HOTKEYS START METRICS 1 NET SAMPLE 4 SLOTS ${slots}`.split(' ')));

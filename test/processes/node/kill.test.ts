@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import { expect, it } from 'vitest';
 import { startCachectl, type Started } from '../../harness/cachectl.ts';
+import { until } from '../../harness/until.ts';
 
 const READY = /serves 127\.0\.0\.1:(\d+)/;
 
@@ -12,7 +13,7 @@ function start(port: number): Started {
   ]);
 }
 
-it('serves again after kill -9 under load, on the same port, with every kind of write', async () => {
+it('serves again after kill -9 under load, on the same port, with every kind of write @all', async () => {
   let node = start(0);
   const port = Number((await node.line(READY))[1]);
   const client = new Redis({ port, retryStrategy: () => 10, maxRetriesPerRequest: null });
@@ -34,7 +35,7 @@ it('serves again after kill -9 under load, on the same port, with every kind of 
   try {
     for (let kill = 0; kill < 5; kill++) {
       const target = acknowledged + 500;
-      while (acknowledged < target) await new Promise((resolve) => setImmediate(resolve));
+      await until('more writes are acknowledged', () => acknowledged >= target);
       node.process.kill('SIGKILL');
       await once(node.process, 'exit');
       await node.ended();

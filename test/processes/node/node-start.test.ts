@@ -5,8 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { exchange, startCachectl } from '../../harness/cachectl.ts';
+import { cachectl, exchange, startCachectl } from '../../harness/cachectl.ts';
 import { freeBasePort, freePort } from '../../harness/redis-server.ts';
+import { until } from '../../harness/until.ts';
 
 const READY = /^node (?<name>\S+) serves 127\.0\.0\.1:(?<port>\d+)$/;
 const ANY_PORT = ['--listen', '127.0.0.1:0'];
@@ -85,7 +86,7 @@ describe('cachectl node start', () => {
   test('opens its port once, and clients that come early wait', async () => {
     const port = await freePort();
     await using node = startCachectl(['node', 'start', '--listen', `127.0.0.1:${port}`]);
-    while (await isRefused(port)) await sleep(1);
+    await until('the port is open', async () => !(await isRefused(port)));
     const early = exchange(port, 'PING\r\n', 7);
     let isReady = false;
     const ready = node.line(READY).then(() => (isReady = true));
@@ -159,8 +160,12 @@ describe('cachectl node start', () => {
 
   test('says which address is taken, and exits with 1', async () => {
     await using first = await startNode();
-    await using second = startCachectl(['node', 'start', '--listen', `127.0.0.1:${first.port}`]);
-    const { exit, out, words } = await second.ended();
+    const { exit, out, words } = await cachectl([
+      'node',
+      'start',
+      '--listen',
+      `127.0.0.1:${first.port}`,
+    ]);
     expect(words).toContain(`cannot listen on 127.0.0.1:${first.port}: the port is in use`);
     expect(out).toBe('');
     expect(exit).toBe(1);
@@ -180,8 +185,7 @@ describe('cachectl node start', () => {
     [['--secret', 'x'], 'Nonexistent flag: --secret'],
     [['--config', '/nonexistent.yaml'], '/nonexistent.yaml'],
   ])('%j is refused with exit code 2', async (args, message) => {
-    await using run = startCachectl(['node', 'start', ...args]);
-    const { exit, out, words } = await run.ended();
+    const { exit, out, words } = await cachectl(['node', 'start', ...args]);
     expect(words).toContain(message);
     expect(out).toBe('');
     expect(exit).toBe(2);
@@ -224,14 +228,7 @@ describe('cachectl dev', () => {
     ]);
     await dev.line(/^n1 /);
     await dev[Symbol.asyncDispose]();
-    for (;;) {
-      const isGone = await exchange(port, 'PING\r\n', 7).then(
-        () => false,
-        () => true,
-      );
-      if (isGone) break;
-      await sleep(20);
-    }
+    await until('the node is gone', async () => isRefused(port));
   });
 
   test.each([
@@ -240,7 +237,6 @@ describe('cachectl dev', () => {
     [['--memory', 'lots']],
     [['--nodes', '-1']],
   ])('refuses %j with exit code 2', async (args) => {
-    await using dev = startCachectl(['dev', ...args]);
-    expect((await dev.ended()).exit).toBe(2);
+    expect((await cachectl(['dev', ...args])).exit).toBe(2);
   });
 });

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { startCacheNode } from '../../harness/cache-node.ts';
+import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 const text = (replies: readonly Buffer[]): string => Buffer.concat(replies).toString('latin1');
@@ -210,7 +211,10 @@ describe('CLIENT UNBLOCK', () => {
       ['ERROR', '-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n'],
     ]) {
       const waiting = client.ask('WAIT', '1', '0');
-      while (String(await admin.ask('CLIENT', 'UNBLOCK', id, how)) === ':0\r\n') await sleep(5);
+      await until(
+        'it is unblocked',
+        async () => String(await admin.ask('CLIENT', 'UNBLOCK', id, how)) !== ':0\r\n',
+      );
       expect(String(await waiting)).toBe(outcome);
       expect(String(await client.ask('PING'))).toBe('+PONG\r\n');
     }

@@ -1,6 +1,7 @@
 /** Streams as clients see them, beyond single replies: those are compared with redis-server's. */
 import { expect, test } from 'vitest';
 import { startCacheNode } from '../../harness/cache-node.ts';
+import { until } from '../../harness/until.ts';
 import { WireClient, type Request } from '../../harness/wire-client.ts';
 
 const GROUP_READ = ['XREADGROUP', 'GROUP', 'group', 'one', 'BLOCK', '0', 'STREAMS', 'key', '>'];
@@ -10,7 +11,9 @@ const MAKE_GROUP = ['XGROUP', 'CREATE', 'key', 'group', '$', 'MKSTREAM'];
 async function waiting(waiter: WireClient, other: WireClient, request: Request, count = 1) {
   const reply = waiter.ask(...request);
   const wanted = `blocked_clients:${count}\r\n`;
-  while (!String(await other.ask('INFO', 'clients')).includes(wanted));
+  await until('the client is blocked', async () =>
+    String(await other.ask('INFO', 'clients')).includes(wanted),
+  );
   return { reply };
 }
 

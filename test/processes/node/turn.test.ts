@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { startCacheNode } from '../../harness/cache-node.ts';
+import { runs } from '../../harness/effort.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 const CLIENTS = 24;
@@ -83,7 +84,7 @@ describe('clients that are ready together', () => {
           );
         },
       ),
-      { numRuns: 60 },
+      { numRuns: runs(60) },
     );
     await Promise.all(clients.map(async (client) => client[Symbol.asyncDispose]()));
   });

@@ -6,9 +6,9 @@ import { digestOf, parseRules, rulesText, type User } from '../../../src/model/i
 import { namespaceOf, tenantOf, tenantsPush } from '../../../src/node/cluster/test-support.ts';
 import { categoriesOf } from '../../../src/node/exec/command-description.ts';
 import type { Command } from '../../../src/node/exec/command.ts';
-import { until } from '../../harness/cluster-nodes.ts';
 import { EFFORT } from '../../harness/effort.ts';
 import { startProxiedCluster, type ProxiedCluster } from '../../harness/proxied-cluster.ts';
+import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 /** One node, and a proxy before it. */
@@ -26,10 +26,9 @@ async function push(...users: readonly User[]): Promise<void> {
   const { cluster, node: proxy } = proxied;
   cluster.leader.push('access', { users: [...users], formerSecrets: [] });
   const text = JSON.stringify(users);
-  await until(() => {
+  await until('all processes have the users', () => {
     const known = [...cluster.nodes, proxy].map((node) => node.cluster?.users.of('default') ?? []);
-    const isKnown = known.every((all) => JSON.stringify(all.map(({ record }) => record)) === text);
-    return isKnown ? true : undefined;
+    return known.every((all) => JSON.stringify(all.map(({ record }) => record)) === text);
   });
 }
 
@@ -224,7 +223,7 @@ describe('a user', () => {
     await push(userOf('eve', '+multi +exec ~*'));
     expect(String(await eve.ask('EXEC'))).toMatch(/^\*1\r\n-NOPERM ACLs rules changed between/);
     await push();
-    await until(() => (eve.isClosed ? true : undefined));
+    await until('the connection is closed', () => eve.isClosed);
   });
 
   it.each(['a node', 'a proxy'])('hears at %s of its own keys alone', async (place) => {

@@ -136,7 +136,7 @@ describe('a standalone node', () => {
     expect(log).toContain('the data was not saved');
   });
 
-  test('keeps its file while it cannot start, and all keys of a full memory', async () => {
+  test('keeps its file while it cannot start, and all keys of a full memory @all', async () => {
     await using node = new Node();
     const flags = ['--policy', 'noeviction', '--memory'];
     let started = await node.start(...flags, '24mb');
@@ -179,7 +179,7 @@ describe('a standalone node', () => {
     expect(await statusOf('/readyz')).toBe(200);
   });
 
-  test('takes another number of processes, unless keys or libraries would be lost', async () => {
+  test('takes another number of processes, unless keys or libraries would be lost @all', async () => {
     await using node = new Node();
     const part = join(node.directory, 'processes', 'p1');
     mkdirSync(part, { recursive: true });
@@ -202,7 +202,7 @@ describe('a standalone node', () => {
     expect(await node.refuse('--processes', '2')).toContain('saved with --processes 1');
   });
 
-  test('with several processes keeps its data, and takes a new policy', async () => {
+  test('with several processes keeps its data, and takes a new policy @all', async () => {
     await using node = new Node();
     const flags = ['--processes', '2', '--memory', '128mb'];
     let started = await node.start(...flags);
@@ -222,7 +222,7 @@ describe('a standalone node', () => {
   });
 });
 
-test('the production shape keeps the data of each tenant when all its processes restart', async () => {
+test('the production shape keeps the data of each tenant when all its processes restart @all', async () => {
   await using shape = await startProduction('--warm-restart');
   const { cluster } = shape;
   // No node may be failed over on a busy machine.
@@ -245,8 +245,8 @@ test('the production shape keeps the data of each tenant when all its processes 
   expect(before.map(({ length }) => length)).toEqual([SAMPLE_KEYS + 1, SAMPLE_KEYS + 1]);
 
   await cluster.untilHealthy();
-  const { code, output } = await cluster.cachectl('cluster', 'stop', '--yes');
-  expect(code, output).toBe(0);
+  const { exit, output } = await cluster.cachectl('cluster', 'stop', '--yes');
+  expect(exit, output).toBe(0);
   expect(output).toMatch(/n1: saved \d+ keys?\nn2: saved .*\nn3: saved .*\nStopped 3 nodes/);
   await until('the nodes exit', () => cluster.nodes.every(({ child }) => child?.exitCode === 0));
   const parts = [...cluster.metas, ...cluster.nodes, ...shape.proxies];

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { slotOfKey } from '../../../src/model/index.ts';
+import { runs } from '../../harness/effort.ts';
 import { GarbledNetwork } from '../../harness/garbled-network.ts';
 import { startProxiedCluster, type ProxiedCluster } from '../../harness/proxied-cluster.ts';
 import { WireClient, type Request } from '../../harness/wire-client.ts';
@@ -83,7 +84,7 @@ test('whatever a node answers, its client gets one reply for each request, or is
       expect(String(await witness.ask('GET', 'key:2'))).toBe('$5\r\nkey:2\r\n');
     },
   );
-  await fc.assert(property, { numRuns: 400 });
+  await fc.assert(property, { numRuns: runs(400) });
 });
 
 function primaryOf(key: string): string | null | undefined {

@@ -5,12 +5,12 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PARAMETERS, type CacheNode } from '../../../src/node/index.ts';
-import { until } from '../../harness/cluster-nodes.ts';
 import {
   roundRobin,
   startProxiedCluster,
   type ProxiedCluster,
 } from '../../harness/proxied-cluster.ts';
+import { until } from '../../harness/until.ts';
 import { WireClient, type Request } from '../../harness/wire-client.ts';
 
 /** They are spread over all three nodes. */
@@ -58,7 +58,7 @@ function moveAll(): void {
 
 async function untilMoved(): Promise<void> {
   const isThere = ({ cluster }: CacheNode): boolean => cluster?.routing.map.epoch === epoch;
-  await until(() => ([proxied.node, ...nodes].every(isThere) ? true : undefined));
+  await until('all processes have the map', () => [proxied.node, ...nodes].every(isThere));
 }
 
 describe('a slow command', () => {
@@ -265,7 +265,7 @@ describe('a user', () => {
     setRules(rules);
     const hasRules = ({ cluster }: CacheNode): boolean =>
       cluster?.users.find('default', 'u')?.record.rules === rules;
-    await until(() => ([proxied.node, ...nodes].every(hasRules) ? true : undefined));
+    await until('all processes have the rules', () => [proxied.node, ...nodes].every(hasRules));
     const client = await open();
     expect(String(await client.ask('AUTH', 'u', 'any'))).toBe(OK);
     return client;
@@ -382,7 +382,7 @@ describe('CONFIG SET', () => {
     expect(String(await next.ask('CONFIG', 'SET', 'maxclients', '10000', 'timeout', '0'))).toBe(OK);
   });
 
-  test('keeps the proportions of maxmemory while the shard map lags behind', async () => {
+  test('keeps the proportions of maxmemory while the shard map lags behind @all', async () => {
     await using client = await open();
     for (let change = 0; change < 200; change++) {
       const each = change % 2 === 0 ? 40 : 400;

@@ -6,12 +6,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { CacheNode } from '../../../src/node/index.ts';
 import { encodeRequest } from '../../../src/base/resp/index.ts';
 import { OutputBuffer } from '../../../src/base/runtime/index.ts';
-import { until } from '../../harness/cluster-nodes.ts';
 import {
   roundRobin,
   startProxiedCluster,
   type ProxiedCluster,
 } from '../../harness/proxied-cluster.ts';
+import { until } from '../../harness/until.ts';
 import { WireClient, type Request } from '../../harness/wire-client.ts';
 
 let proxied: ProxiedCluster;
@@ -246,7 +246,7 @@ describe('what needs more than a request and a reply', () => {
       await client.exchange([['WATCH', '{w}a']]);
       moveAll();
       const isThere = ({ cluster }: CacheNode): boolean => cluster?.routing.map.epoch === epoch;
-      await until(() => (proxied.cluster.nodes.every(isThere) ? true : undefined));
+      await until('all nodes have the map', () => proxied.cluster.nodes.every(isThere));
       expect(String((await client.exchange(transaction)).at(-1))).toBe('*-1\r\n');
       expect(String((await client.exchange(transaction)).at(-1))).toBe('*1\r\n+OK\r\n');
     }
@@ -295,7 +295,10 @@ describe('what needs more than a request and a reply', () => {
     await client.ask('PING');
     await worker[Symbol.asyncDispose]();
     await waited;
-    while (String(await client.ask('CLIENT', 'LIST')).includes('name=worker'));
+    await until(
+      'the worker is gone',
+      async () => !String(await client.ask('CLIENT', 'LIST')).includes('name=worker'),
+    );
     // The node hears of it by another connection.
     await expect
       .poll(async () =>

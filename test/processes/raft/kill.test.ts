@@ -20,8 +20,8 @@ import type {
   RegisterOperation,
   RegisterOutput,
 } from '../../../src/sim/checkers/linearizability-register.ts';
+import { freePort } from '../../harness/redis-server.ts';
 import type { Reply, Request } from './peer-process.ts';
-import { freePorts } from './real-cluster.ts';
 
 const SECONDS = Number(process.env['CACHECTL_KILL_SECONDS'] ?? 8);
 const NAMES = ['a', 'b', 'c'];
@@ -162,9 +162,9 @@ class Client {
 }
 
 test(
-  'peers killed in the middle of their work lose nothing and make nothing up',
+  'peers killed in the middle of their work lose nothing and make nothing up @all',
   async () => {
-    const peers = new Peers(await freePorts(NAMES.length));
+    const peers = new Peers(await Promise.all(NAMES.map(freePort)));
     try {
       await Promise.all(NAMES.map((name) => peers.start(name)));
       const untilMs = performance.now() + SECONDS * 1000;

@@ -3,6 +3,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { SystemError } from '../../../src/base/runtime/index.ts';
 import type { AppendFile, Disk } from '../../../src/base/runtime/index.ts';
 import { asClusterId } from '../../../src/raft/types.ts';
+import { until } from '../../harness/until.ts';
 import { RealCluster } from './real-cluster.ts';
 
 const ABC = ['a', 'b', 'c'];
@@ -11,7 +12,7 @@ let cluster: RealCluster;
 async function newCluster(names: readonly string[], options = {}): Promise<void> {
   cluster = new RealCluster(options);
   await cluster.begin(names);
-  await cluster.until('there is a leader', () => cluster.leader !== undefined);
+  await until('there is a leader', () => cluster.leader !== undefined);
 }
 
 afterEach(async () => {
@@ -82,7 +83,7 @@ describe('three peers', () => {
       old?.peer.transferLeadership(undefined, resolve);
     });
     expect(outcome).toEqual({ accepted: true });
-    await cluster.until('another leads', () => {
+    await until('another leads', () => {
       const { leader } = cluster;
       return leader !== undefined && leader.id !== old?.id;
     });
@@ -94,7 +95,7 @@ describe('three peers', () => {
     await newCluster(ABC, { snapshotEntries: 8, limits: { trailingEntries: 2 } });
     const commands = Array.from({ length: 21 }, (_, at) => `command ${at}`);
     for (const command of commands) await cluster.propose('b', command);
-    await cluster.until('snapshots are taken', () =>
+    await until('snapshots are taken', () =>
       cluster.peers.every(({ peer }) => (peer.status().snapshotIndex ?? 0) > 8),
     );
     for (const name of ABC) await cluster.stop(name);
@@ -116,7 +117,7 @@ describe('three peers', () => {
       leader?.peer.change(change, resolve);
     });
     expect(outcome).toEqual({ accepted: true });
-    await cluster.until('the fourth votes and the first does not', () => {
+    await until('the fourth votes and the first does not', () => {
       const { configuration } = fourth.peer.status();
       return String(configuration.voters) === String(staying.toSorted());
     });
@@ -171,7 +172,7 @@ describe('a peer', () => {
     await cluster.propose(other, 'before');
     isBroken = true;
     await cluster.propose(other, 'after');
-    await cluster.until('it has stopped', () => again.failure !== undefined);
+    await until('it has stopped', () => again.failure !== undefined);
     expect(again.failure?.message).toMatch(/EIO|broken/);
     expect(await cluster.propose(broken, 'x', 300)).toEqual({ kind: 'refused', reason: 'stopped' });
     expect(await cluster.read(other)).toEqual(['before', 'after']);

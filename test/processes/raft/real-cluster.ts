@@ -4,7 +4,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Address, Disk, Listener, Runtime } from '../../../src/base/runtime/index.ts';
+import type { Address, Disk, Runtime } from '../../../src/base/runtime/index.ts';
 import { createRuntime } from '../../../src/base/runtime/node/index.ts';
 import { openPeer } from '../../../src/raft/peer-open.ts';
 import type { PeerOptions } from '../../../src/raft/peer-open.ts';
@@ -14,9 +14,10 @@ import { PeerTransport } from '../../../src/raft/transport.ts';
 import { asClusterId, asPeerId } from '../../../src/raft/types.ts';
 import type { PeerId } from '../../../src/raft/types.ts';
 import { ListMachine } from '../../../src/raft/testing/peer.ts';
+import { freePort } from '../../harness/redis-server.ts';
+import { until } from '../../harness/until.ts';
 
 const CLUSTER = asClusterId('real');
-const TIMEOUT_MS = 20_000;
 
 export interface RunningPeer {
   readonly id: PeerId;
@@ -55,7 +56,7 @@ export class RealCluster {
 
   /** Finds free ports for these, so that all know where the others will be. */
   async reserve(names: readonly string[]): Promise<void> {
-    const ports = await freePorts(names.length);
+    const ports = await Promise.all(names.map(freePort));
     names.forEach((name, at) => {
       this.#addresses.set(asPeerId(name), { host: '127.0.0.1', port: ports[at] });
     });
@@ -147,21 +148,11 @@ export class RealCluster {
   /** The commands that a linearizable read at this peer sees. */
   async read(name: string): Promise<readonly string[]> {
     const { peer, machine } = this.#runningPeer(name);
-    for (;;) {
-      const seen = await new Promise<readonly string[] | undefined>((resolve) => {
-        peer.read(({ kind }) => resolve(kind === 'ready' ? [...machine.commands] : undefined));
+    const read = async () =>
+      new Promise<readonly string[] | false>((resolve) => {
+        peer.read(({ kind }) => resolve(kind === 'ready' && [...machine.commands]));
       });
-      if (seen !== undefined) return seen;
-      await pause(50);
-    }
-  }
-
-  async until(what: string, condition: () => boolean): Promise<void> {
-    const deadline = Date.now() + TIMEOUT_MS;
-    while (!condition()) {
-      if (Date.now() > deadline) throw new Error(`it does not come true that ${what}`);
-      await pause(20);
-    }
+    return until(`${name} can read`, read);
   }
 
   #runningPeer(name: string): RunningPeer {
@@ -169,34 +160,4 @@ export class RealCluster {
     if (found === undefined) throw new Error(`${name} does not run`);
     return found;
   }
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, ms);
-  });
-}
-
-/** Ports on which nobody listens now. All are held until the last is found, so no two are equal. */
-export async function freePorts(count: number): Promise<number[]> {
-  const { network } = createRuntime();
-  const listeners: Listener[] = [];
-  for (let found = 0; found < count; found++) {
-    listeners.push(
-      await new Promise<Listener>((resolve, reject) => {
-        network.listen(
-          { host: '127.0.0.1', port: 0 },
-          {
-            onListening: resolve,
-            onConnection: (connection) => connection.destroy(),
-            onError: reject,
-          },
-        );
-      }),
-    );
-  }
-  await Promise.all(
-    listeners.map((listener) => new Promise<void>((resolve) => listener.close(resolve))),
-  );
-  return listeners.map(({ address }) => address.port);
 }

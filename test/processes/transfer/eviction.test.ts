@@ -3,9 +3,10 @@ import { randomBytes } from 'node:crypto';
 import type { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
 import { startCacheNode } from '../../harness/cache-node.ts';
+import { cachectl } from '../../harness/cachectl.ts';
 import { redisServerIsMissing, startRedisServer } from '../../harness/redis-server.ts';
 import { clientOf, send, type Words } from './data.ts';
-import { at, resultOf, run, startLive, urlOf } from './run.ts';
+import { at, startLive, urlOf } from './run.ts';
 
 const MATCH = ['--match', 'app:*', '--yes'];
 
@@ -42,8 +43,8 @@ describe.skipIf(redisServerIsMissing())('a nearly full Redis', () => {
     await leaveFree(source, 400_000);
     await using live = startLive(args, at(node));
     await live.untilInSync();
-    const { exit, text } = await live.cutOver();
-    expect([exit, text, await field(source, 'evicted_keys')]).toEqual([
+    const { exit, output } = await live.cutOver();
+    expect([exit, output, await field(source, 'evicted_keys')]).toEqual([
       5,
       expect.stringMatching(/Copied 1,500 keys[^]*evicting.*\n +app:list/),
       0,
@@ -54,14 +55,14 @@ describe.skipIf(redisServerIsMissing())('a nearly full Redis', () => {
     await using again = startLive(args, at(node));
     await again.untilInSync();
     await source.multi().config('SET', 'maxmemory', 1).exec();
-    const stopped = await resultOf(again);
-    expect([stopped.exit, stopped.text]).toEqual([7, expect.stringContaining('evicts keys (1 ')]);
-    const refused = await run(args, at(node));
-    expect([refused.exit, refused.text]).toEqual([1, expect.stringContaining('is so full')]);
-    expect(await run([...args, '--allow-eviction'], at(node))).toMatchObject({ exit: 0 });
+    const stopped = await again.ended();
+    expect([stopped.exit, stopped.output]).toEqual([7, expect.stringContaining('evicts keys (1 ')]);
+    const refused = await cachectl(args, at(node));
+    expect([refused.exit, refused.output]).toEqual([1, expect.stringContaining('is so full')]);
+    expect(await cachectl([...args, '--allow-eviction'], at(node))).toMatchObject({ exit: 0 });
   });
 
-  test('is written without evictions: a large key is skipped, and new keys stop the copy', async () => {
+  test('is written without evictions: a large key is skipped, and new keys stop the copy @all', async () => {
     await using redis = await startShared();
     await using node = await startCacheNode();
     using target = clientOf(redis.port);
@@ -71,8 +72,8 @@ describe.skipIf(redisServerIsMissing())('a nearly full Redis', () => {
     await leaveFree(target, 400_000);
     await using live = startLive(args, at(node));
     await live.untilInSync();
-    const { exit, text } = await live.cutOver();
-    expect([exit, text, await field(target, 'evicted_keys')]).toEqual([
+    const { exit, output } = await live.cutOver();
+    expect([exit, output, await field(target, 'evicted_keys')]).toEqual([
       5,
       expect.stringMatching(/Copied 1,500 keys[^]*evicting.*\n +app:list/),
       0,
@@ -80,12 +81,12 @@ describe.skipIf(redisServerIsMissing())('a nearly full Redis', () => {
     expect(await target.getBuffer('app:1499')).toEqual(await source.getBuffer('app:1499'));
 
     await send(source, strings('app:new', 500));
-    const full = await run(args, at(node));
-    expect([full.exit, full.text, await field(target, 'evicted_keys')]).toEqual([
+    const full = await cachectl(args, at(node));
+    expect([full.exit, full.output, await field(target, 'evicted_keys')]).toEqual([
       1,
       expect.stringContaining('another write would make it evict'),
       0,
     ]);
-    expect(await run([...args, '--allow-eviction'], at(node))).toMatchObject({ exit: 0 });
+    expect(await cachectl([...args, '--allow-eviction'], at(node))).toMatchObject({ exit: 0 });
   });
 });

@@ -6,11 +6,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { openInput } from '../../../src/cli/transfer/files.ts';
 import { encodeRequest } from '../../../src/base/resp/index.ts';
 import { OutputBuffer } from '../../../src/base/runtime/index.ts';
+import { cachectl } from '../../harness/cachectl.ts';
 import { until } from '../../harness/until.ts';
 import { startCacheNode } from '../../harness/cache-node.ts';
 import { redisServerIsMissing, startRedisServer } from '../../harness/redis-server.ts';
 import { clientOf, contentsOf, FAR_MS, fill, send, type Words } from './data.ts';
-import { at, run } from './run.ts';
+import { at } from './run.ts';
 
 const directory = fs.mkdtempSync(join(tmpdir(), 'cachectl-transfer-'));
 const newDirectory = (): string => fs.mkdtempSync(join(directory, 'with space-'));
@@ -64,13 +65,13 @@ describe.skipIf(redisServerIsMissing())('files', () => {
 
   test('an RDB file is imported, verified, and exported to one that Redis loads', async () => {
     await using node = await startCacheNode();
-    const imported = await run(['import', dump, '--json'], at(node));
+    const imported = await cachectl(['import', dump, '--json'], at(node));
     expect(imported).toMatchObject({ exit: 0 });
     expect(JSON.parse(imported.out).data.keys).toBe(Object.keys(expected).length);
     expect(await contentsOf(node.port)).toEqual(expected);
 
     const exported = join(newDirectory(), 'dump.rdb');
-    expect(await run(['export', exported], at(node))).toMatchObject({ exit: 0 });
+    expect(await cachectl(['export', exported], at(node))).toMatchObject({ exit: 0 });
     await using redis = await startRedisServer('--dir', join(exported, '..'));
     expect(await contentsOf(redis.port)).toEqual(expected);
 
@@ -84,12 +85,12 @@ describe.skipIf(redisServerIsMissing())('files', () => {
       ['PERSIST', 'list:3'],
       ['SET', 'set:5', 'a string'],
     ]);
-    const verified = await run(['import', dump, '--verify', '-o', 'name'], at(node));
+    const verified = await cachectl(['import', dump, '--verify', '-o', 'name'], at(node));
     expect(verified.exit).toBe(5);
     expect(verified.out.trim().split('\n').toSorted().join()).toBe(
       'hash:1,large list,list:3,set:5,stream:50,surplus,zset:6',
     );
-    const refused = await run(['import', dump], at(node));
+    const refused = await cachectl(['import', dump], at(node));
     expect([refused.exit, await client.exists('hash:1')]).toEqual([7, 0]);
   });
 
@@ -118,7 +119,7 @@ describe.skipIf(redisServerIsMissing())('files', () => {
       ['EXEC'],
     ]);
     const contents = await contentsOf(redis.port);
-    expect(await run(['import', home], at(node))).toMatchObject({ exit: 0 });
+    expect(await cachectl(['import', home], at(node))).toMatchObject({ exit: 0 });
     expect(await contentsOf(node.port)).toEqual(contents);
     using copy = clientOf(node.port);
     const [groups, copied] = [client, copy].map(async (it) => it.xinfo('GROUPS', 'stream:50'));
@@ -143,9 +144,9 @@ describe.skipIf(redisServerIsMissing())('files', () => {
       ...['MULTI', 'SET kept 2', 'EXEC'],
     );
     const path = fileOf(Buffer.concat([Buffer.from('#TS:1\r\n'), commands.subarray(0, -3)]));
-    const { exit, text } = await run(['import', path], at(node));
+    const { exit, output } = await cachectl(['import', path], at(node));
     expect(exit).toBe(5);
-    expect(text).toMatch(/JSON\.SET failed.*\n +json\n.*truncated/);
+    expect(output).toMatch(/JSON\.SET failed.*\n +json\n.*truncated/);
     using client = clientOf(node.port);
     expect([await client.keys('*'), await client.get('kept')]).toEqual([['kept'], '1']);
     expect(await client.ttl('kept')).toBeGreaterThan(500);
@@ -166,8 +167,8 @@ describe.skipIf(redisServerIsMissing())('files', () => {
       ['key,value\n', /neither an RDB file nor an AOF/],
     ];
     for (const [content, message] of files) {
-      const { exit, text } = await run(['import', fileOf(content)], at(node));
-      expect([exit, text]).toEqual([1, expect.stringMatching(message)]);
+      const { exit, output } = await cachectl(['import', fileOf(content)], at(node));
+      expect([exit, output]).toEqual([1, expect.stringMatching(message)]);
     }
     expect(await contentsOf(node.port)).toEqual({});
   });
@@ -177,8 +178,8 @@ describe.skipIf(redisServerIsMissing())('files', () => {
     ['lru', /is full, and has evicted keys\. Copied /],
   ] as const)('a full target with the policy %s ends the import', async (policy, message) => {
     await using node = await startCacheNode({ memoryBytes: 6 * 1024 ** 2, policy });
-    const { exit, text } = await run(['import', dump], at(node));
-    expect([exit, text]).toEqual([1, expect.stringMatching(message)]);
+    const { exit, output } = await cachectl(['import', dump], at(node));
+    expect([exit, output]).toEqual([1, expect.stringMatching(message)]);
   });
 
   test('field TTLs are exported in the formats that have them, and reported in the other', async () => {
@@ -190,14 +191,14 @@ describe.skipIf(redisServerIsMissing())('files', () => {
       ['HPEXPIREAT', 'timed', FAR_MS + 5, 'FIELDS', 1, 'c'],
     ]);
     const path = join(newDirectory(), 'timed.rdb');
-    const { exit, text } = await run(['export', path], at(node));
-    expect([exit, text]).toEqual([5, expect.stringMatching(/field TTLs.*\n +timed/)]);
+    const { exit, output } = await cachectl(['export', path], at(node));
+    expect([exit, output]).toEqual([5, expect.stringMatching(/field TTLs.*\n +timed/)]);
     const backup = ['export', `${path}.tar`, '--all-namespaces'];
-    expect(await run(backup, at(node))).toMatchObject({ exit: 0 });
+    expect(await cachectl(backup, at(node))).toMatchObject({ exit: 0 });
     for (const format of ['redis-7.4', 'valkey-9']) {
       await using other = await startCacheNode();
-      await run(['export', path, '--format', format, '--yes'], at(node));
-      expect(await run(['import', path], at(other))).toMatchObject({ exit: 0 });
+      await cachectl(['export', path, '--format', format, '--yes'], at(node));
+      expect(await cachectl(['import', path], at(other))).toMatchObject({ exit: 0 });
       expect(await contentsOf(other.port)).toEqual(await contentsOf(node.port));
     }
   });

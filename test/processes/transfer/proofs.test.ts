@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { describe, expect, test } from 'vitest';
+import { cachectl } from '../../harness/cachectl.ts';
 import { until } from '../../harness/until.ts';
 import { startCacheNode } from '../../harness/cache-node.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
@@ -12,7 +13,7 @@ import {
   startRedisServer,
 } from '../../harness/redis-server.ts';
 import { clientOf, collectionOf, FAR_MS, itemsOf, send, type Words } from './data.ts';
-import { at, resultOf, run, startLive, urlOf } from './run.ts';
+import { at, startLive, urlOf } from './run.ts';
 
 const MIB = 1024 ** 2;
 
@@ -36,7 +37,7 @@ async function startRelay(server: { port: number }, edit = (text: string): strin
 }
 
 describe.skipIf(redisServerIsMissing())('a transfer', () => {
-  test('reads within the memory and the buffer limit of its source, or skips the value', async () => {
+  test('reads within the memory and the buffer limit of its source, or skips the value @all', async () => {
     await using redis = await startRedisServer('--maxmemory-policy', 'allkeys-lru');
     await using node = await startCacheNode();
     using source = clientOf(redis.port);
@@ -51,7 +52,7 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
       each(6000, (index) => ['SET', `small:${index}`, 1]),
     );
     await source.config('SET', 'client-output-buffer-limit', 'normal 1mb 0 0');
-    expect(await run(['import', urlOf(redis)], at(node))).toMatchObject({ exit: 0 });
+    expect(await cachectl(['import', urlOf(redis)], at(node))).toMatchObject({ exit: 0 });
 
     await source.config('SET', 'client-output-buffer-limit', 'normal 0 0 0');
     await send(
@@ -60,14 +61,14 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     );
     const used = Number(/^used_memory:(\d+)/m.exec(await source.info())?.[1]);
     await source.config('SET', 'maxmemory', used + MIB);
-    const { exit, text } = await run(['import', urlOf(redis), '--yes'], at(node));
-    expect([exit, text]).toEqual([
+    const { exit, output } = await cachectl(['import', urlOf(redis), '--yes'], at(node));
+    expect([exit, output]).toEqual([
       5,
       expect.stringMatching(/Copied 6,040 keys[^]*evicting.*\n +huge/),
     ]);
     expect(await source.dbsize()).toBe(6041);
     expect(
-      await run(['import', urlOf(redis), '--yes', '--allow-eviction'], at(node)),
+      await cachectl(['import', urlOf(redis), '--yes', '--allow-eviction'], at(node)),
     ).toMatchObject({ exit: 0 });
   });
 
@@ -83,10 +84,15 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     using reduced = await startRelay(redis, (text) =>
       text.replaceAll(/# Keyspace|^db\d/gm, (it) => 'x'.repeat(it.length)),
     );
-    expect((await run(['import', urlOf(reduced)], at(node))).text).toContain('Copied 101 keys');
+    expect((await cachectl(['import', urlOf(reduced)], at(node))).output).toContain(
+      'Copied 101 keys',
+    );
     using partial = await startRelay(redis, (text) => text.replace('db0:keys=100', 'db0:keys=101'));
-    const short = await run(['import', urlOf(partial), '--verify'], at(node));
-    expect([short.exit, short.text]).toEqual([1, expect.stringContaining('SCAN returns only 100')]);
+    const short = await cachectl(['import', urlOf(partial), '--verify'], at(node));
+    expect([short.exit, short.output]).toEqual([
+      1,
+      expect.stringContaining('SCAN returns only 100'),
+    ]);
 
     await source.call(
       'FUNCTION',
@@ -94,11 +100,11 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
       "#!lua name=a\nredis.register_function('a', function() end)",
     );
     await source.call('ACL', 'SETUSER', 'default', '-function');
-    const { exit, text } = await run(['import', urlOf(redis), '--verify'], at(node));
-    expect([exit, text]).toEqual([5, expect.stringMatching(/left out[^]*function libraries/)]);
+    const { exit, output } = await cachectl(['import', urlOf(redis), '--verify'], at(node));
+    expect([exit, output]).toEqual([5, expect.stringMatching(/left out[^]*function libraries/)]);
   });
 
-  test('follows a queue, expiry and flushes of other databases, but not the loss of its selection', async () => {
+  test('follows a queue, expiry and flushes of other databases, but not the loss of its selection @all', async () => {
     await using redis = await startRedisServer();
     await using node = await startCacheNode();
     using source = clientOf(redis.port);
@@ -133,14 +139,14 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     );
     await until('they have expired', async () => (await source.keys('shop:brief:*')).length === 0);
     const followed = await live.cutOver();
-    expect([followed.exit, await target.dbsize()], followed.text).toEqual([0, 200]);
+    expect([followed.exit, await target.dbsize()], followed.output).toEqual([0, 200]);
 
     await using again = startLive(args, at(node));
     await again.untilInSync();
     await source.del(await source.keys('shop:3:1*'));
-    const stopped = await resultOf(again);
-    expect([stopped.exit, stopped.text]).toEqual([7, expect.stringContaining('111 of 200 keys')]);
-    expect(await run([...args, '--live'], at(node))).toMatchObject({ exit: 7 });
+    const stopped = await again.ended();
+    expect([stopped.exit, stopped.output]).toEqual([7, expect.stringContaining('111 of 200 keys')]);
+    expect(await cachectl([...args, '--live'], at(node))).toMatchObject({ exit: 7 });
     expect(await target.dbsize()).toBe(200);
     await using allowed = startLive([...args, '--allow-deletion'], at(node));
     await allowed.untilInSync();
@@ -159,15 +165,15 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     await live.untilInSync();
     for (const name of [...names, 'new']) await old.set(name, large);
     const imported = await live.cutOver();
-    expect([imported.exit, imported.text, await cache.get('doc')]).toEqual([
+    expect([imported.exit, imported.output, await cache.get('doc')]).toEqual([
       5,
       expect.stringMatching(/Outdated on the target:\n.*: 4\n +doc/),
       'stale',
     ]);
 
     await cache.set('plain', 'changed');
-    const copied = await run(['export', urlOf(redis), '--yes'], at(node));
-    expect([copied.exit, copied.text]).toEqual([
+    const copied = await cachectl(['export', urlOf(redis), '--yes'], at(node));
+    expect([copied.exit, copied.output]).toEqual([
       5,
       expect.stringMatching(/not overwritten.*: 4\n/),
     ]);
@@ -181,8 +187,8 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
       ['EXPIRE', 'doc', 3600],
     ]);
     await until('the key has expired', async () => (await cache.exists('expiring')) === 0);
-    const { exit, text } = await back.cutOver();
-    expect([exit, text]).toEqual([5, expect.stringMatching(/not overwritten.*: 2\n/)]);
+    const { exit, output } = await back.cutOver();
+    expect([exit, output]).toEqual([5, expect.stringMatching(/not overwritten.*: 2\n/)]);
     expect(await old.mget(names)).toEqual([large, large, 'fresh', null]);
   });
 
@@ -214,8 +220,8 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
       );
     }
     await source.del(await source.keys('*:*'));
-    const { exit, text } = await resultOf(live);
-    expect([exit, text]).toEqual([7, expect.stringMatching(/2\d\d of 600 keys/)]);
+    const { exit, output } = await live.ended();
+    expect([exit, output]).toEqual([7, expect.stringMatching(/2\d\d of 600 keys/)]);
     expect(await target.keys('kept:*')).toHaveLength(200);
   });
 
@@ -228,15 +234,15 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     await using sentinel = await startRedisProgram({ config }, ['--sentinel']);
     const args = ['import', `redis://:data@127.0.0.1:${sentinel.port}`];
     const variables = { ...at(node), CACHECTL_SENTINEL_PASSWORD: 'watch' };
-    const unnamed = await run(args, variables);
-    expect([unnamed.exit, unnamed.text]).toEqual([2, expect.stringContaining('main, other')]);
-    const named = await run([...args, '--sentinel-primary', 'main'], variables);
-    expect([named.exit, named.text]).toEqual([0, expect.stringContaining('Copied 1 key')]);
+    const unnamed = await cachectl(args, variables);
+    expect([unnamed.exit, unnamed.output]).toEqual([2, expect.stringContaining('main, other')]);
+    const named = await cachectl([...args, '--sentinel-primary', 'main'], variables);
+    expect([named.exit, named.output]).toEqual([0, expect.stringContaining('Copied 1 key')]);
   });
 
-  test('into a tenant stays pipelined at its quota, and the way back keeps what it left behind', async () => {
+  test('into a tenant stays pipelined at its quota, and the way back keeps what it left behind @all', async () => {
     await using redis = await startRedisServer();
-    await using cluster = await ClusterProcesses.start({ nodes: 1, replicas: 0 });
+    await using cluster = await ClusterProcesses.start({ nodes: 1, replicas: 0, metaPeers: 1 });
     const proxy = await cluster.startProxy();
     const { secret } = await cluster.ask('tenant.create', { name: 'shop', maxQps: 1000 });
     await cluster.data(
@@ -267,8 +273,8 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
       ] satisfies Words[]),
     ]);
     using relay = await startRelay(proxy);
-    const imported = await run(['import', `${urlOf(redis)}/0`], { ...login, ...at(relay) });
-    expect([imported.exit, await cache.xlen('events')], imported.text).toEqual([5, 1500]);
+    const imported = await cachectl(['import', `${urlOf(redis)}/0`], { ...login, ...at(relay) });
+    expect([imported.exit, await cache.xlen('events')], imported.output).toEqual([5, 1500]);
     expect(relay.writes).toBeLessThan(750);
 
     await send(cache, [
@@ -280,11 +286,11 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     const [idle, startMs] = [await idleSeconds(), performance.now()];
     await using back = startLive(['export', urlOf(redis), '--yes'], { ...login, ...at(proxy) });
     await back.untilInSync();
-    const { exit, text } = await back.cutOver();
+    const { exit, output } = await back.cutOver();
     expect(await idleSeconds()).toBeGreaterThanOrEqual(
       idle + Math.floor((performance.now() - startMs) / 1000) - 1,
     );
-    expect([exit, text]).toEqual([5, expect.stringContaining('Kept 4 keys')]);
+    expect([exit, output]).toEqual([5, expect.stringContaining('Kept 4 keys')]);
     expect([await old.exists(...refused, 'timed', 'events'), await old.exists('deleted')]).toEqual([
       4, 0,
     ]);

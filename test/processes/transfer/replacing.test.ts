@@ -5,9 +5,10 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { stagingKeyOf } from '../../../src/tools/transfer/sinks/staging-key.ts';
 import { startCacheNode } from '../../harness/cache-node.ts';
+import { cachectl } from '../../harness/cachectl.ts';
 import { redisServerIsMissing, startRedisServer } from '../../harness/redis-server.ts';
 import { clientOf, collectionOf, COLLECTIONS, contentsOf, itemsOf, send } from './data.ts';
-import { at, run, urlOf } from './run.ts';
+import { at, urlOf } from './run.ts';
 
 const MIB = 1024 ** 2;
 const DAY_MS = 86_400_000;
@@ -17,7 +18,7 @@ afterAll(() => rmSync(directory, { recursive: true }));
 
 describe.skipIf(redisServerIsMissing())('a target that runs out of memory', () => {
   // The smaller value is written with one RESTORE, and the larger one in pieces.
-  test.each([800, 1300])('keeps its value of a key with %i new elements', async (count) => {
+  test.each([800, 1300])('keeps its value of a key with %i new elements @all', async (count) => {
     const trying = COLLECTIONS.map(async (type) => {
       await using redis = await startRedisServer();
       await using node = await startCacheNode({ memoryBytes: 4 * MIB, policy: 'noeviction' });
@@ -28,14 +29,14 @@ describe.skipIf(redisServerIsMissing())('a target that runs out of memory', () =
       await target.set('ballast', 'x'.repeat(3 * MIB));
       const before = await contentsOf(node.port);
       const args = ['import', urlOf(redis), '--yes'];
-      const { exit, text } = await run(args, at(node));
-      expect([exit, text], type).toEqual([1, expect.stringContaining('is full')]);
+      const { exit, output } = await cachectl(args, at(node));
+      expect([exit, output], type).toEqual([1, expect.stringContaining('is full')]);
       expect(await contentsOf(node.port), type).toEqual(before);
 
       await target.del('ballast');
       // As a killed run leaves it.
       if (count === 1300) await target.rpush(stagingKeyOf(Buffer.from('key')), 'piece');
-      expect(await run(args, at(node)), type).toMatchObject({ exit: 0 });
+      expect(await cachectl(args, at(node)), type).toMatchObject({ exit: 0 });
       expect(await contentsOf(node.port), type).toEqual(await contentsOf(redis.port));
     });
     await Promise.all(trying);
@@ -55,9 +56,9 @@ test('a large hash whose fields have all expired deletes the old value, and is n
   ]);
   await to.set('key', 'old');
   const path = join(directory, 'expired.rdb');
-  expect(await run(['export', path, '--format', 'redis-7.4'], at(source))).toMatchObject({
+  expect(await cachectl(['export', path, '--format', 'redis-7.4'], at(source))).toMatchObject({
     exit: 0,
   });
-  expect(await run(['import', path, '--yes'], at(target))).toMatchObject({ exit: 0 });
+  expect(await cachectl(['import', path, '--yes'], at(target))).toMatchObject({ exit: 0 });
   expect(await contentsOf(target.port)).toEqual({});
 });

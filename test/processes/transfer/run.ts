@@ -1,5 +1,5 @@
 /** `import` and `export` as processes. */
-import { startCachectl, type Started } from '../../harness/cachectl.ts';
+import { startCachectl } from '../../harness/cachectl.ts';
 import { until } from '../../harness/until.ts';
 
 type Variables = Readonly<Record<string, string>>;
@@ -11,31 +11,20 @@ export const at = ({ port }: { readonly port: number }): Variables => ({
   CACHECTL_ADDRESS: `127.0.0.1:${port}`,
 });
 
-/** `text` is standard output followed by standard error. */
-export async function resultOf(command: Started) {
-  const { exit, out, words } = await command.ended();
-  return { exit, out, text: out + words };
-}
-
-export async function run(args: readonly string[], variables: Variables = {}) {
-  await using command = startCachectl(args, variables);
-  return await resultOf(command);
-}
-
 /** Starts a command with `--live`. */
 export function startLive(args: readonly string[], variables: Variables) {
   const command = startCachectl([...args, '--live'], variables);
-  let words = '';
-  command.process.stderr?.on('data', (chunk) => (words += String(chunk)));
   return Object.assign(command, {
     async untilInSync(timeoutMs?: number): Promise<void> {
       const hasEnded = (): boolean => command.process.exitCode !== null;
-      await until('it is in sync', () => words.includes('In sync') || hasEnded(), timeoutMs);
-      if (hasEnded()) throw new Error(`${args[0]} has ended: ${words}`);
+      await until('it is in sync', () => command.log.includes('In sync') || hasEnded(), {
+        timeoutMs,
+      });
+      if (hasEnded()) throw new Error(`${args[0]} has ended: ${command.log}`);
     },
     cutOver() {
       command.process.kill('SIGINT');
-      return resultOf(command);
+      return command.ended();
     },
   });
 }

@@ -55,34 +55,42 @@ async function loadedByRedis(name: string) {
   return redis === undefined ? undefined : await contentsOf(redis.port);
 }
 
-describe.skipIf(names.length === 0 || redisServerIsMissing())('a sample file is imported', () => {
-  const runtime = createRuntime();
-  const stop = new AbortController().signal;
+describe.skipIf(names.length === 0 || redisServerIsMissing())(
+  'a sample file is imported @all',
+  () => {
+    const runtime = createRuntime();
+    const stop = new AbortController().signal;
 
-  test.each(names.length === 0 ? ['none'] : names)('%s', async (name) => {
-    using stack = new DisposableStack();
-    await using node = await startCacheNode({ policy: 'noeviction', memoryBytes: 16 * 1024 ** 2 });
-    const seeds = [{ host: '127.0.0.1', port: node.port }];
-    using server = await Server.connect({ role: 'target', runtime, seeds, timeoutMs: 60_000 });
-    const tally = new Tally();
-    const files = openInput(join(samples, name), stack);
-    const source = await openFiles({ ...runtime, timers: idleTimers }, files, tally, stack);
-    const target = await Target.open(server, tally, false);
-    await copyToServer(source, target, tally, stop);
-    await verify(source, target, tally, stop);
+    test.each(names.length === 0 ? ['none'] : names)('%s', async (name) => {
+      using stack = new DisposableStack();
+      await using node = await startCacheNode({
+        policy: 'noeviction',
+        memoryBytes: 16 * 1024 ** 2,
+      });
+      const seeds = [{ host: '127.0.0.1', port: node.port }];
+      using server = await Server.connect({ role: 'target', runtime, seeds, timeoutMs: 60_000 });
+      const tally = new Tally();
+      const files = openInput(join(samples, name), stack);
+      const source = await openFiles({ ...runtime, timers: idleTimers }, files, tally, stack);
+      const target = await Target.open(server, tally, false);
+      await copyToServer(source, target, tally, stop);
+      await verify(source, target, tally, stop);
 
-    expect(tally.differences.all).toEqual([]);
-    const contents = await contentsOf(node.port);
-    if (basename(name).includes('module')) {
-      expect(tally.skipped.all).toMatchObject([{ reason: expect.stringMatching(/^module type /) }]);
-      const total = [...source.keys.values()].reduce((sum, count) => sum + count);
-      expect(Object.keys(contents)).toHaveLength(total - tally.skipped.count);
-      return;
-    }
-    expect(tally.skipped.all).toEqual([]);
-    expect(tally.libraries > 0).toBe(basename(name).startsWith('function'));
-    const expected = await loadedByRedis(name);
-    if (expected === undefined) expect(Object.keys(contents)).toHaveLength(listedKeys(name));
-    else expect(contents).toEqual(expected);
-  });
-});
+      expect(tally.differences.all).toEqual([]);
+      const contents = await contentsOf(node.port);
+      if (basename(name).includes('module')) {
+        expect(tally.skipped.all).toMatchObject([
+          { reason: expect.stringMatching(/^module type /) },
+        ]);
+        const total = [...source.keys.values()].reduce((sum, count) => sum + count);
+        expect(Object.keys(contents)).toHaveLength(total - tally.skipped.count);
+        return;
+      }
+      expect(tally.skipped.all).toEqual([]);
+      expect(tally.libraries > 0).toBe(basename(name).startsWith('function'));
+      const expected = await loadedByRedis(name);
+      if (expected === undefined) expect(Object.keys(contents)).toHaveLength(listedKeys(name));
+      else expect(contents).toEqual(expected);
+    });
+  },
+);

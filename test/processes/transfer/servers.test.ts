@@ -2,12 +2,13 @@
 import { describe, expect, test } from 'vitest';
 import { RedisCluster } from '../../../bench/support/redis-cluster.ts';
 import { testFiles } from '../../../src/base/runtime/node/tls/test-support.ts';
+import { cachectl } from '../../harness/cachectl.ts';
 import { until } from '../../harness/until.ts';
 import { startCacheNode } from '../../harness/cache-node.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 import { freePort, redisServerIsMissing, startRedisServer } from '../../harness/redis-server.ts';
 import { clientOf, contentsOf, FAR_MS, fill, keepWriting, largeCollections, send } from './data.ts';
-import { at, resultOf, run, startLive, urlOf } from './run.ts';
+import { at, startLive, urlOf } from './run.ts';
 
 const LIBRARY = "#!lua name=greet\nredis.register_function('hi', function() return 'hi' end)";
 const KEYS = 1000;
@@ -33,7 +34,7 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
       ...['import', `rediss://reader:p%40ss%2Fword@127.0.0.1:${port}`, '--yes'],
       ...['--redis-ca', ca, '--redis-cert', cert, '--redis-key', key],
     ];
-    expect((await run(args.slice(0, -4), at(node))).text).toContain('--redis-cert');
+    expect((await cachectl(args.slice(0, -4), at(node))).output).toContain('--redis-cert');
     await using writer = keepWriting(source, KEYS, 500);
     await using live = startLive(args, at(node));
     await live.untilInSync();
@@ -57,15 +58,15 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     expect(await live.cutOver()).toMatchObject({ exit: 0 });
     expect(await contentsOf(node.port)).toEqual(await contentsOf(redis.port));
     expect(await target.call('FCALL', 'hi', 0)).toBe('hi');
-    expect((await run([...args, '--verify'], at(node))).text).toContain('no differences');
+    expect((await cachectl([...args, '--verify'], at(node))).output).toContain('no differences');
   });
 
   test('without CLIENT TRACKING it follows keyspace notifications, or says that they are off', async () => {
     await using redis = await startRedisServer('--rename-command', 'CLIENT', '');
     await using node = await startCacheNode();
     using source = clientOf(redis.port);
-    const refused = await run(['import', urlOf(redis), '--live'], at(node));
-    expect([refused.exit, refused.text]).toEqual([1, expect.stringContaining('events to EA')]);
+    const refused = await cachectl(['import', urlOf(redis), '--live'], at(node));
+    expect([refused.exit, refused.output]).toEqual([1, expect.stringContaining('events to EA')]);
     await source.config('SET', 'notify-keyspace-events', 'EA');
     const rules = `on >secret ${READER_RULES} +psubscribe &__keyevent@*__:*`;
     await source.call('ACL', 'SETUSER', 'reader', ...rules.split(' '));
@@ -89,9 +90,9 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
       await (event === 'FLUSHALL' ? source.flushall() : redis.stop());
       await using _ =
         event === 'FLUSHALL' ? undefined : await startRedisServer('--port', `${redis.port}`);
-      const { exit, text } = await resultOf(live);
+      const { exit, output } = await live.ended();
       expect(exit).toBe(1);
-      expect(text).toMatch(/has (executed FLUSHALL|restarted).*Copied 100 of 100 keys/);
+      expect(output).toMatch(/has (executed FLUSHALL|restarted).*Copied 100 of 100 keys/);
       expect(Object.keys(await contentsOf(node.port))).toHaveLength(100);
     },
   );
@@ -109,14 +110,14 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     await target.flushall();
     await until('the flush is repaired', async () => (await target.dbsize()) === 100);
     await target.del('0');
-    const { exit, text } = await live.cutOver();
-    expect([exit, text]).toEqual([0, expect.stringMatching(/Deleted 1 key [^]*copied again/)]);
+    const { exit, output } = await live.cutOver();
+    expect([exit, output]).toEqual([0, expect.stringMatching(/Deleted 1 key [^]*copied again/)]);
     expect(await target.dbsize()).toBe(100);
 
     await source.flushall();
-    expect((await run([...args, '--live'], at(node))).text).toContain('would delete most');
+    expect((await cachectl([...args, '--live'], at(node))).output).toContain('would delete most');
     await source.replicaof('127.0.0.1', await freePort());
-    expect((await run([...args, '--live'], at(node))).text).toContain(
+    expect((await cachectl([...args, '--live'], at(node))).output).toContain(
       'replica that is not in sync',
     );
     expect(await target.dbsize()).toBe(100);
@@ -126,11 +127,11 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     await using redis = await startRedisServer('--maxmemory', '1gb', '--timeout', '300');
     using source = clientOf(redis.port);
     await fill(source, KEYS);
-    const good = await run(['import', urlOf(redis), '--check']);
-    expect(good.exit, good.text).toBe(0);
+    const good = await cachectl(['import', urlOf(redis), '--check']);
+    expect(good.exit, good.output).toBe(0);
     expect(good.out).toMatch(/can move[^]*1,000 keys[^]*--memory 1gb[^]*--idle-timeout 300s/);
     await source.set('k'.repeat(70_000), 1);
-    const bad = await run(['import', urlOf(redis), '--check', '--json']);
+    const bad = await cachectl(['import', urlOf(redis), '--check', '--json']);
     expect(bad.exit).toBe(5);
     expect(JSON.parse(bad.out).data).toMatchObject({
       canMove: false,
@@ -151,13 +152,13 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
       [urlOf(node), 2, 'same server'],
     ];
     for (const [url, code, message] of cases) {
-      const { exit, text } = await run(['import', url], at(node));
-      expect([exit, text]).toEqual([code, expect.stringContaining(message)]);
-      expect(text).not.toContain('secret');
+      const { exit, output } = await cachectl(['import', url], at(node));
+      expect([exit, output]).toEqual([code, expect.stringContaining(message)]);
+      expect(output).not.toContain('secret');
     }
   });
 
-  test('a Redis Cluster is imported in the middle of a slot migration', async () => {
+  test('a Redis Cluster is imported in the middle of a slot migration @all', async () => {
     await using redis = await RedisCluster.start(3, 0);
     await using node = await startCacheNode();
     using own = clientOf(node.port);
@@ -165,7 +166,7 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     await send(own, largeCollections());
     await own.mset('{b}moved', 1, '{b}stays', 2);
     const url = urlOf(redis.nodes[0]);
-    expect(await run(['export', url], at(node))).toMatchObject({ exit: 0 });
+    expect(await cachectl(['export', url], at(node))).toMatchObject({ exit: 0 });
     const expected = await contentsOf(node.port);
     await own.flushall();
     // The hash tag b is in slot 3300, of the first node.
@@ -174,13 +175,18 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     await to.cluster('SETSLOT', 3300, 'IMPORTING', await from.cluster('MYID'));
     await from.cluster('SETSLOT', 3300, 'MIGRATING', await to.cluster('MYID'));
     await from.call('MIGRATE', '127.0.0.1', redis.nodes[1].port, '{b}moved', 0, 60_000);
-    expect(await run(['import', url], at(node))).toMatchObject({ exit: 0 });
+    expect(await cachectl(['import', url], at(node))).toMatchObject({ exit: 0 });
     expect(await contentsOf(node.port)).toEqual(expected);
   });
 
-  test('a shard that the target loses is copied again, and a live export follows the way back', async () => {
+  test('a shard that the target loses is copied again, and a live export follows the way back @all', async () => {
     await using redis = await startRedisServer();
-    await using cluster = await ClusterProcesses.start({ nodes: 3, replicas: 1, isProxied: true });
+    await using cluster = await ClusterProcesses.start({
+      nodes: 3,
+      replicas: 1,
+      metaPeers: 1,
+      isProxied: true,
+    });
     const proxy = await cluster.startProxy();
     const cache = { CACHECTL_META: cluster.meta, CACHECTL_TIMEOUT: '1m' };
     using source = clientOf(redis.port);

@@ -5,12 +5,13 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
 import { testFiles } from '../../../src/base/runtime/node/tls/test-support.ts';
+import { cachectl } from '../../harness/cachectl.ts';
 import { until } from '../../harness/until.ts';
 import { startCacheNode } from '../../harness/cache-node.ts';
 import { EFFORT, IS_CAMPAIGN } from '../../harness/effort.ts';
 import { freePort, redisServerIsMissing, startRedisServer } from '../../harness/redis-server.ts';
 import { clientOf, contentsOf, fill, send, type Words } from './data.ts';
-import { at, run, startLive, urlOf } from './run.ts';
+import { at, startLive, urlOf } from './run.ts';
 
 const DATABASES = [0, 1, 2, 3];
 /** Each run starts servers and commands, and all must fit into the timeout of one test. */
@@ -93,23 +94,23 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
       ];
       const source = await split(redis.port, choice);
       const before = await split(node.port, reversed(choice));
-      const imported = await run([...args, '--yes'], at(node));
-      expect(imported.exit, imported.text).toBe(0);
-      expect(imported.text).toMatch(/keys of database \d, \d are left out/);
+      const imported = await cachectl([...args, '--yes'], at(node));
+      expect(imported.exit, imported.output).toBe(0);
+      expect(imported.output).toMatch(/keys of database \d, \d are left out/);
       expect(await split(node.port, reversed(choice))).toEqual({
         selected: { ...before.selected, ...source.selected },
         others: before.others,
       });
       if (kind === 'aof' && !IS_CAMPAIGN) return;
       const surplus = Object.keys(before.selected).filter((name) => !(name in source.selected));
-      const { data } = JSON.parse((await run([...args, '--verify', '--json'], at(node))).out);
+      const { data } = JSON.parse((await cachectl([...args, '--verify', '--json'], at(node))).out);
       const differences = [{ reason: 'only on the target', count: surplus.length }];
       expect(data.differences).toMatchObject(surplus.length === 0 ? [] : differences);
     });
     await fc.assert(property, { numRuns: RUNS, endOnFailure: true });
   });
 
-  test('a live copy in either direction touches only the selection', async () => {
+  test('a live copy in either direction touches only the selection @all', async () => {
     const property = fc.asyncProperty(choices, async (choice) => {
       await using redis = await startRedisServer();
       await using node = await startCacheNode();
@@ -126,14 +127,22 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
         await change(source.port, command);
         const contents = await contentsOf(source.port);
         const ended = await live.cutOver();
-        expect(ended.exit, ended.text).toBe(0);
+        expect(ended.exit, ended.output).toBe(0);
         expect(await contentsOf(source.port)).toEqual(contents);
         const { selected } = await split(source.port, own);
         expect(await split(target.port, reversed(own))).toEqual({ selected, others });
-        expect((await run([...args, '--verify'], at(node))).text).toContain('no differences');
+        expect((await cachectl([...args, '--verify'], at(node))).output).toContain(
+          'no differences',
+        );
       }
       const { selected } = await split(redis.port, choice);
-      const checked = await run(['import', urlOf(redis), '--check', '--json', ...flagsOf(choice)]);
+      const checked = await cachectl([
+        'import',
+        urlOf(redis),
+        '--check',
+        '--json',
+        ...flagsOf(choice),
+      ]);
       expect(JSON.parse(checked.out).data.keys).toBe(Object.keys(selected).length);
     });
     await fc.assert(property, { numRuns: RUNS, endOnFailure: true });
@@ -158,8 +167,8 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
     await shared.del(await shared.keys('s[^h]*'));
     await shared.mset('shop:3', 3, 'blog:1', 1);
     const ended = await live.cutOver();
-    expect(ended.exit, ended.text).toBe(0);
-    expect(ended.text).toContain('select 2 of 3,002 keys');
+    expect(ended.exit, ended.output).toBe(0);
+    expect(ended.output).toContain('select 2 of 3,002 keys');
     expect(Object.keys(await contentsOf(node.port)).toSorted()).toEqual([
       '0 shop:1',
       '0 shop:2',
@@ -171,8 +180,8 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
     await back.untilInSync();
     await shared.del(await shared.keys('[^sb]*'));
     const contents = await contentsOf(redis.port);
-    const { exit, text } = await back.cutOver();
-    expect([exit, text]).toEqual([0, expect.stringContaining("library 'greet' is left out")]);
+    const { exit, output } = await back.cutOver();
+    expect([exit, output]).toEqual([0, expect.stringContaining("library 'greet' is left out")]);
     expect(await contentsOf(redis.port)).toEqual(contents);
     expect(await shared.call('FCALL', 'hi', 0)).toBe('new');
   });
@@ -188,8 +197,12 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
       (words) => `*${words.length}\r\n${words.map((it) => `$${it.length}\r\n${it}\r\n`).join('')}`,
     );
     writeFileSync(file, encoded.join(''));
-    expect(await run(['import', file, '--match', 'shop:*'], at(node))).toMatchObject({ exit: 0 });
-    expect(await run(['import', file, '--match', 'blog:*'], at(node))).toMatchObject({ exit: 5 });
+    expect(await cachectl(['import', file, '--match', 'shop:*'], at(node))).toMatchObject({
+      exit: 0,
+    });
+    expect(await cachectl(['import', file, '--match', 'blog:*'], at(node))).toMatchObject({
+      exit: 5,
+    });
   });
 
   test('a lone name in the URL is a password or a user, also after a failed save', async () => {
@@ -205,10 +218,10 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
       (await client.info()).includes('bgsave_status:err'),
     );
     const importAs = (login: string) =>
-      run(['import', urlOf(redis).replace('//', `//${login}`), '--yes'], at(node));
+      cachectl(['import', urlOf(redis).replace('//', `//${login}`), '--yes'], at(node));
     const first = await importAs('');
     await client.config('SET', 'save', '', 'requirepass', 'hunter2');
-    expect(first.text).toMatch(/Copied 1 key[^]*policy noeviction, but the target .* evicts/);
+    expect(first.output).toMatch(/Copied 1 key[^]*policy noeviction, but the target .* evicts/);
     expect(await importAs('hunter2@')).toMatchObject({ exit: 0 });
     expect(await client.call('ACL', 'LOG')).toEqual([]);
     expect(await importAs('open@')).toMatchObject({ exit: 0 });
@@ -243,9 +256,9 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
       '1s',
       '--yes',
     ];
-    expect((await run(args, at(node))).text).toContain('Copied 1 key');
+    expect((await cachectl(args, at(node))).output).toContain('Copied 1 key');
     await renew({ hosts: ['other.example'] });
     await client.config('SET', 'tls-session-cache-size', '1');
-    expect(await run(args, at(node))).toMatchObject({ exit: 4 });
+    expect(await cachectl(args, at(node))).toMatchObject({ exit: 4 });
   });
 });

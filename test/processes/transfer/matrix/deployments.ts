@@ -185,7 +185,7 @@ const cacheNode: Start = async (stack, program) => {
 
 /** Without replicas, so that the shards of a node that crashes restart empty. */
 const cacheCluster: Start = async (stack, program) => {
-  const cluster = stack.use(await ClusterProcesses.start({ nodes: 3, replicas: 0 }));
+  const cluster = stack.use(await ClusterProcesses.start({ nodes: 3, replicas: 0, metaPeers: 1 }));
   // Other cells run at the same time, and must not make a node miss its lease.
   await cluster.ask('meta.set-lease', { leaseMs: 3000 });
   const deployment = await exportOf(stack, program, (await cluster.startProxy()).port);

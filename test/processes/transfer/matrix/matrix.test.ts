@@ -17,7 +17,6 @@ import { until } from '../../../harness/until.ts';
 import { IS_CAMPAIGN } from '../../../harness/effort.ts';
 import { redisServerIsMissing } from '../../../harness/redis-server.ts';
 import { startCachectl } from '../../../harness/cachectl.ts';
-import { resultOf } from '../run.ts';
 import {
   eventOf,
   EVENTS,
@@ -134,8 +133,7 @@ async function transfer(cell: Cell, deployment: Deployment, happen: () => Promis
   const running = stack.use(
     startCachectl([command, url, '--yes', '--timeout', timeout, ...flags], variables),
   );
-  let [words, isScanning] = ['', false];
-  running.process.stderr?.on('data', (chunk) => (words += String(chunk)));
+  let isScanning = false;
   for (const monitor of monitors) {
     monitor.on('data', (chunk) => {
       if (!chunk.includes('"SCAN"') || isScanning) return;
@@ -143,7 +141,8 @@ async function transfer(cell: Cell, deployment: Deployment, happen: () => Promis
       unmonitor();
     });
   }
-  const isSettled = (): boolean => words.includes('In sync') || running.process.exitCode !== null;
+  const isSettled = (): boolean =>
+    running.log.includes('In sync') || running.process.exitCode !== null;
   await until('it is time for the event', () => isScanning || isSettled());
   running.process.kill('SIGSTOP');
   await until('all servers have loaded', () => redis.everywhere('DBSIZE'));
@@ -154,7 +153,7 @@ async function transfer(cell: Cell, deployment: Deployment, happen: () => Promis
     await until('it is in sync', isSettled);
     running.process.kill('SIGINT');
   }
-  return await resultOf(running);
+  return await running.ended();
 }
 
 async function runCell(cell: Cell): Promise<void> {
@@ -181,7 +180,7 @@ async function runCell(cell: Cell): Promise<void> {
   const atStart = await source.contents();
   let [afterEvent, copied, evicted] = [atStart, await target.contents(), 0];
 
-  const { exit, text } = await transfer(cell, deployment, async () => {
+  const { exit, output } = await transfer(cell, deployment, async () => {
     expect(differing(atStart, await source.contents()), 'the source before the event').toEqual([]);
     copied = await target.contents();
     await event.happen(deployment);
@@ -190,31 +189,31 @@ async function runCell(cell: Cell): Promise<void> {
   });
 
   const [left, found] = [await source.contents(), await target.contents()];
-  expect([differing(afterEvent, left), left.size], text).toEqual([[], afterEvent.size]);
-  expect(await source.field('evicted_keys'), text).toBe(evicted);
+  expect([differing(afterEvent, left), left.size], output).toEqual([[], afterEvent.size]);
+  expect(await source.field('evicted_keys'), output).toBe(evicted);
   const deleted = new Set(event.deleted?.map((index) => `0 ${keyOf(index)}`));
   const isGone = (name: string): boolean =>
     !left.has(name) && !found.has(name) && !deleted.has(name);
-  expect([...copied.keys()].filter(isGone), text).toEqual([]);
+  expect([...copied.keys()].filter(isGone), output).toEqual([]);
 
   if (isRefused(cell) && event.isHarmless)
-    expect([exit, text]).toEqual([1, expect.stringContaining('nothing was changed')]);
-  else if (isPlanted) expect(exit, text).not.toBe(0);
-  else if (event.isHarmless && mode !== 'verify') expect(exit, text).toBe(0);
+    expect([exit, output]).toEqual([1, expect.stringContaining('nothing was changed')]);
+  else if (isPlanted) expect(exit, output).not.toBe(0);
+  else if (event.isHarmless && mode !== 'verify') expect(exit, output).toBe(0);
   if (exit !== 0) {
-    expect(text).not.toContain('no differences');
+    expect(output).not.toContain('no differences');
     return;
   }
   if (mode === 'live') {
-    expect([differing(left, found), found.size], text).toEqual([[], left.size]);
+    expect([differing(left, found), found.size], output).toEqual([[], left.size]);
   } else if (cell.event !== 'a flush of the target' || copied.size < atStart.size) {
     // A single pass is no snapshot, and may have been past the keys that the event has changed.
     const unchanged = new Map([...left].filter(([name, value]) => atStart.get(name) === value));
-    expect(differing(unchanged, found), text).toEqual([]);
+    expect(differing(unchanged, found), output).toEqual([]);
   }
 }
 
-describe.skipIf(redisServerIsMissing())('a transfer', () => {
+describe.skipIf(redisServerIsMissing())('a transfer @all', () => {
   const cells = IS_CAMPAIGN ? allCells() : sampleOf(allCells());
   for (const cell of cells) test.concurrent(titleOf(cell), () => runCell(cell));
 });

@@ -1,18 +1,10 @@
 /** Functions, and the commands whose effects are easy to replicate wrongly, in the production shape. */
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import type { WireClient } from '../harness/wire-client.ts';
-import { send } from './deployment.ts';
-import { startProduction, TAG, type ClusterShape, type Login } from './shapes.ts';
-import { until } from '../harness/until.ts';
-
-vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
-
-let shape: ClusterShape;
-beforeAll(async () => {
-  shape = await startProduction();
-});
-afterEach(() => expect(shape.failures()).toEqual([]));
-afterAll(async () => shape[Symbol.asyncDispose]());
+import { expect, test } from 'vitest';
+import type { WireClient } from '../../harness/wire-client.ts';
+import { send } from '../deployment.ts';
+import { TAG, type Login } from '../shapes.ts';
+import { until } from '../../harness/until.ts';
+import { shape } from './shared-shape.ts';
 
 const OK = '+OK\r\n';
 const NOT_FOUND = '-ERR Function not found\r\n';
@@ -156,7 +148,7 @@ test('a replica has the same HyperLogLogs, positions and moved keys', async () =
   expect(await read()).toEqual(before);
 });
 
-test('libraries survive restarts of a node and of the meta peer', async () => {
+test('libraries survive restarts of a node and of the meta peer @all', async () => {
   const { owner } = await shape.createAccount();
   const { cluster } = shape;
   await ask(shape.ports[0], owner, 'FUNCTION', 'LOAD', library('f', 'return 7'));

@@ -1,16 +1,15 @@
 /** `--split-batches`, and what `doctor` says without it. */
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { startCacheNode } from '../harness/cache-node.ts';
-import { EFFORT } from '../harness/effort.ts';
-import { startProxiedCluster } from '../harness/proxied-cluster.ts';
-import { WireClient } from '../harness/wire-client.ts';
-import { send } from './deployment.ts';
-import { startProduction, startStandalone, type ClusterShape } from './shapes.ts';
-import { until } from '../harness/until.ts';
-
-vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
+import { beforeAll, describe, expect, test } from 'vitest';
+import { startCacheNode } from '../../harness/cache-node.ts';
+import { EFFORT } from '../../harness/effort.ts';
+import { startProxiedCluster } from '../../harness/proxied-cluster.ts';
+import { WireClient } from '../../harness/wire-client.ts';
+import { send } from '../deployment.ts';
+import { startStandalone } from '../shapes.ts';
+import { until } from '../../harness/until.ts';
+import { shape } from './shared-shape.ts';
 
 const KEYS = [...'abcdefghijkl'.split(''), '{a}1', ''];
 const key = fc.constantFrom(...KEYS);
@@ -57,28 +56,24 @@ test('batches are split by slot for nodes of an earlier feature version', async 
 });
 
 test('a standalone node with several processes splits them', async () => {
-  await using shape = await startStandalone(2, '--split-batches', '*');
-  await using client = await shape.connect(shape.ports[0], shape.operator);
+  await using node = await startStandalone(2, '--split-batches', '*');
+  await using client = await node.connect(node.ports[0], node.operator);
   expect(await exec(client, 'SET a 1', 'SET b 2', 'DEL a b c')).toBe('*3\r\n+OK\r\n+OK\r\n:2\r\n');
 });
 
 describe('in the production shape', () => {
-  let shape: ClusterShape;
   let port: number;
   beforeAll(async () => {
-    shape = await startProduction();
     const proxy = await shape.cluster.startProxy('--split-batches', 'shop, full/default');
     shape.proxies.push(proxy);
     port = proxy.port;
     await shape.settle();
   });
-  afterAll(async () => shape[Symbol.asyncDispose]());
 
   test('batches work while a shard moves', async () => {
     await using client = await shape.connect(port, shape.account.login);
     await using switching = shape.keepSwitching();
     while (switching.switches < 2) await checkBatches(client);
-    expect(shape.failures()).toEqual([]);
   });
 
   test('nothing is written if a command is conditional, invalid or forbidden, or a key is watched', async () => {

@@ -1,19 +1,14 @@
 /** Tenants at their quotas in the production shape: TLS, proxies and an ACL user. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { DumpWriter } from '../../src/base/rdb/index.ts';
-import { startCacheNode } from '../harness/cache-node.ts';
-import { clientOf, collectionOf, itemsOf, send } from '../processes/transfer/data.ts';
-import { run, urlOf } from '../processes/transfer/run.ts';
-import { startProduction, type ClusterShape } from './shapes.ts';
-import { until } from '../harness/until.ts';
+import { expect, test } from 'vitest';
+import { DumpWriter } from '../../../src/base/rdb/index.ts';
+import { startCacheNode } from '../../harness/cache-node.ts';
+import { clientOf, collectionOf, itemsOf, send } from '../../processes/transfer/data.ts';
+import { urlOf } from '../../processes/transfer/run.ts';
+import { cachectl } from '../../harness/cachectl.ts';
+import { until } from '../../harness/until.ts';
+import { shape } from './shared-shape.ts';
 
 const MIB = 1024 ** 2;
-
-let shape: ClusterShape;
-beforeAll(async () => {
-  shape = await startProduction();
-}, 120_000);
-afterAll(() => shape[Symbol.asyncDispose]());
 
 function listOf(length: number): Buffer {
   const writer = new DumpWriter('list');
@@ -22,7 +17,7 @@ function listOf(length: number): Buffer {
   return writer.end();
 }
 
-test('small and large collections are restored at a full memory quota that evicts', async () => {
+test('small and large collections are restored at a full memory quota that evicts @all', async () => {
   const { login } = await shape.createAccount({
     limits: { policy: 'lru', maxMemoryBytes: 24 * MIB },
   });
@@ -40,10 +35,9 @@ test('small and large collections are restored at a full memory quota that evict
     expect(String(await client.ask('LLEN', 'list'))).toBe(`:${length}\r\n`);
     expect(String(await client.ask('LINDEX', 'list', '-1'))).toContain(`\n${length - 1} `);
   }
-  expect(shape.failures()).toEqual([]);
 });
 
-test('an import keeps the old value of a key whose new one exceeds the quota, and copies one that fits', async () => {
+test('an import keeps the old value of a key whose new one exceeds the quota, and copies one that fits @all', async () => {
   const { login } = await shape.createAccount({
     limits: { policy: 'noeviction', maxMemoryBytes: 8 * MIB },
   });
@@ -53,14 +47,14 @@ test('an import keeps the old value of a key whose new one exceeds the quota, an
   await send(source, collectionOf('list', 'list', itemsOf(12_000)));
   expect(String(await client.ask('RPUSH', 'list', 'old'))).toBe(':1\r\n');
   const importing = () =>
-    run(['import', urlOf(node), '--yes', '--address', `127.0.0.1:${shape.ports[0]}`], {
+    cachectl(['import', urlOf(node), '--yes', '--address', `127.0.0.1:${shape.ports[0]}`], {
       ...shape.cluster.credentials,
       CACHECTL_TENANT: login.username,
       CACHECTL_SECRET: login.password,
       CACHECTL_TIMEOUT: '60s',
     });
-  const { exit, text } = await importing();
-  expect([exit, text]).toEqual([1, expect.stringContaining('is full')]);
+  const { exit, output } = await importing();
+  expect([exit, output]).toEqual([1, expect.stringContaining('is full')]);
   expect(String(await client.ask('LRANGE', 'list', '0', '-1'))).toBe('*1\r\n$3\r\nold\r\n');
   expect(String(await client.ask('DBSIZE'))).toBe(':1\r\n');
 

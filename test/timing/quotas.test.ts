@@ -1,13 +1,13 @@
 /** A tenant that is half full keeps what it has while nodes are restarted, added and killed. */
 import { Cluster } from 'ioredis';
 import { expect, test } from 'vitest';
-import { ClusterProcesses } from '../../harness/cluster-processes.ts';
+import { ClusterProcesses } from '../harness/cluster-processes.ts';
 
 const KEYS = 3000;
 const VALUE = 'x'.repeat(600);
 const keys = Array.from({ length: KEYS }, (_, key) => `key:${key}`);
 
-test('no key goes while its tenant is inside its quota, and each is counted once', async () => {
+test('no key goes while its tenant is inside its quota, and each is counted once @all', async () => {
   await using cluster = await ClusterProcesses.start({ nodes: 2, replicas: 1, metaPeers: 1 });
   const maxMemoryBytes = 4 * 1024 ** 2;
   await cluster.ask('tenant.update', { name: 'default', maxMemoryBytes });
@@ -34,7 +34,7 @@ test('no key goes while its tenant is inside its quota, and each is counted once
     await expectAll();
 
     await cluster.addNode();
-    expect((await cluster.cachectl('rebalance', '--yes', '--wait')).code).toBe(0);
+    expect((await cluster.cachectl('rebalance', '--yes', '--wait')).exit).toBe(0);
     await expectAll();
 
     await cluster.kill(second);

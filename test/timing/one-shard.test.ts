@@ -1,8 +1,8 @@
 /** A namespace with all keys in one shard: to clients of a proxy and of the nodes it is a lone Redis. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ClusterProcesses, type Part } from '../../harness/cluster-processes.ts';
+import { ClusterProcesses, type Part } from '../harness/cluster-processes.ts';
+import { until } from '../harness/until.ts';
 
 let cluster: ClusterProcesses;
 let proxy: Part;
@@ -12,7 +12,7 @@ const WORKERS = 4;
 const ACCOUNT = { username: 'default/jobs', password: 'any' };
 
 beforeAll(async () => {
-  cluster = await ClusterProcesses.start({ nodes: 3, replicas: 1 });
+  cluster = await ClusterProcesses.start({ nodes: 3, replicas: 1, metaPeers: 1 });
   proxy = await cluster.startProxy();
   await create('jobs');
 });
@@ -20,12 +20,9 @@ beforeAll(async () => {
 /** Refused until all nodes have said that they know such namespaces, which takes them a moment. */
 async function create(name: string): Promise<void> {
   const command = ['namespace', 'create', 'default', name, '--one-shard'];
-  let { code, output } = await cluster.cachectl(...command);
-  for (let attempt = 1; code !== 0 && attempt < 20; attempt++) {
-    await sleep(100);
-    ({ code, output } = await cluster.cachectl(...command));
-  }
-  expect(code, output).toBe(0);
+  await until(`${name} is created`, async () => cluster.cachectl(...command), {
+    isDone: ({ exit }) => exit === 0,
+  });
 }
 
 afterAll(async () => {
@@ -105,7 +102,7 @@ test('a cluster client sees one node with all slots', async () => {
 /** Reads two keys that are always written together. */
 const PAIR = "return {redis.call('GET', KEYS[1]), redis.call('GET', KEYS[2])}";
 
-test('transactions stay whole, and jobs are taken once, while the shard changes hands', async () => {
+test('transactions stay whole, and jobs are taken once, while the shard changes hands @all', async () => {
   const { namespaces } = await cluster.ask('namespace.list', { tenant: 'default' });
   const slot = namespaces.find(({ name }) => name === 'jobs')?.slot ?? -1;
   /** The node that has all keys now. */

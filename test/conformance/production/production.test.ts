@@ -1,0 +1,9 @@
+/** Features in the production shape. They share one cluster; those that restart processes come last. */
+import { describe } from 'vitest';
+import { shareShape } from './shared-shape.ts';
+
+shareShape();
+
+describe('full quotas', async () => void (await import('./full-quotas.ts')));
+describe('batches', async () => void (await import('./batches.ts')));
+describe('functions', async () => void (await import('./functions.ts')));
