@@ -113,5 +113,13 @@ export const IMPURE_MEMBERS: Readonly<Record<string, readonly string[]>> = {
   AbortSignal: ['timeout'],
 };
 
-/** Tests, and their shared helpers in `test-support.ts`. */
-export const isTest = (path: string) => /(?:\.test|\/test-support)\.ts$/.test(path);
+/**
+ * Fixtures that a folder's tests share. They obey the layers, so support that needs the simulator or
+ * several layers belongs in `test/harness/simulated`.
+ */
+export const isTestSupport = (path: string) => path.endsWith('/test-support.ts');
+
+/** The one file outside `src` that test support may import. It imports nothing itself. */
+export const TEST_EFFORT = 'test/harness/effort.ts';
+
+export const isTest = (path: string) => path.endsWith('.test.ts') || isTestSupport(path);

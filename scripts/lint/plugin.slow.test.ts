@@ -14,7 +14,7 @@ let project: string;
  */
 function lint(files: ReadonlyArray<readonly [folder: string, source: string, name?: string]>) {
   const paths = files.map(([folder, source, name = 'planted.ts'], index) => {
-    const path = join(folder, name.replace('.', `-${index}.`));
+    const path = join(folder, name.replace('planted', `planted-${index}`));
     mkdirSync(join(project, folder), { recursive: true });
     writeFileSync(join(project, path), source);
     return path;
@@ -175,11 +175,27 @@ describe('the floors', () => {
     expect(lint([['src/raft', source]])).toEqual([[]]);
   });
 
+  test('test support imports only downwards too, even through other test support', () => {
+    const targets = [
+      ['../../model/placement/test-support.ts', true],
+      ['../../../test/harness/effort.ts', true],
+      ['../../sim/index.ts', false],
+      ['../../meta/store/test-support.ts', false],
+      ['../../../test/harness/simulated/world.ts', false],
+      ['./a.test.ts', false],
+    ] as const;
+    const refusals = lint(
+      targets.map(([to], at) => [`src/node/f${at}`, `export * from '${to}';`, 'test-support.ts']),
+    );
+    expect(refusals).toEqual(targets.map(([, isOk]) => (isOk ? [] : ['architecture(floors)'])));
+  });
+
   test('refuse folders without a floor, and imports that no floor has', () => {
     const refused = [
       ['src/misc', 'export const a = 1;'],
       ['src/node', "export * from '../../bench/a.ts';"],
       ['src/node', "export * from './a.test.ts';"],
+      ['src/node', "export * from './test-support.ts';"],
       ['src/console', "import { readFileSync } from 'node:fs';\nreadFileSync('a');"],
       ['src/commands', "export * from 'cachectl';"],
       ['src/commands', 'export const a = (b: string) => import(b);'],

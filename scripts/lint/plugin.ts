@@ -5,7 +5,8 @@
  * - `architecture/seam`: outside the real-process files, clocks, timers, randomness, network and
  *   disk are used only through the `Runtime` that was passed in.
  *
- * Tests are exempt from both: they start real components, and use the simulator.
+ * Tests are exempt from both: they start real components, and use the simulator. A
+ * `test-support.ts` is exempt only from the seam.
  */
 import { isBuiltin } from 'node:module';
 import { posix, relative, sep } from 'node:path';
@@ -18,7 +19,9 @@ import {
   PURE_PACKAGES,
   REAL_PROCESS,
   REAL_RUNTIME,
+  TEST_EFFORT,
   isTest,
+  isTestSupport,
 } from './architecture.ts';
 
 interface Node {
@@ -82,7 +85,8 @@ function imports(visit: (node: Node, specifier: string) => void, onComputed: (no
 function floors(context: Context): Visitor {
   const path = pathOf(context);
   const folder = folderOf(path);
-  if (!path.startsWith('src/') || isTest(path)) return {};
+  const isSupport = isTestSupport(path);
+  if (!path.startsWith('src/') || (isTest(path) && !isSupport)) return {};
   if (folder !== undefined && FLOORS[folder] === undefined) {
     return {
       Program: (node) => {
@@ -102,10 +106,11 @@ function floors(context: Context): Visitor {
       }
       if (!specifier.startsWith('.')) return;
       const target = posix.join(posix.dirname(path), specifier);
+      if (isSupport && target === TEST_EFFORT) return;
       const targetFolder = folderOf(target);
       if (!target.startsWith('src/')) {
         context.report({ node, message: `src imports nothing outside src (${target})` });
-      } else if (isTest(target)) {
+      } else if (isTest(target) && !(isSupport && isTestSupport(target))) {
         context.report({ node, message: 'only tests import what is made for tests' });
       } else if (targetFolder !== undefined && targetFolder !== folder) {
         if (!allowed.includes(targetFolder)) {

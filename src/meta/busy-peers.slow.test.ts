@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { TIMING } from '../model/index.ts';
 import type { SimProcess } from '../sim/index.ts';
-import { type Keeper, MetaWorld } from './test-support.ts';
+import { type Keeper, MetaWorld } from '../../test/harness/simulated/meta.ts';
 
 const SEEDS = [1, 2, 3, 4, 5];
 

@@ -7,7 +7,8 @@ import { describe, expect, test } from 'vitest';
 import { EFFORT } from '../../test/harness/effort.ts';
 import { Draws, Stream, type SimProcess } from '../sim/index.ts';
 import type { ControllerRules } from './index.ts';
-import { at, idOf, KEEPERS, MetaWorld, StubNode, type Keeper } from './test-support.ts';
+import { at, idOf, StubNode } from '../../test/harness/simulated/stub-node.ts';
+import { KEEPERS, MetaWorld, type Keeper } from '../../test/harness/simulated/meta.ts';
 
 const NAMES = ['a', 'b', 'c'];
 /** Clocks differ by up to the tenth that the margins are for. */

@@ -9,7 +9,8 @@ import {
 import type { RpcOutcome } from '../base/rpc/index.ts';
 import { put } from './store/test-support.ts';
 import type { CallTable } from './index.ts';
-import { at, idOf, KEEPERS, MetaWorld, StubNode } from './test-support.ts';
+import { at, idOf, StubNode } from '../../test/harness/simulated/stub-node.ts';
+import { KEEPERS, MetaWorld } from '../../test/harness/simulated/meta.ts';
 
 const [a, b, c] = ['a', 'b', 'c'].map(idOf);
 

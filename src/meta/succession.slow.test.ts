@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { EFFORT } from '../../test/harness/effort.ts';
 import { TIMING } from '../model/index.ts';
 import type { RaftLimits } from '../raft/index.ts';
-import { idOf, KEEPERS, MetaWorld, StubNode, type Keeper } from './test-support.ts';
+import { idOf, StubNode } from '../../test/harness/simulated/stub-node.ts';
+import { KEEPERS, MetaWorld, type Keeper } from '../../test/harness/simulated/meta.ts';
 
 const NAMES = ['a', 'b', 'c'];
 const SEEDS = Array.from({ length: 30 * EFFORT }, (_, seed) => seed);

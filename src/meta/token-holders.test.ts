@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { asClusterId, asPeerId, PeerTransport } from '../raft/index.ts';
 import { RpcClient } from '../base/rpc/index.ts';
-import { AdminWorld } from './admin/test-support.ts';
+import { AdminWorld } from '../../test/harness/simulated/meta.ts';
 
 const ADMIN_TOKEN = 'the-admin-token';
 
 test('a join token needs feature version 2, and has no tenant and no expiry', () => {
   const input = { name: 'nodes', role: 'join' } as const;
-  const world = new AdminWorld(1, { options: { featureVersion: 1 } });
+  const world = new AdminWorld({ options: { featureVersion: 1 } });
   expect(world.codeOf('token.create', input)).toBe('ERR_CACHECTL_CONFLICT');
   world.call('upgrade.finalize', {});
   world.run(10);
@@ -18,11 +18,11 @@ test('a join token needs feature version 2, and has no tenant and no expiry', ()
 });
 
 test('deleting a join token disconnects its holder, even one that makes no calls', () => {
-  const world = new AdminWorld(1, { options: { token: ADMIN_TOKEN } });
+  const world = new AdminWorld({ options: { token: ADMIN_TOKEN } });
   const { secret: token } = world.call('token.create', { name: 'nodes', role: 'join' });
   const addresses = [world.leader.address];
   const states: string[] = [];
-  world.add('proxy', 0, (runtime) => {
+  world.add('proxy', (runtime) => {
     const onState = ({ kind }: { kind: string }) => states.push(kind);
     const client = new RpcClient(runtime, { addresses, token, connectTimeoutMs: 500, onState });
     client.call('node.leave', {}, 1000, () => {});
@@ -44,11 +44,11 @@ test.each([
   'with the join token %s, a peer with the secret %s is accepted: %s',
   (join, secret, isAccepted) => {
     const joinToken = join === 'stored' ? undefined : join;
-    const world = new AdminWorld(1, { options: { token: ADMIN_TOKEN, joinToken } });
+    const world = new AdminWorld({ options: { token: ADMIN_TOKEN, joinToken } });
     if (join === 'stored') world.call('token.create', { name: 'nodes', role: 'join' });
     const { leader } = world;
     const reasons: string[] = [];
-    world.add('other', 0, (runtime) => {
+    world.add('other', (runtime) => {
       const log = { write: (...entry: unknown[]) => void reasons.push(JSON.stringify(entry)) };
       const transport = new PeerTransport(
         { ...runtime, log },

@@ -4,10 +4,8 @@
  * In this world whatever the node times takes time, and two tenants ask for more than it can do.
  */
 import { expect, test } from 'vitest';
-import { encodeRequest } from '../base/resp/index.ts';
-import { OutputBuffer, type Connection } from '../base/runtime/index.ts';
-import { namespaceOf, tenantOf, tenantsPush } from './cluster/test-support.ts';
-import { NodeWorld } from './test-support.ts';
+import { tenantOf } from './cluster/test-support.ts';
+import { NodeWorld } from '../../test/harness/simulated/node.ts';
 
 const KEYS = 40_000;
 const VALUE = Buffer.alloc(100, 'v');
@@ -15,36 +13,23 @@ const LOOK_US = 25;
 const PRESSED_MS = 300;
 const HOUR_MS = 3_600_000;
 
-const requests = (...words: ReadonlyArray<readonly string[]>): OutputBuffer => {
-  const output = new OutputBuffer();
-  for (const each of words) encodeRequest(output, each);
-  return output;
-};
-
 /** A node with keys, and with two clients that ask for far more than it can do. */
 function pressed(ttlMs: number): NodeWorld {
   const world = new NodeWorld({ isReplicated: true, lookUs: LOOK_US });
   const tenants = ['default', 'shop'].map((name, number) => tenantOf(name, number));
-  const namespaces = tenants.map(({ name, number }) => namespaceOf(name, 'default', number));
-  world.leader.push('tenants', tenantsPush(2, tenants, namespaces));
+  world.pushTenants(2, tenants);
   // From now on all commands are timed.
-  world.ask('CONFIG', 'SET', 'latency-monitor-threshold', '1000');
+  world.request('CONFIG', 'SET', 'latency-monitor-threshold', '1000');
   world.run(50);
   const { engine, defaultDomain, nowMs } = world.cacheNode;
   for (let number = 0; number < KEYS; number++) {
     const key = Buffer.from(`key:${number}`);
     engine.set(defaultDomain, key, 0, key.length, VALUE, 0, VALUE.length, nowMs + ttlMs);
   }
-  const clients: Connection[] = [];
-  for (const { name } of tenants) {
-    world.connect([], (connection) => {
-      clients.push(connection);
-      connection.send(requests(['AUTH', name, 'any']));
-    });
-  }
+  const clients = tenants.map(({ name }) => world.connect('node', ['AUTH', name, 'any']));
   world.run(50);
   const flood = Array.from({ length: 20_000 }, () => ['GET', 'none']);
-  for (const client of clients) client.send(requests(...flood));
+  for (const client of clients) client.send(...flood);
   world.run(50);
   return world;
 }
@@ -82,9 +67,8 @@ test('a copy of a shard', () => {
 
 test('commands that take many turns', () => {
   const world = pressed(HOUR_MS);
-  const replies: string[] = [];
   const searches = Array.from({ length: 50 }, () => ['KEYS', 'nothing']);
-  world.connect(replies, (connection) => connection.send(requests(...searches)));
+  const replies = world.connect('node', ...searches).received;
   expect(answeredBy(world)).toBeGreaterThan(0.9 * undisturbed);
   world.run(5000);
   expect(replies.join('')).toBe('*0\r\n'.repeat(searches.length));
@@ -93,11 +77,8 @@ test('commands that take many turns', () => {
 test('but not where other clients of a proxy wait for it on the same connection', () => {
   const world = pressed(HOUR_MS);
   const [{ bootId }] = world.leader.nodes();
-  const replies: string[] = [];
   const greeting = ['CARRY', bootId, '0', '2', 'proxy'];
-  world.connect(replies, (connection) =>
-    connection.send(requests(greeting, ['KEYS', 'nothing'], ['GET', 'none'])),
-  );
+  const replies = world.connect('node', greeting, ['KEYS', 'nothing'], ['GET', 'none']).received;
   let waitedMs = 0;
   for (; !replies.join('').endsWith('$-1\r\n'); waitedMs++) world.run(1);
   // A proxy's greeting is answered with the id of its connection.

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { asRevision, parseHealth } from '../model/index.ts';
-import { NodeWorld } from './test-support.ts';
+import { NodeWorld } from '../../test/harness/simulated/node.ts';
 
 function ask(world: NodeWorld, ...words: string[]): string {
-  world.ask(...words);
+  world.request(...words);
   world.run(5);
-  return world.replies.at(-1) ?? '';
+  return world.received.at(-1) ?? '';
 }
 
 const healthOf = (world: NodeWorld) => parseHealth(ask(world, 'HEALTH'));

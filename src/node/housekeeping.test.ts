@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Runtime } from '../base/runtime/index.ts';
-import { CALM_NETWORK, Simulation } from '../sim/index.ts';
-import { CacheNode } from './node.ts';
+import { SimWorld, nodeOptions } from '../../test/harness/simulated/world.ts';
 
 const HOUR_US = 3_600_000_000;
 
@@ -14,25 +13,11 @@ function everStopped(runtime: Runtime): Runtime {
 }
 
 test('a node frees what was flushed in time, though it was stopped for long meanwhile', () => {
-  const simulation = new Simulation({ seed: 1, network: CALM_NETWORK });
-  let node: CacheNode | undefined;
-  const process = simulation.addProcess({
-    name: 'node',
-    zone: 'z1',
-    clock: { offsetUs: 0, driftPpm: 0, wallUs: HOUR_US },
-    timerLatenessUsMax: 0,
-    decideDisk: () => ({ delayUs: 1 }),
-    program: (runtime) => {
-      const options = { listen: { host: 'node', port: 7400 }, settings: { memoryBytes: 2 ** 24 } };
-      const facts = { pid: 1, residentBytes: 0, userCpuUs: 0, systemCpuUs: 0, version: '0' };
-      node = new CacheNode(everStopped(runtime), options, () => facts);
-      node.start(() => {});
-    },
-  });
-  process.start();
-  simulation.queue.runUntil(1000);
-  if (node === undefined) throw new Error('the node has not started');
-  const { engine } = node;
+  const world = new SimWorld({ wallUs: HOUR_US });
+  const { engine } = world.spawn('node', (runtime) =>
+    world.runNode('node', everStopped(runtime), nodeOptions('node')),
+  );
+  world.run(1);
   const [kept, flushed] = [engine.addDomain(1, 'lru'), engine.addDomain(2, 'lru')];
   const value = Buffer.alloc(100, 'v');
   for (let number = 0; number < 20_000; number++) {
@@ -42,6 +27,6 @@ test('a node frees what was flushed in time, though it was stopped for long mean
   }
   engine.flush(flushed);
   expect(engine.arena.bytesLive).toBeGreaterThan(2_000_000);
-  simulation.queue.runUntil(200_000_000);
+  world.run(200_000);
   expect(engine.arena.bytesLive).toBe(kept.bytes);
 });

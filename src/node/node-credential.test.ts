@@ -1,19 +1,14 @@
 /** A node shows its credential for internal traffic to no client, not even to an administrator. */
 import { expect, test } from 'vitest';
 import { bootFingerprint } from '../model/index.ts';
-import { encodeRequest } from '../base/resp/index.ts';
-import { OutputBuffer } from '../base/runtime/index.ts';
 import { factsOf } from './cluster/test-support.ts';
-import { NodeWorld } from './test-support.ts';
+import { NodeWorld } from '../../test/harness/simulated/node.ts';
 
 /** Sends requests on a new connection; what it receives is added to the returned list. */
 function open(world: NodeWorld, ...requests: ReadonlyArray<readonly string[]>): string[] {
-  const replies: string[] = [];
-  const output = new OutputBuffer();
-  for (const request of requests) encodeRequest(output, request);
-  world.connect(replies, (connection) => connection.send(output));
+  const { received } = world.connect('node', ...requests);
   world.run(2);
-  return replies;
+  return received;
 }
 
 test('CARRY takes the boot id, and not the fingerprint that APIs show', () => {

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { PARAMETERS } from './parameters.ts';
-import { NodeWorld } from './test-support.ts';
+import { NodeWorld } from '../../test/harness/simulated/node.ts';
 
 function answersTo(world: NodeWorld, ...words: string[]): string {
-  world.replies.length = 0;
-  world.ask(...words);
+  world.received.length = 0;
+  world.request(...words);
   world.run(5);
-  return world.replies.join('');
+  return world.received.join('');
 }
 
 const valueOf = (world: NodeWorld, name: string): string =>

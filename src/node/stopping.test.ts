@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { mapOf } from './cluster/test-support.ts';
-import { NodeWorld, OTHER } from './test-support.ts';
+import { NodeWorld, OTHER } from '../../test/harness/simulated/node.ts';
 
 const SHARDS = 4;
 
@@ -12,10 +12,10 @@ test('a node that ends serves its clients for as long as its shards leave, howev
   world.cacheNode.stop(() => (hasEnded = true));
   for (let left = 1; left <= SHARDS; left++) {
     world.run(2000);
-    world.replies.length = 0;
-    world.ask('PING');
+    world.received.length = 0;
+    world.request('PING');
     world.run(10);
-    expect(world.replies).toEqual(['+PONG\r\n']);
+    expect(world.received).toEqual(['+PONG\r\n']);
     const primaries = Array.from({ length: SHARDS }, (_, shard) => (shard < left ? OTHER : id));
     world.push(mapOf(2 + left, primaries, [OTHER]));
   }

@@ -18,7 +18,7 @@ import {
   makeMachine,
   settle,
   snapshotAt,
-} from '../base/wal/test-support.ts';
+} from '../../test/harness/simulated/wal.ts';
 import { asClusterId, type SnapshotMetadata } from './types.ts';
 
 const OPTIONS: SnapshotStoreOptions = { directory: 'snapshots', cluster: CLUSTER };

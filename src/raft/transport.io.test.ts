@@ -2,15 +2,18 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 
 import { EFFORT } from '../../test/harness/effort.ts';
-import { OutputBuffer } from '../base/runtime/index.ts';
-import type { Address, Connection, Runtime } from '../base/runtime/index.ts';
+import {
+  OutputBuffer,
+  type Address,
+  type Connection,
+  type Runtime,
+} from '../base/runtime/index.ts';
 import { createRuntime } from '../base/runtime/node/index.ts';
-import { CALM_NETWORK, type NetworkSettings, type SimProcess, Simulation } from '../sim/index.ts';
-import { entry } from '../base/wal/test-support.ts';
+import type { NetworkSettings, SimProcess } from '../sim/index.ts';
+import { entry } from '../../test/harness/simulated/wal.ts';
 import { PeerTransport, TRANSPORT_LIMITS, type TransportOptions } from './transport.ts';
 import { asClusterId, asIndex, asPeerId, asTerm, type Message, type PeerId } from './types.ts';
-
-const CALM: NetworkSettings = { ...CALM_NETWORK, giveUpUs: 60_000_000 };
+import { SimWorld } from '../../test/harness/simulated/world.ts';
 
 const START_MS = 10;
 const GREEN = asClusterId('green');
@@ -26,63 +29,52 @@ interface Peer {
   runtime: Runtime;
 }
 
-class Cluster {
-  readonly simulation: Simulation;
+class Cluster extends SimWorld {
   readonly peers = new Map<string, Peer>();
 
   constructor(settings: Partial<NetworkSettings> = {}, seed = 1) {
-    this.simulation = new Simulation({ seed, network: { ...CALM, ...settings } });
+    super({ seed, network: { giveUpUs: 60_000_000, ...settings } });
   }
 
-  add(name: string, options: Partial<TransportOptions> = {}, peers: readonly string[] = []): Peer {
+  addPeer(
+    name: string,
+    options: Partial<TransportOptions> = {},
+    peers: readonly string[] = [],
+  ): Peer {
     const received: Message[] = [];
     const unreachable: PeerId[] = [];
     const warnings: string[] = [];
-    const process = this.simulation.addProcess({
-      name,
-      zone: 'z1',
-      clock: { offsetUs: 0, driftPpm: 0, wallUs: 0 },
-      timerLatenessUsMax: 0,
-      decideDisk: () => ({ delayUs: 1 }),
-      program: (given) => {
-        const runtime: Runtime = {
-          ...given,
-          log: {
-            write: (_level, words, fields) => warnings.push(`${words}: ${fields?.['reason']}`),
-          },
-        };
-        const transport = new PeerTransport(runtime, {
-          cluster: GREEN,
-          peer: asPeerId(name),
-          store: new Uint8Array(16).fill(name.length + name.charCodeAt(0)),
-          address: addressOf(name),
-          ...options,
-        });
-        transport.start({
-          onMessage: (each) => received.push(each),
-          onUnreachable: (peer) => unreachable.push(peer),
-        });
-        transport.listen(addressOf(name), (error) => {
-          if (error !== undefined) throw error;
-        });
-        // By then all others listen, too.
-        const known = new Map(peers.map((each) => [asPeerId(each), addressOf(each)]));
-        runtime.timers.after(START_MS, () => transport.setPeers(known));
-        const peer = this.peers.get(name);
-        if (peer === undefined)
-          this.peers.set(name, { process, transport, received, unreachable, warnings, runtime });
-        else Object.assign(peer, { transport, runtime });
-      },
+    this.spawn(name, (given) => {
+      const process = this.process(name);
+      const runtime: Runtime = {
+        ...given,
+        log: {
+          write: (_level, words, fields) => warnings.push(`${words}: ${fields?.['reason']}`),
+        },
+      };
+      const transport = new PeerTransport(runtime, {
+        cluster: GREEN,
+        peer: asPeerId(name),
+        store: new Uint8Array(16).fill(name.length + name.charCodeAt(0)),
+        address: addressOf(name),
+        ...options,
+      });
+      transport.start({
+        onMessage: (each) => received.push(each),
+        onUnreachable: (peer) => unreachable.push(peer),
+      });
+      transport.listen(addressOf(name), (error) => {
+        if (error !== undefined) throw error;
+      });
+      // By then all others listen, too.
+      const known = new Map(peers.map((each) => [asPeerId(each), addressOf(each)]));
+      runtime.timers.after(START_MS, () => transport.setPeers(known));
+      const peer = this.peers.get(name);
+      if (peer === undefined)
+        this.peers.set(name, { process, transport, received, unreachable, warnings, runtime });
+      else Object.assign(peer, { transport, runtime });
     });
-    process.start();
-    while (!this.peers.has(name) && this.simulation.queue.runNext());
-    const peer = this.peers.get(name);
-    if (peer === undefined) throw new Error('the program of a process runs when it is started');
-    return peer;
-  }
-
-  run(milliseconds: number): void {
-    this.simulation.queue.runUntil(this.simulation.queue.nowUs + milliseconds * 1000);
+    return this.peers.get(name) ?? expect.unreachable();
   }
 }
 
@@ -92,8 +84,8 @@ function makePair(
   seed = 1,
 ): { cluster: Cluster; a: Peer; b: Peer } {
   const cluster = new Cluster(settings, seed);
-  const a = cluster.add('a', {}, ['a', 'b']);
-  const b = cluster.add('b', {}, ['a', 'b']);
+  const a = cluster.addPeer('a', {}, ['a', 'b']);
+  const b = cluster.addPeer('b', {}, ['a', 'b']);
   return { cluster, a, b };
 }
 
@@ -232,8 +224,8 @@ describe('between two peers', () => {
   test('what waits is bounded; what is too much is dropped and said to be', () => {
     const queueBytesMax = 1024 * 1024;
     const cluster = new Cluster();
-    const a = cluster.add('a', { limits: { queueBytesMax } }, ['b']);
-    const b = cluster.add('b', {}, ['a']);
+    const a = cluster.addPeer('a', { limits: { queueBytesMax } }, ['b']);
+    const b = cluster.addPeer('b', {}, ['a']);
     cluster.run(100);
     const link = cluster.simulation.network.link(a.process, b.process);
     cluster.simulation.network.cut(link);
@@ -253,8 +245,8 @@ describe('between two peers', () => {
 
   test('a message that is larger than the bound for waiting goes out all the same', () => {
     const cluster = new Cluster();
-    const a = cluster.add('a', { limits: { queueBytesMax: 100 } }, ['b']);
-    const b = cluster.add('b');
+    const a = cluster.addPeer('a', { limits: { queueBytesMax: 100 } }, ['b']);
+    const b = cluster.addPeer('b');
     cluster.run(START_MS);
     a.transport.send(message('a', 'b', 1, 5000));
     cluster.run(100);
@@ -323,8 +315,8 @@ test('whatever the network does, each message arrives at most once, unaltered an
 describe('a greeting is refused in words, on both sides', () => {
   const refusal = (options: Partial<TransportOptions>, dialled = 'b'): { a: Peer; b: Peer } => {
     const cluster = new Cluster();
-    const b = cluster.add('b', {}, []);
-    const a = cluster.add('a', options, []);
+    const b = cluster.addPeer('b', {}, []);
+    const a = cluster.addPeer('a', options, []);
     cluster.run(START_MS);
     a.transport.setPeers(new Map([[asPeerId(dialled), addressOf('b')]]));
     cluster.run(5000);
@@ -348,10 +340,10 @@ describe('a greeting is refused in words, on both sides', () => {
 
   test('of a second peer with one name, while the first is there', () => {
     const cluster = new Cluster();
-    cluster.add('b', {}, []);
-    const first = cluster.add('a', {}, ['b']);
+    cluster.addPeer('b', {}, []);
+    const first = cluster.addPeer('a', {}, ['b']);
     cluster.run(1000);
-    const second = cluster.add('a2', { peer: asPeerId('a') }, ['b']);
+    const second = cluster.addPeer('a2', { peer: asPeerId('a') }, ['b']);
     cluster.run(3000);
     expect(second.warnings[0]).toContain('another peer named a is connected, with other data');
     expect(first.warnings).toEqual([]);
@@ -365,11 +357,11 @@ describe('a greeting is refused in words, on both sides', () => {
 
   test('but not on account of one that has vanished', () => {
     const cluster = new Cluster();
-    const b = cluster.add('b', {}, []);
-    const first = cluster.add('a', {}, ['b']);
+    const b = cluster.addPeer('b', {}, []);
+    const first = cluster.addPeer('a', {}, ['b']);
     cluster.run(1000);
     first.process.losePower('keep');
-    const second = cluster.add('a2', { peer: asPeerId('a') }, ['b']);
+    const second = cluster.addPeer('a2', { peer: asPeerId('a') }, ['b']);
     cluster.run(TRANSPORT_LIMITS.idleMaxMs * 2 + TRANSPORT_LIMITS.retryMaxMs);
     second.transport.send(message('a', 'b', 4));
     cluster.run(100);
@@ -378,8 +370,8 @@ describe('a greeting is refused in words, on both sides', () => {
 
   test('of a version that is not known, or what is no greeting at all', () => {
     const cluster = new Cluster();
-    const b = cluster.add('b', {}, []);
-    const stranger = cluster.add('a', {}, []);
+    const b = cluster.addPeer('b', {}, []);
+    const stranger = cluster.addPeer('a', {}, []);
     const hello = (min: string, max: string): string => {
       const args = ['RAFT.HELLO', min, max, 'green', 'a', 'b', '0'.repeat(32), 'a', '7'];
       return `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`;
@@ -429,8 +421,8 @@ describe('a greeting is refused in words, on both sides', () => {
 
   test('when there are too many, by a connection that ends', () => {
     const cluster = new Cluster();
-    cluster.add('b', { limits: { inboundMax: 2, greetingTimeoutMs: 60_000 } }, []);
-    const stranger = cluster.add('a', {}, []);
+    cluster.addPeer('b', { limits: { inboundMax: 2, greetingTimeoutMs: 60_000 } }, []);
+    const stranger = cluster.addPeer('a', {}, []);
     let closed = 0;
     for (let count = 0; count < 5; count++) {
       stranger.runtime.network.connect(addressOf('b'), {
@@ -452,8 +444,8 @@ describe('a greeting is refused in words, on both sides', () => {
 describe('whom a peer talks to', () => {
   test('one that joins answers peers of which it has not heard', () => {
     const cluster = new Cluster();
-    const leader = cluster.add('leader', {}, ['joiner']);
-    const joiner = cluster.add('joiner', {}, []);
+    const leader = cluster.addPeer('leader', {}, ['joiner']);
+    const joiner = cluster.addPeer('joiner', {}, []);
     cluster.run(START_MS);
     leader.transport.send(message('leader', 'joiner', 1));
     cluster.run(100);
@@ -474,7 +466,7 @@ describe('whom a peer talks to', () => {
 
   test('follows the configuration: a new address is used, a removed peer is left', () => {
     const { cluster, a, b } = makePair();
-    const c = cluster.add('c', { peer: asPeerId('b'), store: new Uint8Array(16) }, []);
+    const c = cluster.addPeer('c', { peer: asPeerId('b'), store: new Uint8Array(16) }, []);
     cluster.run(100);
     a.transport.setPeers(new Map([[asPeerId('b'), addressOf('c')]]));
     cluster.run(100);

@@ -2,16 +2,17 @@
 import { expect, test } from 'vitest';
 import { CacheClient } from './client.ts';
 import { useCacheHandler } from './next.ts';
-import { allSlotsAt, createWorld, scripted, settled, slotsAt } from './test-support.ts';
+import { allSlotsAt, scripted, slotsAt } from './test-support.ts';
+import { SdkWorld } from '../../test/harness/simulated/sdk.ts';
 
 const SEEDS = { seeds: ['node:7400'] };
 const SOURCE = { load: () => 1, save() {} };
 
 async function connectWithWarnings() {
-  const world = createWorld();
+  const world = new SdkWorld();
   const warnings: string[] = [];
   const runtime = { ...world.runtime, warn: (message: string) => void warnings.push(message) };
-  return { world, warnings, cache: await settled(world, CacheClient.connect(runtime, SEEDS)) };
+  return { world, warnings, cache: await world.settled(CacheClient.connect(runtime, SEEDS)) };
 }
 
 test.each<[string, (cache: CacheClient, name: string) => unknown]>([
@@ -32,11 +33,11 @@ test('nesting causes no warning, and has the same keys as a name with the separa
   const { world, cache, warnings } = await connectWithWarnings();
   const nested = cache.namespace('a').namespace('b');
   nested.store(SOURCE);
-  await settled(world, nested.set('c', 'value'));
+  await world.settled(nested.set('c', 'value'));
   useCacheHandler(cache);
-  expect(String(await settled(world, cache.get('a:b:c')))).toBe('value');
+  expect(String(await world.settled(cache.get('a:b:c')))).toBe('value');
   expect(warnings).toEqual([]);
-  expect(String(await settled(world, cache.namespace('a:b').get('c')))).toBe('value');
+  expect(String(await world.settled(cache.namespace('a:b').get('c')))).toBe('value');
 });
 
 /** Clears a namespace on two empty nodes, whose maps may depend on the ports scanned so far. */
@@ -48,9 +49,9 @@ async function clearWith(mapAt: (port: number, scans: readonly number[]) => stri
     scans.push(port);
     return '*2\r\n$1\r\n0\r\n*0\r\n';
   };
-  const world = createWorld({ program: scripted(answer, { ports: [7400, 7401] }).program });
-  const cache = await settled(world, CacheClient.connect(world.runtime, SEEDS));
-  await settled(world, cache.namespace('n').clear());
+  const world = new SdkWorld({ program: scripted(answer, { ports: [7400, 7401] }).program });
+  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  await world.settled(cache.namespace('n').clear());
   return scans;
 }
 

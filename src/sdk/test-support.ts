@@ -1,74 +1,16 @@
-/** What the tests of this folder share: a client's router and a node in a simulated world. */
+/** A recording caller of the SDK's router, and scripted servers for it to call. */
 import type { CachectlError } from '../model/index.ts';
-import { CacheNode } from '../node/index.ts';
 import { REQUEST, RequestReader, type Reply } from '../base/resp/index.ts';
 import { type Connection, OutputBuffer, type Runtime } from '../base/runtime/index.ts';
-import { CALM_NETWORK, Simulation, type NetworkSettings, type SimProcess } from '../sim/index.ts';
 import { type CacheOptions, readOptions } from './options.ts';
 import { Router } from './nodes/router.ts';
 
-export interface SimWorld {
-  readonly simulation: Simulation;
-  readonly node: SimProcess;
-  readonly client: SimProcess;
-  /** The client's. */
+interface World {
   readonly runtime: Runtime;
-  run(milliseconds: number): void;
 }
 
-/** Two processes: `client`, and a real cache node on `node:7400`, or another program there. */
-export function createWorld(
-  settings: {
-    seed?: number;
-    network?: Partial<NetworkSettings>;
-    program?: (runtime: Runtime) => void;
-  } = {},
-): SimWorld {
-  const { seed = 1, network = {}, program = serveCache } = settings;
-  const simulation = new Simulation({ seed, network: { ...CALM_NETWORK, ...network } });
-  const add = (name: string, run: (runtime: Runtime) => void): SimProcess =>
-    simulation.addProcess({
-      name,
-      zone: 'z1',
-      clock: { offsetUs: 0, driftPpm: 0, wallUs: 0 },
-      timerLatenessUsMax: 0,
-      decideDisk: () => ({ delayUs: 1 }),
-      program: run,
-    });
-  let runtime: Runtime | undefined;
-  const node = add('node', program);
-  const client = add('client', (own) => (runtime = own));
-  const run = (milliseconds: number): void =>
-    simulation.queue.runUntil(simulation.queue.nowUs + milliseconds * 1000);
-  node.start();
-  client.start();
-  run(5);
-  if (runtime === undefined) throw new Error('the client process did not start');
-  return { simulation, node, client, runtime, run };
-}
-
-/** Lets the world go on until then. */
-export async function settled<T>(world: SimWorld, promise: Promise<T>): Promise<T> {
-  let isSettled = false;
-  const end = (): void => void (isSettled = true);
-  promise.then(end, end);
-  for (let ms = 0; !isSettled; ms++) {
-    if (ms === 60_000) throw new Error('it does not settle within a minute');
-    await pass(world, 1);
-  }
-  return promise;
-}
-
-/** Lets so much time go by, with what the program makes of it. */
-export async function pass(world: SimWorld, milliseconds: number): Promise<void> {
-  for (let ms = 0; ms < milliseconds; ms++) {
-    world.run(1);
-    await new Promise(setImmediate);
-  }
-}
-
-/** What a source answers, which takes its time. */
-export function answerAfter<T>(world: SimWorld, milliseconds: number, value: () => T): Promise<T> {
+/** Settles with the result of `value` after a simulated delay, like a slow data source. */
+export function answerAfter<T>(world: World, milliseconds: number, value: () => T): Promise<T> {
   return new Promise((resolve, reject) => {
     world.runtime.timers.after(milliseconds, () => {
       try {
@@ -80,26 +22,12 @@ export function answerAfter<T>(world: SimWorld, milliseconds: number, value: () 
   });
 }
 
-function serveCache(runtime: Runtime): void {
-  const listen = { host: 'node', port: 7400 };
-  const options = { listen, settings: { memoryBytes: 2 * 1024 * 1024 } };
-  new CacheNode(runtime, options, noFacts).start(() => {});
-}
-
-const noFacts = () => ({
-  pid: 1,
-  residentBytes: 0,
-  userCpuUs: 0,
-  systemCpuUs: 0,
-  version: 'v26',
-});
-
-/** How one call has ended. */
+/** The outcome of one call. */
 export interface Outcome {
   readonly sinceUs: number;
   readonly deadlineUs: number;
   settledUs: number | undefined;
-  /** Times that it was settled. */
+  /** How many times it was settled. */
   count: number;
   result: Reply | CachectlError | undefined;
 }
@@ -108,11 +36,11 @@ export class Caller {
   readonly router: Router;
   readonly outcomes: Outcome[] = [];
   opened: CachectlError | 'open' | undefined;
-  /** What the router has told of. */
+  /** The events that the router has reported. */
   readonly told: string[] = [];
-  readonly #world: SimWorld;
+  readonly #world: World;
 
-  constructor(world: SimWorld, options: Partial<CacheOptions> = {}) {
+  constructor(world: World, options: Partial<CacheOptions> = {}) {
     this.#world = world;
     const settings = readOptions({ seeds: ['node:7400'], ...options });
     this.router = new Router(world.runtime, settings, {
@@ -152,7 +80,7 @@ export class Caller {
   }
 }
 
-/** A runtime that tells how many of its timers have neither fired nor been cancelled. */
+/** Wraps a runtime to count the timers that have neither fired nor been cancelled. */
 export function countTimers(runtime: Runtime): { runtime: Runtime; running: () => number } {
   const timers = new Set<object>();
   const after: Runtime['timers']['after'] = (delayMs, callback) => {
@@ -183,19 +111,16 @@ export function codeOf(outcome: Outcome): string | undefined {
 export interface Script {
   readonly program: (runtime: Runtime) => void;
   readonly seen: {
-    /** Pieces of input, requests, and connections made and still there, over all ports. */
+    /** Totals of input chunks, requests and accepted connections, over all ports. */
     pieces: number;
     requests: number;
     connections: number;
-    /** Connections that are there now, by port. */
+    /** The open connections, by port. */
     readonly open: Map<number, Set<Connection>>;
   };
 }
 
-/**
- * A program that answers each request by a function of its arguments and the port it came to, and
- * takes its time for it.
- */
+/** A server that replies to each request with the raw RESP from `answer`, after `delayMs`. */
 export function scripted(
   answer: (args: readonly string[], port: number) => string,
   { ports = [7400], delayMs = (_port: number): number => 0 } = {},
@@ -214,10 +139,10 @@ export function scripted(
           reader.push(bytes, start, end);
           while (reader.next() === REQUEST) {
             seen.requests++;
-            const words = answer(argumentsOf(reader), port);
+            const reply = answer(argumentsOf(reader), port);
             const takesMs = delayMs(port);
-            if (takesMs === 0) send(connection, words);
-            else runtime.timers.after(takesMs, () => send(connection, words));
+            if (takesMs === 0) send(connection, reply);
+            else runtime.timers.after(takesMs, () => send(connection, reply));
           }
           reader.finish();
         },
@@ -250,7 +175,7 @@ function send(connection: Connection, text: string): void {
   connection.send(output);
 }
 
-/** `CLUSTER SLOTS` where ports of `node` serve these ranges. */
+/** A `CLUSTER SLOTS` reply in which ports of `node` serve these ranges. */
 export function slotsAt(
   ...ranges: ReadonlyArray<readonly [first: number, last: number, port: number]>
 ): string {
@@ -264,7 +189,7 @@ export function allSlotsAt(port: number): string {
   return slotsAt([0, 16_383, port]);
 }
 
-/** `CLUSTER SLOTS` where port 7400 serves all slots, and others have copies, each in its own zone. */
+/** A `CLUSTER SLOTS` reply with the primary at port 7400, and replicas in separate zones. */
 export function withCopies(...ports: readonly number[]): string {
   const copies = ports.map(
     (port) =>
@@ -274,6 +199,6 @@ export function withCopies(...ports: readonly number[]): string {
   return `*1\r\n*${3 + ports.length}\r\n:0\r\n:16383\r\n${primary}${copies.join('')}`;
 }
 
-export function answering(words: string): (args: readonly string[]) => string {
-  return ([name]) => (name === 'CLUSTER' ? allSlotsAt(7400) : words);
+export function answering(reply: string): (args: readonly string[]) => string {
+  return ([name]) => (name === 'CLUSTER' ? allSlotsAt(7400) : reply);
 }

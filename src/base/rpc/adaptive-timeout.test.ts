@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { Echo, Outcomes, RpcWorld } from './test-support.ts';
+import { Echo, Outcomes } from './test-support.ts';
+import { RpcWorld } from '../../../test/harness/simulated/rpc.ts';
 
 /** A client that has been served. */
 function served({ handshakeMs = 0, token }: { handshakeMs?: number; token?: string } = {}) {

@@ -12,7 +12,8 @@ import {
   RpcServer,
   type RpcSession,
 } from './index.ts';
-import { Echo, follower, Outcomes, PORT, RpcWorld } from './test-support.ts';
+import { Echo, follower, Outcomes } from './test-support.ts';
+import { PORT, RpcWorld } from '../../../test/harness/simulated/rpc.ts';
 
 /** A client that sends bytes as they are, and keeps what comes. */
 class RawClient {

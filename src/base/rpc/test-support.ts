@@ -1,102 +1,8 @@
-/** What the tests of this folder share: servers and clients in a simulated world. */
+/** RPC handlers for tests, and a recorder of outcomes. */
 import { CachectlError } from '../../model/index.ts';
-import type { Connection, Runtime } from '../runtime/index.ts';
-import {
-  CALM_NETWORK,
-  type NetworkSettings,
-  type SimProcess,
-  Simulation,
-} from '../../sim/index.ts';
-import {
-  RpcClient,
-  type RpcClientOptions,
-  type RpcHandler,
-  type RpcOutcome,
-  RpcServer,
-  type RpcServerOptions,
-} from './index.ts';
+import type { RpcHandler, RpcOutcome } from './index.ts';
 
-export const PORT = 7500;
-
-export class RpcWorld {
-  readonly simulation: Simulation;
-
-  constructor(settings: { seed?: number; network?: Partial<NetworkSettings> } = {}) {
-    const { seed = 1, network = {} } = settings;
-    this.simulation = new Simulation({ seed, network: { ...CALM_NETWORK, ...network } });
-  }
-
-  add(name: string, program: (runtime: Runtime) => void): SimProcess {
-    const process = this.simulation.addProcess({
-      name,
-      zone: 'z1',
-      clock: { offsetUs: 0, driftPpm: 0, wallUs: 0 },
-      timerLatenessUsMax: 0,
-      decideDisk: () => ({ delayUs: 1 }),
-      program,
-    });
-    process.start();
-    return process;
-  }
-
-  /**
-   * A server on `name:7500` with `handler`.
-   *
-   * @param handshakeMs until a new connection is read, as with the round trip of a TLS handshake
-   */
-  serve(
-    name: string,
-    handler: RpcHandler,
-    options: RpcServerOptions = {},
-    handshakeMs = 0,
-  ): SimProcess {
-    return this.add(name, (runtime) => {
-      const server = new RpcServer(runtime, handler, options);
-      listen(runtime, name, (connection) => {
-        if (handshakeMs === 0) server.accept(connection);
-        else runtime.timers.after(handshakeMs, () => server.accept(connection));
-      });
-    });
-  }
-
-  /** A client process that calls the servers of these names. */
-  client(servers: readonly string[], options: Partial<RpcClientOptions> = {}): RpcClient {
-    let client: RpcClient | undefined;
-    this.add(`client${this.simulation.processes.length}`, (runtime) => {
-      client = new RpcClient(runtime, {
-        addresses: servers.map((host) => ({ host, port: PORT })),
-        connectTimeoutMs: 500,
-        ...options,
-      });
-    });
-    this.run(1);
-    if (client === undefined) throw new Error('the client process did not start');
-    return client;
-  }
-
-  run(milliseconds: number): void {
-    this.simulation.queue.runUntil(this.simulation.queue.nowUs + milliseconds * 1000);
-  }
-}
-
-function listen(
-  runtime: Runtime,
-  host: string,
-  onConnection: (connection: Connection) => void,
-): void {
-  runtime.network.listen(
-    { host, port: PORT },
-    {
-      onListening() {},
-      onConnection,
-      onError(error) {
-        throw error;
-      },
-    },
-  );
-}
-
-/** Answers what it was asked, and counts. */
+/** Records each call, and replies with its method and body. */
 export class Echo implements RpcHandler {
   calls: Array<{ method: string; body: unknown }> = [];
 
@@ -111,7 +17,7 @@ export class Echo implements RpcHandler {
   }
 }
 
-/** Passes all calls on to where `leader` says. */
+/** Redirects every call to `leader()`. */
 export const follower = (leader: () => string | null): RpcHandler => ({
   onCall: (_session, _method, _body, answer) => {
     const details = { leader: leader() };

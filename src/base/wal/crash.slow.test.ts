@@ -30,7 +30,7 @@ import {
   makeMachine,
   PEER,
   snapshotAt,
-} from './test-support.ts';
+} from '../../../test/harness/simulated/wal.ts';
 import { type LogOpening, type LogOptions, type OpenedLog, openLog } from './open.ts';
 import { comparePositions } from './recovery.ts';
 

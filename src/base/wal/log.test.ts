@@ -19,7 +19,7 @@ import {
   reopened,
   settle,
   snapshotAt,
-} from './test-support.ts';
+} from '../../../test/harness/simulated/wal.ts';
 import type { SyncReport } from './log.ts';
 
 describe('what was acknowledged', () => {

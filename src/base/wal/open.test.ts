@@ -16,7 +16,7 @@ import {
   settle,
   snapshotAt,
   reopened,
-} from './test-support.ts';
+} from '../../../test/harness/simulated/wal.ts';
 import { asClusterId, asPeerId } from './records.ts';
 import type { StorageError } from './storage-error.ts';
 import type { LogOptions } from './open.ts';

@@ -1,8 +1,8 @@
 /** Changes that are not records in the store. `http/server.io.test.ts` checks the event of every operation. */
 import { expect, test } from 'vitest';
-import { StubNode } from '../test-support.ts';
+import { StubNode } from '../../../test/harness/simulated/stub-node.ts';
 import { PEER_CHANGES } from './peers.ts';
-import { AdminWorld } from './test-support.ts';
+import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 const logOf = (world: AdminWorld): string[] =>
   world
@@ -12,7 +12,7 @@ const logOf = (world: AdminWorld): string[] =>
     .toReversed();
 
 test('every change of the meta peers is in the audit log', () => {
-  const world = new AdminWorld(1, { hasEtcd: true });
+  const world = new AdminWorld({ hasEtcd: true });
   const actor = 'ann';
   const change = (...call: Parameters<AdminWorld['call']>): void => {
     world.call(...call);

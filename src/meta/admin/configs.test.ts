@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { METADATA_KEYS } from '../../model/index.ts';
 import { put } from '../store/test-support.ts';
-import { AdminWorld } from './test-support.ts';
+import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 const VERSIONS = 1200;
 const IN_FORCE = 3;

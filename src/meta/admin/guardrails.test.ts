@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { GuardrailsCall } from '../../model/index.ts';
-import { idOf, StubNode } from '../test-support.ts';
+import { idOf, StubNode } from '../../../test/harness/simulated/stub-node.ts';
 import type { OperationInput } from './schemas.ts';
-import { AdminWorld } from './test-support.ts';
+import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 type Rules = OperationInput<'guardrail.set'>['rules'];
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { idOf, StubNode } from '../test-support.ts';
-import { AdminWorld } from './test-support.ts';
+import { idOf, StubNode } from '../../../test/harness/simulated/stub-node.ts';
+import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 test('nodes and their load are shown with the request times that they tell, while these hold', () => {
   const world = new AdminWorld();

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { idOf, StubNode } from '../test-support.ts';
-import { AdminWorld } from './test-support.ts';
+import { idOf, StubNode } from '../../../test/harness/simulated/stub-node.ts';
+import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 const [a, b] = ['a', 'b'].map(idOf);
 

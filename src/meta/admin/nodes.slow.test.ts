@@ -1,8 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { METADATA_KEYS, slotOfKey } from '../../model/index.ts';
-import type { NodeFacts, NodeId } from '../../model/index.ts';
-import { at, idOf, StubNode } from '../test-support.ts';
-import { AdminWorld } from './test-support.ts';
+import { METADATA_KEYS, slotOfKey, type NodeFacts, type NodeId } from '../../model/index.ts';
+import { at, idOf, StubNode } from '../../../test/harness/simulated/stub-node.ts';
+import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 const [a, b, c] = ['a', 'b', 'c'].map(idOf);
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { asRevision } from '../../model/index.ts';
-import { AdminWorld } from './test-support.ts';
+import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 const AVAILABLE = { kind: 'availability', target: 0.999 } as const;
 const FAST = { kind: 'latency', target: 0.99, thresholdMs: 5 } as const;

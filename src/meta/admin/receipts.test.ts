@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { METADATA_KEYS, receiptSchema, type Receipt } from '../../model/index.ts';
 import { put } from '../store/test-support.ts';
-import { idOf } from '../test-support.ts';
-import { AdminWorld } from './test-support.ts';
+import { idOf } from '../../../test/harness/simulated/stub-node.ts';
+import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 const a = idOf('a');
 const SHARDS = 4;

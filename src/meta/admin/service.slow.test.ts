@@ -9,9 +9,9 @@ import {
 } from '../../model/index.ts';
 import type { RpcOutcome } from '../../base/rpc/index.ts';
 import { put } from '../store/test-support.ts';
-import { StubNode } from '../test-support.ts';
+import { StubNode } from '../../../test/harness/simulated/stub-node.ts';
 import type { OperationOutput } from './schemas.ts';
-import { AdminWorld } from './test-support.ts';
+import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 const codeOf = (outcome: RpcOutcome) => (outcome.ok ? 'ok' : outcome.error.code);
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { servingProblems } from './serving.ts';
-import { StubNode } from '../test-support.ts';
-import { AdminWorld } from './test-support.ts';
+import { StubNode } from '../../../test/harness/simulated/stub-node.ts';
+import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 function servingCluster() {
-  const world = new AdminWorld(1, { options: { replicas: 0, featureVersion: 1 } });
+  const world = new AdminWorld({ options: { replicas: 0, featureVersion: 1 } });
   const nodes = ['a', 'b', 'c'].map((name) => new StubNode(world, name));
   world.until('all register', () => nodes.every(({ registered }) => registered !== undefined));
   world.placeShards(nodes.map(({ id }) => ({ primary: id, replicas: [] })));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { WorkCall } from '../../model/index.ts';
-import { idOf, StubNode } from '../test-support.ts';
-import { AdminWorld } from './test-support.ts';
+import { idOf, StubNode } from '../../../test/harness/simulated/stub-node.ts';
+import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 const COMMAND = {
   atMs: 0,

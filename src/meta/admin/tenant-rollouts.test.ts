@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { PUSHES } from '../../model/index.ts';
-import { StubNode } from '../test-support.ts';
-import { AdminWorld } from './test-support.ts';
+import { StubNode } from '../../../test/harness/simulated/stub-node.ts';
+import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 class World extends AdminWorld {
   readonly nodes = ['a', 'b', 'c', 'd', 'e'].map((name) => new StubNode(this, name));

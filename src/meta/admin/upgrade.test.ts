@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { FEATURE_VERSION, METADATA_KEYS } from '../../model/index.ts';
 import { RpcServer } from '../../base/rpc/index.ts';
-import { KEEPERS, StubNode, type Keeper } from '../test-support.ts';
-import { AdminWorld } from './test-support.ts';
+import { KEEPERS, type Keeper, AdminWorld } from '../../../test/harness/simulated/meta.ts';
+import { StubNode } from '../../../test/harness/simulated/stub-node.ts';
 
 const HINT = expect.stringContaining('cachectl upgrade finalize');
 
 const oldCluster = (keptBy: Keeper = 'peers') =>
-  new AdminWorld(1, { keptBy, options: { featureVersion: 1 } });
+  new AdminWorld({ keptBy, options: { featureVersion: 1 } });
 
 function join(world: AdminWorld, name: string, details: { featureVersion?: number }): StubNode {
   const node = new StubNode(world, name);

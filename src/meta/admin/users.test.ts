@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { CONNECT_RULES, digestOf, METADATA_KEYS, PUSHES, type User } from '../../model/index.ts';
 import { put } from '../store/test-support.ts';
-import { StubNode } from '../test-support.ts';
-import { AdminWorld } from './test-support.ts';
+import { StubNode } from '../../../test/harness/simulated/stub-node.ts';
+import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 const tenant = 'default';
 const world = new AdminWorld();

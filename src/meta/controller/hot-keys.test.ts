@@ -1,18 +1,9 @@
 /** Which hot keys the leader writes down, and with how many events. */
 import { expect, test } from 'vitest';
-import {
-  asRevision,
-  toldKeySchema,
-  METADATA_KEYS,
-  nodeIdOfName,
-  nodeRecordSchema,
-  type ToldKey,
-} from '../../model/index.ts';
-import type { KeyChange } from '../store/index.ts';
+import { toldKeySchema, nodeIdOfName, type ToldKey } from '../../model/index.ts';
 import { ClusterState, HotKeyReports } from '../fleet/index.ts';
-import { watchOf } from '../fleet/test-support.ts';
+import { watchOf, putNode, applyTo } from '../fleet/test-support.ts';
 import type { NewEvent } from '../change/index.ts';
-import { put } from '../store/test-support.ts';
 import { HotKeyLoop } from './hot-keys.ts';
 
 const node = nodeIdOfName('n1');
@@ -24,26 +15,9 @@ class World {
   nowUs = 0;
   #reports = new HotKeyReports();
   #loop = new HotKeyLoop(this.#reports);
-  #revision = 0;
 
   constructor() {
-    const record = nodeRecordSchema.parse({
-      id: node,
-      name: 'n1',
-      host: '127.0.0.1',
-      port: 7400,
-      replicationPort: 17_400,
-      zone: 'z',
-      machine: 'm',
-      weight: 1,
-      memoryBytes: 1,
-      bootId: '0'.repeat(16),
-      version: '1',
-      state: 'up',
-      isDraining: false,
-      registeredAtMs: 0,
-    });
-    this.#apply([put(METADATA_KEYS.node(node), record)]);
+    applyTo(this.state, [putNode('n1')]);
   }
 
   /** Another peer leads from now on: what was only in memory is gone. */
@@ -63,20 +37,12 @@ class World {
       const fleet = watchOf(this.state).look(this.nowUs);
       const { commit } = this.#loop.step(fleet, { nowUs: this.nowUs, wallMs: this.nowUs / 1000 });
       this.events.push(...(commit?.events ?? []));
-      this.#apply(commit?.transaction().changes ?? []);
+      applyTo(this.state, commit?.transaction().changes ?? []);
     }
   }
 
   told(): string[] {
     return this.events.splice(0).map(({ operation, subject }) => `${operation} ${subject}`);
-  }
-
-  #apply(changes: readonly KeyChange[]): void {
-    const modRevision = asRevision(++this.#revision);
-    const events = changes.flatMap((change) =>
-      change.kind === 'deletePrefix' ? [] : [{ ...change, modRevision }],
-    );
-    this.state.apply(modRevision, events);
   }
 }
 

@@ -1,63 +1,33 @@
 import { describe, expect, it } from 'vitest';
 import {
-  asEpoch,
-  asRevision,
   METADATA_KEYS,
   nodeIdOfName,
   tenantSettingsSchema,
   type HeartbeatCall,
-  type NodeRecord,
-  type TenantUsage,
 } from '../../model/index.ts';
-import { Keyspace } from '../store/keyspace.ts';
-import { ClusterState } from '../fleet/index.ts';
-import { watchOf } from '../fleet/test-support.ts';
+import { watchOf, putNode, heartbeatFrom, tenantUsage, TestStore } from '../fleet/test-support.ts';
 import type { NewEvent } from '../change/index.ts';
 import { put } from '../store/test-support.ts';
 import { LossLoop } from './losses.ts';
 
-const BOUND = { revisionsMax: 10_000, lengthMax: 1 << 24 };
 const MIB = 1024 * 1024;
 const MINUTE_MS = 60_000;
 
 /** A tenant of 10 MiB, and a node that has some of it. */
-class Scene {
-  readonly state = new ClusterState();
+class Scene extends TestStore {
   readonly loop = new LossLoop();
   readonly events: NewEvent[] = [];
   heldBytes = 5 * MIB;
   nowMs = 1_000_000_000;
-  readonly #keyspace = new Keyspace();
 
   constructor(tenants: readonly string[] = ['shop']) {
-    const id = nodeIdOfName('n1');
-    const record: NodeRecord = {
-      id,
-      name: 'n1',
-      host: 'h',
-      port: 1,
-      replicationPort: 99,
-      zone: 'z',
-      machine: 'n1',
-      weight: 1,
-      memoryBytes: 0,
-      bootId: '0'.repeat(16),
-      version: '1',
-      state: 'up',
-      isDraining: false,
-      registeredAtMs: 0,
-    };
-    this.#commit([put(METADATA_KEYS.node(id), record)]);
+    super();
+    this.commit([putNode('n1')]);
     const settings = tenantSettingsSchema.parse({ maxMemoryBytes: 10 * MIB });
     for (const name of tenants) {
       const tenant = { ...settings, name, number: 1, createdAtMs: 0 };
-      this.#commit([put(METADATA_KEYS.tenant(name), tenant)]);
+      this.commit([put(METADATA_KEYS.tenant(name), tenant)]);
     }
-  }
-
-  #commit(changes: Parameters<Keyspace['commit']>[0]['changes']): void {
-    this.#keyspace.commit({ compares: [], changes }, BOUND);
-    this.state.load(this.#keyspace);
   }
 
   lose(crowdedOut: number, overShare = 0, tenant = 'shop'): void {
@@ -72,34 +42,12 @@ class Scene {
       { nowUs: this.nowMs * 1000, wallMs: this.nowMs },
     );
     if (commit === undefined) return;
-    this.#commit(commit.transaction().changes);
+    this.commit(commit.transaction().changes);
     this.events.push(...commit.events);
   }
 
   #heartbeat(): HeartbeatCall {
-    const usage: TenantUsage = {
-      tenant: 'shop',
-      bytes: this.heldBytes,
-      items: 0,
-      opsPerSecond: 0,
-      demandPerSecond: 0,
-      connections: 0,
-      bandwidthPerSecond: 0,
-      hits: 0,
-      misses: 0,
-      evicted: 0,
-    };
-    return {
-      id: nodeIdOfName('n1'),
-      bootId: '',
-      mapEpoch: asEpoch(0),
-      configVersion: '',
-      tenantsRevision: asRevision(0),
-      shards: [],
-      tenants: [usage],
-      usedBytes: 0,
-      memoryBytes: 0,
-    };
+    return heartbeatFrom(nodeIdOfName('n1'), { tenants: [tenantUsage({ bytes: this.heldBytes })] });
   }
 }
 

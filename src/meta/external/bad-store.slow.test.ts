@@ -1,6 +1,7 @@
 /** Stores that are full, slow, of another cluster, or have forgotten: said in words, and nothing is lost. */
 import { expect, test } from 'vitest';
-import { idOf, MetaWorld, StubNode } from '../test-support.ts';
+import { idOf, StubNode } from '../../../test/harness/simulated/stub-node.ts';
+import { MetaWorld } from '../../../test/harness/simulated/meta.ts';
 import type { SimProcess } from '../../sim/index.ts';
 import { put } from '../store/test-support.ts';
 

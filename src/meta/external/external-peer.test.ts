@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MetaWorld } from '../test-support.ts';
+import { MetaWorld } from '../../../test/harness/simulated/meta.ts';
 
 test('three peers found a group on a store, and another leads where the leader is killed', () => {
   const world = new MetaWorld({ keptBy: 'etcd' });

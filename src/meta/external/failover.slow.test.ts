@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { at, idOf, type Keeper, MetaWorld, StubNode } from '../test-support.ts';
+import { at, idOf, StubNode } from '../../../test/harness/simulated/stub-node.ts';
+import { type Keeper, MetaWorld } from '../../../test/harness/simulated/meta.ts';
 
 const SEEDS = 30;
 /** A store is asked for each commit, and a failover has a few, one after the other. */

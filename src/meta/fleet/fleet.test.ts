@@ -1,42 +1,15 @@
 /** What is said of a node, by what the store has and what the leader has heard. */
 import { describe, expect, test } from 'vitest';
-import {
-  asEpoch,
-  asRevision,
-  asShardId,
-  heartbeatCallSchema,
-  METADATA_KEYS,
-  nodeIdOfName,
-  nodeRecordSchema,
-  type NodeId,
-} from '../../model/index.ts';
+import { asEpoch, asShardId, nodeIdOfName, type NodeId } from '../../model/index.ts';
 import { ClusterState } from './cluster-state.ts';
 import { unheardFleet } from './fleet.ts';
-import { watchOf } from './test-support.ts';
+import { watchOf, putNode, heartbeatFrom, shardReport, applyTo } from './test-support.ts';
 
 const [a, b] = ['a', 'b'].map(nodeIdOfName);
 const SECOND_US = 1_000_000;
 
 function put(state: ClusterState, name: string, nodeState: string): void {
-  const record = nodeRecordSchema.parse({
-    id: nodeIdOfName(name),
-    name,
-    host: '127.0.0.1',
-    port: 7400,
-    replicationPort: 17_400,
-    zone: 'z',
-    machine: name,
-    weight: 1,
-    memoryBytes: 1,
-    bootId: '0'.repeat(16),
-    version: '1',
-    state: nodeState,
-    isDraining: false,
-    registeredAtMs: 0,
-  });
-  const modRevision = asRevision(state.revision + 1);
-  const key = METADATA_KEYS.node(record.id);
-  state.apply(modRevision, [{ kind: 'put', key, value: JSON.stringify(record), modRevision }]);
+  applyTo(state, [putNode(name, { state: nodeState })]);
 }
 
 function stateOf(nodes: Readonly<Record<string, string>>): ClusterState {
@@ -107,19 +80,7 @@ test('clients may not have found a node yet that is back for less than it was aw
 
 test('it is known for how long nobody has reached a node', () => {
   let said: { unreached?: NodeId[] } = { unreached: [b] };
-  const heartbeatOf = (id: NodeId) =>
-    heartbeatCallSchema.parse({
-      id,
-      bootId: '',
-      mapEpoch: 0,
-      tenantsRevision: 0,
-      configVersion: '',
-      shards: [],
-      tenants: [],
-      usedBytes: 0,
-      memoryBytes: 0,
-      ...(id === a ? said : {}),
-    });
+  const heartbeatOf = (id: NodeId) => heartbeatFrom(id, id === a ? said : {});
   const watch = watchOf(stateOf({ a: 'up', b: 'up' }), { heartbeatOf });
   const unreachedMs = (seconds: number) =>
     watch.look(seconds * SECOND_US).members.get(b)?.unreachedMs;
@@ -132,33 +93,8 @@ test('it is known for how long nobody has reached a node', () => {
 });
 
 test('what a node says of a copy does not count by a map from before the copy was made', () => {
-  const copy = {
-    shard: 3,
-    role: 'replica',
-    epoch: 2,
-    offset: 7,
-    isCaughtUp: true,
-    lagBytes: 0,
-    lagMs: 0,
-    bytes: 0,
-    items: 0,
-    opsPerSecond: 0,
-    bytesAWrite: 0,
-    writesPerSecond: 0,
-    copiedBytes: 0,
-    copyTotalBytes: 0,
-  };
-  const heartbeat = heartbeatCallSchema.parse({
-    id: a,
-    bootId: '',
-    mapEpoch: 5,
-    tenantsRevision: 0,
-    configVersion: '',
-    shards: [copy],
-    tenants: [],
-    usedBytes: 0,
-    memoryBytes: 0,
-  });
+  const shards = [shardReport({ shard: 3, epoch: 2, offset: 7 })];
+  const heartbeat = heartbeatFrom(a, { mapEpoch: 5, shards });
   const fleet = watchOf(stateOf({ a: 'up' }), { heartbeatOf: () => heartbeat }).look(0);
   const offsetAt = (epoch: number) => fleet.copyOf(a, asShardId(3), asEpoch(epoch))?.offset;
   expect([offsetAt(0), offsetAt(5), offsetAt(6)]).toEqual([7, 7, undefined]);

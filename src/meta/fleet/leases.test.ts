@@ -1,27 +1,17 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { heartbeatCallSchema, LEASE_TIMES, nodeIdOfName } from '../../model/index.ts';
+import { LEASE_TIMES, nodeIdOfName } from '../../model/index.ts';
 import { LAG_WINDOW_MS } from '../../base/runtime/index.ts';
 import { Leases } from './leases.ts';
 import { CONTROLLER_RULES } from '../rules.ts';
+import { heartbeatFrom } from './test-support.ts';
 
 const node = nodeIdOfName('a');
 const HELD_US = (LEASE_TIMES.leaseMs + LEASE_TIMES.marginMs) * 1000;
 const PATIENCE_US_MAX = 8_000_000;
 const LOOK_US = 50_000;
 
-const heartbeat = (bootId: string) =>
-  heartbeatCallSchema.parse({
-    id: node,
-    bootId,
-    mapEpoch: 0,
-    tenantsRevision: 0,
-    configVersion: '',
-    shards: [],
-    tenants: [],
-    usedBytes: 0,
-    memoryBytes: 0,
-  });
+const heartbeat = (bootId: string) => heartbeatFrom(node, { bootId });
 
 describe('a node', () => {
   test('is dead when nothing was heard for a lease and its margin, not before, and stays so', () => {

@@ -1,7 +1,8 @@
 /** Which nodes count as reached, by what the others say of them. */
 import { expect, test } from 'vitest';
-import { heartbeatCallSchema, nodeIdOfName, type NodeId } from '../../model/index.ts';
+import { nodeIdOfName, type NodeId } from '../../model/index.ts';
 import { unreachedNodes } from './unreached.ts';
+import { heartbeatFrom } from './test-support.ts';
 
 const [a, b, c] = ['a', 'b', 'c'].map(nodeIdOfName);
 
@@ -13,18 +14,7 @@ function found(
   const heartbeatOf = (id: NodeId) => {
     const unreached = said[id];
     if (unreached === undefined) return undefined;
-    return heartbeatCallSchema.parse({
-      id,
-      bootId: '',
-      mapEpoch: 0,
-      tenantsRevision: 0,
-      configVersion: '',
-      shards: [],
-      tenants: [],
-      usedBytes: 0,
-      memoryBytes: 0,
-      ...(unreached.length === 0 ? {} : { unreached }),
-    });
+    return heartbeatFrom(id, unreached.length === 0 ? {} : { unreached });
   };
   return [...unreachedNodes([a, b, c], { isAlive: (id) => !dead.includes(id), heartbeatOf })];
 }

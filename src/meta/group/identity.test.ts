@@ -5,7 +5,7 @@ import type { SimProcess } from '../../sim/index.ts';
 import { put } from '../store/test-support.ts';
 import { FOUNDING_RULES, type FoundingRules } from './founding.ts';
 import type { MetaPeer } from '../index.ts';
-import { MetaWorld } from '../test-support.ts';
+import { MetaWorld } from '../../../test/harness/simulated/meta.ts';
 
 const PORT = 7500;
 const STEP_MS = 900;

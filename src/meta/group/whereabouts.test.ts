@@ -1,7 +1,7 @@
 /** All machines of a group get other addresses: their disks are whole, and so is the group. */
 import { expect, test } from 'vitest';
 import { put } from '../store/test-support.ts';
-import { MetaWorld } from '../test-support.ts';
+import { MetaWorld } from '../../../test/harness/simulated/meta.ts';
 
 const NEW_PORT = 7600;
 

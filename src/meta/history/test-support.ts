@@ -1,57 +1,37 @@
-/** A leader that looks at one node for long, for tests of what it keeps. */
+/** Steps one controller loop over long periods, for tests of the history that it stores. */
 import {
-  asRevision,
-  heartbeatCallSchema,
   METADATA_KEYS,
   nodeIdOfName,
-  nodeRecordSchema,
   tenantSchema,
   type HeartbeatCall,
 } from '../../model/index.ts';
 import type { ControllerLoop } from '../change/index.ts';
 import { ClusterState } from '../fleet/index.ts';
-import { watchOf } from '../fleet/test-support.ts';
+import { watchOf, putNode, heartbeatFrom, tenantUsage, applyTo } from '../fleet/test-support.ts';
 import type { KeyChange } from '../store/index.ts';
 import { put } from '../store/test-support.ts';
 
 const id = nodeIdOfName('n1');
 const STEP_MS = 5000;
 
-/** A leader over a store in which each of its commits goes through, and one node. */
+/** A loop, one node, and a store in which every commit succeeds. */
 export class LeaderWorld<Loop extends ControllerLoop> {
   readonly state = new ClusterState();
   loop: Loop;
   wallMs = 1_000_000_000_000;
   bootId = '0'.repeat(16);
   hits = 0;
-  /** What the node says of the tenant `shop`, beside what it always does. */
+  /** Extra fields of the node's usage report for the tenant `shop`. */
   more: Readonly<Record<string, unknown>> = {};
-  /** Other tenants that it tells of. */
+  /** Its usage reports for other tenants. */
   others: ReadonlyArray<Readonly<Record<string, unknown>>> = [];
-  /** Records that were put. */
+  /** The number of records written. */
   writes = 0;
   readonly #records = new Map<string, string>();
-  #revision = 0;
 
   constructor(loop: Loop) {
     this.loop = loop;
-    const record = nodeRecordSchema.parse({
-      id,
-      name: 'n1',
-      host: '127.0.0.1',
-      port: 7400,
-      replicationPort: 17_400,
-      zone: 'z',
-      machine: 'm',
-      weight: 1,
-      memoryBytes: 1,
-      bootId: this.bootId,
-      version: '1',
-      state: 'up',
-      isDraining: false,
-      registeredAtMs: 0,
-    });
-    this.apply([put(METADATA_KEYS.node(id), record)]);
+    this.apply([putNode('n1', { memoryBytes: 1 })]);
   }
 
   run(minutes: number, hitsAStep: number): void {
@@ -66,7 +46,7 @@ export class LeaderWorld<Loop extends ControllerLoop> {
     }
   }
 
-  /** What is written below a prefix. */
+  /** The values stored under a prefix. */
   records(prefix: string): string[] {
     return [...this.#records].flatMap(([key, value]) => (key.startsWith(prefix) ? [value] : []));
   }
@@ -90,39 +70,13 @@ export class LeaderWorld<Loop extends ControllerLoop> {
         this.#records.delete(change.key);
       }
     }
-    const modRevision = asRevision(++this.#revision);
-    const events = changes.flatMap((change) =>
-      change.kind === 'deletePrefix' ? [] : [{ ...change, modRevision }],
-    );
-    this.state.apply(modRevision, events);
+    applyTo(this.state, changes);
   }
 
   #heartbeat(): HeartbeatCall {
-    const tenant = { bytes: 0, items: 0, opsPerSecond: 7, demandPerSecond: 7, connections: 0 };
-    return heartbeatCallSchema.parse({
-      id,
-      bootId: this.bootId,
-      mapEpoch: 0,
-      tenantsRevision: 0,
-      configVersion: '',
-      shards: [],
-      usedBytes: 9,
-      memoryBytes: 10,
-      tenants: [
-        {
-          ...tenant,
-          tenant: 'shop',
-          bandwidthPerSecond: 0,
-          hits: this.hits,
-          misses: 0,
-          evicted: 0,
-          ...this.more,
-        },
-        ...this.others.map((other) => ({
-          ...{ ...tenant, bandwidthPerSecond: 0, hits: 0, misses: 0, evicted: 0 },
-          ...other,
-        })),
-      ],
-    });
+    const usage = tenantUsage({ opsPerSecond: 7, demandPerSecond: 7 });
+    const shop = { ...usage, hits: this.hits, ...this.more };
+    const tenants = [shop, ...this.others.map((other) => ({ ...usage, ...other }))];
+    return heartbeatFrom(id, { bootId: this.bootId, usedBytes: 9, memoryBytes: 10, tenants });
   }
 }

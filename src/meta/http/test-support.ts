@@ -3,29 +3,15 @@ import { nodeIdOfName, roleOf, type NodeFacts } from '../../model/index.ts';
 import { RpcClient, type RpcOutcome } from '../../base/rpc/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
 import type { MetaPeer } from '../index.ts';
+import { heartbeatFrom, shardReport } from '../fleet/test-support.ts';
 
 export const BOOT_ID = '0123456789abcdef';
-
-/** The report of a copy that has all. */
-const REPORT = {
-  offset: 0,
-  isCaughtUp: true,
-  lagBytes: 0,
-  lagMs: 0,
-  bytes: 0,
-  items: 0,
-  opsPerSecond: 0,
-  copiedBytes: 0,
-  copyTotalBytes: 0,
-  bytesAWrite: 0,
-  writesPerSecond: 0,
-};
 
 export async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await isSo())) await sleep(10);
 }
 
-/** Nodes as a meta peer knows them: they register, and send heartbeats. A name is `n` and a number. */
+/** Stub nodes that register and send heartbeats over real sockets. Names are `n1`, `n2` and so on. */
 export class HeardNodes {
   readonly #peer: MetaPeer;
   readonly #client: RpcClient;
@@ -70,21 +56,12 @@ export class HeardNodes {
     const { map, revision } = this.#peer.state;
     const shards = map.shards.flatMap((shard) => {
       const role = roleOf(shard, nodeIdOfName(name));
-      return role === undefined ? [] : [{ ...REPORT, shard: shard.id, epoch: shard.epoch, role }];
+      return role === undefined ? [] : [shardReport({ shard: shard.id, epoch: shard.epoch, role })];
     });
-    const body = {
-      id: nodeIdOfName(name),
-      bootId: BOOT_ID,
-      mapEpoch: map.epoch,
-      tenantsRevision: revision,
-      configVersion: '',
-      shards,
-      tenants: [],
-      usedBytes: 0,
-      memoryBytes: 1024,
-    };
+    const fields = { bootId: BOOT_ID, mapEpoch: map.epoch, tenantsRevision: revision, shards };
+    const body = heartbeatFrom(nodeIdOfName(name), { ...fields, memoryBytes: 1024 });
     this.#client.call('node.heartbeat', body, 1000, (outcome) => {
-      // A machine that was busy for longer than a lease lasts has made it dead.
+      // On a busy machine its lease may have expired.
       if (!outcome.ok) void this.register(name);
     });
   }
@@ -109,7 +86,7 @@ interface Described {
   >;
 }
 
-/** What tests read of the OpenAPI document. */
+/** The parts of the OpenAPI document that tests read. */
 export interface Document {
   readonly paths: Readonly<Record<string, Readonly<Record<string, Described>>>>;
   readonly components: object;

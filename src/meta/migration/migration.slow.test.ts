@@ -3,7 +3,8 @@ import { EFFORT } from '../../../test/harness/effort.ts';
 import { put } from '../store/test-support.ts';
 import type { MetaPeer } from '../index.ts';
 import type { SimProcess } from '../../sim/index.ts';
-import { idOf, type Keeper, MetaWorld, StubNode } from '../test-support.ts';
+import { idOf, StubNode } from '../../../test/harness/simulated/stub-node.ts';
+import { type Keeper, MetaWorld } from '../../../test/harness/simulated/meta.ts';
 
 const TO = 'etcd://e1:2379,e2:2379,e3:2379/cachectl/new';
 const OTHER = 'etcd://e1:2379,e2:2379,e3:2379/cachectl/other';

@@ -6,18 +6,14 @@ import {
   LATENCY_BOUNDS_MS,
   METADATA_KEYS,
   nodeIdOfName,
-  type NodeRecord,
   type Objective,
   type ServiceCounts,
 } from '../../model/index.ts';
-import { ClusterState } from '../fleet/index.ts';
-import { watchOf } from '../fleet/test-support.ts';
+import { watchOf, putNode, TestStore } from '../fleet/test-support.ts';
 import { put } from '../store/test-support.ts';
 import type { KeyChange, Compare } from '../store/index.ts';
-import { Keyspace } from '../store/keyspace.ts';
 import { ObjectiveLoop, WINDOWS_MS, type Alert } from './index.ts';
 
-const BOUND = { revisionsMax: 1000, lengthMax: 1 << 24 };
 const NODES = ['a', 'b'];
 const DAY_MS = 86_400_000;
 const LOOK_MS = 250;
@@ -59,8 +55,8 @@ function countsOf([availability, latency, hitRate]: Sums): ServiceCounts {
 
 /** A leader after another, over one store, and what nodes have counted. */
 class Scene {
-  readonly #keyspace = new Keyspace();
-  readonly state = new ClusterState();
+  readonly #store = new TestStore();
+  readonly state = this.#store.state;
   readonly counted = new Map(NODES.map((name) => [name, NOTHING]));
   readonly #boots = new Map(NODES.map((name) => [name, 0]));
   /** What the audit log has of alerts, and what others were told: in their order. */
@@ -71,33 +67,14 @@ class Scene {
   nowUs = 0;
 
   constructor() {
-    for (const name of NODES) {
-      const record: NodeRecord = {
-        id: nodeIdOfName(name),
-        name,
-        host: 'h',
-        port: 1,
-        replicationPort: 9,
-        zone: 'z',
-        machine: name,
-        weight: 1,
-        memoryBytes: 0,
-        bootId: '0'.repeat(16),
-        version: '1',
-        state: 'up',
-        isDraining: false,
-        registeredAtMs: 0,
-      };
-      this.#commit([put(METADATA_KEYS.node(record.id), record)]);
-    }
+    for (const name of NODES) this.#commit([putNode(name)]);
     const promised = { tenant: 'shop', createdAtMs: 7, objectives: OBJECTIVES };
     this.#commit([put(METADATA_KEYS.objectivesOf('shop'), promised)]);
     this.pass(0, 0, false);
   }
 
   #commit(changes: readonly KeyChange[], compares: readonly Compare[] = []): void {
-    expect(this.#keyspace.commit({ compares, changes }, BOUND).kind).toBe('committed');
-    this.state.load(this.#keyspace);
+    expect(this.#store.commit(changes, compares)).toBe(true);
   }
 
   count(name: string, sums: Sums): void {

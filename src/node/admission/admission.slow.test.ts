@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { mapOf } from '../cluster/test-support.ts';
-import { CLOSED, OTHER } from '../test-support.ts';
-import { SENDERS, TenantWorld } from './test-support.ts';
+import { CLOSED } from '../../../test/harness/simulated/client.ts';
+import { OTHER } from '../../../test/harness/simulated/node.ts';
+import { SENDERS, TenantWorld } from '../../../test/harness/simulated/tenants.ts';
 
 const LONG = 'x'.repeat(101);
 const NOT_PERMITTED = /NOPERM|ACL failure|not allowed from script/;

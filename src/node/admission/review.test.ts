@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { CLOSED } from '../test-support.ts';
-import { TenantWorld } from './test-support.ts';
+import { CLOSED } from '../../../test/harness/simulated/client.ts';
+import { TenantWorld } from '../../../test/harness/simulated/tenants.ts';
 
 const PUSH = ['RPUSH', '{q}', 'job'];
 const BLOCKING = [

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { asRevision, LEASE_TIMES } from '../../model/index.ts';
-import { NodeWorld, OTHER } from '../test-support.ts';
+import { NodeWorld, OTHER } from '../../../test/harness/simulated/node.ts';
 import { LEASE_RULES, type LeaseRules } from './lease.ts';
 import { mapOf } from './test-support.ts';
 
@@ -10,18 +10,18 @@ const LEASE_MS = LEASE_TIMES.leaseMs - LEASE_TIMES.marginMs;
 /** What a write is answered that came while its primary was paused for longer than its lease. */
 function replyAfterPause(leaseRules: LeaseRules = LEASE_RULES): string {
   const world = new NodeWorld({ leaseRules });
-  world.ask('SET', 'key', 'before');
+  world.request('SET', 'key', 'before');
   world.run(5);
-  expect(world.replies).toEqual(['+OK\r\n']);
+  expect(world.received).toEqual(['+OK\r\n']);
   world.node.pause();
   world.run(1000);
   // The leader has given the node up, and its shard to another; the news wait with the write.
-  world.ask('SET', 'key', 'after');
+  world.request('SET', 'key', 'after');
   world.run(500);
   world.leader.pushMap(mapOf(3, [OTHER]));
   world.node.resume();
   world.run(5);
-  return world.replies[1];
+  return world.received[1];
 }
 
 test('a primary that wakes from a long pause serves nothing, not even what came meanwhile', () => {
@@ -32,16 +32,16 @@ test('nor does one whose machine has slept, though its monotonic clock stood sti
   const world = new NodeWorld();
   world.node.sleep(true);
   world.run(1500);
-  world.ask('SET', 'key', 'after');
+  world.request('SET', 'key', 'after');
   world.leader.map = mapOf(3, [OTHER]);
   // The leader answers nothing at first: the node has its clocks alone to go by.
   world.leader.answerHeartbeat = () => undefined;
   world.node.wake();
   // Nor does its client wait for ever.
   world.run(1900);
-  expect(world.replies).toEqual([]);
+  expect(world.received).toEqual([]);
   world.run(200);
-  expect(world.replies).toEqual([DOWN]);
+  expect(world.received).toEqual([DOWN]);
 });
 
 test.each([-3_600_000, -500, 500])(
@@ -49,20 +49,20 @@ test.each([-3_600_000, -500, 500])(
   (stepMs) => {
     const world = new NodeWorld();
     world.node.clock.stepWall(stepMs * 1000);
-    world.ask('SET', 'key', 'value');
+    world.request('SET', 'key', 'value');
     world.run(251);
-    expect(world.replies).toEqual(['+OK\r\n']);
+    expect(world.received).toEqual(['+OK\r\n']);
   },
 );
 
 test('a wall clock that is set forward by an hour has clients wait for the next heartbeat', () => {
   const world = new NodeWorld();
   world.node.clock.stepWall(3_600_000_000);
-  world.ask('SET', 'key', 'value');
+  world.request('SET', 'key', 'value');
   world.run(1);
-  expect(world.replies).toEqual([]);
+  expect(world.received).toEqual([]);
   world.run(250);
-  expect(world.replies).toEqual(['+OK\r\n']);
+  expect(world.received).toEqual(['+OK\r\n']);
 });
 
 test('one that does not look at its lease would', () => {
@@ -71,23 +71,23 @@ test('one that does not look at its lease would', () => {
 
 test('a node that has just started serves no other machine before it may have heard who may', () => {
   const world = new NodeWorld({ hearsDetails: false });
-  world.ask('SET', 'key', 'value');
+  world.request('SET', 'key', 'value');
   world.run(5);
-  expect(world.replies).toEqual([expect.stringMatching(/^-LOADING .* not loaded its users/)]);
+  expect(world.received).toEqual([expect.stringMatching(/^-LOADING .* not loaded its users/)]);
   world.leader.hearsDetails = true;
   world.run(2500);
-  world.ask('SET', 'key', 'value');
+  world.request('SET', 'key', 'value');
   world.run(5);
-  expect(world.replies.slice(1)).toEqual(['+OK\r\n']);
+  expect(world.received.slice(1)).toEqual(['+OK\r\n']);
 });
 
 test('until then clients may say how they want their replies, as while Redis loads', () => {
   const world = new NodeWorld({ hearsDetails: false });
   const ask = (...args: string[]): string => {
-    const before = world.replies.length;
-    world.ask(...args);
+    const before = world.received.length;
+    world.request(...args);
     world.run(1);
-    return world.replies.slice(before).join('');
+    return world.received.slice(before).join('');
   };
   expect(ask('CLIENT', 'SETNAME', 'early')).toBe('+OK\r\n');
   expect(ask('HELLO', '2')).toMatch(/^\*14/);
@@ -116,11 +116,11 @@ describe('a primary whose lease has just run out', () => {
     { command: ['DBSIZE'], reply: ':0\r\n' },
   ])('holds $command back, and carries it out with the next lease', ({ command, reply }) => {
     const world = lapsed();
-    world.ask(...command);
+    world.request(...command);
     world.run(1);
-    expect(world.replies).toEqual([]);
+    expect(world.received).toEqual([]);
     world.run(250);
-    expect(world.replies).toEqual([reply]);
+    expect(world.received).toEqual([reply]);
   });
 
   test.each([['SET', 'key', 'value'], ['DBSIZE']])(
@@ -128,15 +128,15 @@ describe('a primary whose lease has just run out', () => {
     (...command) => {
       const world = lapsed();
       world.leader.answerHeartbeat = () => undefined;
-      world.ask(...command);
+      world.request(...command);
       // The last heartbeat that was answered may have been sent 250 ms before.
       world.run(240);
-      expect(world.replies).toEqual([]);
+      expect(world.received).toEqual([]);
       world.run(260);
-      expect(world.replies).toEqual([DOWN]);
-      world.ask(...command);
+      expect(world.received).toEqual([DOWN]);
+      world.request(...command);
       world.run(1);
-      expect(world.replies).toEqual([DOWN, DOWN]);
+      expect(world.received).toEqual([DOWN, DOWN]);
     },
   );
 });
@@ -147,17 +147,17 @@ test('a write waits for a late leader that moves its shard, but not for ever', (
   const [{ id: shard }] = shards;
   world.leader.push('freeze', { id: asRevision(1), shard, epoch });
   world.run(5);
-  world.ask('SET', 'key', 'value');
+  world.request('SET', 'key', 'value');
   world.run(3000);
-  expect(world.replies).toEqual([]);
+  expect(world.received).toEqual([]);
   world.leader.push('thaw', { id: asRevision(2), shard, epoch });
   world.run(5);
-  expect(world.replies).toEqual(['+OK\r\n']);
+  expect(world.received).toEqual(['+OK\r\n']);
   world.leader.push('freeze', { id: asRevision(3), shard, epoch });
   world.run(5);
-  world.ask('SET', 'key', 'value');
+  world.request('SET', 'key', 'value');
   world.run(4100);
-  expect(world.replies).toEqual(['+OK\r\n', DOWN]);
+  expect(world.received).toEqual(['+OK\r\n', DOWN]);
 });
 
 describe.each(['FLUSHALL', 'FLUSHDB'])('%s', (flush) => {
@@ -169,15 +169,15 @@ describe.each(['FLUSHALL', 'FLUSHDB'])('%s', (flush) => {
     const world = new NodeWorld({});
     for (let ttlMs = 1; ttlMs <= 40; ttlMs++) {
       const commands = writes.replaceAll('KEY', `key:${ttlMs}`).replace('TTL', `${ttlMs}`);
-      for (const command of commands.split('; ')) world.ask(...command.split(' '));
+      for (const command of commands.split('; ')) world.request(...command.split(' '));
     }
     world.run(20);
-    expect(world.replies.join('')).not.toContain('-');
-    world.replies.length = 0;
-    world.ask(flush);
-    world.ask('DBSIZE');
+    expect(world.received.join('')).not.toContain('-');
+    world.received.length = 0;
+    world.request(flush);
+    world.request('DBSIZE');
     world.run(5);
-    expect(world.replies.join('')).toBe('+OK\r\n:0\r\n');
+    expect(world.received.join('')).toBe('+OK\r\n:0\r\n');
   });
 });
 
@@ -185,15 +185,15 @@ describe('FLUSHALL of more than a turn takes', () => {
   /** What it is answered where something happens when it has begun. */
   function replyWhere(happens: (world: NodeWorld) => void): string {
     const world = new NodeWorld({});
-    for (let at = 0; at < 4000; at++) world.ask('SET', `key:${at}`, 'value');
+    for (let at = 0; at < 4000; at++) world.request('SET', `key:${at}`, 'value');
     world.run(50);
     world.node.callbackUs = 1000;
-    world.replies.length = 0;
-    world.ask('FLUSHALL');
+    world.received.length = 0;
+    world.request('FLUSHALL');
     world.run(2);
     happens(world);
     world.run(2000);
-    return world.replies.join('').split('\r\n')[0];
+    return world.received.join('').split('\r\n')[0];
   }
 
   function pauseForLong(world: NodeWorld): void {

@@ -1,17 +1,21 @@
 import { describe, expect, test } from 'vitest';
-import { FIRST_EPOCH, NodeWorld, type WorldOptions } from '../test-support.ts';
+import {
+  FIRST_EPOCH,
+  NodeWorld,
+  type NodeWorldOptions,
+} from '../../../test/harness/simulated/node.ts';
 import { namespaceOf, tenantOf, tenantsPush } from './test-support.ts';
 
-const SAFE: WorldOptions = { isReplicated: true, ack: 'replica' };
+const SAFE: NodeWorldOptions = { isReplicated: true, ack: 'replica' };
 const REFUSED = '-NOREPLICAS Not enough good replicas to write.\r\n';
 
 describe('a write of a tenant that asks for a replica', () => {
   test('is refused where none follows', () => {
     const world = new NodeWorld(SAFE);
     world.run(5000);
-    world.ask('SET', 'key', 'value');
+    world.request('SET', 'key', 'value');
     world.run(1);
-    expect(world.replies).toEqual([REFUSED]);
+    expect(world.received).toEqual([REFUSED]);
   });
 
   test('waits at a new primary for the replicas that are on their way', () => {
@@ -19,29 +23,29 @@ describe('a write of a tenant that asks for a replica', () => {
     world.run(5000);
     world.lead(3);
     world.run(1);
-    world.ask('SET', 'key', 'value');
+    world.request('SET', 'key', 'value');
     world.run(500);
-    expect(world.replies).toEqual([]);
+    expect(world.received).toEqual([]);
     world.follow([0], FIRST_EPOCH);
     const [data] = world.told('DATA', 0);
-    expect(world.replies).toEqual([]);
+    expect(world.received).toEqual([]);
     world.ack(data);
     world.run(1);
-    expect(world.replies).toEqual(['+OK\r\n']);
+    expect(world.received).toEqual(['+OK\r\n']);
   });
 
   test('is not acknowledged by what a replica said of another epoch', () => {
     const world = new NodeWorld(SAFE);
     world.follow([0], FIRST_EPOCH);
-    world.ask('SET', 'key', 'value');
+    world.request('SET', 'key', 'value');
     world.run(5);
     const [name, shard, epoch, ...rest] = world.told('DATA', 0)[0];
     world.ack([name, shard, `${Number(epoch) - 1}`, ...rest]);
     world.run(5);
-    expect(world.replies).toEqual([]);
+    expect(world.received).toEqual([]);
     world.ack([name, shard, epoch, ...rest]);
     world.run(5);
-    expect(world.replies).toEqual(['+OK\r\n']);
+    expect(world.received).toEqual(['+OK\r\n']);
   });
 
   test('is refused at a new primary that they do not come to', () => {
@@ -49,9 +53,9 @@ describe('a write of a tenant that asks for a replica', () => {
     world.run(5000);
     world.lead(3);
     world.run(3000);
-    world.ask('SET', 'key', 'value');
+    world.request('SET', 'key', 'value');
     world.run(1);
-    expect(world.replies).toEqual([REFUSED]);
+    expect(world.received).toEqual([REFUSED]);
   });
 });
 
@@ -60,12 +64,12 @@ test('FLUSHALL is refused like any write where replicas are further behind than 
   const bounded = tenantOf('default', 0, { maxUnreplicated: { ms: 300 } });
   world.leader.push('tenants', tenantsPush(2, [bounded], [namespaceOf('default', 'default', 0)]));
   world.run(100);
-  world.ask('SET', 'key', 'value');
+  world.request('SET', 'key', 'value');
   world.run(1000);
-  world.ask('FLUSHALL');
-  world.ask('GET', 'key');
+  world.request('FLUSHALL');
+  world.request('GET', 'key');
   world.run(100);
-  expect(world.replies.join('')).toBe(`+OK\r\n${REFUSED}$5\r\nvalue\r\n`);
+  expect(world.received.join('')).toBe(`+OK\r\n${REFUSED}$5\r\nvalue\r\n`);
 });
 
 test('the time that writes may be one node’s alone counts from the first of them', () => {
@@ -74,11 +78,11 @@ test('the time that writes may be one node’s alone counts from the first of th
   world.leader.push('tenants', tenantsPush(2, [bounded], [namespaceOf('default', 'default', 0)]));
   world.run(100);
   for (let writes = 0; writes < 10; writes++) {
-    world.ask('SET', 'key', `${writes}`);
+    world.request('SET', 'key', `${writes}`);
     world.run(50);
   }
-  const taken = world.replies.filter((reply) => reply === '+OK\r\n').length;
+  const taken = world.received.filter((reply) => reply === '+OK\r\n').length;
   expect(taken).toBeGreaterThanOrEqual(6);
   expect(taken).toBeLessThanOrEqual(7);
-  expect(world.replies.at(-1)).toBe(REFUSED);
+  expect(world.received.at(-1)).toBe(REFUSED);
 });

@@ -9,21 +9,14 @@ import {
   type Push,
 } from '../../model/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
-import {
-  CALM_NETWORK,
-  Simulation,
-  type NetworkSettings,
-  type SimProcess,
-} from '../../sim/index.ts';
+import type { NetworkSettings, SimProcess } from '../../sim/index.ts';
 import { LEASE_RULES, type LeaseRules } from './lease.ts';
 import { MetaLink } from './meta-link.ts';
 import type { MetaLinkHandler } from './meta-link-handler.ts';
 import { factsOf, idOf, mapOf, tenantOf, tenantsPush, TestLeader } from './test-support.ts';
+import { SimWorld } from '../../../test/harness/simulated/world.ts';
 
-const CALM: NetworkSettings = {
-  ...CALM_NETWORK,
-  latency: { shape: 'uniform', minUs: 200, spreadUs: 300 },
-};
+const LATENCY = { shape: 'uniform', minUs: 200, spreadUs: 300 } as const;
 const META = { host: 'meta', port: 7500 };
 const SELF = idOf('a');
 const OTHER = idOf('b');
@@ -34,8 +27,7 @@ interface Clocks {
 }
 
 /** One leader, one node with nothing but the link. */
-class World {
-  readonly simulation: Simulation;
+class World extends SimWorld {
   readonly meta: SimProcess;
   readonly node: SimProcess;
   readonly maps: Array<Push<'map'>> = [];
@@ -46,7 +38,6 @@ class World {
   unreached: NodeId[] | undefined;
   #leader: TestLeader | undefined;
   #link: MetaLink | undefined;
-  #runtimes: { node?: Runtime; leader?: Runtime } = {};
 
   constructor(
     seed = 1,
@@ -54,13 +45,9 @@ class World {
     { nodePpm, leaderPpm }: Clocks = { nodePpm: 0, leaderPpm: 0 },
     leaseRules: LeaseRules = LEASE_RULES,
   ) {
-    this.simulation = new Simulation({ seed, network: { ...CALM, ...network } });
-    this.meta = this.#add('meta', leaderPpm, (runtime) => {
-      this.#runtimes.leader = runtime;
-      this.#leader = new TestLeader(runtime, META);
-    });
-    this.node = this.#add('node', nodePpm, (runtime) => {
-      this.#runtimes.node = runtime;
+    super({ seed, network: { latency: LATENCY, ...network } });
+    const runLeader = (runtime: Runtime) => void (this.#leader = new TestLeader(runtime, META));
+    const runLink = (runtime: Runtime): void => {
       const options = {
         addresses: [META],
         facts: factsOf('a', 7400),
@@ -69,38 +56,23 @@ class World {
       };
       this.#link = new MetaLink(runtime, options, this.#handler());
       this.#link.start();
-    });
-    this.meta.start();
+    };
+    this.meta = this.add('meta', runLeader, { driftPpm: leaderPpm, offsetUs: 5000 });
     this.run(1);
-    this.node.start();
+    this.node = this.add('node', runLink, { driftPpm: nodePpm, offsetUs: 5000 });
     this.run(1);
   }
 
   get leader(): TestLeader {
-    return defined(this.#leader);
+    return this.#leader ?? expect.unreachable();
   }
 
   get link(): MetaLink {
-    return defined(this.#link);
+    return this.#link ?? expect.unreachable();
   }
 
   get isHeld(): boolean {
     return this.link.lease.isHeld(this.node.clock.monotonicUs());
-  }
-
-  run(milliseconds: number): void {
-    this.simulation.queue.runUntil(this.simulation.queue.nowUs + milliseconds * 1000);
-  }
-
-  #add(name: string, driftPpm: number, program: (runtime: Runtime) => void): SimProcess {
-    return this.simulation.addProcess({
-      name,
-      zone: 'z1',
-      clock: { offsetUs: 5_000, driftPpm, wallUs: 0 },
-      timerLatenessUsMax: 0,
-      decideDisk: () => ({ delayUs: 1 }),
-      program,
-    });
   }
 
   #handler(): MetaLinkHandler {
@@ -126,11 +98,6 @@ class World {
       onThrottle() {},
     };
   }
-}
-
-function defined<T>(value: T | undefined): T {
-  if (value === undefined) throw new Error('the process has not started');
-  return value;
 }
 
 describe('the line to the meta leader', () => {

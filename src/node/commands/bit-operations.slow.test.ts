@@ -1,8 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { encodeRequest } from '../../base/resp/index.ts';
-import { OutputBuffer } from '../../base/runtime/index.ts';
-import { NodeWorld } from '../test-support.ts';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 
 const any = (bytes: readonly number[]): number => bytes.reduce((all, byte) => all | byte, 0);
 const OF_BYTES: Record<string, (bytes: number[]) => number> = {
@@ -22,13 +20,7 @@ const value = fc
 
 test.each(Object.keys(OF_BYTES))('BITOP %s and BITCOUNT work on values of any length', (name) => {
   const world = new NodeWorld();
-  const ask = (...request: Array<string | Uint8Array>): string => {
-    const output = new OutputBuffer();
-    encodeRequest(output, request);
-    world.send(output);
-    world.run(10);
-    return world.replies.splice(0).join('');
-  };
+  const ask = world.mainClient.asker(10);
   const [minLength, maxLength] = name === 'NOT' ? [1, 1] : [2, 3];
   fc.assert(
     fc.property(fc.array(value, { minLength, maxLength }), (values) => {

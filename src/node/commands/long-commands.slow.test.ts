@@ -3,9 +3,7 @@
  * table gets the same requests, and work is counted in accesses to memory, not in time.
  */
 import { expect, test } from 'vitest';
-import { encodeRequest } from '../../base/resp/index.ts';
-import { OutputBuffer } from '../../base/runtime/index.ts';
-import { NodeWorld } from '../test-support.ts';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 import { COMMANDS } from './index.ts';
 
 const KIB = 1024;
@@ -22,7 +20,7 @@ class MeteredWorld extends NodeWorld {
   bufferBytesMax = 0;
   #accesses = 0;
 
-  /** @param lookUs see `WorldOptions`: with it, steps end by time */
+  /** @param lookUs see `NodeWorldOptions`: with it, steps end by time */
   constructor(lookUs = 0) {
     super({ lookUs });
     const node = this.cacheNode;
@@ -41,19 +39,17 @@ class MeteredWorld extends NodeWorld {
   }
 
   #isBusy(): boolean {
-    const { length } = this.replies;
+    const { length } = this.received;
     this.run(30);
-    return length === 0 || this.replies.length > length;
+    return length === 0 || this.received.length > length;
   }
 
   reply(...requests: ReadonlyArray<readonly string[]>): string {
-    const output = new OutputBuffer();
-    for (const request of requests) encodeRequest(output, request);
     this.accessesMax = this.bufferBytesMax = 0;
-    this.send(output);
+    this.send(...requests);
     this.run(5);
     for (let wait = 0; wait < 50 && this.#isBusy(); wait++) this.run(50);
-    return this.replies.splice(0).join('');
+    return this.received.splice(0).join('');
   }
 }
 
@@ -233,7 +229,7 @@ test('pending entries are listed and dumped in steps, and the dump restores them
   const copy = "return redis.call('RESTORE', KEYS[2], 0, redis.call('DUMP', KEYS[1]))";
   world.reply(['EVAL', copy, '2', 'k', '{k}2']);
   world.run(60_000);
-  world.replies.length = 0;
+  world.received.length = 0;
   const [before, after] = ['k', '{k}2'].map((key) => world.reply(['DUMP', key]));
   expect(before.length).toBeGreaterThan(MANY * 40);
   expect(after === before).toBe(true);
@@ -245,16 +241,12 @@ test.each([
 ])('%s stops before the lease is at risk', (request, reply) => {
   const world = new NodeWorld({ lookUs: 3000 });
   world.cacheNode.defaultDomain.slot = 0;
-  const output = new OutputBuffer();
   const entries = numbers(1000).map((at) => ['XADD', 'x', `1-${at}`, 'f', 'v']);
   const group = OF_GROUP.map((words) => words.map((word) => (word === 'k' ? 'x' : word)));
-  for (const each of [...inBatches('RPUSH k', (at) => [`${at}`]), ...entries, ...group]) {
-    encodeRequest(output, each);
-  }
-  world.send(output);
+  world.send(...inBatches('RPUSH k', (at) => [`${at}`]), ...entries, ...group);
   world.run(5000);
-  world.replies.length = 0;
-  world.ask(...request.split(' '));
+  world.received.length = 0;
+  world.request(...request.split(' '));
   world.run(2000);
-  expect(world.replies.join('')).toMatch(reply);
+  expect(world.received.join('')).toMatch(reply);
 });

@@ -2,9 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/harness/effort.ts';
-import { encodeRequest } from '../../base/resp/index.ts';
-import { OutputBuffer, type Connection } from '../../base/runtime/index.ts';
-import { NodeWorld } from '../test-support.ts';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 
 const KEYS = 30_000;
 const CLIENTS = 3;
@@ -16,7 +14,7 @@ const valueOf = (number: number): string => `${number}`.padEnd(80, '.');
 
 test('clients with a backlog read the values of their own keys', () => {
   const world = new NodeWorld({ lookUs: LOOK_US });
-  world.ask('CONFIG', 'SET', 'latency-monitor-threshold', '1000');
+  world.request('CONFIG', 'SET', 'latency-monitor-threshold', '1000');
   world.run(50);
   const { engine, defaultDomain, turn } = world.cacheNode;
   for (let number = 0; number < KEYS; number++) {
@@ -24,9 +22,7 @@ test('clients with a backlog read the values of their own keys', () => {
     engine.set(defaultDomain, key, 0, key.length, value, 0, value.length, 0);
   }
   expect(engine.isLarge).toBe(true);
-  const clients: Connection[] = [];
-  const replies = Array.from({ length: CLIENTS }, (): string[] => []);
-  for (const [at, own] of replies.entries()) world.connect(own, (it) => (clients[at] = it));
+  const clients = Array.from({ length: CLIENTS }, () => world.connect('node'));
   world.run(50);
   const piece = fc.record({
     client: fc.nat(CLIENTS - 1),
@@ -37,19 +33,16 @@ test('clients with a backlog read the values of their own keys', () => {
   let wasPressed = false;
   fc.assert(
     fc.property(fc.array(piece, { minLength: 4 }), (pieces) => {
-      const expected = replies.map(() => '');
+      const expected = clients.map(() => '');
       for (const { client, first, count, pauseMs } of pieces) {
-        const output = new OutputBuffer();
-        for (let number = first; number < first + count; number++) {
-          encodeRequest(output, ['GET', keyOf(number)]);
-          expected[client] += `$80\r\n${valueOf(number)}\r\n`;
-        }
-        clients[client].send(output);
+        const numbers = Array.from({ length: count }, (_, at) => first + at);
+        expected[client] += numbers.map((number) => `$80\r\n${valueOf(number)}\r\n`).join('');
+        clients[client].send(...numbers.map((number) => ['GET', keyOf(number)]));
         world.run(pauseMs);
         wasPressed ||= turn.isPressed;
       }
       world.run(4000);
-      expect(replies.map((own) => own.splice(0).join(''))).toEqual(expected);
+      expect(clients.map((client) => client.take(0))).toEqual(expected);
     }),
     { numRuns: 30 * EFFORT },
   );

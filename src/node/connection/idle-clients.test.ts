@@ -1,58 +1,47 @@
 import { expect, test } from 'vitest';
-import { OutputBuffer } from '../../base/runtime/index.ts';
-import { FIRST_EPOCH, NodeWorld } from '../test-support.ts';
+import { FIRST_EPOCH, NodeWorld } from '../../../test/harness/simulated/node.ts';
 
 test('a client is not idle for as long as the wall clock was set forward', () => {
   const world = new NodeWorld();
-  const half = (text: string): void => {
-    const output = new OutputBuffer();
-    output.append(Buffer.from(text));
-    world.send(output);
-  };
-  half('*1\r\n$4\r\nPI');
+  world.mainClient.sendRaw('*1\r\n$4\r\nPI');
   world.run(50);
   // While a machine sleeps its wall clock goes on, and the monotonic one stands still.
   world.node.sleep(true);
   world.run(100_000);
   world.node.wake();
   world.run(1000);
-  half('NG\r\n');
+  world.mainClient.sendRaw('NG\r\n');
   world.run(50);
-  expect(world.replies).toEqual(['+PONG\r\n']);
+  expect(world.received).toEqual(['+PONG\r\n']);
 });
 
 test('a client is not late whose request came while the node stood still', () => {
   const world = new NodeWorld();
-  const say = (text: string): void => {
-    const output = new OutputBuffer();
-    output.append(Buffer.from(text));
-    world.send(output);
-  };
   // What has come meanwhile is read in any order, and timers may be first.
   const rounds = 20;
   for (let round = 0; round < rounds; round++) {
-    say('*1\r\n$4\r\nPI');
+    world.mainClient.sendRaw('*1\r\n$4\r\nPI');
     world.run(50);
     world.node.pause();
-    say('NG\r\n');
+    world.mainClient.sendRaw('NG\r\n');
     world.run(100_000);
     world.node.resume();
     world.run(1000);
   }
-  expect(world.replies).toEqual(Array.from({ length: rounds }, () => '+PONG\r\n'));
+  expect(world.received).toEqual(Array.from({ length: rounds }, () => '+PONG\r\n'));
 });
 
 test('a client is not late whose requests wait for replicas', () => {
   const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
   world.follow([0], FIRST_EPOCH);
-  world.ask('CONFIG', 'SET', 'request-timeout', '1');
+  world.request('CONFIG', 'SET', 'request-timeout', '1');
   world.run(50);
-  world.ask('SET', 'k', 'v');
+  world.request('SET', 'k', 'v');
   world.run(5);
-  world.ask('GET', 'k');
+  world.request('GET', 'k');
   world.run(1500);
-  expect(world.replies.splice(0)).toEqual(['+OK\r\n']);
+  expect(world.received.splice(0)).toEqual(['+OK\r\n']);
   for (const data of world.told('DATA')) world.ack(data);
   world.run(50);
-  expect(world.replies.join('')).toBe('+OK\r\n$1\r\nv\r\n');
+  expect(world.received.join('')).toBe('+OK\r\n$1\r\nv\r\n');
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { NodeWorld } from '../test-support.ts';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 
 test('a command that throws is an error for its client, and the node goes on', () => {
   const world = new NodeWorld({
@@ -11,17 +11,17 @@ test('a command that throws is an error for its client, and the node goes on', (
       ...{ residentBytes: 0, userCpuUs: 0, systemCpuUs: 0, version: '0' },
     }),
   });
-  world.ask('SET', 'a', '1');
-  world.ask('INFO', 'server');
-  world.ask('GET', 'a');
-  world.ask('MULTI');
-  world.ask('INFO', 'server');
-  world.ask('GET', 'a');
-  world.ask('EXEC');
+  world.request('SET', 'a', '1');
+  world.request('INFO', 'server');
+  world.request('GET', 'a');
+  world.request('MULTI');
+  world.request('INFO', 'server');
+  world.request('GET', 'a');
+  world.request('EXEC');
   world.run(50);
   const failed = '-ERR the command failed in the server: no facts today\r\n';
   const queued = '+QUEUED\r\n';
-  expect(world.replies.join('')).toBe(
+  expect(world.received.join('')).toBe(
     [
       '+OK\r\n',
       failed,
@@ -39,7 +39,7 @@ test('a command that throws is an error for its client, and the node goes on', (
 test('so is one that throws in a later turn than its first', () => {
   const world = new NodeWorld();
   const members = Array.from({ length: 40_000 }, (_, number) => `${number}`);
-  world.ask('SADD', 'key', ...members);
+  world.request('SADD', 'key', ...members);
   world.run(100);
   const { parts, snapshots } = world.cacheNode.engine.collections.store;
   const select = parts.select.bind(parts);
@@ -47,10 +47,10 @@ test('so is one that throws in a later turn than its first', () => {
     if (snapshots.areTaken) throw new RangeError('too much for today');
     select(part);
   };
-  world.ask('SMEMBERS', 'key');
-  world.ask('SCARD', 'key');
+  world.request('SMEMBERS', 'key');
+  world.request('SCARD', 'key');
   world.run(100);
-  expect(world.replies.join('')).toBe(
+  expect(world.received.join('')).toBe(
     ':40000\r\n-ERR the command failed in the server: too much for today\r\n:40000\r\n',
   );
   expect(snapshots.areTaken).toBe(false);

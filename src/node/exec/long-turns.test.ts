@@ -1,21 +1,14 @@
 /** What becomes of writes, and of others, when commands keep a node for longer than its lease. */
 import { describe, expect, test } from 'vitest';
-import { encodeRequest } from '../../base/resp/index.ts';
-import { OutputBuffer, type Connection } from '../../base/runtime/index.ts';
 import { SCRIPT_STEPS_A_MS } from '../../sim/kernel/script-time.ts';
 import { mapOf } from '../cluster/test-support.ts';
-import { CLOSED, FIRST_EPOCH, NodeWorld, OTHER } from '../test-support.ts';
+import { CLOSED } from '../../../test/harness/simulated/client.ts';
+import { FIRST_EPOCH, NodeWorld, OTHER } from '../../../test/harness/simulated/node.ts';
 
 const WRITE = "redis.call('SET', KEYS[1], 'new') for _ = 1, tonumber(ARGV[1]) do end return 'done'";
 const DONE = '$4\r\ndone\r\n';
 
 const evalFor = (ms: number): string[] => ['EVAL', WRITE, '1', 'key', `${ms * SCRIPT_STEPS_A_MS}`];
-
-function requestsOf(...requests: ReadonlyArray<readonly string[]>): OutputBuffer {
-  const output = new OutputBuffer();
-  for (const request of requests) encodeRequest(output, request);
-  return output;
-}
 
 /** The leader has given all shards to the other node. */
 function replace(world: NodeWorld): void {
@@ -43,37 +36,31 @@ describe('a pipeline of long scripts', () => {
       heardAtUs = nowUs;
       return answer(call);
     };
-    world.send(requestsOf(...scripts));
+    world.send(...scripts);
     world.run(3000);
-    expect(world.replies.join('')).toBe(DONE.repeat(16));
+    expect(world.received.join('')).toBe(DONE.repeat(16));
     expect(longestMs).toBeLessThan(600);
   });
 
   test('leaves room for other clients', () => {
     const world = new NodeWorld();
-    const others: string[] = [];
-    let other: Connection | undefined;
-    world.connect(others, (connection) => (other = connection));
+    const other = world.connect('node');
     world.run(1);
-    world.send(requestsOf(...scripts));
+    world.send(...scripts);
     world.run(200);
-    other?.send(requestsOf(['PING']));
+    other.send(['PING']);
     world.run(200);
-    expect(others).toEqual(['+PONG\r\n']);
-    expect(world.replies.join('').length).toBeLessThan(DONE.length * 4);
+    expect(other.received).toEqual(['+PONG\r\n']);
+    expect(world.received.join('').length).toBeLessThan(DONE.length * 4);
   });
 
   test('is carried out to its end where the client has said that it sends no more', () => {
     const world = new NodeWorld();
-    const replies: string[] = [];
-    world.connect(replies, (connection) => {
-      connection.send(requestsOf(...scripts));
-      connection.close();
-    });
+    world.connect('node', ...scripts).use((connection) => connection.close());
     world.run(3000);
-    world.ask('GET', 'key');
+    world.request('GET', 'key');
     world.run(5);
-    expect(world.replies.join('')).toContain('new');
+    expect(world.received.join('')).toContain('new');
   });
 });
 
@@ -88,24 +75,24 @@ describe.each([
   test('is answered once the lease is renewed', () => {
     const world = new NodeWorld();
     const answer = world.leader.answerHeartbeat;
-    world.send(requestsOf(...requests));
+    world.send(...requests);
     world.run(1);
     world.leader.answerHeartbeat = () => undefined;
     world.run(2100);
-    expect(world.replies.join('')).not.toContain('done');
+    expect(world.received.join('')).not.toContain('done');
     world.leader.answerHeartbeat = answer;
     world.run(1000);
-    expect(world.replies.join('')).toBe(reply);
+    expect(world.received.join('')).toBe(reply);
   });
 
   test('has no answer where another node has taken over, since nobody knows what it will keep', () => {
     const world = new NodeWorld();
-    world.send(requestsOf(...requests));
+    world.send(...requests);
     world.run(1500);
     replace(world);
     world.run(2000);
-    expect(world.replies.join('')).not.toContain('done');
-    expect(world.replies.at(-1)).toBe(CLOSED);
+    expect(world.received.join('')).not.toContain('done');
+    expect(world.received.at(-1)).toBe(CLOSED);
   });
 });
 
@@ -113,14 +100,14 @@ test('a script that outlasts the lease is answered no sooner because a replica h
   const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
   world.follow([0], FIRST_EPOCH);
   const answer = world.leader.answerHeartbeat;
-  world.ask(...evalFor(2000));
+  world.request(...evalFor(2000));
   world.run(1);
   world.leader.answerHeartbeat = () => undefined;
   world.run(2100);
   world.ack(world.told('DATA', 0)[0]);
   world.run(10);
-  expect(world.replies).toEqual([]);
+  expect(world.received).toEqual([]);
   world.leader.answerHeartbeat = answer;
   world.run(1000);
-  expect(world.replies.join('')).toBe(DONE);
+  expect(world.received.join('')).toBe(DONE);
 });

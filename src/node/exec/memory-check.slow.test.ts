@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { startCacheNode } from '../../../test/harness/cache-node.ts';
 import { WireClient } from '../../../test/harness/wire-client.ts';
 import { COMMANDS } from '../commands/index.ts';
-import { NodeWorld } from '../test-support.ts';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 
 const MIB = 1024 ** 2;
 const words = (request: string): string[] => request.split(' ');
@@ -237,9 +237,9 @@ test("a tenant's quota is treated like the node's memory", () => {
   world.tellTenants({ policy: 'noeviction', maxMemoryBytes: MIB });
   world.run(1000);
   const ask = (...request: string[]): string => {
-    world.ask(...request);
+    world.request(...request);
     world.run(request[0] === 'EVAL' ? 500 : 1);
-    return world.replies.splice(0).join('');
+    return world.received.splice(0).join('');
   };
   ask('RPUSH', '{q}from', 'a', 'b');
   let filled = 0;

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { startCacheNode } from '../../../test/harness/cache-node.ts';
 import { WireClient } from '../../../test/harness/wire-client.ts';
 import { SCRIPT_STEPS_A_MS } from '../../sim/kernel/script-time.ts';
-import { NodeWorld } from '../test-support.ts';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 
 const spin = (ms: number): string => `for _ = 1, ${ms * SCRIPT_STEPS_A_MS} do end`;
 const evalOf = (script: string): string[] => ['EVAL', `${script} return 1`, '1', 'key'];
@@ -20,12 +20,12 @@ class TimedWorld extends NodeWorld {
 
   /** The reply to the last request. */
   last(...requests: string[][]): string {
-    for (const request of requests.slice(0, -1)) this.ask(...request);
+    for (const request of requests.slice(0, -1)) this.request(...request);
     this.run(2000);
-    this.replies.length = 0;
-    this.ask(...(requests.at(-1) ?? []));
+    this.received.length = 0;
+    this.request(...(requests.at(-1) ?? []));
     this.run(2000);
-    return this.replies.join('');
+    return this.received.join('');
   }
 
   exec(...requests: string[][]): string {

@@ -1,9 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { encodeRequest } from '../../base/resp/index.ts';
-import { OutputBuffer, type Connection } from '../../base/runtime/index.ts';
 import { FillLeases } from './fill-leases.ts';
-import { NodeWorld } from '../test-support.ts';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 
 const KEYS = ['1:a', '1:b', '2:a'];
 
@@ -95,29 +93,22 @@ describe('fill leases', () => {
   test('are free for others soon after a disconnect, and stay valid until then', () => {
     const world = new NodeWorld();
     const ask = (...words: string[]): string => {
-      const before = world.replies.length;
-      world.ask(...words);
+      const before = world.received.length;
+      world.request(...words);
       world.run(2);
-      return world.replies.slice(before).join('');
+      return world.received.slice(before).join('');
     };
     const tokenOf = (key: string, isClosing: boolean): string => {
-      const replies: string[] = [];
-      let own: Connection | undefined;
-      world.connect(replies, (connection) => {
-        own = connection;
-        const output = new OutputBuffer();
-        encodeRequest(output, ['LEASE.GET', key]);
-        connection.send(output);
-      });
-      world.run(5);
-      if (isClosing) own?.destroy();
-      return /\$16\r\n(\w+)/.exec(replies.join(''))?.[1] ?? '';
+      const client = world.connect('node', ['LEASE.GET', key]);
+      const reply = client.take(5);
+      if (isClosing) client.use((connection) => connection.destroy());
+      return /\$16\r\n(\w+)/.exec(reply)?.[1] ?? '';
     };
     const [taken, unwanted] = [tokenOf('taken', true), tokenOf('unwanted', true)];
     tokenOf('live', false);
     expect(ask('LEASE.GET', 'taken', 'WAIT', '5000')).toBe('');
     world.run(600);
-    expect(world.replies.at(-1)).toContain('miss-won');
+    expect(world.received.at(-1)).toContain('miss-won');
     expect(ask('LEASE.SET', 'taken', taken, 'old')).toBe(':0\r\n');
     expect(ask('LEASE.SET', 'unwanted', unwanted, 'value')).toBe(':1\r\n');
     expect(ask('LEASE.GET', 'live')).toContain('miss-wait');
@@ -126,10 +117,10 @@ describe('fill leases', () => {
   test('are won anew where the shard has another epoch, though the node is the same', () => {
     const world = new NodeWorld();
     const ask = (...words: string[]): string => {
-      const before = world.replies.length;
-      world.ask(...words);
+      const before = world.received.length;
+      world.request(...words);
       world.run(2);
-      return world.replies.slice(before).join('');
+      return world.received.slice(before).join('');
     };
     const token = /\$16\r\n(\w+)/.exec(ask('LEASE.GET', 'k'))?.[1] ?? '';
     expect(ask('LEASE.GET', 'k')).toContain('miss-wait');

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { RecentTimes } from './reports/recent-times.ts';
 import { RequestTimes } from './request-times.ts';
-import { FIRST_EPOCH, NodeWorld } from '../test-support.ts';
+import { FIRST_EPOCH, NodeWorld } from '../../../test/harness/simulated/node.ts';
 
 /** That a node reports of its requests, by their names: the times that half of them took. */
 function halves(info: string): Record<string, number> {
@@ -15,15 +15,15 @@ describe('the time of a request', () => {
     world.run(5000);
     world.lead(3);
     world.run(1);
-    world.ask('SET', 'key', 'value');
+    world.request('SET', 'key', 'value');
     world.run(500);
     world.follow([0], FIRST_EPOCH);
-    expect(world.replies).toEqual([]);
+    expect(world.received).toEqual([]);
     world.ack(world.told('DATA', 0)[0]);
     world.run(1);
-    world.ask('INFO', 'latencystats');
+    world.request('INFO', 'latencystats');
     world.run(1);
-    const [reply, info] = world.replies;
+    const [reply, info] = world.received;
     expect(reply).toBe('+OK\r\n');
     const { set } = halves(info);
     expect(set).toBeGreaterThan(480_000);
@@ -33,13 +33,13 @@ describe('the time of a request', () => {
 
   test('begins anew after CONFIG RESETSTAT', () => {
     const world = new NodeWorld();
-    world.ask('GET', 'key');
+    world.request('GET', 'key');
     world.run(1);
-    world.ask('CONFIG', 'RESETSTAT');
-    world.ask('INFO', 'latencystats');
+    world.request('CONFIG', 'RESETSTAT');
+    world.request('INFO', 'latencystats');
     world.run(1);
-    expect(world.replies[0]).toBe('$-1\r\n');
-    expect(halves(world.replies.slice(1).join(''))).toEqual({});
+    expect(world.received[0]).toBe('$-1\r\n');
+    expect(halves(world.received.slice(1).join(''))).toEqual({});
   });
 });
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/harness/effort.ts';
 import { asShardId } from '../../model/index.ts';
 import { withView } from '../../base/runtime/index.ts';
-import { FIRST_EPOCH, NodeWorld } from '../test-support.ts';
+import { FIRST_EPOCH, NodeWorld } from '../../../test/harness/simulated/node.ts';
 import { EffectApplier } from './effect-applier.ts';
 
 const KEYS = ['{t}a', '{t}b', '{t}c'];
@@ -21,9 +21,9 @@ const request = fc.oneof(
 );
 
 function ask(world: NodeWorld, ...requests: ReadonlyArray<readonly string[]>): string {
-  for (const each of requests) world.ask(...each);
+  for (const each of requests) world.request(...each);
   world.run(20);
-  return world.replies.splice(0).join('');
+  return world.received.splice(0).join('');
 }
 
 const contentOf = (world: NodeWorld): string =>

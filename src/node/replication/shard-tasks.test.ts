@@ -2,34 +2,22 @@ import { describe, expect, test } from 'vitest';
 import { asShardId, SLOT_COUNT } from '../../model/index.ts';
 import { Engine } from '../../engine/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
-import { CALM_NETWORK, Simulation } from '../../sim/index.ts';
 import { ShardTasks } from './shard-tasks.ts';
+import { SimWorld } from '../../../test/harness/simulated/world.ts';
 
 const FULL = asShardId(0);
 const EMPTY = asShardId(1);
 const KEYS = 50;
 
 /** One shard with records, and one without. */
-class World {
-  readonly #simulation = new Simulation({
-    seed: 1,
-    network: CALM_NETWORK,
-  });
+class World extends SimWorld {
   tasks: ShardTasks | undefined;
   adopted = 0;
   onAdopt: (() => void) | undefined;
 
   constructor() {
-    this.#simulation
-      .addProcess({
-        name: 'node',
-        zone: 'z1',
-        clock: { offsetUs: 0, driftPpm: 0, wallUs: 1_000_000 },
-        timerLatenessUsMax: 0,
-        decideDisk: () => ({ delayUs: 1 }),
-        program: (runtime) => this.#begin(runtime),
-      })
-      .start();
+    super();
+    this.add('node', (runtime) => this.#begin(runtime));
     this.run(1);
   }
 
@@ -56,11 +44,6 @@ class World {
       onPruned: () => {},
     });
     this.tasks.shardBySlot = new Int16Array(SLOT_COUNT);
-  }
-
-  run(milliseconds: number): void {
-    const { queue } = this.#simulation;
-    queue.runUntil(queue.nowUs + milliseconds * 1000);
   }
 }
 

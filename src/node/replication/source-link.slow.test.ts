@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { asShardId, SLOT_COUNT, slotOfKey, type Namespace, type Push } from '../../model/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
-import { FIRST_EPOCH, NodeWorld } from '../test-support.ts';
+import { FIRST_EPOCH, NodeWorld } from '../../../test/harness/simulated/node.ts';
 import { KNOWS_COLLECTIONS } from './frames.ts';
 
 /** Keys of the first and of the second of two shards. */
@@ -18,7 +18,7 @@ function keysOf(shard: 0 | 1, count: number): string[] {
 /** Two shards with keys of which a follower has none. */
 function worldToCopy(): NodeWorld {
   const world = new NodeWorld({ shards: 2, isReplicated: true, walkBuckets: 1 });
-  for (const key of [...keysOf(0, 20), ...keysOf(1, 20)]) world.ask('SET', key, 'value');
+  for (const key of [...keysOf(0, 20), ...keysOf(1, 20)]) world.request('SET', key, 'value');
   world.run(5);
   world.follow([0, 1], 0);
   expect(world.told('COPY').map(([, shard]) => shard)).toEqual(['0', '1']);
@@ -71,13 +71,13 @@ describe('the stream', () => {
     const world = new NodeWorld({ isReplicated: true });
     world.follow([0], FIRST_EPOCH);
     for (const value of ['a', 'b', 'c', 'd']) {
-      world.ask('SET', 'key', value);
+      world.request('SET', 'key', value);
       world.run(0.15);
     }
-    expect(world.replies).toHaveLength(3);
+    expect(world.received).toHaveLength(3);
     expect(world.told('DATA')).toEqual([]);
     world.run(3);
-    expect(world.replies).toHaveLength(4);
+    expect(world.received).toHaveLength(4);
     expect(world.told('DATA')).toHaveLength(1);
     expect(world.told('ASK')).toEqual([]);
   });
@@ -87,7 +87,7 @@ describe('the stream', () => {
     world.follow([0, 1], FIRST_EPOCH);
     const [first] = keysOf(0, 1);
     const [second] = keysOf(1, 1);
-    for (const key of [first, second]) world.ask('SET', key, 'value');
+    for (const key of [first, second]) world.request('SET', key, 'value');
     world.run(3);
     expect(world.told('DATA').map(([, shard]) => shard)).toEqual(['0', '1']);
     expect(world.dataFrames).toBe(1);
@@ -104,37 +104,37 @@ describe('the stream', () => {
       world.run(5);
     };
     for (let number = 0; number < keys; number++) {
-      world.ask('SET', `key:${number}`, 'value');
+      world.request('SET', `key:${number}`, 'value');
       world.run(3);
       ackAll();
     }
-    expect(world.replies).toHaveLength(keys);
+    expect(world.received).toHaveLength(keys);
     const before = world.told('DATA').length;
-    world.ask('FLUSHALL');
+    world.request('FLUSHALL');
     world.run(200);
     const removals = world.told('DATA').slice(before);
     for (const removal of removals.slice(0, -1)) {
       world.ack(removal);
       world.run(5);
     }
-    expect(world.replies).toHaveLength(keys);
+    expect(world.received).toHaveLength(keys);
     ackAll();
-    expect(world.replies).toHaveLength(keys + 1);
+    expect(world.received).toHaveLength(keys + 1);
   });
 
   test('goes at once where somebody waits for the replica', () => {
     const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
     world.follow([0], FIRST_EPOCH);
     for (const value of ['a', 'b', 'c', 'd']) {
-      world.ask('SET', `key:${value}`, value);
+      world.request('SET', `key:${value}`, value);
       world.run(0.25);
       const data = world.told('DATA');
-      expect(data).toHaveLength(world.replies.length + 1);
+      expect(data).toHaveLength(world.received.length + 1);
       expect(world.told('ASK')).toHaveLength(data.length);
       world.ack(data[data.length - 1]);
       world.run(0.25);
     }
-    expect(world.replies).toEqual(Array.from({ length: 4 }, () => '+OK\r\n'));
+    expect(world.received).toEqual(Array.from({ length: 4 }, () => '+OK\r\n'));
   });
 });
 
@@ -151,7 +151,7 @@ describe('a link', () => {
     world.run(300);
     expect(shardsTold()).toEqual(['0', '1']);
     for (let turn = 0; turn < 60; turn++) {
-      world.ask('SET', key, 'value');
+      world.request('SET', key, 'value');
       world.run(5);
     }
     expect(world.told('DATA', 0).length).toBeGreaterThan(30);
@@ -181,7 +181,7 @@ describe('copies', () => {
   test('of large values go in frames of a few of them', () => {
     const world = new NodeWorld({ isReplicated: true });
     const value = 'x'.repeat(300_000);
-    for (let number = 0; number < 30; number++) world.ask('SET', `key:${number}`, value);
+    for (let number = 0; number < 30; number++) world.request('SET', `key:${number}`, value);
     world.run(100);
     world.follow([0], 0);
     const [[, , , copy]] = world.told('COPY', 0);

@@ -1,10 +1,8 @@
 /** Nothing that one tenant does with scripts is seen by another. */
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { encodeRequest } from '../../base/resp/index.ts';
-import { OutputBuffer, type Connection } from '../../base/runtime/index.ts';
-import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
-import { NodeWorld } from '../test-support.ts';
+import { tenantOf } from '../cluster/test-support.ts';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 
 const SCRIPT = 'return 1';
 const SHA = createHash('sha1').update(SCRIPT).digest('hex');
@@ -12,21 +10,10 @@ const SHA = createHash('sha1').update(SCRIPT).digest('hex');
 /** Tenants get numbers from `first` on, and replace those of the same name. */
 function clientsOf(world: NodeWorld, names: readonly string[], first = 1) {
   const tenants = ['default', ...names].map((name, at) => tenantOf(name, at && first + at - 1));
-  const namespaces = tenants.map(({ name, number }) => namespaceOf(name, 'default', number));
-  world.leader.push('tenants', tenantsPush(first + 1, tenants, namespaces));
+  world.pushTenants(first + 1, tenants);
   world.run(10);
   return names.map((name) => {
-    const replies: string[] = [];
-    let connection: Connection | undefined;
-    world.connect(replies, (made) => (connection = made));
-    world.run(5);
-    const ask = (...request: string[]): string => {
-      const output = new OutputBuffer();
-      encodeRequest(output, request);
-      connection?.send(output);
-      world.run(100);
-      return replies.splice(0).join('');
-    };
+    const ask = world.connect('node').asker(100);
     expect(ask('AUTH', name, 'any')).toBe('+OK\r\n');
     return ask;
   });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Tenant } from '../../model/index.ts';
-import { NodeWorld } from '../test-support.ts';
-import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
+import { tenantOf } from '../cluster/test-support.ts';
 
 const QUOTA = 2000;
 const BANDWIDTH = 2 ** 20;
@@ -11,22 +11,22 @@ const VALUE_BYTES = 2 ** 14;
 function limited(quotas: Partial<Tenant> = { maxQps: 2 * QUOTA }): NodeWorld {
   const world = new NodeWorld();
   const tenant = tenantOf('default', 0, quotas);
-  world.leader.push('tenants', tenantsPush(2, [tenant], [namespaceOf('default', 'default', 0)]));
+  world.pushTenants(2, [tenant]);
   // It keeps to whole quotas until a while after it has got its shards.
   world.run(4000);
   return world;
 }
 
 /** How many of a kind the client has got. */
-const count = ({ replies }: NodeWorld, reply: RegExp): number =>
-  replies.join('').match(reply)?.length ?? 0;
+const count = ({ received }: NodeWorld, reply: RegExp): number =>
+  received.join('').match(reply)?.length ?? 0;
 
 /** In which bursts are made up for. */
 const SECONDS = 5;
 
 test('a flood is refused no more often than its quota allows, and gets what is its due', () => {
   const world = limited();
-  for (let request = 0; request < 2.2 * QUOTA * SECONDS; request++) world.ask('GET', 'key');
+  for (let request = 0; request < 2.2 * QUOTA * SECONDS; request++) world.request('GET', 'key');
   world.run(1000 * SECONDS);
   const refused = count(world, /-QUOTA ops retry-after-ms=\d+\r\n/g);
   const carriedOut = count(world, /\$-1\r\n/g);
@@ -39,7 +39,7 @@ test('a flood of large values gets the traffic that is its due, whatever is refu
   const world = limited({ maxBandwidthBytes: 2 * BANDWIDTH });
   const value = 'v'.repeat(VALUE_BYTES);
   const due = (BANDWIDTH * SECONDS) / VALUE_BYTES;
-  for (let request = 0; request < 10 * due; request++) world.ask('SET', 'key', value);
+  for (let request = 0; request < 10 * due; request++) world.request('SET', 'key', value);
   world.run(1000 * SECONDS);
   expect(count(world, /-QUOTA bandwidth/g)).toBeGreaterThan(0);
   const carriedOut = count(world, /\+OK\r\n/g);
@@ -49,17 +49,17 @@ test('a flood of large values gets the traffic that is its due, whatever is refu
 
 test('all that it has sent is answered in the end', () => {
   const world = limited();
-  for (let request = 0; request < 2000; request++) world.ask('GET', 'key');
-  world.ask('ECHO', 'last');
+  for (let request = 0; request < 2000; request++) world.request('GET', 'key');
+  world.request('ECHO', 'last');
   world.run(3000);
   expect(count(world, /\r\n/g)).toBe(2002);
-  expect(world.replies.join('').endsWith('$4\r\nlast\r\n')).toBe(true);
+  expect(world.received.join('').endsWith('$4\r\nlast\r\n')).toBe(true);
 });
 
 test('a burst is carried out, of a tenant that is far below its quota otherwise', () => {
   const world = limited();
   for (let burst = 0; burst < 5; burst++) {
-    for (let request = 0; request < QUOTA / 2; request++) world.ask('GET', 'key');
+    for (let request = 0; request < QUOTA / 2; request++) world.request('GET', 'key');
     world.run(1500);
   }
   expect(count(world, /\$-1\r\n/g)).toBe((5 * QUOTA) / 2);
@@ -70,9 +70,9 @@ function sendBatches(world: NodeWorld, size: number, load: number, isTransaction
   const everyMs = Math.round((1000 * size) / (QUOTA * load));
   const batches = Math.floor((2000 * SECONDS) / everyMs);
   for (let batch = 0; batch < batches; batch++) {
-    if (isTransaction) world.ask('MULTI');
-    for (let request = 0; request < size; request++) world.ask('GET', 'key');
-    if (isTransaction) world.ask('EXEC');
+    if (isTransaction) world.request('MULTI');
+    for (let request = 0; request < size; request++) world.request('GET', 'key');
+    if (isTransaction) world.request('EXEC');
     world.run(everyMs);
   }
   return batches;
@@ -102,9 +102,9 @@ test.each([
   ['bandwidth', { maxBandwidthBytes: 2 * BANDWIDTH }, 192, 'v'.repeat(VALUE_BYTES)],
 ])("a transaction of three seconds' %s is slowed down, and completes", (_, quotas, size, value) => {
   const world = limited(quotas);
-  world.ask('MULTI');
-  for (let request = 0; request < size; request++) world.ask('SET', 'key', value);
-  world.ask('EXEC');
+  world.request('MULTI');
+  for (let request = 0; request < size; request++) world.request('SET', 'key', value);
+  world.request('EXEC');
   world.run(1500);
   expect(count(world, /\+QUEUED/g)).toBeLessThan(size);
   world.run(3000);

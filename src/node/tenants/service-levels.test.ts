@@ -1,9 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { asEpoch, asShardId, LATENCY_BOUNDS_MS, TIMING } from '../../model/index.ts';
 import { Engine } from '../../engine/index.ts';
-import { encodeRequest } from '../../base/resp/index.ts';
-import { OutputBuffer } from '../../base/runtime/index.ts';
-import { FIRST_EPOCH, NodeWorld } from '../test-support.ts';
+import { FIRST_EPOCH, NodeWorld } from '../../../test/harness/simulated/node.ts';
 import { ServiceLevels } from './service-levels.ts';
 import { Tenants } from './tenants.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
@@ -19,16 +17,16 @@ test('a node tells every second what it counts for objectives, from when it was 
     expect(level).toMatchObject({ tenant: 'default', since });
     return level.counts;
   };
-  world.ask('SET', 'a', '1');
+  world.request('SET', 'a', '1');
   world.run(5000);
   expect(leader.serviceLevels).toEqual([]);
 
   leader.push('objectives', { tenants: [{ tenant: 'default', since: 7 }] });
   world.run(10);
-  for (const key of ['a', 'b', 'b']) world.ask('GET', key);
+  for (const key of ['a', 'b', 'b']) world.request('GET', key);
   // The client's own mistake.
-  world.ask('INCR', 'a', 'b');
-  world.ask('NOSUCH', 'a', 'b');
+  world.request('INCR', 'a', 'b');
+  world.request('NOSUCH', 'a', 'b');
   world.run(1100);
   expect(countsOf(7)).toMatchObject({ operations: 3, failed: 0, unserved: 0, hits: 1, misses: 2 });
   world.run(3000);
@@ -90,7 +88,7 @@ describe('a request takes until its reply is sent', () => {
     countAnew(1);
     const getOften = () => {
       for (let request = 0; request < 32; request++) {
-        world.ask('GET', 'a');
+        world.request('GET', 'a');
         world.run(20);
       }
     };
@@ -106,10 +104,7 @@ describe('a request takes until its reply is sent', () => {
   test('so it is slow behind one in its pipeline that waits for a replica', () => {
     countAnew(3);
     for (let round = 0; round < 16; round++) {
-      const pipeline = new OutputBuffer();
-      encodeRequest(pipeline, ['SET', 'a', '1']);
-      for (let request = 0; request < 15; request++) encodeRequest(pipeline, ['GET', 'a']);
-      world.send(pipeline);
+      world.send(['SET', 'a', '1'], ...Array.from({ length: 15 }, () => ['GET', 'a']));
       world.run(50);
       world.ack(world.told('DATA', 0)[round]);
       world.run(1);
@@ -125,7 +120,7 @@ test('what waits for a shard on its way takes long, whether it is served at last
   const heldFor = (milliseconds: number, id: number) => {
     leader.push('freeze', { id, ...FIRST });
     world.run(10);
-    world.ask('GET', 'a');
+    world.request('GET', 'a');
     world.run(milliseconds);
     leader.push('thaw', { id: id + 1, ...FIRST });
     world.run(10);

@@ -1,36 +1,23 @@
 import { expect, test } from 'vitest';
-import type { Runtime } from '../../base/runtime/index.ts';
-import { CALM_NETWORK, Simulation } from '../../sim/index.ts';
+import type { Simulation } from '../../sim/index.ts';
 import { CacheNode } from '../node.ts';
 import { WarmUp, type MakeNode } from './warm-up.ts';
+import { SimWorld } from '../../../test/harness/simulated/world.ts';
 
 const makeNode: MakeNode = (...given) => new CacheNode(...given);
 
 /** A process that does nothing else. */
 function warmingUp(): { simulation: Simulation; warmUp: WarmUp; isOver: () => boolean } {
-  const simulation = new Simulation({ seed: 1, network: CALM_NETWORK });
-  let warmUp: WarmUp | undefined;
+  const world = new SimWorld();
   let isOver = false;
-  const begin = (runtime: Runtime): void => {
-    // Nothing of the process's own network is to be used.
-    const network = {
-      listen: () => expect.unreachable(),
-      connect: () => expect.unreachable(),
-    };
-    warmUp = new WarmUp({ ...runtime, network }, makeNode, () => (isOver = true));
-  };
-  const process = simulation.addProcess({
-    name: 'node',
-    zone: 'z1',
-    clock: { offsetUs: 0, driftPpm: 0, wallUs: 1_767_225_600_000_000 },
-    timerLatenessUsMax: 0,
-    decideDisk: () => ({ delayUs: 1 }),
-    program: begin,
-  });
-  process.start();
-  simulation.queue.runUntil(1000);
-  if (warmUp === undefined) throw new Error('the process has not started');
-  return { simulation, warmUp, isOver: () => isOver };
+  // The process's own network must not be used.
+  const network = { listen: () => expect.unreachable(), connect: () => expect.unreachable() };
+  const warmUp = world.spawn(
+    'node',
+    (runtime) => new WarmUp({ ...runtime, network }, makeNode, () => (isOver = true)),
+  );
+  world.run(1);
+  return { simulation: world.simulation, warmUp, isOver: () => isOver };
 }
 
 test('shards change hands six times under load, and nothing goes on afterwards', () => {

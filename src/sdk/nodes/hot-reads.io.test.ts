@@ -6,7 +6,8 @@ import { redisServerIsMissing, startRedisServer } from '../../../test/harness/re
 import { replyText } from '../../base/resp/index.ts';
 import { connect } from '../connect.ts';
 import { HotReads } from './hot-reads.ts';
-import { Caller, createWorld, scripted, withCopies } from '../test-support.ts';
+import { Caller, scripted, withCopies } from '../test-support.ts';
+import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 
 const ignore = () => {};
 const bytes = (text: string): Buffer => Buffer.from(text);
@@ -122,7 +123,7 @@ describe('a router that lets hot keys be behind, in a simulated world', () => {
       },
       { ports: [7400, 7401, 7402], delayMs: () => 2 },
     );
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const { router, told } = new Caller(world, { hotLag: '100ms' });
     const askOften = (key = 'k') => {
       const results: unknown[] = [];
@@ -176,7 +177,7 @@ describe('a router that lets hot keys be behind, in a simulated world', () => {
       if (name === 'CLUSTER') return withCopies(7400);
       return name === 'HOTKEYS' ? HOT : '+OK\r\n';
     });
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const { router } = new Caller(world, { hotLag: '100ms' });
     world.run(50);
     router.callReplica('replica', 'k', ['GET', 'k'], 250, ignore, ignore);

@@ -10,9 +10,9 @@ import {
   answering,
   codeOf,
   countTimers,
-  createWorld,
   scripted,
 } from '../test-support.ts';
+import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 
 describe('a link, in a simulated world', () => {
   test('settles every call once and in time, with its own answer, whatever fails, and then closes', () => {
@@ -28,7 +28,7 @@ describe('a link, in a simulated world', () => {
     );
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), fc.nat(), (steps, seed) => {
-        const world = createWorld({
+        const world = new SdkWorld({
           seed,
           network: {
             latency: { shape: 'bimodal', minUs: 50, spreadUs: 40_000 },
@@ -37,10 +37,10 @@ describe('a link, in a simulated world', () => {
             reset: [1, 60],
           },
         });
-        const { node, client, simulation, run } = world;
+        const { node, client, simulation } = world;
         const { runtime, running } = countTimers(world.runtime);
-        const caller = new Caller({ ...world, runtime });
-        run(2_500);
+        const caller = new Caller({ runtime });
+        world.run(2_500);
         const there = simulation.network.link(client, node);
         const written = new Map<number, Set<string>>();
         const reads: Array<{ key: number; outcome: Outcome }> = [];
@@ -51,7 +51,7 @@ describe('a link, in a simulated world', () => {
             written.set(one.key, (written.get(one.key) ?? new Set()).add(value));
           } else if (one.do === 'get' && 'key' in one) {
             reads.push({ key: one.key, outcome: caller.call(['GET', `k${one.key}`]) });
-          } else if (one.do === 'wait' && 'ms' in one) run(one.ms);
+          } else if (one.do === 'wait' && 'ms' in one) world.run(one.ms);
           else if (one.do === 'cut' && there.cuts === 0) simulation.network.cut(there);
           else if (one.do === 'heal' && there.cuts > 0) simulation.network.heal(there);
           else if (one.do === 'pause' && node.status === 'running') node.pause();
@@ -62,7 +62,7 @@ describe('a link, in a simulated world', () => {
         });
         let isClosed = false;
         caller.router.close(() => (isClosed = true));
-        run(251);
+        world.run(251);
         expect([isClosed, running()]).toEqual([true, 0]);
         for (const { count, settledUs, deadlineUs } of caller.outcomes) {
           expect(count).toBe(1);
@@ -78,7 +78,7 @@ describe('a link, in a simulated world', () => {
   });
 
   test('serves again soon after the node is back', () => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const caller = new Caller(world);
     world.run(50);
     expect(caller.opened).toBe('open');
@@ -102,7 +102,7 @@ describe('a link, in a simulated world', () => {
   });
 
   test('gives up a node that has stopped answering, and connects anew', () => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const { network } = world.simulation;
     const caller = new Caller(world, { callsPerNodeMax: 1 });
     world.run(50);
@@ -124,7 +124,7 @@ describe('a link, in a simulated world', () => {
   });
 
   test('gives up a node that has stopped answering also while there are new calls', () => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const caller = new Caller(world);
     world.run(50);
     world.simulation.network.cut(world.simulation.network.link(world.node, world.client));
@@ -138,7 +138,7 @@ describe('a link, in a simulated world', () => {
   });
 
   test('waits for a silent node as long as the timeout of its calls, and no longer', () => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const caller = new Caller(world);
     world.run(50);
     world.node.pause();
@@ -158,7 +158,7 @@ describe('a link, in a simulated world', () => {
   });
 
   test('fails calls at once while a node answers none in time', () => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const caller = new Caller(world);
     world.run(50);
     world.simulation.network.cut(world.simulation.network.link(world.node, world.client));
@@ -179,7 +179,7 @@ describe('a link, in a simulated world', () => {
     ['a few calls too late', 0, 14, false],
   ])('heeds that a node answers %s', (_, inTime, late, isLeftAlone) => {
     const { program } = scripted(answering(':1\r\n'), { delayMs: () => 100 });
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(500);
     caller.call(['GET', 'k'], 50);
@@ -195,7 +195,7 @@ describe('a link, in a simulated world', () => {
   });
 
   test('refuses one call more than may be under way, and only while they are', () => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const caller = new Caller(world, { callsPerNodeMax: 3 });
     world.run(50);
     world.node.pause();
@@ -219,7 +219,7 @@ describe('a link, in a simulated world', () => {
   });
 
   test('closes after the calls under way, and takes no more', () => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const caller = new Caller(world);
     world.run(50);
     const last = caller.call(['SET', 'k', 'v']);
@@ -237,7 +237,7 @@ describe('a link, in a simulated world', () => {
   });
 
   test('closes at the last deadline where nothing answers', () => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const caller = new Caller(world);
     world.run(50);
     world.node.pause();
@@ -253,7 +253,7 @@ describe('a link, in a simulated world', () => {
 
   test('sends calls of one turn together, also those made by the answers to others', () => {
     const { seen, program } = scripted(answering(':1\r\n'));
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(50);
     const before = seen.pieces;
@@ -269,7 +269,7 @@ describe('a link, in a simulated world', () => {
     [':1\r\n:2\r\n', undefined],
   ])('is not confused by %j', (answer, words) => {
     const { program } = scripted(answering(answer));
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(50);
     const [one, other] = [caller.call(['GET', 'a']), caller.call(['GET', 'b'])];
@@ -281,7 +281,7 @@ describe('a link, in a simulated world', () => {
 
   test('says how the connection has ended', () => {
     const { program, seen } = scripted(answering(''));
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(50);
     const ended = caller.call(['GET', 'k']);
@@ -304,7 +304,7 @@ describe('a link, in a simulated world', () => {
 
   test('takes calls that are made when others end, also as it breaks', () => {
     const { program } = scripted(answering(':1\r\n:2\r\n'));
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const { router } = new Caller(world);
     world.run(50);
     const ends: unknown[] = [];
@@ -326,7 +326,7 @@ describe('a link, in a simulated world', () => {
       told.push(parent);
       return parent === 'c' ? '-ERR unknown command\r\n' : ':1\r\n';
     });
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     const callIn = (traceParent: string): void => {
       const call = caller.call(Object.assign(['GET', 'k'], { traceParent }));
@@ -343,7 +343,7 @@ describe('a link, in a simulated world', () => {
 
   test('is kept while the node answers, however slowly, and however long it was idle', () => {
     const { seen, program } = scripted(answering(':1\r\n'), { delayMs: () => 1_500 });
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(10_000);
     const impatient = caller.call(['GET', 'k'], 100);
@@ -363,7 +363,7 @@ describe('a link, in a simulated world', () => {
   });
 
   test('settles calls in time also while it is only being made', () => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const { network } = world.simulation;
     const caller = new Caller(world);
     world.run(50);
@@ -385,7 +385,7 @@ describe('a link, in a simulated world', () => {
       writes++;
       return '+OK\r\n';
     });
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const { network } = world.simulation;
     const caller = new Caller(world);
     world.run(50);
@@ -408,10 +408,10 @@ describe('a link, in a simulated world', () => {
   });
 
   test('spaces out its tries, further and further, and starts afresh after a success', () => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const dials: number[] = [];
     const runtime = countingDials(world.runtime, () => dials.push(world.simulation.queue.nowUs));
-    const caller = new Caller({ ...world, runtime });
+    const caller = new Caller({ runtime });
     world.run(50);
     const callOften = (milliseconds: number): number => {
       dials.length = 0;

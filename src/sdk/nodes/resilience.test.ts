@@ -5,14 +5,8 @@ import { Breaker } from './breaker.ts';
 import { Budget } from './budget.ts';
 import { Latencies } from './latencies.ts';
 import type { CacheOptions } from '../options.ts';
-import {
-  Caller,
-  allSlotsAt,
-  countTimers,
-  createWorld,
-  scripted,
-  slotsAt,
-} from '../test-support.ts';
+import { Caller, allSlotsAt, countTimers, scripted, slotsAt } from '../test-support.ts';
+import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 
 describe('a call, in a simulated world', () => {
   /** One port that serves all slots, and what it answers. */
@@ -30,9 +24,9 @@ describe('a call, in a simulated world', () => {
       },
       { ports: [7400, 7401] },
     );
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const { runtime, running } = countTimers(world.runtime);
-    const caller = new Caller({ ...world, runtime }, options);
+    const caller = new Caller({ runtime }, options);
     world.run(50);
     const attempts = (hedges: boolean): Attempts => new Attempts(runtime, caller.router, hedges);
     return { world, seen, asked, attempts, running };
@@ -137,7 +131,7 @@ describe('a call, in a simulated world', () => {
       ([name]) => (name === 'CLUSTER' ? slotsAt([0, 0, 7400], [1, 16_383, owner]) : ':7\r\n'),
       { ports: [7400, 7401] },
     );
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const { router } = new Caller(world);
     world.run(5_000);
     const own = new Attempts(world.runtime, router, false);

@@ -9,17 +9,17 @@ import {
   allSlotsAt,
   answering,
   countTimers,
-  createWorld,
   scripted,
   slotsAt,
   withCopies,
 } from '../test-support.ts';
+import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 
 const OLD_MAP = slotsAt([0, 0, 7400], [1, 16_383, 7404]);
 
 describe('a router, in a simulated world', () => {
   test('says which seed could not be reached', () => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const caller = new Caller(world, { seeds: ['node:7401'] });
     world.run(10);
     expect(caller.opened).toMatchObject({
@@ -32,7 +32,7 @@ describe('a router, in a simulated world', () => {
     expect(several.opened).toMatchObject({ code: 'ERR_CACHECTL_CONNECT' });
     expect(String(several.opened)).toMatch(/node:7401: cannot connect: ECONNREFUSED/);
     expect(String(several.opened)).toMatch(/nowhere:1: cannot connect: \w+/);
-    const silent = createWorld();
+    const silent = new SdkWorld();
     silent.simulation.network.cut(silent.simulation.network.link(silent.client, silent.node));
     const waiting = new Caller(silent, { connectTimeout: '300ms' });
     silent.run(301);
@@ -41,7 +41,7 @@ describe('a router, in a simulated world', () => {
 
   test('fails with the code of the seed that lets nobody in', () => {
     const { program } = scripted(() => '-NOAUTH Authentication required.\r\n');
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world, { seeds: ['node:7401', 'node:7400'] });
     world.run(10);
     expect(caller.opened).toMatchObject({
@@ -52,7 +52,7 @@ describe('a router, in a simulated world', () => {
   });
 
   test('opens with the seeds that are there', () => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const caller = new Caller(world, { seeds: ['node:7401', 'node:7400', 'nowhere:1'] });
     world.run(10);
     expect(caller.opened).toBe('open');
@@ -71,7 +71,7 @@ describe('a router, in a simulated world', () => {
       { ports: [7400, 7401] },
     );
     const seeds = ['node:7400', 'node:7401'];
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world, { seeds });
     world.run(20);
     expect(caller.opened).toBe('open');
@@ -107,7 +107,7 @@ describe('a router, in a simulated world', () => {
       },
       { ports: [7400, ...old] },
     );
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(1_500);
     isOld = false;
@@ -121,9 +121,9 @@ describe('a router, in a simulated world', () => {
   test('leaves no timer behind when it is closed', () => {
     // Whoever is sent elsewhere will soon ask for the map.
     const { program } = scripted(answering('-MOVED 1 node:7400\r\n'));
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const { runtime, running } = countTimers(world.runtime);
-    const caller = new Caller({ ...world, runtime });
+    const caller = new Caller({ runtime });
     world.run(50);
     caller.call(['GET', 'k']);
     world.run(20);
@@ -135,7 +135,7 @@ describe('a router, in a simulated world', () => {
 
   test('does not run in a circle', () => {
     const { seen, program } = scripted(answering('-MOVED 1 node:7400\r\n'));
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(50);
     const call = caller.call(['GET', 'k']);
@@ -156,7 +156,7 @@ describe('a router, in a simulated world', () => {
       maps++;
       return allSlotsAt(7400);
     });
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(50);
     for (let round = 0; round < 100; round++) {
@@ -171,7 +171,7 @@ describe('a router, in a simulated world', () => {
     'takes a server for the only one that answers: %s',
     (words) => {
       const { program } = scripted(([name]) => (name === 'CLUSTER' ? `${words}\r\n` : ':7\r\n'));
-      const world = createWorld({ program });
+      const world = new SdkWorld({ program });
       const caller = new Caller(world);
       world.run(50);
       const call = caller.call(['GET', 'k']);
@@ -182,7 +182,7 @@ describe('a router, in a simulated world', () => {
 
   test('takes no map that makes no sense for one', () => {
     const { program, seen } = scripted(() => '*1\r\n*3\r\n:0\r\n:99999\r\n*0\r\n');
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(50);
     expect(caller.opened).toMatchObject({
@@ -205,7 +205,7 @@ describe('a router, in a simulated world', () => {
       },
       { ports: [7400, 7401] },
     );
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(1_500);
     // The first redirection has the map read anew, which brings the old owner back; the next one
@@ -227,7 +227,7 @@ describe('a router, in a simulated world', () => {
       ([name], port) => (name === 'CLUSTER' ? allSlotsAt(owner) : `:${port}\r\n`),
       { ports: [7400, 7401] },
     );
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(1_500);
     const before = caller.call(['GET', 'k']);
@@ -253,7 +253,7 @@ describe('a router, in a simulated world', () => {
           name === 'CLUSTER' ? slotsAt([0, 0, 7400], [1, 16_383, owner]) : `:${port}\r\n`,
         { ports: [7400] },
       );
-      const world = createWorld({ program });
+      const world = new SdkWorld({ program });
       const caller = new Caller(world);
       for (let ms = 0; ms < failoverMs + 300; ms += 50) {
         if (ms === failoverMs) owner = 7400;
@@ -272,7 +272,7 @@ describe('a router, in a simulated world', () => {
       ([name], port) => (port === 7401 ? '' : name === 'CLUSTER' ? allSlotsAt(owner) : ':1\r\n'),
       { ports: [7400, 7401] },
     );
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(50);
     const patient = caller.call(['GET', 'k'], 60_000);
@@ -298,7 +298,7 @@ describe('a router, in a simulated world', () => {
     );
     for (let seed = 1; seed <= 10; seed++) {
       isCutOff = false;
-      const world = createWorld({ program, seed });
+      const world = new SdkWorld({ program, seed });
       const caller = new Caller(world, { seeds: ['node:7400', 'node:7401'] });
       world.run(1_500);
       isCutOff = true;
@@ -322,7 +322,7 @@ describe('a router, in a simulated world', () => {
       },
       { ports: [7400, 7401] },
     );
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(50);
     caller.call(['GET', 'down']);
@@ -352,7 +352,7 @@ describe('a router, in a simulated world', () => {
       },
       { ports: [7400, 7401] },
     );
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world, { seeds: ['node:7400', 'node:7401'] });
     world.run(50);
     const askedAfter = (key: string, times: number) => {
@@ -387,7 +387,7 @@ describe('a router, in a simulated world', () => {
     );
     for (let seed = 1; seed <= 20; seed++) {
       hasMoved = false;
-      const world = createWorld({ program, seed });
+      const world = new SdkWorld({ program, seed });
       const caller = new Caller(world, { seeds: ports.map((port) => `node:${port}`) });
       world.run(50);
       hasMoved = true;
@@ -426,12 +426,9 @@ describe('a router, in a simulated world', () => {
             },
             { ports, delayMs: (port) => (now[port - 7400] === 'is late' ? 120 : 0) },
           );
-          const world = createWorld({ program, seed });
+          const world = new SdkWorld({ program, seed });
           const { runtime, running } = countTimers(world.runtime);
-          const caller = new Caller(
-            { ...world, runtime },
-            { seeds: ports.map((port) => `node:${port}`) },
-          );
+          const caller = new Caller({ runtime }, { seeds: ports.map((port) => `node:${port}`) });
           world.run(50);
           for (const [at, all] of before.entries()) {
             now = all;
@@ -478,7 +475,7 @@ describe('a router, in a simulated world', () => {
       },
       { ports: [7400, 7401] },
     );
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(1_500);
     expect(seen.open.get(7400)?.size).toBe(1);
@@ -499,7 +496,7 @@ describe('a router, in a simulated world', () => {
       },
       { ports: [7400, 7401, 7402], delayMs: () => 2 },
     );
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const { router } = new Caller(world, { zone: 'z7402' });
     world.run(50);
     const results: unknown[] = [];
@@ -536,7 +533,7 @@ describe('a router, in a simulated world', () => {
       },
       { ports: [7400, 7401] },
     );
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world, options);
     world.run(50);
     const ignore = () => {};
@@ -561,7 +558,7 @@ describe('a router, in a simulated world', () => {
         name === 'CLUSTER' ? slotsAt([0, 5, 7400], [6, last, 7401]) : `:${port}\r\n`,
       { ports: [7400, 7401] },
     );
-    const world = createWorld({ program });
+    const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(50);
     const call = caller.call(['GET', 'k']);

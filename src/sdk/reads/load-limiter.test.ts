@@ -3,15 +3,16 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CacheClient } from '../client.ts';
 import type { CacheOptions } from '../options.ts';
-import { answerAfter, createWorld, pass, settled } from '../test-support.ts';
+import { answerAfter } from '../test-support.ts';
+import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 import { ABANDONED_MS_MAX } from './load-limiter.ts';
 
 const OVERLOADED = { code: 'ERR_CACHECTL_OVERLOADED' };
 
 async function setUp(options: Partial<CacheOptions>) {
-  const world = createWorld();
+  const world = new SdkWorld();
   const connecting = CacheClient.connect(world.runtime, { seeds: ['node:7400'], ...options });
-  const cache = await settled(world, connecting);
+  const cache = await world.settled(connecting);
   const source = { running: 0, peak: 0, calls: 0 };
   const query = <Value>(ms: number, value: Value): Promise<Value> => {
     source.calls++;
@@ -21,11 +22,7 @@ async function setUp(options: Partial<CacheOptions>) {
       return value;
     });
   };
-  const errorOf = (read: Promise<unknown>) =>
-    settled(
-      world,
-      read.catch((error: unknown) => error),
-    );
+  const errorOf = (read: Promise<unknown>) => world.settled(read.catch((error: unknown) => error));
   return { world, cache, source, query, errorOf };
 }
 
@@ -72,14 +69,14 @@ test('no mix of reads exceeds the limit, deadlocks or leaks a slot', async () =>
         const result = await ways[way]().catch(String);
         expect([key, 'Error: the source failed']).toContain(result);
       });
-      await settled(world, Promise.all(results));
-      await pass(world, 30);
+      await world.settled(Promise.all(results));
+      await world.pass(30);
       expect(source.peak).toBeLessThanOrEqual(loadsMax);
       source.peak = 0;
       const later = Array.from({ length: 5 }, (_, i) =>
         cache.getOrSet({ key: `later-${i}`, load: () => query(10, i) }),
       );
-      await settled(world, Promise.all(later));
+      await world.settled(Promise.all(later));
       expect(source.peak).toBe(loadsMax);
     }),
     { numRuns: 40 },
@@ -89,11 +86,11 @@ test('no mix of reads exceeds the limit, deadlocks or leaks a slot', async () =>
 test('a full queue rejects a miss, but not a hit, a stale value or an exempt load', async () => {
   const { world, cache, query, errorOf } = await setUp({ loadsMax: 1, loadQueueMax: 1 });
   const stale = { key: 'stale', ttl: 10, grace: '1h', softTimeout: '1s' };
-  await settled(world, cache.put({ ...stale, value: 'old' }));
-  await settled(world, cache.put({ key: 'hit', value: 'cached' }));
-  await pass(world, 20);
+  await world.settled(cache.put({ ...stale, value: 'old' }));
+  await world.settled(cache.put({ key: 'hit', value: 'cached' }));
+  await world.pass(20);
   const busy = ['a', 'b'].map((key) => cache.getOrSet({ key, load: () => query(100, key) }));
-  await pass(world, 5);
+  await world.pass(5);
   const load = () => 'new';
   expect(await errorOf(cache.getOrSet({ key: 'c', load }))).toMatchObject({
     ...OVERLOADED,
@@ -101,13 +98,13 @@ test('a full queue rejects a miss, but not a hit, a stale value or an exempt loa
   });
   const batch = cache.getOrSetMany({ keys: ['d', 'e'], load: () => [] });
   expect(await errorOf(batch)).toMatchObject(OVERLOADED);
-  expect(await settled(world, cache.getOrSet({ key: 'hit', load }))).toBe('cached');
-  expect(await settled(world, cache.getOrSet({ ...stale, load }))).toBe('old');
-  expect(await settled(world, cache.getOrSet({ key: 'f', load, limitLoad: false }))).toBe('new');
-  expect(await settled(world, Promise.all(busy))).toEqual(['a', 'b']);
+  expect(await world.settled(cache.getOrSet({ key: 'hit', load }))).toBe('cached');
+  expect(await world.settled(cache.getOrSet({ ...stale, load }))).toBe('old');
+  expect(await world.settled(cache.getOrSet({ key: 'f', load, limitLoad: false }))).toBe('new');
+  expect(await world.settled(Promise.all(busy))).toEqual(['a', 'b']);
   expect(cache.stats().loadsRejected).toBe(4);
   // The rejected load has released its lease.
-  expect(await settled(world, cache.getOrSet({ key: 'c', load }))).toBe('new');
+  expect(await world.settled(cache.getOrSet({ key: 'c', load }))).toBe('new');
 });
 
 test('a loader that ignores its timeout keeps its slot, but not forever', async () => {
@@ -121,18 +118,18 @@ test('a loader that ignores its timeout keeps its slot, but not forever', async 
   });
   expect(source.calls).toBe(0);
   world.run(ABANDONED_MS_MAX);
-  expect(await settled(world, read())).toBe('b');
+  expect(await world.settled(read())).toBe('b');
 });
 
 test('closing drops queued refreshes, and finishes the loads that have callers', async () => {
   const { world, cache, source, query } = await setUp({ loadsMax: 1 });
   const stale = { key: 'stale', ttl: 10, grace: '1h' };
-  await settled(world, cache.put({ ...stale, value: 'old' }));
-  await pass(world, 20);
+  await world.settled(cache.put({ ...stale, value: 'old' }));
+  await world.pass(20);
   const busy = ['a', 'b'].map((key) => cache.getOrSet({ key, load: () => query(30, key) }));
-  expect(await settled(world, cache.getOrSet({ ...stale, load: () => query(1, '') }))).toBe('old');
-  await settled(world, cache.close());
-  await pass(world, 10);
+  expect(await world.settled(cache.getOrSet({ ...stale, load: () => query(1, '') }))).toBe('old');
+  await world.settled(cache.close());
+  await world.pass(10);
   expect(await Promise.all(busy)).toEqual(['a', 'b']);
   expect(source.calls).toBe(2);
 });

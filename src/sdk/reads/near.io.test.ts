@@ -6,7 +6,8 @@ import { clientRuntime } from '../../base/runtime/node/client.ts';
 import { connect } from '../connect.ts';
 import { CacheClient } from '../index.ts';
 import { NearCache } from './near-cache.ts';
-import { countTimers, createWorld } from '../test-support.ts';
+import { countTimers } from '../test-support.ts';
+import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 
 const CALM = { timeout: '10s', connectTimeout: '10s', onReadError: 'throw' } as const;
 
@@ -106,7 +107,7 @@ test('a read that waits for the load of another client is told of its end', asyn
 });
 
 test('a near cache stays within its bytes, is emptied when a node is silent, and leaves no timer', () => {
-  const world = createWorld();
+  const world = new SdkWorld();
   const { runtime, running } = countTimers(world.runtime);
   let isServed = true;
   const near = new NearCache(
@@ -148,7 +149,7 @@ test('a near cache stays within its bytes, is emptied when a node is silent, and
 test.each([true, false])(
   'a near cache asks anew once its process has stood still, its timer first: %s',
   (isTimerFirst) => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const source = {
       ownerOf: () => 'node',
       check: (_key: unknown, done: (isServed: boolean) => void) => done(true),
@@ -173,7 +174,7 @@ test.each([
   ['its own time is over', 500, 600],
   ['no news can have come for long', 60_000, 3000],
 ])('a near cache asks anew once its machine has slept until %s', (_words, ttlMs, sleepMs) => {
-  const world = createWorld();
+  const world = new SdkWorld();
   const source = { ownerOf: () => 'node', check: () => {} };
   const near = new NearCache(world.runtime, { maxBytes: 1024 * 1024, ttlMs }, source);
   near.learn(['GET', 'k'], Buffer.from('old'));

@@ -5,35 +5,26 @@ import { CacheClient } from '../client.ts';
 import type { Duration } from '../values.ts';
 import type { CacheStore } from '../writes/index.ts';
 import type { LoadContext } from './read-options.ts';
-import {
-  allSlotsAt,
-  answerAfter,
-  createWorld,
-  pass,
-  scripted,
-  settled,
-  type SimWorld,
-} from '../test-support.ts';
+import { allSlotsAt, answerAfter, scripted } from '../test-support.ts';
+import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 
 const SEEDS = { seeds: ['node:7400'] };
 
-const nowMs = (world: SimWorld): number => world.simulation.queue.nowUs / 1000;
-
 test('a token that comes too late is given back, so that nobody waits for it', async () => {
-  const world = createWorld();
-  const cache = await settled(world, CacheClient.connect(world.runtime, SEEDS));
+  const world = new SdkWorld();
+  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   const read = (): Promise<string> =>
     cache.getOrSet({ key: 'k', load: () => answerAfter(world, 20, () => 'loaded') });
-  await settled(world, cache.get('k'));
+  await world.settled(cache.get('k'));
   world.node.pause();
   const during = read();
-  await pass(world, 600);
-  expect(await settled(world, during)).toBe('loaded');
+  await world.pass(600);
+  expect(await world.settled(during)).toBe('loaded');
   world.node.resume();
-  await pass(world, 100);
-  const sinceMs = nowMs(world);
-  expect(await settled(world, read())).toBe('loaded');
-  expect(nowMs(world) - sinceMs).toBeLessThan(50);
+  await world.pass(100);
+  const sinceMs = world.nowMs;
+  expect(await world.settled(read())).toBe('loaded');
+  expect(world.nowMs - sinceMs).toBeLessThan(50);
 });
 
 test.each([
@@ -46,21 +37,21 @@ test.each([
     },
   ],
 ])('clients do not load one after another where the source %s', async (_what, answer) => {
-  const world = createWorld();
+  const world = new SdkWorld();
   const clients = await Promise.all(
     Array.from({ length: 8 }, () =>
-      settled(world, CacheClient.connect(world.runtime, { ...SEEDS, timeout: '1s' })),
+      world.settled(CacheClient.connect(world.runtime, { ...SEEDS, timeout: '1s' })),
     ),
   );
-  const sinceMs = nowMs(world);
+  const sinceMs = world.nowMs;
   const load = (): Promise<unknown> => answerAfter(world, 500, answer);
   const reads = clients.map((cache) => cache.getOrSet({ key: 'k', load }).catch(() => {}));
-  await settled(world, Promise.all(reads));
-  expect(nowMs(world) - sinceMs).toBeLessThan(1_200);
+  await world.settled(Promise.all(reads));
+  expect(world.nowMs - sinceMs).toBeLessThan(1_200);
 });
 
 test('when the loading client disconnects, one of those that wait loads for all', async () => {
-  const world = createWorld();
+  const world = new SdkWorld();
   const connections: Connection[] = [];
   const network: ClientRuntime['network'] = {
     connect: (address, { onConnect, onError }) =>
@@ -72,21 +63,21 @@ test('when the loading client disconnects, one of those that wait loads for all'
         onError,
       }),
   };
-  const loader = await settled(world, CacheClient.connect({ ...world.runtime, network }, SEEDS));
+  const loader = await world.settled(CacheClient.connect({ ...world.runtime, network }, SEEDS));
   const clients: CacheClient[] = [];
   while (clients.length < 4) {
-    clients.push(await settled(world, CacheClient.connect(world.runtime, SEEDS)));
+    clients.push(await world.settled(CacheClient.connect(world.runtime, SEEDS)));
   }
   loader.getOrSet({ key: 'k', load: () => new Promise(() => {}) }).catch(() => {});
-  await pass(world, 10);
+  await world.pass(10);
   let loads = 0;
   const load = (): Promise<number> => answerAfter(world, 300, () => ++loads);
   const reads = Promise.all(clients.map((cache) => cache.getOrSet({ key: 'k', load })));
-  await pass(world, 1000);
-  const sinceMs = nowMs(world);
+  await world.pass(1000);
+  const sinceMs = world.nowMs;
   for (const connection of connections) connection.destroy();
-  expect(await settled(world, reads)).toEqual([1, 1, 1, 1]);
-  expect(nowMs(world) - sinceMs).toBeLessThan(1000);
+  expect(await world.settled(reads)).toEqual([1, 1, 1, 1]);
+  expect(world.nowMs - sinceMs).toBeLessThan(1000);
 });
 
 test.each([
@@ -95,19 +86,19 @@ test.each([
   ['set', (cache: CacheClient, key: Uint8Array) => cache.set(key, '2')],
   ['a namespace', (cache: CacheClient) => cache.namespace('é').delete(Buffer.from('k'))],
 ])('after %s with a key in bytes, a reader joins no earlier load', async (_, write) => {
-  const world = createWorld();
-  const cache = await settled(world, CacheClient.connect(world.runtime, SEEDS));
+  const world = new SdkWorld();
+  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   const read = (value: number): Promise<number> =>
     cache.getOrSet({ key: 'é:k', load: () => answerAfter(world, 200, () => value) });
   const first = read(1);
-  await pass(world, 50);
-  await settled<unknown>(world, write(cache, new TextEncoder().encode('é:k')));
-  expect(await settled(world, Promise.all([first, read(2)]))).toEqual([1, 2]);
+  await world.pass(50);
+  await world.settled<unknown>(write(cache, new TextEncoder().encode('é:k')));
+  expect(await world.settled(Promise.all([first, read(2)]))).toEqual([1, 2]);
 });
 
 test('a write-through save that reads its own key does not wait for itself', async () => {
-  const world = createWorld();
-  const cache = await settled(world, CacheClient.connect(world.runtime, SEEDS));
+  const world = new SdkWorld();
+  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   const source = new Map([['k', 1]]);
   const seen: unknown[] = [];
   const store: CacheStore<number> = cache.store<number>({
@@ -120,32 +111,32 @@ test('a write-through save that reads its own key does not wait for itself', asy
       source.set(key, value ?? 0);
     },
   });
-  const sinceMs = nowMs(world);
-  await settled(world, store.set('k', 2));
-  expect(nowMs(world) - sinceMs).toBeLessThan(50);
+  const sinceMs = world.nowMs;
+  await world.settled(store.set('k', 2));
+  expect(world.nowMs - sinceMs).toBeLessThan(50);
   source.clear();
-  expect([seen, await settled(world, store.get('k'))]).toEqual([[1, 1, 1], 2]);
+  expect([seen, await world.settled(store.get('k'))]).toEqual([[1, 1, 1], 2]);
 });
 
 test('who waits for the load of another client is told of its end', async () => {
-  const world = createWorld();
+  const world = new SdkWorld();
   const clients: CacheClient[] = [];
   while (clients.length < 4) {
-    clients.push(await settled(world, CacheClient.connect(world.runtime, SEEDS)));
+    clients.push(await world.settled(CacheClient.connect(world.runtime, SEEDS)));
   }
   for (const key of ['first', 'second']) {
-    const sinceMs = nowMs(world);
+    const sinceMs = world.nowMs;
     const load = (): Promise<string> => answerAfter(world, 500, () => 'loaded');
-    await settled(world, Promise.all(clients.map((cache) => cache.getOrSet({ key, load }))));
-    expect(nowMs(world) - sinceMs).toBeLessThan(510);
+    await world.settled(Promise.all(clients.map((cache) => cache.getOrSet({ key, load }))));
+    expect(world.nowMs - sinceMs).toBeLessThan(510);
   }
 });
 
 test('what was loaded before its namespace was cleared is neither kept nor given', async () => {
-  const world = createWorld();
+  const world = new SdkWorld();
   const clients = [
-    await settled(world, CacheClient.connect(world.runtime, SEEDS)),
-    await settled(world, CacheClient.connect(world.runtime, SEEDS)),
+    await world.settled(CacheClient.connect(world.runtime, SEEDS)),
+    await world.settled(CacheClient.connect(world.runtime, SEEDS)),
   ];
   let source: string | undefined = 'old';
   const read = (by: CacheClient, key: string): Promise<unknown> => {
@@ -157,26 +148,26 @@ test('what was loaded before its namespace was cleared is neither kept nor given
   };
   const [own, other] = clients;
   const before = [read(own, 'own'), read(other, 'theirs')];
-  await pass(world, 50);
+  await world.pass(50);
   source = 'new';
-  await settled(world, own.namespace('shop').clear());
-  expect(await settled(world, read(own, 'own'))).toBe('new');
-  await settled(world, Promise.all(before));
-  await pass(world, 50);
-  for (const by of clients) expect(await settled(world, read(by, 'theirs'))).toBe('new');
+  await world.settled(own.namespace('shop').clear());
+  expect(await world.settled(read(own, 'own'))).toBe('new');
+  await world.settled(Promise.all(before));
+  await world.pass(50);
+  for (const by of clients) expect(await world.settled(read(by, 'theirs'))).toBe('new');
 
   source = undefined;
-  expect(await settled(world, read(own, 'absent'))).toBeUndefined();
-  await pass(world, 10);
+  expect(await world.settled(read(own, 'absent'))).toBeUndefined();
+  await world.pass(10);
   source = 'new';
-  await settled(world, other.namespace('shop').clear());
-  expect(await settled(world, read(own, 'absent'))).toBe('new');
+  await world.settled(other.namespace('shop').clear());
+  expect(await world.settled(read(own, 'absent'))).toBe('new');
 });
 
 test('an old value is loaded anew soon after a load of it has failed', async () => {
-  const world = createWorld();
-  const cache = await settled(world, CacheClient.connect(world.runtime, SEEDS));
-  const other = await settled(world, CacheClient.connect(world.runtime, SEEDS));
+  const world = new SdkWorld();
+  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  const other = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   const options = { key: 'k', ttl: 100, jitter: 0, grace: '1h', refreshAhead: 0 } as const;
   const late = { ...options, loadTimeout: '15s' } as const;
   let [loads, isBroken] = [0, false];
@@ -186,24 +177,24 @@ test('an old value is loaded anew soon after a load of it has failed', async () 
     return loads;
   };
   const read = async (by = cache): Promise<number> => {
-    const value = await settled(world, by.getOrSet({ ...late, load }));
-    await pass(world, 10);
+    const value = await world.settled(by.getOrSet({ ...late, load }));
+    await world.pass(10);
     return value;
   };
   await read();
-  await pass(world, 200);
+  await world.pass(200);
   isBroken = true;
   expect([await read(), await read(), await read(other), loads]).toEqual([1, 1, 1, 2]);
   isBroken = false;
-  await pass(world, 1_000);
+  await world.pass(1_000);
   await read(other);
   expect([await read(), loads]).toEqual([3, 3]);
 
-  await pass(world, 200);
+  await world.pass(200);
   isBroken = true;
   await read();
   isBroken = false;
-  await settled(world, cache.close());
+  await world.settled(cache.close());
   await read(other);
   expect([await read(other), loads]).toEqual([5, 5]);
 });
@@ -217,81 +208,78 @@ test('a node of the last release, which takes no tags of what is absent, lets ot
     sets.push(args.slice(1));
     return args[3] === '' ? ':1\r\n' : '-ERR NEGATIVE takes an empty value and a time to live\r\n';
   };
-  const world = createWorld({ program: scripted(answer).program });
-  const cache = await settled(world, CacheClient.connect(world.runtime, SEEDS));
+  const world = new SdkWorld({ program: scripted(answer).program });
+  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   const options = { key: 'k', negativeTtl: '1m' };
   const load = (): undefined => undefined;
-  expect(await settled(world, cache.getOrSet({ ...options, tags: ['a'], load }))).toBeUndefined();
-  await pass(world, 50);
+  expect(await world.settled(cache.getOrSet({ ...options, tags: ['a'], load }))).toBeUndefined();
+  await world.pass(50);
   expect(sets.at(-1)).toEqual(['k', 't', '', 'PX', '1', 'NEGATIVE']);
 });
 
 test('a service starts while the cache is away, and uses it once it is there', async () => {
-  const world = createWorld();
+  const world = new SdkWorld();
   world.node.kill();
   const connect = (optional: boolean, awaitsSeeds = false): Promise<CacheClient> =>
-    settled(world, CacheClient.connect(world.runtime, { ...SEEDS, optional }, awaitsSeeds));
+    world.settled(CacheClient.connect(world.runtime, { ...SEEDS, optional }, awaitsSeeds));
   await expect(connect(false)).rejects.toMatchObject({ code: 'ERR_CACHECTL_CONNECT' });
-  const sinceMs = nowMs(world);
+  const sinceMs = world.nowMs;
   await expect(connect(false, true)).rejects.toMatchObject({ code: 'ERR_CACHECTL_CONNECT' });
-  expect(nowMs(world) - sinceMs).toBeGreaterThan(1_800);
-  expect(nowMs(world) - sinceMs).toBeLessThan(2_100);
+  expect(world.nowMs - sinceMs).toBeGreaterThan(1_800);
+  expect(world.nowMs - sinceMs).toBeLessThan(2_100);
   const cache = await connect(true);
   let loads = 0;
   const read = (): Promise<number> =>
-    settled(world, cache.getOrSet({ key: 'k', load: () => ++loads }));
+    world.settled(cache.getOrSet({ key: 'k', load: () => ++loads }));
   expect([await read(), await read()]).toEqual([1, 2]);
-  expect(await settled(world, cache.get('k'))).toBeUndefined();
+  expect(await world.settled(cache.get('k'))).toBeUndefined();
   world.node.start();
-  await pass(world, 3_000);
+  await world.pass(3_000);
   await read();
-  await pass(world, 10);
+  await world.pass(10);
   expect([await read(), await read()]).toEqual([3, 3]);
-  await settled(world, cache.close());
+  await world.settled(cache.close());
   world.node.kill();
   const early = connect(false, true);
   world.node.start();
-  await settled(world, (await early).close());
+  await world.settled((await early).close());
 });
 
 test.each([{}, { near: { maxBytes: '1mb' } }])(
   'a value is as old as its writer said, whoever reads it (%o)',
   async (options) => {
-    const world = createWorld();
-    const cache = await settled(
-      world,
-      CacheClient.connect(world.runtime, { ...SEEDS, ...options }),
-    );
+    const world = new SdkWorld();
+    const cache = await world.settled(CacheClient.connect(world.runtime, { ...SEEDS, ...options }));
     let source = 'old';
     let loads = 0;
     const read = (key: string, grace: Duration, ttl: Duration): Promise<string> => {
       const load = (): string => `${source} ${++loads}`;
-      return settled(world, cache.getOrSet({ key, load, ttl, grace, jitter: 0, refreshAhead: 0 }));
+      return world.settled(cache.getOrSet({ key, load, ttl, grace, jitter: 0, refreshAhead: 0 }));
     };
     await read('past', '1h', 300);
-    await pass(world, 100);
+    await world.pass(100);
     expect(await read('past', 0, 300)).toBe('old 1');
-    await pass(world, 300);
+    await world.pass(300);
     source = 'new';
-    expect((await settled(world, cache.lookup('past'))).state).toBe('miss');
-    expect((await settled(world, cache.lookup('past', { grace: '1h' }))).state).toBe('stale');
+    expect((await world.settled(cache.lookup('past'))).state).toBe('miss');
+    expect((await world.settled(cache.lookup('past', { grace: '1h' }))).state).toBe('stale');
     expect(await read('past', 0, 300)).toBe('new 2');
 
     await read('fresh', '10s', '1m');
-    await pass(world, 100);
+    await world.pass(100);
     expect(await read('fresh', '1h', '1m')).toBe('new 3');
-    await pass(world, 100);
+    await world.pass(100);
     expect(loads).toBe(3);
   },
 );
 
 test('callers that name different tags for a key do not throw away its value at each read', async () => {
-  const world = createWorld();
-  const cache = await settled(world, CacheClient.connect(world.runtime, SEEDS));
+  const world = new SdkWorld();
+  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   let loads = 0;
   const read = async (...tags: readonly string[]): Promise<void> => {
-    await settled(world, cache.getOrSet({ key: 'k', tags, load: () => ++loads }));
-    await pass(world, 10);
+    await world.settled(cache.getOrSet({ key: 'k', tags, load: () => ++loads }));
+    await world.pass(10);
   };
   for (let round = 0; round < 10; round++) {
     await read('a');
@@ -299,19 +287,19 @@ test('callers that name different tags for a key do not throw away its value at 
   }
   expect(loads).toBe(2);
   expect(cache.stats()).toMatchObject({ valuesUnusable: 1, loads: 2, hits: 18, misses: 2 });
-  await settled(world, cache.invalidateTags(['a']));
+  await world.settled(cache.invalidateTags(['a']));
   await read('b');
   expect(loads).toBe(3);
 });
 
 test('a load says how long its value is kept, sees the one before, and may keep it from the cache', async () => {
-  const world = createWorld();
-  const cache = await settled(world, CacheClient.connect(world.runtime, SEEDS));
+  const world = new SdkWorld();
+  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   const read = (key: string, load: (context: LoadContext) => unknown): Promise<unknown> =>
-    settled(world, cache.getOrSet({ key, load, ttl: '1m', jitter: 0, refreshAhead: 0 }));
+    world.settled(cache.getOrSet({ key, load, ttl: '1m', jitter: 0, refreshAhead: 0 }));
   const leftMs = async (key: string): Promise<number | undefined> => {
-    await pass(world, 5);
-    return settled(world, cache.ttl(key));
+    await world.pass(5);
+    return world.settled(cache.ttl(key));
   };
 
   await read('token', ({ keepFor }) => {
@@ -319,10 +307,9 @@ test('a load says how long its value is kept, sees the one before, and may keep 
     return { id: 1 };
   });
   expect(await leftMs('token')).toBeGreaterThan(50.9 * 60_000);
-  await pass(world, 10);
+  await world.pass(10);
   const seen: unknown[] = [];
-  await settled(
-    world,
+  await world.settled(
     cache.getOrSet({
       key: 'token',
       ttl: '1m',
@@ -334,8 +321,8 @@ test('a load says how long its value is kept, sees the one before, and may keep 
   expect(seen).toEqual([]);
 
   await read('absent', ({ keepFor }) => keepFor('10s'));
-  await pass(world, 5);
-  expect((await settled(world, cache.lookup('absent'))).state).toBe('negative');
+  await world.pass(5);
+  expect((await world.settled(cache.lookup('absent'))).state).toBe('negative');
 
   const skipHalf = ({ skip }: LoadContext): string => {
     skip();
@@ -348,8 +335,8 @@ test('a load says how long its value is kept, sees the one before, and may keep 
 });
 
 test('a load sees the value that it replaces', async () => {
-  const world = createWorld();
-  const cache = await settled(world, CacheClient.connect(world.runtime, SEEDS));
+  const world = new SdkWorld();
+  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   const seen: unknown[] = [];
   for (let version = 1; version <= 3; version++) {
     const load = ({ previous }: LoadContext): object => {
@@ -357,48 +344,48 @@ test('a load sees the value that it replaces', async () => {
       return { version };
     };
     const options = { key: 'k', load, ttl: 50, grace: '1h', softTimeout: '1s' };
-    expect(await settled(world, cache.getOrSet(options))).toEqual({ version });
-    await pass(world, 100);
+    expect(await world.settled(cache.getOrSet(options))).toEqual({ version });
+    await world.pass(100);
   }
   expect(seen).toEqual([undefined, { version: 1 }, { version: 2 }]);
 });
 
 test('what was loaded from a source that lags behind goes after its time', async () => {
-  const world = createWorld();
-  const cache = await settled(world, CacheClient.connect(world.runtime, SEEDS));
-  const other = await settled(world, CacheClient.connect(world.runtime, SEEDS));
+  const world = new SdkWorld();
+  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  const other = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   let replica = 'old';
   const read = async (): Promise<string> => {
-    const value = await settled(world, other.getOrSet({ key: 'k', load: () => replica }));
-    await pass(world, 10);
+    const value = await world.settled(other.getOrSet({ key: 'k', load: () => replica }));
+    await world.pass(10);
     return value;
   };
   await read();
-  await settled(world, cache.delete('k', { holdOff: '2s' }));
+  await world.settled(cache.delete('k', { holdOff: '2s' }));
   expect(await read()).toBe('old');
   replica = 'new';
   expect(await read()).toBe('old');
-  await pass(world, 2_000);
+  await world.pass(2_000);
   expect(await read()).toBe('new');
 
   replica = 'old';
-  await settled(world, cache.deleteMany(['k'], { holdOff: '1h' }));
+  await world.settled(cache.deleteMany(['k'], { holdOff: '1h' }));
   await read();
   replica = 'new';
-  await settled(world, cache.close());
+  await world.settled(cache.close());
   expect(await read()).toBe('new');
 });
 
 test('what could not be deleted or invalidated is, as soon as the cache is back', async () => {
-  const world = createWorld();
-  const cache = await settled(world, CacheClient.connect(world.runtime, SEEDS));
-  const other = await settled(world, CacheClient.connect(world.runtime, SEEDS));
+  const world = new SdkWorld();
+  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  const other = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   let version = 1;
   const read = (key: string): Promise<number> =>
-    settled(world, other.getOrSet({ key, load: () => version, tags: [`tag of ${key}`] }));
+    world.settled(other.getOrSet({ key, load: () => version, tags: [`tag of ${key}`] }));
   const keys = ['deleted', 'given up', 'invalidated'];
   for (const key of keys) expect(await read(key)).toBe(1);
-  await pass(world, 10);
+  await world.pass(10);
   world.node.pause();
   version = 2;
   const code = 'ERR_CACHECTL_TIMEOUT';
@@ -407,31 +394,28 @@ test('what could not be deleted or invalidated is, as soon as the cache is back'
     cache.invalidateTags(['tag of invalidated']),
   ];
   for (const one of failing) one.catch(() => {});
-  for (const one of failing) await expect(settled(world, one)).rejects.toMatchObject({ code });
-  await pass(world, 5_000);
+  for (const one of failing) await expect(world.settled(one)).rejects.toMatchObject({ code });
+  await world.pass(5_000);
   world.node.resume();
-  await pass(world, 6_000);
+  await world.pass(6_000);
   expect(await Promise.all(keys.map(read))).toEqual([2, 1, 2]);
 });
 
 test('one client loads for all after a tag was invalidated', async () => {
-  const world = createWorld();
+  const world = new SdkWorld();
   const clients: CacheClient[] = [];
   for (let count = 0; count < 6; count++) {
     const near = count % 2 === 0 ? {} : { near: { maxBytes: '1mb' } };
-    clients.push(await settled(world, CacheClient.connect(world.runtime, { ...SEEDS, ...near })));
+    clients.push(await world.settled(CacheClient.connect(world.runtime, { ...SEEDS, ...near })));
   }
   let loads = 0;
   const load = (): Promise<number> => answerAfter(world, 30, () => ++loads);
   const readAll = (): Promise<number[]> =>
-    settled(
-      world,
-      Promise.all(clients.map((one) => one.getOrSet({ key: 'k', load, tags: ['t'] }))),
-    );
+    world.settled(Promise.all(clients.map((one) => one.getOrSet({ key: 'k', load, tags: ['t'] }))));
   for (let round = 1; round <= 5; round++) {
     expect(await readAll()).toEqual(clients.map(() => round));
     expect(await readAll()).toEqual(clients.map(() => round));
-    await settled(world, clients[round].invalidateTags(['t']));
+    await world.settled(clients[round].invalidateTags(['t']));
   }
 });
 
@@ -448,7 +432,7 @@ test.each(
 )(
   'a read after another client invalidated the $target shares no earlier $state reply',
   async ({ target, value, options }) => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const connections: Connection[] = [];
     const network: ClientRuntime['network'] = {
       connect: (address, { onConnect, onError }) =>
@@ -460,24 +444,24 @@ test.each(
           onError,
         }),
     };
-    const reader = await settled(world, CacheClient.connect({ ...world.runtime, network }, SEEDS));
-    const writer = await settled(world, CacheClient.connect(world.runtime, SEEDS));
+    const reader = await world.settled(CacheClient.connect({ ...world.runtime, network }, SEEDS));
+    const writer = await world.settled(CacheClient.connect(world.runtime, SEEDS));
     const read = (source: string | undefined) =>
       reader.getOrSet({
         ...{ key: 'k', tags: ['t'], ...options },
         load: () => answerAfter(world, 100, () => source),
       });
-    await settled(world, read(value));
-    await pass(world, 20);
+    await world.settled(read(value));
+    await world.pass(20);
 
     for (const connection of connections) connection.pause();
     const before = read(value);
-    await pass(world, 5);
+    await world.pass(5);
     const invalidation = target === 'key' ? writer.delete('k') : writer.invalidateTags(['t']);
-    await settled<unknown>(world, invalidation);
+    await world.settled<unknown>(invalidation);
     const after = [read('new'), read('new')];
     for (const connection of connections) connection.resume();
 
-    expect(await settled(world, Promise.all([before, ...after]))).toEqual([value, 'new', 'new']);
+    expect(await world.settled(Promise.all([before, ...after]))).toEqual([value, 'new', 'new']);
   },
 );

@@ -3,11 +3,12 @@ import { expect, test } from 'vitest';
 import type { Reply } from '../../base/resp/index.ts';
 import type { Ask } from '../nodes/call.ts';
 import { LeaseProtocol } from '../reads/lease-protocol.ts';
-import { Caller, createWorld, pass, settled, type SimWorld } from '../test-support.ts';
+import { Caller } from '../test-support.ts';
+import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 import { type NewestWrite, NewestWrites, type OwnWrite } from './newest-writes.ts';
 
 /** What another process has. */
-function connect(world: SimWorld): NewestWrites {
+function connect(world: SdkWorld): NewestWrites {
   const { router } = new Caller(world);
   world.run(50);
   const ask: Ask = (key, args) =>
@@ -17,7 +18,7 @@ function connect(world: SimWorld): NewestWrites {
   return new NewestWrites(world.runtime, new LeaseProtocol(world.runtime.clock, ask));
 }
 
-function writeOf(world: SimWorld, words: string): OwnWrite {
+function writeOf(world: SdkWorld, words: string): OwnWrite {
   const sinceUs = world.runtime.clock.monotonicUs();
   const ageMs = (): number => (world.runtime.clock.monotonicUs() - sinceUs) / 1000;
   return { bytes: Buffer.from(words), count: undefined, seen: [], ageMs };
@@ -28,14 +29,14 @@ const wordsOf = ({ bytes }: NewestWrite): string => Buffer.from(bytes ?? '').toS
 test.each([[[0, 1]], [[1, 0]]])(
   'of two writes that are told late, at one time, the later one counts: %j',
   async (order) => {
-    const world = createWorld();
+    const world = new SdkWorld();
     const notes = [connect(world), connect(world)];
     const writes = [writeOf(world, 'first')];
-    await pass(world, 10);
+    await world.pass(10);
     writes.push(writeOf(world, 'second'));
-    await pass(world, 300);
+    await world.pass(300);
     const compareAll = (): Promise<NewestWrite[]> =>
-      settled(world, Promise.all(order.map((one) => notes[one].compare('k', writes[one]))));
+      world.settled(Promise.all(order.map((one) => notes[one].compare('k', writes[one]))));
     const found = await compareAll();
     expect(wordsOf(found[order.indexOf(1)])).toBe('second');
     expect((await compareAll()).map(wordsOf)).toEqual(['second', 'second']);
@@ -43,38 +44,38 @@ test.each([[[0, 1]], [[1, 0]]])(
 );
 
 test('a note that was long on its way does not come after a later one', async () => {
-  const world = createWorld();
+  const world = new SdkWorld();
   const [own, other] = [connect(world), connect(world)];
-  await settled(world, own.add('k', Buffer.from('first')));
+  await world.settled(own.add('k', Buffer.from('first')));
   world.node.pause();
   const late = own.add('k', Buffer.from('late'));
-  await expect(settled(world, late)).rejects.toMatchObject({ code: 'ERR_CACHECTL_TIMEOUT' });
+  await expect(world.settled(late)).rejects.toMatchObject({ code: 'ERR_CACHECTL_TIMEOUT' });
   const last = writeOf(world, 'last');
   world.node.resume();
-  await pass(world, 10);
-  const count = await settled(world, other.add('k', last.bytes));
-  await pass(world, 200);
-  expect(wordsOf(await settled(world, own.compare('k', { ...last, count })))).toBe('last');
+  await world.pass(10);
+  const count = await world.settled(other.add('k', last.bytes));
+  await world.pass(200);
+  expect(wordsOf(await world.settled(own.compare('k', { ...last, count })))).toBe('last');
 });
 
 test('a late deletion does not take an earlier one for its own', async () => {
-  const world = createWorld();
+  const world = new SdkWorld();
   const [own, other] = [connect(world), connect(world)];
-  await settled(world, other.add('k', undefined));
-  await pass(world, 20);
+  await world.settled(other.add('k', undefined));
+  await world.pass(20);
   const value = writeOf(world, 'value');
-  await pass(world, 20);
+  await world.pass(20);
   const deletion = { ...writeOf(world, ''), bytes: undefined };
-  await pass(world, 300);
-  expect((await settled(world, own.compare('k', deletion))).bytes).toBeUndefined();
-  expect((await settled(world, other.compare('k', value))).bytes).toBeUndefined();
+  await world.pass(300);
+  expect((await world.settled(own.compare('k', deletion))).bytes).toBeUndefined();
+  expect((await world.settled(other.compare('k', value))).bytes).toBeUndefined();
 });
 
 test('an earlier write does not come back where a failover has lost the last note', async () => {
-  const world = createWorld();
+  const world = new SdkWorld();
   const own = connect(world);
-  await settled(world, own.add('k', Buffer.from('first')));
+  await world.settled(own.add('k', Buffer.from('first')));
   // The node that took over has a clock of its own, by which the note looks younger than the write.
   const last = { ...writeOf(world, 'last'), count: 2, seen: own.seen('k'), ageMs: () => 5000 };
-  expect(wordsOf(await settled(world, own.compare('k', last)))).toBe('last');
+  expect(wordsOf(await world.settled(own.compare('k', last)))).toBe('last');
 });

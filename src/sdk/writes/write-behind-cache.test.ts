@@ -4,10 +4,11 @@ import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { CacheClient } from '../client.ts';
 import type { CacheStore, StoreOptions } from './store.ts';
 import type { Write } from './write-queue.ts';
-import { answerAfter, createWorld, pass, settled, type SimWorld } from '../test-support.ts';
+import { answerAfter } from '../test-support.ts';
+import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 
 class Service {
-  readonly world: SimWorld = createWorld();
+  readonly world: SdkWorld = new SdkWorld();
   readonly source = new Map<string, unknown>();
   isSourceUp = true;
   readonly clients: CacheClient[] = [];
@@ -23,8 +24,7 @@ class Service {
       timers: this.timers,
       openDisk: () => runtime.disk,
     };
-    const cache = await settled(
-      this.world,
+    const cache = await this.world.settled(
       CacheClient.connect(client, { seeds: ['node:7400'], callsPerNodeMax }),
     );
     this.clients.push(cache);
@@ -43,7 +43,7 @@ class Service {
   }
 
   until<T>(promise: Promise<T>): Promise<T> {
-    return settled(this.world, promise);
+    return this.world.settled(promise);
   }
 }
 
@@ -108,7 +108,7 @@ describe('a write that reaches the source later', () => {
     const [own, other] = [await service.store({}, 1), await service.store()];
     service.source.set('k', 'old');
     expect(await service.until(other.get('k'))).toBe('old');
-    await pass(service.world, 10);
+    await service.world.pass(10);
     const busy = service.clients[0].get('k');
     const writing = own.set('k', 'new');
     writing.catch(() => {});
@@ -137,7 +137,7 @@ describe('a write that reaches the source later', () => {
     service.isSourceUp = false;
     service.world.node.pause();
     await service.until(own.set('k', 'new'));
-    await pass(service.world, 120_000);
+    await service.world.pass(120_000);
     expect(own.waiting).toBe(1);
     service.isSourceUp = true;
     await service.until(own.flush());
@@ -173,7 +173,7 @@ describe('a write that reaches the source later', () => {
     service.timers = { after, defer: (callback) => timers.defer(callback) };
     const own = await service.store({ behind: { every: 20 } });
     await service.until(own.set('k', 'new'));
-    await pass(service.world, 100);
+    await service.world.pass(100);
     expect(service.source.get('k')).toBe('new');
   });
 
@@ -185,7 +185,7 @@ describe('a write that reaches the source later', () => {
     for (let round = 0; round < 40; round++) {
       const key = `k${round}`;
       const writing = own.set(key, 'old');
-      await pass(service.world, round % 8);
+      await service.world.pass(round % 8);
       await service.until(Promise.all([writing, other.set(key, 'new')]));
       await service.until(own.flush());
       expect([round, await service.until(other.get(key))]).toEqual([
@@ -218,11 +218,11 @@ describe('a write that reaches the source later', () => {
       const value = draws.below(4) === 0 ? undefined : round;
       await service.until(value === undefined ? store.delete(key) : store.set(key, value));
       last.set(key, value);
-      if (draws.below(2) === 0) await pass(world, draws.below(20));
+      if (draws.below(2) === 0) await world.pass(draws.below(20));
       if (draws.below(3) === 0) await service.until(stores[draws.below(3)].get(key));
     }
     await service.until(Promise.all(stores.map((store) => store.flush())));
-    await pass(world, 1_000);
+    await world.pass(1_000);
     for (const [key, value] of last) {
       expect([key, source.get(key)]).toEqual([key, value]);
       for (const store of stores) expect(await service.until(store.get(key))).toBe(value);
@@ -291,9 +291,9 @@ describe('a write that reaches the source later', () => {
       // It is kept also where the cache could not be told.
       await service.until(store.set(key, round).catch(() => {}));
       last.set(key, round);
-      if (draws.below(2) === 0) await pass(world, draws.below(20));
+      if (draws.below(2) === 0) await world.pass(draws.below(20));
     }
-    await pass(world, 20_000);
+    await world.pass(20_000);
     for (const [key, value] of last) {
       expect([key, source.get(key)]).toEqual([key, value]);
       for (const store of stores) expect(await service.until(store.get(key))).toBe(value);

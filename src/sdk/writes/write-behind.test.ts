@@ -1,7 +1,7 @@
 /** Writes that wait for their source, over crashes of the process and of the machine. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { makeMachine } from '../../base/wal/test-support.ts';
+import { makeMachine } from '../../../test/harness/simulated/wal.ts';
 import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { type Codec, codecs } from '../codecs.ts';
 import { Journal } from './journal.ts';

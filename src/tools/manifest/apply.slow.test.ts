@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { EFFORT } from '../../../test/harness/effort.ts';
 import { evictionPolicySchema, GUARDRAIL_MODES, PRIORITIES } from '../../model/index.ts';
-import { ManifestWorld } from './test-support.ts';
+import { ManifestWorld } from '../../../test/harness/simulated/manifest.ts';
 
 const oneOf = fc.constantFrom;
 const some = <T extends object>(fields: { [Name in keyof T]: fc.Arbitrary<T[Name]> }) =>

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { isHashOf, METADATA_KEYS } from '../../model/index.ts';
-import { ManifestWorld } from './test-support.ts';
+import { ManifestWorld } from '../../../test/harness/simulated/manifest.ts';
 
 const shop = (...lines: string[]) =>
   ['version: 1', 'tenants:', '  shop:', ...lines.map((line) => `    ${line}`)].join('\n');

@@ -7,7 +7,7 @@ import { Forwarder } from '../../../src/node/client-compat/forwarder.ts';
 import { UpstreamLink } from '../../../src/proxy/link.ts';
 import { CHANGES, NOBODY } from '../../../src/proxy/request.ts';
 import { encodeRequest } from '../../../src/base/resp/index.ts';
-import { RpcWorld } from '../../../src/base/rpc/test-support.ts';
+import { RpcWorld } from '../../harness/simulated/rpc.ts';
 import { OutputBuffer, type Connection, type Runtime } from '../../../src/base/runtime/index.ts';
 
 const PRIMARY = { host: 'primary', port: 7000 };

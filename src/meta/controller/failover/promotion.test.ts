@@ -3,13 +3,10 @@ import { describe, expect, test } from 'vitest';
 import {
   asEpoch,
   asNodeId,
-  asRevision,
   asShardId,
   GONE_AFTER_MS,
-  heartbeatCallSchema,
   LEASE_TIMES,
   METADATA_KEYS,
-  nodeRecordSchema,
   nodeIdOfName,
   reportCallSchema,
   shardSlots,
@@ -21,7 +18,7 @@ import {
 import type { KeyChange } from '../../store/index.ts';
 import { RAFT_LIMITS } from '../../../raft/options.ts';
 import { ClusterState } from '../../fleet/index.ts';
-import { watchOf } from '../../fleet/test-support.ts';
+import { watchOf, putNode, heartbeatFrom, shardReport, applyTo } from '../../fleet/test-support.ts';
 import type { LoopStep } from '../../change/index.ts';
 import { put } from '../../store/test-support.ts';
 import { CONTROLLER_RULES, type ControllerRules } from '../../rules.ts';
@@ -106,7 +103,9 @@ class Failover {
         createdAtMs: 0,
       }),
       put(METADATA_KEYS.tenant('shop'), tenantSchema.parse({ ...TENANT, ack })),
-      ...[dead, ...replicas].map((node) => put(METADATA_KEYS.node(node), recordOf(node))),
+      ...[dead, ...replicas].map((node) =>
+        putNode('n', { id: node, memoryBytes: 1, state: node === dead ? 'down' : 'up' }),
+      ),
       ...slots.map((range, id) =>
         put(METADATA_KEYS.shard(asShardId(id)), {
           id,
@@ -132,21 +131,12 @@ class Failover {
         }),
       ),
     ];
-    const modRevision = asRevision(1);
-    const events = records.flatMap((change) =>
-      change.kind === 'put'
-        ? [{ kind: 'put' as const, key: change.key, value: change.value, modRevision }]
-        : [],
-    );
-    this.state.apply(modRevision, events);
+    applyTo(this.state, records);
     this.loop = new PromotionLoop(LEASE_TIMES, { ...CONTROLLER_RULES, ...rules });
   }
 
   setState(node: NodeId, state: 'up' | 'down'): void {
-    const change = put(METADATA_KEYS.node(node), { ...this.state.nodes.get(node), state });
-    const modRevision = asRevision(this.state.revision + 1);
-    const { key, value } = change;
-    this.state.apply(modRevision, [{ kind: 'put', key, value, modRevision }]);
+    applyTo(this.state, [put(METADATA_KEYS.node(node), { ...this.state.nodes.get(node), state })]);
   }
 
   step(afterMs = 0): LoopStep {
@@ -161,31 +151,10 @@ class Failover {
     const { lagBytes, lagMs = 0 } = this.#facts;
     const isLearner = lagBytes !== undefined && this.state.map.shards[0].learners.includes(node);
     if (!isLearner && !this.copying.has(node)) return;
-    const report = {
-      shard: 0,
-      ...(isLearner
-        ? { role: 'learner', epoch: 3, offset: 7, isCaughtUp: true, lagBytes }
-        : { role: 'replica', epoch: 0, offset: 0, isCaughtUp: false, lagBytes: 0 }),
-      lagMs,
-      bytes: 0,
-      items: 0,
-      opsPerSecond: 0,
-      bytesAWrite: 0,
-      writesPerSecond: 0,
-      copiedBytes: 0,
-      copyTotalBytes: 0,
-    };
-    return heartbeatCallSchema.parse({
-      id: node,
-      bootId: '0123456789abcdef',
-      mapEpoch: 5,
-      shards: [report],
-      tenants: [],
-      tenantsRevision: 0,
-      configVersion: '',
-      usedBytes: 0,
-      memoryBytes: 1,
-    });
+    const report = isLearner
+      ? shardReport({ role: 'learner', epoch: 3, offset: 7, lagBytes, lagMs })
+      : shardReport({ epoch: 0, isCaughtUp: false, lagMs });
+    return heartbeatFrom(node, { mapEpoch: 5, shards: [report] });
   }
 
   report(node: NodeId, positions: readonly Position[]): void {
@@ -209,25 +178,6 @@ const MOVE = {
 };
 
 const TENANT = { name: 'shop', number: 1, createdAtMs: 0 };
-
-function recordOf(node: NodeId): unknown {
-  return nodeRecordSchema.parse({
-    id: node,
-    name: 'n',
-    host: 'h',
-    port: 1,
-    replicationPort: 1,
-    zone: 'z',
-    machine: 'm',
-    weight: 1,
-    memoryBytes: 1,
-    bootId: '0123456789abcdef',
-    version: '1',
-    state: node === dead ? 'down' : 'up',
-    isDraining: false,
-    registeredAtMs: 0,
-  });
-}
 
 /** The new primaries that a step commits, by shard. */
 function promoted(step: LoopStep): Array<NodeId | null> {
@@ -418,14 +368,7 @@ describe('a promotion', () => {
     failover.report(replicas[0], [{ epoch: 3, offset: 1 }]);
     failover.report(replicas[1], [{ epoch: 3, offset: 2 }]);
     expect(promoted(failover.step(200))).toEqual([]);
-    failover.state.apply(asRevision(2), [
-      {
-        kind: 'put',
-        key: METADATA_KEYS.node(replicas[2]),
-        value: JSON.stringify({ ...(recordOf(replicas[2]) as object), state: 'down' }),
-        modRevision: asRevision(2),
-      },
-    ]);
+    failover.setState(replicas[2], 'down');
     expect(promoted(failover.step())).toEqual([]);
     expect(promoted(failover.step(GONE_AFTER_MS - 1))).toEqual([]);
     const step = failover.step(1);

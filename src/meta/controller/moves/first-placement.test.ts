@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { METADATA_KEYS, replicaSet, type NodeRecord } from '../../../model/index.ts';
 import { put } from '../../store/test-support.ts';
-import { idOf, MetaWorld, StubNode } from '../../test-support.ts';
+import { idOf, StubNode } from '../../../../test/harness/simulated/stub-node.ts';
+import { MetaWorld } from '../../../../test/harness/simulated/meta.ts';
 
 function worldOf(initialNodes: number, names: readonly string[]) {
   const world = new MetaWorld({ options: { initialNodes, shardCount: 12, replicas: 1 } });

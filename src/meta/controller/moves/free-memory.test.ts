@@ -1,19 +1,23 @@
 /** What the loops make of how much room nodes have. */
 import { describe, expect, test } from 'vitest';
 import {
-  asRevision,
   asShardId,
-  heartbeatCallSchema,
   METADATA_KEYS,
   nodeIdOfName,
-  nodeRecordSchema,
   shardSlots,
   moveSchema,
   type HeartbeatCall,
   type NodeId,
 } from '../../../model/index.ts';
 import { ClusterState, type FleetWatch } from '../../fleet/index.ts';
-import { watchOf } from '../../fleet/test-support.ts';
+import {
+  watchOf,
+  putNode,
+  heartbeatFrom,
+  shardReport,
+  applyTo,
+  nodeRecord,
+} from '../../fleet/test-support.ts';
 import type { LoopStep } from '../../change/index.ts';
 import { put } from '../../store/test-support.ts';
 import { NO_ROOM } from './move-decision.ts';
@@ -47,10 +51,8 @@ function watch(facts: Facts): FleetWatch {
   const changes = [
     put(METADATA_KEYS.epoch, 5),
     put(METADATA_KEYS.settings, { id: 'c', shardCount: 1, replicas: 1, createdAtMs: 0 }),
-    ...['a', 'b', 'c'].map((name) => {
-      const record = { ...recordOf(name), ...(name === 'c' ? { zone: facts.zone ?? 'z' } : {}) };
-      return put(METADATA_KEYS.node(record.id), record);
-    }),
+    ...['a', 'b'].map((name) => putNode(name, { memoryBytes: 64 * MIB })),
+    putNode('c', { memoryBytes: 64 * MIB, zone: facts.zone ?? 'z' }),
     put(METADATA_KEYS.shard(asShardId(0)), {
       id: 0,
       ...shardSlots(1)[0],
@@ -61,66 +63,20 @@ function watch(facts: Facts): FleetWatch {
     }),
     ...(failed === undefined ? [] : [put(METADATA_KEYS.move(1), { ...FAILED, to: failed })]),
   ];
-  const modRevision = asRevision(1);
-  state.apply(
-    modRevision,
-    changes.flatMap((change) =>
-      change.kind === 'put'
-        ? [{ kind: 'put' as const, key: change.key, value: change.value, modRevision }]
-        : [],
-    ),
-  );
+  applyTo(state, changes);
   return watchOf(state, { heartbeatOf: (node) => heartbeatOf(node, facts) });
-}
-
-function recordOf(name: string) {
-  return nodeRecordSchema.parse({
-    id: nodeIdOfName(name),
-    name,
-    host: '127.0.0.1',
-    port: 7400,
-    replicationPort: 17_400,
-    zone: 'z',
-    machine: name,
-    weight: 1,
-    memoryBytes: 64 * MIB,
-    bootId: '0'.repeat(16),
-    version: '1',
-    state: 'up',
-    isDraining: false,
-    registeredAtMs: 0,
-  });
 }
 
 function heartbeatOf(id: NodeId, facts: Facts): HeartbeatCall {
   const { usedBytes = {}, evictableBytes = 0, replicas = [], short, smaller, unreached } = facts;
   const isPrimary = id === a;
-  const shard = {
-    shard: 0,
-    epoch: 3,
-    offset: 0,
-    lagBytes: 0,
-    lagMs: 0,
-    isCaughtUp: id !== short,
-    role: isPrimary ? 'primary' : 'replica',
-    ...(id === short ? { isLacking: true } : {}),
-    bytes: 10 * MIB,
-    items: 1,
-    opsPerSecond: 0,
-    bytesAWrite: 0,
-    writesPerSecond: 0,
-    copiedBytes: 0,
-    copyTotalBytes: 0,
-  };
-  const shards = isPrimary || replicas.includes(id) ? [shard] : [];
-  return heartbeatCallSchema.parse({
-    id,
-    bootId: '0'.repeat(16),
+  const shard = shardReport({
+    ...{ epoch: 3, role: isPrimary ? 'primary' : 'replica', bytes: 10 * MIB, items: 1 },
+    ...(id === short ? { isCaughtUp: false, isLacking: true } : {}),
+  });
+  return heartbeatFrom(id, {
     mapEpoch: 5,
-    shards,
-    tenants: [],
-    tenantsRevision: 0,
-    configVersion: '',
+    shards: isPrimary || replicas.includes(id) ? [shard] : [],
     usedBytes: usedBytes[id] ?? 0,
     evictableBytes,
     memoryBytes: (id === smaller ? 32 : 64) * MIB,
@@ -211,6 +167,6 @@ test('what memory a node has is written down once that was changed', () => {
   const time = { nowUs: 0, wallMs: 0 };
   expect(loop.step(watch({}).look(0), time)).toEqual({});
   const { commit } = loop.step(watch({ smaller: b }).look(0), time);
-  const record = { ...recordOf('b'), memoryBytes: 32 * MIB };
+  const record = nodeRecord('b', { memoryBytes: 32 * MIB });
   expect(commit?.transaction().changes).toContainEqual(put(METADATA_KEYS.node(b), record));
 });

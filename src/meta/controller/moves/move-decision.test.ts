@@ -4,34 +4,18 @@ import {
   asShardId,
   moveSchema,
   nodeIdOfName,
-  shardReportSchema,
   type Move,
   type NodeId,
 } from '../../../model/index.ts';
 import { decideMove, NO_ROOM, type MoveView } from './move-decision.ts';
 import { CONTROLLER_RULES } from '../../rules.ts';
+import { shardReport } from '../../fleet/test-support.ts';
 
 const [primary, ahead, behind, other] = ['p', 'a', 'b', 'o'].map(nodeIdOfName);
 const EPOCH = asEpoch(5);
 
 function reportOf(offset: number, isLacking = false) {
-  return shardReportSchema.parse({
-    shard: 0,
-    epoch: EPOCH,
-    offset,
-    role: 'replica',
-    isCaughtUp: !isLacking,
-    lagBytes: 0,
-    lagMs: 0,
-    bytes: 0,
-    items: 0,
-    opsPerSecond: 0,
-    copiedBytes: 0,
-    copyTotalBytes: 0,
-    bytesAWrite: 0,
-    writesPerSecond: 0,
-    ...(isLacking ? { isLacking } : {}),
-  });
+  return shardReport({ epoch: EPOCH, offset, ...(isLacking && { isCaughtUp: false, isLacking }) });
 }
 
 function moveOf(facts: Partial<Move>): Move {

@@ -1,14 +1,13 @@
 /**
- * A cluster for tests of moves: the store's real key space and the real loops, and nodes that obey
- * pushes late, or miss them. Steps are taken by the test, in any order.
+ * A model for tests of moves: the real key space and controller loops, with model nodes that get
+ * pushes late or never. The test takes the steps, in any order.
  *
- * Invariants, checked at each step: nobody acknowledges for a shard that the store has given to
- * another; a new primary has all that was acknowledged; no commit leaves a shard with fewer whole
- * copies than it had or is to have, nor without one that its primary counts.
+ * Checked at each step: only the shard's primary in the store acknowledges writes; a new primary has
+ * every acknowledged write; and no commit drops a replica that the primary still counts, or leaves
+ * a shard with fewer complete copies than both its earlier and its desired number.
  */
 import {
   asEpoch,
-  asRevision,
   asShardId,
   FIRST_COUNTERS,
   holders,
@@ -29,24 +28,27 @@ import {
   type ShardReport,
 } from '../../../model/index.ts';
 import { invariant } from '../../../base/runtime/index.ts';
-import type { Transaction } from '../../store/index.ts';
-import { Keyspace } from '../../store/keyspace.ts';
-import { ClusterState, type FleetWatch } from '../../fleet/index.ts';
-import { watchOf } from '../../fleet/test-support.ts';
+import type { FleetWatch } from '../../fleet/index.ts';
+import {
+  watchOf,
+  nodeRecord,
+  heartbeatFrom,
+  shardReport,
+  TestStore,
+} from '../../fleet/test-support.ts';
 import { Change, type ControllerLoop, type NodePush } from '../../change/index.ts';
 import { put } from '../../store/test-support.ts';
 import type { ControllerRules } from '../../rules.ts';
 import { MoveLoop } from './moves.ts';
 import { RepairLoop } from './repair.ts';
 
-const BOUND = { revisionsMax: 1000, lengthMax: 1 << 24 };
 const COPY_STEPS = 3;
 
 /** A node's copy of a shard. */
 interface Copy {
   epoch: number;
   offset: number;
-  /** Steps of the full copy that are still to be taken; 0: it is whole. */
+  /** The remaining steps of its full sync; 0: it is complete. */
   toCopy: number;
   frozenBy: number | undefined;
   thawedBy: number;
@@ -80,20 +82,20 @@ class ModelNode {
 }
 
 export class MoveModel {
-  readonly #keyspace = new Keyspace();
-  readonly state = new ClusterState();
+  readonly #store = new TestStore();
+  readonly state = this.#store.state;
   readonly nodes: ModelNode[];
   readonly #rules: ControllerRules;
   #fleet = this.#watch();
   #loops: ControllerLoop[] = [];
   #reports = new Map<number, Map<NodeId, ReportCall>>();
   #heartbeats = new Map<NodeId, HeartbeatCall>();
-  /** Commits of which the leader was not told what became of them. */
+  /** Commits with an unknown outcome, which may still be applied. */
   readonly #late: Change[] = [];
-  /** By shard: how far the stream was acknowledged. */
+  /** The acknowledged offset of each shard. */
   readonly #acknowledged: number[];
   nowUs = 0;
-  /** How long ago each node's last heartbeat came. */
+  /** The age of every node's last heartbeat. */
   heardAgoMs = 0;
 
   constructor(settings: {
@@ -105,7 +107,7 @@ export class MoveModel {
     const { shards: shardCount, replicas } = settings;
     this.#rules = settings.rules;
     const names = Array.from({ length: settings.nodes }, (_, index) => `n${index}`);
-    const records = names.map(recordOf);
+    const records = names.map((name) => nodeRecord(name));
     const epoch = asEpoch(1);
     // The last node is new: it holds nothing.
     const map = placeShards({ shardCount, replicas, nodes: records.slice(0, -1), epoch });
@@ -116,20 +118,13 @@ export class MoveModel {
         Object.assign(this.#node(id).copyOf(shard.id), { epoch: 1, toCopy: 0 });
       }
     }
-    this.#keyspace.commit(
-      {
-        compares: [],
-        changes: [
-          put(METADATA_KEYS.settings, { id: 'c', shardCount, replicas, createdAtMs: 0 }),
-          put(METADATA_KEYS.epoch, epoch),
-          put(METADATA_KEYS.counters, FIRST_COUNTERS),
-          ...map.shards.map((shard) => put(METADATA_KEYS.shard(shard.id), shard)),
-          ...records.map((record) => put(METADATA_KEYS.node(record.id), record)),
-        ],
-      },
-      BOUND,
-    );
-    this.#load();
+    this.#store.commit([
+      put(METADATA_KEYS.settings, { id: 'c', shardCount, replicas, createdAtMs: 0 }),
+      put(METADATA_KEYS.epoch, epoch),
+      put(METADATA_KEYS.counters, FIRST_COUNTERS),
+      ...map.shards.map((shard) => put(METADATA_KEYS.shard(shard.id), shard)),
+      ...records.map((record) => put(METADATA_KEYS.node(record.id), record)),
+    ]);
     this.newLeader();
   }
 
@@ -142,7 +137,7 @@ export class MoveModel {
     this.#loops = [new MoveLoop(this.#rules), new RepairLoop()];
     this.#reports = new Map();
     this.#heartbeats = new Map();
-    // What its predecessor had on the way to nodes may still arrive.
+    // The previous leader's pushes stay in flight.
   }
 
   #watch(): FleetWatch {
@@ -160,28 +155,28 @@ export class MoveModel {
   begin(planned: readonly PlannedMove[]): void {
     const change = new Change(this.state, 0);
     change.begin(this.state.map, planned);
-    this.#write(change.transaction().changes);
+    this.#store.commit(change.transaction().changes);
   }
 
-  /** As the admin API does it. */
+  /** Changes an open move, as the admin API does. */
   change(pick: number, change: Partial<Move>): void {
     const open = this.moves.filter((move) => !isMoveOver(move) && move.phase !== 'dropping');
     if (open.length === 0) return;
     const move = open[pick % open.length];
-    this.#write([put(METADATA_KEYS.move(move.id), { ...move, ...change })]);
+    this.#store.commit([put(METADATA_KEYS.move(move.id), { ...move, ...change })]);
   }
 
   setState(pick: number, state: NodeRecord['state']): void {
     const node = this.nodes[pick % this.nodes.length];
     const record = this.state.nodes.get(node.id);
-    invariant(record !== undefined, 'every node is known');
-    this.#write([put(METADATA_KEYS.node(node.id), { ...record, state })]);
+    invariant(record !== undefined, 'the store does not have the node');
+    this.#store.commit([put(METADATA_KEYS.node(node.id), { ...record, state })]);
   }
 
-  /** A replica or learner that dies, or comes back with what it had. */
+  /** Fails a replica or learner, or brings it back with its data. */
   setAlive(pick: number, isAlive: boolean): void {
     const node = this.nodes[pick % this.nodes.length];
-    // Failover is another loop's matter: primaries live on, here.
+    // Failover is not modelled, so primaries never fail.
     const leads = this.state.map.shards.some(({ primary }) => primary === node.id);
     if (leads || node.isAlive === isAlive) return;
     node.isAlive = isAlive;
@@ -190,7 +185,7 @@ export class MoveModel {
     this.setState(pick, isAlive ? 'up' : 'down');
   }
 
-  /** The leader looks. `fate` of its commit: it is carried out, or later, perhaps. */
+  /** Steps the loops. `fate` says when their commits are applied. */
   step(fate: 'now' | 'late' | 'never'): void {
     for (const loop of this.#loops) {
       const fleet = this.#fleet.look(this.nowUs);
@@ -200,18 +195,18 @@ export class MoveModel {
         if (node.isAlive) node.inbox.push(push);
       }
       if (commit === undefined) continue;
-      if (fate === 'now') this.#carryOut(commit);
+      if (fate === 'now') this.#commit(commit);
       else if (fate === 'late') this.#late.push(commit);
     }
   }
 
-  /** A commit whose fate was unknown arrives after all. */
+  /** Applies the oldest commit whose outcome was unknown. */
   lateCommit(): void {
     const commit = this.#late.shift();
-    if (commit !== undefined) this.#carryOut(commit);
+    if (commit !== undefined) this.#commit(commit);
   }
 
-  /** A node takes the oldest push, or loses it; and hears of the map, or not. */
+  /** Delivers or drops a node's oldest push. */
   deliver(pick: number, isLost: boolean): void {
     const node = this.nodes[pick % this.nodes.length];
     const push = node.inbox.shift();
@@ -246,7 +241,7 @@ export class MoveModel {
     if (node.isAlive) this.#heartbeats.set(node.id, heartbeatOf(node));
   }
 
-  /** The primary of a shard, if the node takes itself for it, takes a write. */
+  /** Acknowledges a write, if the node believes that it is the shard's primary. */
   write(pick: number, shard: number): void {
     const node = this.nodes[pick % this.nodes.length];
     const own = node.map.shards[shard % node.map.shards.length];
@@ -262,7 +257,7 @@ export class MoveModel {
     this.#acknowledged[own.id] = copy.offset;
   }
 
-  /** A follower takes a step of its copy, or what is new of the stream. */
+  /** Advances a follower by one step of its full sync, or to the end of the stream. */
   follow(pick: number, shard: number): void {
     const node = this.nodes[pick % this.nodes.length];
     const own = node.map.shards[shard % node.map.shards.length];
@@ -277,7 +272,7 @@ export class MoveModel {
     if (copy.toCopy === 0) Object.assign(copy, { epoch: source.epoch, offset: source.offset });
   }
 
-  /** All is well from now on: until no more is to be done. */
+  /** Runs without faults until all moves have ended. */
   heal(): void {
     for (const [index] of this.nodes.entries()) this.setAlive(index, true);
     for (let round = 0; round < 3000; round++) {
@@ -289,7 +284,7 @@ export class MoveModel {
         this.tellMap(index);
         for (const { id } of node.map.shards) {
           this.write(index, id);
-          // Followers are behind, as a rule, also when writes are held back.
+          // Followers usually lag, even while writes are blocked.
           if (round % 5 === 0) this.follow(index, id);
         }
         this.heartbeat(index);
@@ -305,7 +300,7 @@ export class MoveModel {
     );
   }
 
-  /** Live nodes with a whole copy, by the map. */
+  /** The number of live nodes in the replica set that have a complete copy. */
   wholeCopies(shard: Shard): number {
     return replicaSet(shard).filter((id) => {
       const node = this.#node(id);
@@ -346,10 +341,10 @@ export class MoveModel {
     this.#reports.set(id, reports);
   }
 
-  #carryOut(change: Change): void {
+  #commit(change: Change): void {
     const before = this.state.map;
-    this.#keyspace.commit(change.transaction(), BOUND);
-    this.#load();
+    const { changes, compares } = change.transaction();
+    this.#store.commit(changes, compares);
     for (const shard of this.state.map.shards) {
       const had = this.wholeCopies(before.shards[shard.id]);
       const floor = Math.min(had, (this.state.settings?.replicas ?? 0) + 1);
@@ -358,7 +353,7 @@ export class MoveModel {
     }
   }
 
-  /** What it has is asked for when the primary dies: who has left the shard is not asked. */
+  /** A failover asks only the shard's holders, so the primary must not count any other node. */
   #checkCounted(shard: Shard): void {
     if (shard.primary === null) return;
     const { primary, epoch, replicas } = this.#node(shard.primary).map.shards[shard.id];
@@ -371,18 +366,9 @@ export class MoveModel {
     }
   }
 
-  #write(changes: Transaction['changes']): void {
-    this.#keyspace.commit({ compares: [], changes }, BOUND);
-    this.#load();
-  }
-
-  #load(): void {
-    this.state.load(this.#keyspace);
-  }
-
   #node(id: NodeId): ModelNode {
     const found = this.nodes.find((node) => node.id === id);
-    invariant(found !== undefined, 'every node is one of the model');
+    invariant(found !== undefined, 'the model does not have the node');
     return found;
   }
 }
@@ -397,55 +383,12 @@ function heartbeatOf(node: ModelNode): HeartbeatCall {
     const role = roleOf(shard, node.id);
     if (role === undefined) return [];
     const { frozenBy, toCopy } = node.copyOf(shard.id);
-    const { epoch, offset } = positionOf(node, shard.id);
-    return [
-      {
-        shard: shard.id,
-        epoch: asEpoch(epoch),
-        offset,
-        role,
-        isCaughtUp: toCopy === 0,
-        lagBytes: 0,
-        lagMs: 0,
-        bytes: 0,
-        items: 0,
-        opsPerSecond: 0,
-        bytesAWrite: 0,
-        writesPerSecond: 0,
-        copiedBytes: 0,
-        copyTotalBytes: 0,
-        ...(frozenBy === undefined ? {} : { frozenBy }),
-      },
-    ];
+    const state = {
+      role,
+      isCaughtUp: toCopy === 0,
+      ...(frozenBy === undefined ? {} : { frozenBy }),
+    };
+    return [shardReport({ shard: shard.id, ...positionOf(node, shard.id), ...state })];
   });
-  return {
-    id: node.id,
-    bootId: '0'.repeat(16),
-    mapEpoch: node.map.epoch,
-    shards,
-    tenants: [],
-    tenantsRevision: asRevision(0),
-    configVersion: '',
-    usedBytes: 0,
-    memoryBytes: 0,
-  };
-}
-
-function recordOf(name: string, index: number): NodeRecord {
-  return {
-    id: nodeIdOfName(name),
-    name,
-    host: '127.0.0.1',
-    port: 7400 + index,
-    replicationPort: 17_400 + index,
-    zone: 'z',
-    machine: name,
-    weight: 1,
-    memoryBytes: 0,
-    bootId: '0'.repeat(16),
-    version: '1',
-    state: 'up',
-    isDraining: false,
-    registeredAtMs: 0,
-  };
+  return heartbeatFrom(node.id, { mapEpoch: node.map.epoch, shards });
 }

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
-import { heartbeatCallSchema, LEASE_TIMES, nodeIdOfName } from '../../../model/index.ts';
+import { LEASE_TIMES, nodeIdOfName } from '../../../model/index.ts';
 import { Leases } from '../../fleet/index.ts';
 import { CONTROLLER_RULES } from '../../rules.ts';
 import { SecurePorts } from './secure-ports.ts';
+import { heartbeatFrom } from '../../fleet/test-support.ts';
 
 test('a new leader sends no list of TLS ports that lacks a node which is late', () => {
   const [early, late] = ['a', 'b'].map(nodeIdOfName).map((id) => ({ id, secure: { id, port: 1 } }));
@@ -12,9 +13,7 @@ test('a new leader sends no list of TLS ports that lacks a node which is late', 
   const session = { push: (_topic: string, body: unknown) => pushed.push(body) > 0 };
   const feeds = [{ details: early, session }];
   const arrive = (details: typeof early, nowUs: number): void => {
-    const counts = { mapEpoch: 0, tenantsRevision: 0, usedBytes: 0, memoryBytes: 0 };
-    const rest = { bootId: 'one', configVersion: '', shards: [], tenants: [] };
-    leases.heard(heartbeatCallSchema.parse({ id: details.id, ...counts, ...rest }), nowUs);
+    leases.heard(heartbeatFrom(details.id, { bootId: 'one' }), nowUs);
     ports.take(details);
   };
   for (const { id } of [early, late]) leases.inherited(id, 'one', id);

@@ -1,8 +1,6 @@
 /** Rollouts over nodes that are never quiet: a good change gets through, and a bad one not beyond its canary. */
 import { describe, expect, test } from 'vitest';
 import {
-  asEpoch,
-  asRevision,
   METADATA_KEYS,
   nodeIdOfName,
   type HeartbeatCall,
@@ -11,13 +9,11 @@ import {
   type Rollout,
 } from '../../../model/index.ts';
 import { Xorshift } from '../../../engine/index.ts';
-import { ClusterState, configOf } from '../../fleet/index.ts';
-import { watchOf } from '../../fleet/test-support.ts';
+import { configOf } from '../../fleet/index.ts';
+import { watchOf, nodeRecord, heartbeatFrom, TestStore } from '../../fleet/test-support.ts';
 import { put } from '../../store/test-support.ts';
-import { Keyspace } from '../../store/keyspace.ts';
 import { RolloutLoop } from './rollouts.ts';
 
-const BOUND = { revisionsMax: 1000, lengthMax: 1 << 24 };
 const SECOND_US = 1_000_000;
 
 /** What a change does to a node that has it. */
@@ -41,22 +37,7 @@ class NoisyNode {
   constructor(name: string, random: Xorshift) {
     this.#random = random;
     this.id = nodeIdOfName(name);
-    this.record = {
-      id: this.id,
-      name,
-      host: 'h',
-      port: 1,
-      replicationPort: 2,
-      zone: 'z',
-      machine: name,
-      weight: 1,
-      memoryBytes: 100,
-      bootId: '0'.repeat(16),
-      version: '1',
-      state: 'up',
-      isDraining: false,
-      registeredAtMs: 0,
-    };
+    this.record = nodeRecord(name, { memoryBytes: 100 });
     this.#usual = {
       perSecond: 50 * 2 ** this.#draw(7),
       p99Us: 500 * 2 ** this.#draw(5),
@@ -93,19 +74,18 @@ class NoisyNode {
   }
 }
 
-class World {
-  readonly state = new ClusterState();
+class World extends TestStore {
   loop = new RolloutLoop();
   readonly events: string[] = [];
   /** Nodes from which the leader has no heartbeat. */
   readonly unheard = new Set<NodeId>();
-  readonly #keyspace = new Keyspace();
   readonly #nodes: readonly NoisyNode[];
   readonly #heartbeats = new Map<NodeId, HeartbeatCall>();
   readonly #growth: number;
   #seconds = 1000;
 
   constructor(seed: number) {
+    super();
     const random = new Xorshift(seed * 7919);
     const count = 2 + (random.next() % 9);
     this.#growth = 1 + (random.next() % 100) / 5000;
@@ -123,7 +103,7 @@ class World {
       nodes: [],
       waveSinceMs: 0,
     };
-    this.#commit([
+    this.commit([
       ...this.#nodes.map(({ id, record }) => put(METADATA_KEYS.node(id), record)),
       ...documents.map((one) => put(METADATA_KEYS.configVersion('main', one.version), one)),
       put(METADATA_KEYS.config('main'), documents[1]),
@@ -135,29 +115,15 @@ class World {
     return this.state.rollouts.get('main');
   }
 
-  #commit(changes: Parameters<Keyspace['commit']>[0]['changes']): void {
-    this.#keyspace.commit({ compares: [], changes }, BOUND);
-    this.state.load(this.#keyspace);
-  }
-
   /** A second passes, in which nodes take what they are to have. */
   pass(harm: Harm): void {
     this.#seconds++;
     const growth = this.#growth ** (this.#seconds - 1000);
     for (const node of this.#nodes) {
       const { version, values } = configOf(this.state, node.id);
-      this.#heartbeats.set(node.id, {
-        id: node.id,
-        bootId: node.record.bootId,
-        mapEpoch: asEpoch(0),
-        configVersion: version,
-        tenantsRevision: asRevision(0),
-        shards: [],
-        tenants: [],
-        usedBytes: 60,
-        memoryBytes: 100,
-        measures: node.live(growth, values['max-clients'] === 2 ? harm : {}),
-      });
+      const measures = node.live(growth, values['max-clients'] === 2 ? harm : {});
+      const fields = { configVersion: version, usedBytes: 60, memoryBytes: 100, measures };
+      this.#heartbeats.set(node.id, heartbeatFrom(node.id, fields));
     }
     for (const id of this.unheard) this.#heartbeats.delete(id);
     const nowUs = this.#seconds * SECOND_US;
@@ -166,7 +132,7 @@ class World {
     );
     const { commit } = this.loop.step(fleet, { nowUs, wallMs: nowUs / 1000 });
     this.events.push(...(commit?.events ?? []).map(({ words }) => words));
-    if (commit !== undefined) this.#commit(commit.transaction().changes);
+    if (commit !== undefined) this.commit(commit.transaction().changes);
   }
 
   /** @returns the waves that it went through */

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import {
   asEpoch,
-  asRevision,
   asShardId,
   LEASE_TIMES,
   METADATA_KEYS,
@@ -10,26 +9,27 @@ import {
   tenantSettingsSchema,
   type HeartbeatCall,
   type NodeId,
-  type NodeRecord,
   type QuotaShare,
   type Rollout,
-  type TenantUsage,
 } from '../../../model/index.ts';
-import { Keyspace } from '../../store/keyspace.ts';
-import { ClusterState, configOf } from '../../fleet/index.ts';
-import { watchOf } from '../../fleet/test-support.ts';
+import { configOf } from '../../fleet/index.ts';
+import {
+  watchOf,
+  putNode,
+  heartbeatFrom,
+  shardReport,
+  tenantUsage,
+  TestStore,
+} from '../../fleet/test-support.ts';
 import type { ControllerLoop } from '../../change/index.ts';
 import { put } from '../../store/test-support.ts';
 import { QuotaLoop } from './quotas.ts';
 import { RolloutLoop } from './rollouts.ts';
 
-const BOUND = { revisionsMax: 1000, lengthMax: 1 << 24 };
 const NAMES = ['a', 'b', 'c', 'd'];
 
 /** A store with nodes, and their heartbeats. */
-class Scene {
-  readonly #keyspace = new Keyspace();
-  readonly state = new ClusterState();
+class Scene extends TestStore {
   readonly heartbeats = new Map<NodeId, HeartbeatCall>();
   readonly dead = new Set<NodeId>();
   /** Dead nodes that have said that they leave. */
@@ -39,41 +39,15 @@ class Scene {
   nowUs = 1_000_000_000;
 
   constructor() {
-    for (const [index, name] of NAMES.entries()) {
-      const record: NodeRecord = {
-        id: nodeIdOfName(name),
-        name,
-        host: 'h',
-        port: 1 + index,
-        replicationPort: 99,
-        zone: 'z',
-        machine: name,
-        weight: 1,
-        memoryBytes: 0,
-        bootId: '0'.repeat(16),
-        version: '1',
-        state: 'up',
-        isDraining: false,
-        registeredAtMs: 0,
-      };
-      this.put(METADATA_KEYS.node(record.id), record);
-      this.heartbeats.set(record.id, {
-        id: record.id,
-        bootId: record.bootId,
-        mapEpoch: asEpoch(0),
-        configVersion: '',
-        tenantsRevision: asRevision(0),
-        shards: [],
-        tenants: [],
-        usedBytes: 0,
-        memoryBytes: 0,
-      });
+    super();
+    for (const name of NAMES) {
+      this.commit([putNode(name)]);
+      this.heartbeats.set(nodeIdOfName(name), heartbeatFrom(nodeIdOfName(name)));
     }
   }
 
   put(key: string, record: unknown): void {
-    this.#keyspace.commit({ compares: [], changes: [put(key, record)] }, BOUND);
-    this.state.load(this.#keyspace);
+    this.commit([put(key, record)]);
   }
 
   change(name: string, change: Partial<HeartbeatCall>): void {
@@ -92,29 +66,13 @@ class Scene {
     }).look(this.nowUs);
     const { commit, pushes = [] } = loop.step(fleet, { nowUs: this.nowUs, wallMs: 0 });
     if (commit !== undefined) {
-      this.#keyspace.commit(commit.transaction(), BOUND);
-      this.state.load(this.#keyspace);
+      const { changes, compares } = commit.transaction();
+      this.commit(changes, compares);
     }
     return new Map(
       pushes.flatMap(({ node, topic, body }) => (topic === 'quotas' ? [[node, body.shares]] : [])),
     );
   }
-}
-
-function usage(changes: Partial<TenantUsage>): TenantUsage {
-  return {
-    tenant: 'shop',
-    bytes: 0,
-    items: 0,
-    opsPerSecond: 0,
-    demandPerSecond: 0,
-    connections: 0,
-    bandwidthPerSecond: 0,
-    hits: 0,
-    misses: 0,
-    evicted: 0,
-    ...changes,
-  };
 }
 
 describe('the quotas of a tenant', () => {
@@ -133,7 +91,7 @@ describe('the quotas of a tenant', () => {
   it('go where they are asked for, within a few seconds, all kinds in one push', () => {
     const made = scene();
     const loop = new QuotaLoop(LEASE_TIMES);
-    made.change('a', { tenants: [usage({ demandPerSecond: 5000, connections: 3 })] });
+    made.change('a', { tenants: [tenantUsage({ demandPerSecond: 5000, connections: 3 })] });
     let told = made.step(loop);
     for (let second = 0; second < 4; second++) {
       made.nowUs += 1_000_000;
@@ -154,7 +112,7 @@ describe('the quotas of a tenant', () => {
 
   it('stay where they are under a new leader, by what nodes say is in force', () => {
     const made = scene();
-    const tenants = [usage({ demandPerSecond: 5000 })];
+    const tenants = [tenantUsage({ demandPerSecond: 5000 })];
     const shareOf = (opsPerSecond: number) => [{ tenant: 'shop', opsPerSecond }];
     made.change('a', { tenants, quotaShares: shareOf(970) });
     for (const name of ['b', 'c', 'd']) made.change(name, { quotaShares: shareOf(10) });
@@ -169,7 +127,7 @@ describe('the quotas of a tenant', () => {
 
   it('stay as they are until a new leader has heard every node', () => {
     const made = scene();
-    made.change('a', { tenants: [usage({ demandPerSecond: 5000 })] });
+    made.change('a', { tenants: [tenantUsage({ demandPerSecond: 5000 })] });
     made.heartbeats.delete(nodeIdOfName('b'));
     const loop = new QuotaLoop(LEASE_TIMES);
     expect(made.step(loop).size).toBe(0);
@@ -190,23 +148,12 @@ describe('what a tenant may hold', () => {
     made.put(METADATA_KEYS.tenant('shop'), tenant);
     lead(made, 'a', 1);
     const keys = (count: number) => (isEarlierRelease ? {} : { keys: count });
-    const copy = { shard: asShardId(0), bytes: 8 * MIB, items: 8, epoch: asEpoch(1), offset: 0 };
-    const report = {
-      ...copy,
-      isCaughtUp: true,
-      lagBytes: 0,
-      lagMs: 0,
-      opsPerSecond: 0,
-      copiedBytes: 0,
-      copyTotalBytes: 0,
-      bytesAWrite: 0,
-      writesPerSecond: 0,
-    };
+    const report = shardReport({ bytes: 8 * MIB, items: 8 });
     for (const [name, role, bytes] of [
       ['a', 'primary', 8 * MIB],
       ['b', 'replica', 0],
     ] as const) {
-      const tenants = [usage({ bytes, items: 8, ...keys(bytes / MIB) })];
+      const tenants = [tenantUsage({ bytes, items: 8, ...keys(bytes / MIB) })];
       made.change(name, { tenants, shards: [{ ...report, role }] });
     }
     for (const name of NAMES) made.change(name, { mapEpoch: asEpoch(1) });
@@ -243,7 +190,8 @@ describe('what a tenant may hold', () => {
       // It has the map, and a node of an earlier release has yet to go through the records.
       const [copy] = made.heartbeats.get(nodeIdOfName('b'))?.shards ?? [];
       made.change('b', { mapEpoch: asEpoch(2), shards: [{ ...copy, role: 'primary' }] });
-      if (!isEarlier) made.change('b', { tenants: [usage({ bytes: 8 * MIB, keys: 8, items: 8 })] });
+      if (!isEarlier)
+        made.change('b', { tenants: [tenantUsage({ bytes: 8 * MIB, keys: 8, items: 8 })] });
       made.nowUs += 1_000_000;
       const after = made.step(loop);
       expect(shareOf(after, 'b')).toBe(8 * MIB);
@@ -266,7 +214,7 @@ describe('what a tenant may hold', () => {
       ['b', 0],
     ] as const) {
       const namespaces = [{ name: 'carts', bytes }];
-      made.change(name, { tenants: [usage({ bytes, keys: 3, items: 3, namespaces })] });
+      made.change(name, { tenants: [tenantUsage({ bytes, keys: 3, items: 3, namespaces })] });
     }
     const told = made.step(new QuotaLoop(LEASE_TIMES));
     const [ofA] = told.get(nodeIdOfName('a')) ?? [];

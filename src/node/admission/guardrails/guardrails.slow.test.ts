@@ -1,8 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { GuardrailMode, GuardrailName } from '../../../model/index.ts';
-import { encodeRequest } from '../../../base/resp/index.ts';
-import { OutputBuffer, type Connection } from '../../../base/runtime/index.ts';
-import { NodeWorld } from '../../test-support.ts';
+import { NodeWorld } from '../../../../test/harness/simulated/node.ts';
 
 type Settings = Partial<Record<GuardrailName, string>>;
 
@@ -21,20 +19,17 @@ function set(world: NodeWorld, settings: Settings, mode: GuardrailMode): void {
 }
 
 function reply(world: NodeWorld, ...words: string[]): string {
-  world.replies.length = 0;
-  world.ask(...words);
+  world.received.length = 0;
+  world.request(...words);
   // A script takes its time.
-  for (let waits = 0; waits < 50 && world.replies.length === 0; waits++) world.run(2);
-  return world.replies.join('');
+  for (let waits = 0; waits < 50 && world.received.length === 0; waits++) world.run(2);
+  return world.received.join('');
 }
 
 function together(world: NodeWorld, requests: readonly string[][]): string {
-  world.replies.length = 0;
-  const output = new OutputBuffer();
-  for (const words of requests) encodeRequest(output, words);
-  world.send(output);
-  world.run(50);
-  return world.replies.join('');
+  world.received.length = 0;
+  world.send(...requests);
+  return world.mainClient.take(50);
 }
 
 const LONG = 'x'.repeat(101);
@@ -271,13 +266,8 @@ describe('keys of a namespace with rules about time', () => {
 test('new connections beyond the limit are turned away, and those that are open stay', () => {
   const world = worldWith({ 'max-new-connections': '5' });
   world.run(200);
-  const read = (connection: Connection): void => {
-    const output = new OutputBuffer();
-    encodeRequest(output, ['GET', 'k']);
-    connection.send(output);
-  };
-  const others = Array.from({ length: 20 }, (): string[] => []);
-  for (const replies of others) world.connect(replies, read);
+  const read = (): string[] => world.connect('node', ['GET', 'k']).received;
+  const others = Array.from({ length: 20 }, read);
   world.run(20);
   const refused = others.filter(([first]) => first !== '$-1\r\n');
   expect(refused.length).toBeGreaterThan(5);
@@ -285,8 +275,7 @@ test('new connections beyond the limit are turned away, and those that are open 
   expect(refused[0][0]).toMatch(/^-GUARD max-new-connections: .* retry-after-ms=\d+/);
   expect(reply(world, 'PING')).toBe('+PONG\r\n');
   world.run(1000);
-  const later: string[] = [];
-  world.connect(later, read);
+  const later = read();
   world.run(20);
   expect(later).toEqual(['$-1\r\n']);
 });

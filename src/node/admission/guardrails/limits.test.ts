@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { TenantWorld } from '../test-support.ts';
+import { TenantWorld } from '../../../../test/harness/simulated/tenants.ts';
 
 const numbers = Array.from({ length: 20 }, (_, number) => String(number + 1));
 

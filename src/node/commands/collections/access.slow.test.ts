@@ -1,6 +1,6 @@
 /** What collections take of a node's memory, beside strings of the same length. */
 import { expect, test } from 'vitest';
-import { NodeWorld } from '../../test-support.ts';
+import { NodeWorld } from '../../../../test/harness/simulated/node.ts';
 
 const VALUE_BYTES = 2 * 1024 ** 2;
 
@@ -9,7 +9,7 @@ function evictedFor(...words: string[]): number {
   const world = new NodeWorld();
   const { engine } = world.cacheNode;
   const ask = (...request: string[]): void => {
-    world.ask(...request);
+    world.request(...request);
     world.run(1);
   };
   const [domain] = [...world.cacheNode.databases.default.values()];

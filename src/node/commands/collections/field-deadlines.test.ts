@@ -2,10 +2,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../../test/harness/effort.ts';
-import type { Connection } from '../../../base/runtime/index.ts';
-import { OutputBuffer } from '../../../base/runtime/index.ts';
-import { encodeRequest } from '../../../base/resp/index.ts';
-import { FIRST_EPOCH, NodeWorld } from '../../test-support.ts';
+import { FIRST_EPOCH, NodeWorld } from '../../../../test/harness/simulated/node.ts';
 
 const TICK_MS = 100;
 const FIELDS = ['a', 'b', 'c', 'd'];
@@ -14,10 +11,10 @@ const nowOf = ({ node }: NodeWorld): number => Math.floor(node.clock.wallUs() / 
 
 /** What a node answers to one request. */
 function ask(world: NodeWorld, ...words: string[]): string {
-  world.replies.length = 0;
-  world.ask(...words);
+  world.received.length = 0;
+  world.request(...words);
   world.run(1);
-  return world.replies.join('');
+  return world.received.join('');
 }
 
 /** The requests of a run, with the answers that were wanted: for who reads why it has failed. */
@@ -325,14 +322,11 @@ test('what is wrong is said in the words of newer servers, and what is right is 
 test('a field that expires is told to subscribers, to who watches the key, and to followers', () => {
   const world = new NodeWorld({ isReplicated: true });
   world.follow([0], FIRST_EPOCH);
-  const events: string[] = [];
-  let subscriber: Connection | undefined;
-  world.connect(events, (connection) => (subscriber = connection));
+  const subscriber = world.connect('node');
+  const events = subscriber.received;
   world.run(1);
   ask(world, 'CONFIG', 'SET', 'notify-keyspace-events', 'Eghx');
-  const request = new OutputBuffer();
-  encodeRequest(request, ['PSUBSCRIBE', '__keyevent@0__:*']);
-  subscriber?.send(request);
+  subscriber.send(['PSUBSCRIBE', '__keyevent@0__:*']);
   ask(world, 'HSET', 'key', 'f', '1', 'g', '2');
   ask(world, 'HPEXPIRE', 'key', '300', 'FIELDS', '1', 'f');
   ask(world, 'HPEXPIRE', 'key', '900', 'FIELDS', '1', 'g');
@@ -365,7 +359,7 @@ test('deadlines of fields go along with a dump, a copy and another name', () => 
   expect(wanted).toMatch(/^\*3\r\n:\d{7,}\r\n:-1\r\n:\d{10,}\r\n$/);
   ask(world, 'COPY', '{t}key', '{t}copy');
   const dump = "return redis.call('RESTORE', KEYS[2], 0, redis.call('DUMP', KEYS[1]))";
-  world.ask('EVAL', dump, '2', '{t}key', '{t}dump');
+  world.request('EVAL', dump, '2', '{t}key', '{t}dump');
   world.run(100);
   ask(world, 'RENAME', '{t}key', '{t}name');
   for (const key of ['{t}copy', '{t}dump', '{t}name']) {

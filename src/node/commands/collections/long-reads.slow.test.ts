@@ -1,24 +1,22 @@
 /** Collections that take several turns of the event loop to read, while others change them. */
 import { expect, test } from 'vitest';
-import { encodeRequest } from '../../../base/resp/index.ts';
-import { OutputBuffer, type Connection } from '../../../base/runtime/index.ts';
-import type { WorldOptions } from '../../test-support.ts';
-import { LargeCollection } from './test-support.ts';
+import type { NodeWorldOptions } from '../../../../test/harness/simulated/node.ts';
+import { LargeCollection } from '../../../../test/harness/simulated/large-collection.ts';
 
 const ELEMENTS = 40_000;
 
 /** A node with a large collection, and two clients that ask at the same time. */
 class Readers extends LargeCollection {
-  constructor(add: (number: string) => string[], options: WorldOptions = {}) {
+  constructor(add: (number: string) => string[], options: NodeWorldOptions = {}) {
     super(ELEMENTS, add, options);
   }
 
   /** What the first client is replied, while the other's request comes right behind its own. */
   readWhile(read: readonly string[], change: readonly string[]): string {
-    this.ask(...read);
-    this.askOther(...change);
+    this.request(...read);
+    this.other.send(change);
     this.run(1000);
-    return this.replies.splice(0).join('');
+    return this.received.splice(0).join('');
   }
 
   get areKept(): boolean {
@@ -38,19 +36,14 @@ test.each([
   const before = world.readWhile([read, 'key'], ['PING']);
   expect(before.length).toBeGreaterThan(ELEMENTS * 5);
   expect(world.readWhile([read, 'key'], change) === before).toBe(true);
-  expect(world.otherReplies).toHaveLength(2);
+  expect(world.other.received).toHaveLength(2);
   expect(world.readWhile([read, 'key'], ['PING']) === before).toBe(false);
   expect(world.areKept).toBe(false);
 });
 
 test('a blocked client that is served meanwhile does not disturb it', () => {
   const world = new Readers((number) => ['RPUSH', 'key', number]);
-  const popped: string[] = [];
-  world.connect(popped, (connection) => {
-    const output = new OutputBuffer();
-    encodeRequest(output, ['BLPOP', 'queue', '0']);
-    connection.send(output);
-  });
+  const popped = world.connect('node', ['BLPOP', 'queue', '0']).received;
   world.run(5);
   const read = ['LRANGE', 'key', '0', '-1'];
   const disturbed = world.readWhile(read, ['RPUSH', 'queue', 'job']);
@@ -60,19 +53,19 @@ test('a blocked client that is served meanwhile does not disturb it', () => {
 
 test('random picks that are streamed meanwhile do not disturb it', () => {
   const world = new Readers((number) => ['SADD', 'key', number]);
-  world.askOther('SADD', 'other', 'a');
+  world.other.send(['SADD', 'other', 'a']);
   world.run(5);
-  world.askOther('SRANDMEMBER', 'other', '-20000');
+  world.other.send(['SRANDMEMBER', 'other', '-20000']);
   const disturbed = world.readWhile(['SMEMBERS', 'key'], ['PING']);
   expect(disturbed === world.readWhile(['SMEMBERS', 'key'], ['PING'])).toBe(true);
 });
 
 test('a client that keeps what it reads hears of a change after the reply with what was before', () => {
   const world = new Readers((number) => ['HSET', 'key', number, 'old']);
-  world.ask('HELLO', '3');
-  world.ask('CLIENT', 'TRACKING', 'ON');
+  world.request('HELLO', '3');
+  world.request('CLIENT', 'TRACKING', 'ON');
   world.run(5);
-  world.replies.length = 0;
+  world.received.length = 0;
   const reply = world.readWhile(['HGETALL', 'key'], ['HSET', 'key', '7', 'new']);
   expect(reply.startsWith(`%${ELEMENTS}`)).toBe(true);
   expect(reply.slice(-60)).toContain('invalidate');
@@ -80,12 +73,7 @@ test('a client that keeps what it reads hears of a change after the reply with w
 
 test('nothing is kept for a client that has gone', () => {
   const world = new Readers((number) => ['SADD', 'key', number]);
-  world.connect([], (connection) => {
-    const output = new OutputBuffer();
-    encodeRequest(output, ['SMEMBERS', 'key']);
-    connection.send(output);
-    connection.destroy();
-  });
+  world.connect('node', ['SMEMBERS', 'key']).use((connection) => connection.destroy());
   world.run(1000);
   expect(world.areKept).toBe(false);
 });
@@ -93,33 +81,27 @@ test('nothing is kept for a client that has gone', () => {
 test('nothing is kept for a client that leaves before it has taken earlier replies', () => {
   const world = new Readers((number) => ['SADD', 'key', number]);
   world.cacheNode.settings.outputBytesPaused = 1024;
-  world.ask('SET', 'value', 'v'.repeat(50_000));
-  let slow: Connection | undefined;
-  world.connect([], (connection) => (slow = connection));
+  world.request('SET', 'value', 'v'.repeat(50_000));
+  const slow = world.connect('node');
   world.run(5);
-  slow?.pause();
-  const output = new OutputBuffer();
-  // What it leaves unread comes to more than the network takes.
-  for (let sent = 0; sent < 6; sent++) encodeRequest(output, ['GET', 'value']);
-  encodeRequest(output, ['SMEMBERS', 'key']);
-  slow?.send(output);
+  slow.use((connection) => connection.pause());
+  // The unread replies exceed the network's buffers.
+  slow.send(...Array.from({ length: 6 }, () => ['GET', 'value']), ['SMEMBERS', 'key']);
   world.run(100);
-  slow?.destroy();
+  slow.use((connection) => connection.destroy());
   world.run(100);
   expect(world.areKept).toBe(false);
 });
 
 test('a pipeline of long reads leaves as much room for others as one of them', () => {
   const world = new Readers((number) => ['SADD', 'key', number], { lookUs: 20 });
-  const output = new OutputBuffer();
-  for (let sent = 0; sent < 40; sent++) encodeRequest(output, ['SMEMBERS', 'key']);
-  world.send(output);
+  world.send(...Array.from({ length: 40 }, () => ['SMEMBERS', 'key']));
   const waits: number[] = [];
   for (let asked = 0; asked < 20; asked++) {
-    world.otherReplies.length = 0;
+    world.other.received.length = 0;
     let waitedMs = 0;
-    world.askOther('PING');
-    for (; world.otherReplies.length === 0; waitedMs++) world.run(1);
+    world.other.send(['PING']);
+    for (; world.other.received.length === 0; waitedMs++) world.run(1);
     waits.push(waitedMs);
     world.run(3);
   }

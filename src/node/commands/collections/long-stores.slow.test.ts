@@ -1,24 +1,27 @@
 /** Collections that take several turns of the event loop to store, while others read and change what they are of. */
 import { expect, test } from 'vitest';
 import { asRevision } from '../../../model/index.ts';
-import { encodeRequest } from '../../../base/resp/index.ts';
-import { OutputBuffer } from '../../../base/runtime/index.ts';
-import { mapOf, namespaceOf, tenantOf, tenantsPush } from '../../cluster/test-support.ts';
-import { CLOSED, FIRST_EPOCH, type NodeWorld, type WorldOptions } from '../../test-support.ts';
-import { LargeCollection } from './test-support.ts';
+import { mapOf, tenantOf } from '../../cluster/test-support.ts';
+import { CLOSED } from '../../../../test/harness/simulated/client.ts';
+import {
+  FIRST_EPOCH,
+  type NodeWorld,
+  type NodeWorldOptions,
+} from '../../../../test/harness/simulated/node.ts';
+import { LargeCollection } from '../../../../test/harness/simulated/large-collection.ts';
 
 const ELEMENTS = 30_000;
 const TOGETHER = 1000;
 
 class Writers extends LargeCollection {
-  constructor(add: (number: string) => string[], options: WorldOptions = {}) {
+  constructor(add: (number: string) => string[], options: NodeWorldOptions = {}) {
     super(ELEMENTS, add, options);
   }
 
   reply(...request: string[]): string {
-    this.ask(...request);
+    this.request(...request);
     this.run(2000);
-    return this.replies.splice(0).join('');
+    return this.received.splice(0).join('');
   }
 
   get isHeld(): boolean {
@@ -60,12 +63,12 @@ test.each([
   '%j lets others read, and who would change its keys wait',
   (store, add, change, count, wanted) => {
     const world = new Writers(add);
-    world.ask(...store);
-    world.askOther('EXISTS', 'key');
-    world.askOther(...change);
+    world.request(...store);
+    world.other.send(['EXISTS', 'key']);
+    world.other.send(change);
     world.run(2000);
-    expect(world.replies.splice(0).join('')).not.toMatch(/^-/);
-    expect(world.otherReplies.join('')).toMatch(/^:1\r\n[^-][^]*\r\n$/);
+    expect(world.received.splice(0).join('')).not.toMatch(/^-/);
+    expect(world.other.received.join('')).toMatch(/^:1\r\n[^-][^]*\r\n$/);
     expect(world.reply(...count)).toBe(`:${wanted}\r\n`);
     expect(world.reply('TTL', count[1])).toBe(':-1\r\n');
     expect(world.isHeld).toBe(false);
@@ -75,24 +78,24 @@ test.each([
 test('what is under way is seen by nobody, and goes with its client', () => {
   const world = new Writers(ofSet);
   const id = world.reply('CLIENT', 'ID').slice(1, -2);
-  world.ask('SUNIONSTORE', '{key}2', 'key');
-  world.askOther('CLIENT', 'KILL', 'ID', id);
-  world.askOther('SADD', 'key', 'new');
-  world.askOther('KEYS', '*');
-  world.askOther('DBSIZE');
+  world.request('SUNIONSTORE', '{key}2', 'key');
+  world.other.send(['CLIENT', 'KILL', 'ID', id]);
+  world.other.send(['SADD', 'key', 'new']);
+  world.other.send(['KEYS', '*']);
+  world.other.send(['DBSIZE']);
   world.run(2000);
-  expect(world.replies).toEqual([CLOSED]);
-  expect(world.otherReplies.join('')).toBe(':1\r\n:1\r\n*1\r\n$3\r\nkey\r\n:1\r\n');
+  expect(world.received).toEqual([CLOSED]);
+  expect(world.other.received.join('')).toBe(':1\r\n:1\r\n*1\r\n$3\r\nkey\r\n:1\r\n');
   expect(world.isHeld).toBe(false);
 });
 
 test('is not begun twice where clients are no longer paused', () => {
   const world = new Writers(ofSet);
-  world.ask('SUNIONSTORE', '{key}2', 'key');
-  world.askOther('CLIENT', 'PAUSE', '1000', 'WRITE');
-  world.askOther('CLIENT', 'UNPAUSE');
+  world.request('SUNIONSTORE', '{key}2', 'key');
+  world.other.send(['CLIENT', 'PAUSE', '1000', 'WRITE']);
+  world.other.send(['CLIENT', 'UNPAUSE']);
   world.run(2000);
-  expect(world.replies.splice(0)).toEqual([`:${ELEMENTS}\r\n`]);
+  expect(world.received.splice(0)).toEqual([`:${ELEMENTS}\r\n`]);
   expect(world.reply('KEYS', '*')).toHaveLength('*2\r\n$3\r\nkey\r\n$6\r\n{key}2\r\n'.length);
   expect(world.isHeld).toBe(false);
 });
@@ -108,14 +111,8 @@ test('a follower is told of pieces, and then of the name that they have together
   expect(Math.max(...effects.map(({ length }) => length))).toBeLessThan(100_000);
 });
 
-/** A client that says something at once, and collects its replies. */
-function clientOf(world: NodeWorld, ...requests: ReadonlyArray<readonly string[]>): string[] {
-  const replies: string[] = [];
-  const output = new OutputBuffer();
-  for (const request of requests) encodeRequest(output, request);
-  world.connect(replies, (connection) => connection.send(output));
-  return replies;
-}
+const clientOf = (world: NodeWorld, ...requests: string[][]): string[] =>
+  world.connect('node', ...requests).received;
 
 test('transactions on other keys go on, though somebody stores all the time', () => {
   const world = new Writers(ofSet, { lookUs: 20 });
@@ -134,10 +131,9 @@ test('transactions on other keys go on, though somebody stores all the time', ()
 test('keys of another tenant are others, whatever they are called', () => {
   const world = new Writers(ofSet, { lookUs: 100 });
   const tenants = ['default', 'shop'].map((name, number) => tenantOf(name, number));
-  const namespaces = tenants.map(({ name, number }) => namespaceOf(name, 'default', number));
-  world.leader.push('tenants', tenantsPush(2, tenants, namespaces));
+  world.pushTenants(2, tenants);
   world.run(50);
-  world.ask('SUNIONSTORE', '{key}2', 'key');
+  world.request('SUNIONSTORE', '{key}2', 'key');
   world.run(3);
   const replies = clientOf(world, ['AUTH', 'shop', 'any'], ['SET', 'key', '1']);
   world.run(10);
@@ -150,7 +146,7 @@ test('a follower that is copied meanwhile gets the elements that were there befo
     isReplicated: true,
     lookUs: 300,
   });
-  world.ask('SUNIONSTORE', '{key}2', 'key');
+  world.request('SUNIONSTORE', '{key}2', 'key');
   world.run(20);
   expect(world.isHeld).toBe(true);
   world.follow([0], 0);
@@ -170,17 +166,17 @@ test('a follower that is copied meanwhile gets the elements that were there befo
 test('who stores, and who waits for its keys, are told when the node has lost its lease', () => {
   const world = new Writers(ofSet, { lookUs: 300 });
   world.run(100);
-  world.replies.length = 0;
+  world.received.length = 0;
   world.leader.answerHeartbeat = () => undefined;
   const { cluster } = world.cacheNode;
   while ((cluster?.leaseLeftMs() ?? 0) > 30) world.run(1);
-  world.ask('SUNIONSTORE', '{key}2', 'key');
+  world.request('SUNIONSTORE', '{key}2', 'key');
   world.run(20);
   expect(world.isHeld).toBe(true);
-  world.askOther('SADD', 'key', 'new');
+  world.other.send(['SADD', 'key', 'new']);
   world.run(3000);
   const down = '-CLUSTERDOWN The cluster is down\r\n';
-  expect([world.replies, world.otherReplies]).toEqual([[down], [down]]);
+  expect([world.received, world.other.received]).toEqual([[down], [down]]);
   expect(world.isHeld).toBe(false);
 });
 
@@ -188,7 +184,7 @@ test('a node that has just become the primary again stores as before', () => {
   const world = new Writers(ofSet, { isReplicated: true, lookUs: 300 });
   const more = Array.from({ length: ELEMENTS }, (_, number) => `more ${number}`);
   for (let from = 0; from < ELEMENTS; from += TOGETHER) {
-    world.ask('SADD', 'key', ...more.slice(from, from + TOGETHER));
+    world.request('SADD', 'key', ...more.slice(from, from + TOGETHER));
     world.run(1);
   }
   world.run(3000);
@@ -201,7 +197,7 @@ test('a node that has just become the primary again stores as before', () => {
     world.run(100);
     world.lead(epoch + 2);
     world.run(sinceMs);
-    world.replies.length = 0;
+    world.received.length = 0;
     expect(world.reply('SUNIONSTORE', '{key}2', 'key')).toBe(`:${2 * ELEMENTS}\r\n`);
   }
 });
@@ -210,9 +206,9 @@ test('the stream of a shard that is held back stays where it is, though a client
   const world = new Writers(ofSet, { isReplicated: true, lookUs: 300 });
   world.follow([0], FIRST_EPOCH);
   world.run(3000);
-  world.replies.length = 0;
+  world.received.length = 0;
   const id = world.reply('CLIENT', 'ID').slice(1, -2);
-  world.ask('SUNIONSTORE', '{key}2', 'key');
+  world.request('SUNIONSTORE', '{key}2', 'key');
   world.run(20);
   expect(world.isHeld).toBe(true);
   const [{ id: shard, epoch }] = world.leader.map.shards;
@@ -220,7 +216,7 @@ test('the stream of a shard that is held back stays where it is, though a client
   world.leader.push('freeze', { id: asRevision(1), shard, epoch });
   world.run(20);
   const position = positionOf();
-  world.askOther('CLIENT', 'KILL', 'ID', id);
+  world.other.send(['CLIENT', 'KILL', 'ID', id]);
   world.run(100);
   expect(world.isHeld).toBe(false);
   expect(positionOf()).toEqual(position);

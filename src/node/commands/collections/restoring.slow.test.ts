@@ -3,10 +3,9 @@ import { expect, test } from 'vitest';
 import { EFFORT } from '../../../../test/harness/effort.ts';
 import { Engine, Journal } from '../../../engine/index.ts';
 import { DumpWriter } from '../../../base/rdb/index.ts';
-import { encodeRequest } from '../../../base/resp/index.ts';
-import { OutputBuffer, withView } from '../../../base/runtime/index.ts';
+import { withView } from '../../../base/runtime/index.ts';
 import { EffectReader } from '../../replication/effects.ts';
-import { FIRST_EPOCH, NodeWorld } from '../../test-support.ts';
+import { FIRST_EPOCH, NodeWorld } from '../../../../test/harness/simulated/node.ts';
 
 const TYPES = {
   hash: { add: 'HSET', read: ['HGETALL'] },
@@ -48,16 +47,6 @@ function argumentsOf(kind: Type, [name, value, points]: Element): string[] {
   return kind === 'hash' ? [name, value] : [name];
 }
 
-function askerOf(world: NodeWorld) {
-  return (...request: Array<string | Uint8Array>): string => {
-    const output = new OutputBuffer();
-    encodeRequest(output, request);
-    world.send(output);
-    world.run(5);
-    return world.replies.splice(0).join('');
-  };
-}
-
 /** The elements of the key `copy`, in their order. */
 function described(engine: Engine, domain: Parameters<Engine['flush']>[0]): string {
   const journal = Object.assign(new Journal(), { isOn: true });
@@ -66,7 +55,7 @@ function described(engine: Engine, domain: Parameters<Engine['flush']>[0]): stri
 }
 
 test('a restored collection is what commands build from the same elements', () => {
-  const ask = askerOf(new NodeWorld());
+  const ask = new NodeWorld().mainClient.asker(5);
   fc.assert(
     fc.property(type, elements, (kind, all) => {
       const { add, read } = TYPES[kind];
@@ -85,7 +74,7 @@ test('a restored collection is what commands build from the same elements', () =
 });
 
 test('a dump with a repeated name, or a score that is NaN, leaves the old value', () => {
-  const ask = askerOf(new NodeWorld());
+  const ask = new NodeWorld().mainClient.asker(5);
   ask('SET', 'copy', 'old');
   fc.assert(
     fc.property(type, elements, fc.nat(), fc.boolean(), (kind, all, at, isNaN) => {
@@ -105,7 +94,7 @@ test('a replica gets the elements and the deadline of a restored collection', ()
       const world = new NodeWorld({ isReplicated: true });
       world.follow([0], FIRST_EPOCH);
       const few = all.slice(0, 20);
-      askerOf(world)('RESTORE', 'copy', '4102444800000', dumpOf(kind, few), 'ABSTTL');
+      world.mainClient.asker(5)('RESTORE', 'copy', '4102444800000', dumpOf(kind, few), 'ABSTTL');
       const effects = world.told('DATA').map((heard) => heard[4]);
       const bytes = withView(Buffer.from(effects.join(''), 'latin1'));
       const effect = new EffectReader();

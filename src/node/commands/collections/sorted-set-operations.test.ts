@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { NodeWorld } from '../../test-support.ts';
+import { NodeWorld } from '../../../../test/harness/simulated/node.ts';
 
 const member = fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f');
 const source = fc.uniqueArray(fc.record({ name: member, score: fc.integer({ min: -9, max: 9 }) }), {
@@ -18,9 +18,9 @@ const AGGREGATES = {
 test('ZUNIONSTORE gives each member of any set what its scores come to', () => {
   const world = new NodeWorld();
   const reply = (...request: string[]): string => {
-    world.ask(...request);
+    world.request(...request);
     world.run(1);
-    return world.replies.splice(0).join('');
+    return world.received.splice(0).join('');
   };
   fc.assert(
     fc.property(

@@ -1,7 +1,5 @@
 import { expect, test } from 'vitest';
-import { encodeRequest } from '../../../base/resp/index.ts';
-import { OutputBuffer } from '../../../base/runtime/index.ts';
-import { NodeWorld } from '../../test-support.ts';
+import { NodeWorld } from '../../../../test/harness/simulated/node.ts';
 
 /** Dumped by Redis 8.8: four entries, one added with `IDMP`; two are pending, one of them after `XNACK`. */
 const STREAM =
@@ -14,14 +12,7 @@ const STREAM =
 const ARRAY = '1c0100000301780e00ad568e0397628e9c';
 
 test('a stream of Redis 8.8 is restored with its released entries, and an array is named', () => {
-  const world = new NodeWorld();
-  const ask = (...request: Array<string | Uint8Array>): string => {
-    const output = new OutputBuffer();
-    encodeRequest(output, request);
-    world.send(output);
-    world.run(10);
-    return world.replies.splice(0).join('');
-  };
+  const ask = new NodeWorld().mainClient.asker(10);
   expect(ask('RESTORE', 's', '0', Buffer.from(STREAM, 'hex'))).toBe('+OK\r\n');
   expect(ask('XLEN', 's')).toBe(':4\r\n');
   expect(ask('XPENDING', 's', 'g')).toMatch(/^\*4\r\n:2\r\n\$3\r\n1-1\r\n\$3\r\n2-1\r\n/);

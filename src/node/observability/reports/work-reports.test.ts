@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { WorkCall } from '../../../model/index.ts';
-import { NodeWorld } from '../../test-support.ts';
+import { NodeWorld } from '../../../../test/harness/simulated/node.ts';
 
 const SECRET = 'TOPSECRET';
 
@@ -12,7 +12,7 @@ class World extends NodeWorld {
   }
 
   carryOut(...words: string[]): void {
-    this.ask(...words);
+    this.request(...words);
     this.run(1);
   }
 
@@ -91,7 +91,7 @@ test('errors are told by their kind, and words that a script makes up are none',
 
 test('the leader hears how many clients there are', () => {
   const world = new World();
-  world.connect([], () => {});
+  world.connect('node');
   expect(world.lastWork().clients).toEqual({
     connected: 2,
     max: 20_000,

@@ -1,10 +1,10 @@
 /** Effects that are large, refused or interrupted on their way to a replica. */
 import { expect, test } from 'vitest';
 import { patternBytes, sizeSweep } from '../../../../test/harness/size-sweep.ts';
-import { idOf, TestWorld } from './test-support.ts';
+import { idOf, ReplicationWorld } from '../../../../test/harness/simulated/replication.ts';
 
 test('values of any size reach a replica by the stream and by a full sync', () => {
-  const world = new TestWorld(1, {}, 32 * 1024 ** 2);
+  const world = new ReplicationWorld(1, {}, 32 * 1024 ** 2);
   world.restart('noeviction', 256 * 1024 ** 2);
   const sizes = sizeSweep(1024, 8 * 1024 ** 2).filter((size) => size < 2 ** 16 || size % 2 === 0);
   const keys = world.keysOf(0, sizes.length);
@@ -21,7 +21,7 @@ test('values of any size reach a replica by the stream and by a full sync', () =
 });
 
 test('an exception while a replica applies effects is followed by a full sync', () => {
-  const world = new TestWorld(1, {});
+  const world = new ReplicationWorld(1, {});
   world.write('key:1', 'value', 0);
   world.run(100);
   const { id, replicas } = world.shardOf(Buffer.from('key:1'));
@@ -38,7 +38,7 @@ test('an exception while a replica applies effects is followed by a full sync', 
 });
 
 test('list edits are applied once where a later effect of their frame is refused at first', () => {
-  const world = new TestWorld(1, {});
+  const world = new ReplicationWorld(1, {});
   const list = world
     .keysOf(0, 29)
     .map((text) => Number(text.slice(4)))

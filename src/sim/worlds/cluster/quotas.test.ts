@@ -1,11 +1,9 @@
 /** Quotas as clients see them, with whole meta peers, nodes and proxies. */
 import { describe, expect, test } from 'vitest';
 import type { OperationInput } from '../../../meta/admin/index.ts';
-import { AdminWorld } from '../../../meta/admin/test-support.ts';
-import { PORT, startMember } from '../../../proxy/test-support.ts';
-import { encodeRequest } from '../../../base/resp/index.ts';
-import { OutputBuffer, type Connection, type Runtime } from '../../../base/runtime/index.ts';
+import { AdminWorld } from '../../../../test/harness/simulated/meta.ts';
 import { slotOfKey } from '../../../model/index.ts';
+import type { SimClient } from '../../../../test/harness/simulated/client.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 const QPS = 1000;
@@ -16,79 +14,46 @@ const FLOOD_MS = 25;
 
 type Quotas = Omit<OperationInput<'tenant.create'>, 'name'>;
 
-class Client {
-  connection: Connection | undefined;
-  /** Status and error replies. */
-  received = '';
-  values = 0;
-
-  constructor(runtime: Runtime, host: string, secret: string) {
-    const onConnect = (connection: Connection): void => {
-      this.connection = connection;
-      connection.start({
-        onData: (bytes, start, end) => {
-          const text = Buffer.from(bytes.subarray(start, end)).toString();
-          this.values += text.split('$').length - 1;
-          this.received += text.replaceAll(/[v$\d\r\n]+/g, '');
-        },
-        onDrain() {},
-        onEnd() {},
-        onClose() {},
-      });
-      this.send(1, 'AUTH', 'shop', secret);
-    };
-    runtime.network.connect({ host, port: PORT }, { onConnect, onError: () => {} });
-  }
-
-  send(times: number, ...words: string[]): void {
-    const output = new OutputBuffer();
-    for (let sent = 0; sent < times; sent++) encodeRequest(output, words);
-    if (times > 0) this.connection?.send(output);
-  }
-
-  count(reply: string): number {
-    return this.received.split(reply).length - 1;
-  }
-}
+/** The number of replies that these clients have received with this prefix. */
+const count = (clients: readonly SimClient[], prefix: string): number =>
+  clients.reduce(
+    (sum, { replies }) => sum + replies.filter((it) => it.startsWith(prefix)).length,
+    0,
+  );
 
 /** Three nodes, some proxies, and the tenant `shop`. */
 class QuotaWorld extends AdminWorld {
   readonly members: readonly string[];
   readonly #secret: string;
-  #runtime: Runtime | undefined;
+  /** Reads that have returned the value, and reads refused by a quota. */
+  served = 0;
+  refused = 0;
   /** By member: a client, and a key that the member serves. */
-  readonly #readers = new Map<string, { client: Client; key: string }>();
+  readonly #readers = new Map<string, { client: SimClient; key: string }>();
 
   constructor(proxies: number, quotas: Quotas) {
     super();
     this.members = [...NODES, ...['p1', 'p2', 'p3'].slice(0, proxies)];
-    for (const name of this.members) {
-      this.add(name, 0, (runtime) =>
-        startMember(runtime, name, NODES.includes(name) ? 'node' : 'proxy'),
-      );
-    }
-    this.add('client', 0, (runtime) => (this.#runtime = runtime));
+    for (const name of this.members) this.addMember(name, NODES.includes(name) ? 'node' : 'proxy');
     this.until('shards are placed', () => this.leader.state.map.shards.length > 0);
     this.#secret = this.call('tenant.create', { name: 'shop', ...quotas }).secret;
     // Nodes that have just taken shards apply the whole quota.
     this.run(3500);
   }
 
-  connect(host: string, count: number): Client[] {
-    const runtime = this.#runtime;
-    if (runtime === undefined) throw new Error('the client has not started');
-    return Array.from({ length: count }, () => new Client(runtime, host, this.#secret));
+  pool(host: string, length: number): SimClient[] {
+    return Array.from({ length }, () => this.connect(host, ['AUTH', 'shop', this.#secret]));
   }
 
   /** Stores a value for each member's reader, and lets the tenant become idle. */
   prepareReaders(): void {
     for (const member of this.members) {
-      const [client] = this.connect(member, 1);
+      const [client] = this.pool(member, 1);
       const key = this.#keyAt(member);
       this.#readers.set(member, { client, key });
-      this.until('it has logged in', () => client.count('+OK') === 1);
-      client.send(1, 'SET', key, 'v'.repeat(VALUE_BYTES));
-      this.until('it is stored', () => client.count('+OK') === 2);
+      this.until('it has logged in', () => count([client], 'OK') === 1);
+      client.send(['SET', key, 'v'.repeat(VALUE_BYTES)]);
+      this.until('it is stored', () => count([client], 'OK') === 2);
     }
     this.run(2000);
   }
@@ -97,20 +62,17 @@ class QuotaWorld extends AdminWorld {
   read(seconds: number, parts: Readonly<Record<string, number>>, stepMs: number): number[] {
     return Array.from({ length: (seconds * 1000) / stepMs }, () => {
       for (const [member, { client, key }] of this.#readers) {
-        client.send(Math.round(((parts[member] ?? 0) * QPS * stepMs) / 1000), 'GET', key);
+        const length = Math.round(((parts[member] ?? 0) * QPS * stepMs) / 1000);
+        client.send(...Array.from({ length }, () => ['GET', key]));
       }
       this.run(stepMs);
+      for (const { client } of this.#readers.values()) {
+        this.served += count([client], 'v');
+        this.refused += count([client], 'QUOTA');
+        client.replies.length = client.received.length = 0;
+      }
       return this.served;
     });
-  }
-
-  /** Reads that have returned the value. */
-  get served(): number {
-    return [...this.#readers.values()].reduce((sum, { client }) => sum + client.values, 0);
-  }
-
-  count(reply: string): number {
-    return [...this.#readers.values()].reduce((sum, { client }) => sum + client.count(reply), 0);
   }
 
   #keyAt(member: string): string {
@@ -145,7 +107,7 @@ describe.each(RATES)('a quota of %s', (quota, quotas) => {
     ];
     const refusals = steps.map((parts) => {
       world.read(3, parts, BATCH_MS);
-      return world.count('-QUOTA');
+      return world.refused;
     });
     expect(refusals.join()).toBe(steps.map(() => 0).join());
     expect(world.served).toBeGreaterThan(7 * QPS);
@@ -162,12 +124,12 @@ describe.each(RATES)('a quota of %s', (quota, quotas) => {
       ...world.read(11, evenly(world.members, 2), FLOOD_MS),
     ];
     const steps = 10_000 / FLOOD_MS;
-    const windows = served.slice(steps).map((count, at) => (count - served[at]) / (10 * QPS));
+    const windows = served.slice(steps).map((total, at) => (total - served[at]) / (10 * QPS));
     expect(Math.max(...windows)).toBeLessThanOrEqual(1.05);
     expect(windows[(14_000 - 10_000) / FLOOD_MS - 1]).toBeGreaterThan(0.85);
     world.run(2000);
     const { refused } = world.call('tenant.show', { name: 'shop' }).usage;
-    expect(refused).toMatchObject({ [quota]: expect.toSatisfy((count: number) => count > 0) });
+    expect(refused).toMatchObject({ [quota]: expect.toSatisfy((times: number) => times > 0) });
   });
 });
 
@@ -181,9 +143,6 @@ test('steady bursts of 0.3 seconds of the quota pass through one proxy at half t
 });
 
 describe('a quota of connections', () => {
-  const count = (clients: readonly Client[], reply: string): number =>
-    clients.reduce((sum, client) => sum + client.count(reply), 0);
-
   test.each([1, 2, 3])('admits bursts far below it, with %i proxies', (proxies) => {
     const world = new QuotaWorld(proxies, { maxConnections: 120 });
     for (const [member, burst] of [
@@ -191,9 +150,9 @@ describe('a quota of connections', () => {
       ['n1', 2],
       [`p${proxies}`, 20],
     ] as const) {
-      const clients = world.connect(member, burst);
+      const clients = world.pool(member, burst);
       world.run(3000);
-      expect(count(clients, '+OK'), member).toBe(burst);
+      expect(count(clients, 'OK'), member).toBe(burst);
     }
   });
 
@@ -210,11 +169,11 @@ describe('a quota of connections', () => {
       ['p1', 0],
       ['p2', 0],
     ] as const) {
-      const pool = world.connect(proxy, size);
+      const pool = world.pool(proxy, size);
       world.run(3000);
-      expect(count(pool, '+OK'), proxy).toBe(size);
+      expect(count(pool, 'OK'), proxy).toBe(size);
       world.run(2000);
-      for (const client of pool) client.connection?.close();
+      for (const client of pool) client.use((connection) => connection.close());
       world.run(idleMs);
     }
   });
@@ -222,23 +181,23 @@ describe('a quota of connections', () => {
   test('admits a full pool again soon after a refusal, once the old one is closed', () => {
     const world = new QuotaWorld(1, { maxConnections: 4 });
     for (const gapMs of [100, 1000, 2000, 3000, 0]) {
-      const pool = world.connect('p1', 4);
+      const pool = world.pool('p1', 4);
       world.run(3000);
       // After traffic, the share of the proxy shrinks when the pool closes.
-      pool[0].send(1, 'MGET', ...'a b c d e f'.split(' '));
-      const beyond = world.connect('p1', 1);
+      pool[0].send('MGET a b c d e f'.split(' '));
+      const beyond = world.pool('p1', 1);
       world.run(100);
-      expect([count(pool, '+OK'), count(beyond, '-QUOTA')]).toEqual([4, 1]);
-      for (const client of [...pool, ...beyond]) client.connection?.close();
+      expect([count(pool, 'OK'), count(beyond, 'QUOTA')]).toEqual([4, 1]);
+      for (const client of [...pool, ...beyond]) client.use((connection) => connection.close());
       world.run(gapMs);
     }
   });
 
   test('is never exceeded, and its refusals are reported for a minute', () => {
     const world = new QuotaWorld(2, { maxConnections: 40 });
-    const clients = world.members.flatMap((member) => world.connect(member, 20));
+    const clients = world.members.flatMap((member) => world.pool(member, 20));
     world.run(5000);
-    const [admitted, connections] = [count(clients, '+OK'), count(clients, '-QUOTA connections')];
+    const [admitted, connections] = [count(clients, 'OK'), count(clients, 'QUOTA connections')];
     expect([admitted, connections]).toEqual([40, 60]);
     const refused = () => world.call('tenant.show', { name: 'shop' }).usage.refused;
     expect(refused()).toEqual({ operations: 0, bandwidth: 0, connections });

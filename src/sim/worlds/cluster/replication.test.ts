@@ -8,7 +8,14 @@ import { EFFORT } from '../../../../test/harness/effort.ts';
 import { asEpoch } from '../../../model/index.ts';
 import type { PolicyName } from '../../../engine/index.ts';
 import type { ReplicationRules } from '../../../node/replication/index.ts';
-import { CALM, idOf, NAMES, SHARDS, TestWorld } from './test-support.ts';
+import {
+  idOf,
+  NAMES,
+  SHARDS,
+  ReplicationWorld,
+  LATENCY,
+} from '../../../../test/harness/simulated/replication.ts';
+import { CALM_NETWORK } from '../../index.ts';
 
 const key = fc.integer({ min: 0, max: 60 }).map((number) => `key:${number}`);
 const shard = fc.integer({ min: 0, max: SHARDS - 1 });
@@ -51,7 +58,7 @@ const step = fc.oneof(
 
 type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
 
-function perform(world: TestWorld, of: Step): void {
+function perform(world: ReplicationWorld, of: Step): void {
   switch (of.kind) {
     case 'write':
       world.write(of.key, of.value, of.ttlMs);
@@ -118,12 +125,12 @@ function convergence(rules: Partial<ReplicationRules>): fc.IProperty<unknown> {
     fc.constantFrom(4096, 32 * 1024, 1024 * 1024),
     fc.boolean(),
     (steps, seed, backlogBytesMax, isRough) => {
-      const world = new TestWorld(seed, isRough ? ROUGH : {}, backlogBytesMax, rules);
+      const world = new ReplicationWorld(seed, isRough ? ROUGH : {}, backlogBytesMax, rules);
       // Each turn of the event loop takes a while, so that steps of a copy come between writes.
       for (const { process } of world.nodes) process.callbackUs = isRough ? 300 : 0;
       for (const of of steps) perform(world, of);
       for (const { process } of world.nodes) process.callbackUs = 0;
-      world.simulation.network.settings = CALM;
+      world.simulation.network.settings = { ...CALM_NETWORK, latency: LATENCY };
       for (let tries = 0; tries < 40 && world.difference() !== undefined; tries++) world.run(500);
       expect(world.difference()).toBeUndefined();
     },
@@ -132,7 +139,7 @@ function convergence(rules: Partial<ReplicationRules>): fc.IProperty<unknown> {
 
 /** A replica that has to be copied anew, with other keys, and has no room for both copies. */
 function worldWithoutRoom(policy: PolicyName) {
-  const world = new TestWorld(1, {}, 4096);
+  const world = new ReplicationWorld(1, {}, 4096);
   const [{ primary, replicas }] = world.map.shards;
   const [source, copy] = [primary, replicas[0]].map((id) => world.node(id));
   if (source === undefined || copy === undefined) throw new Error('both are there');
@@ -149,18 +156,10 @@ function worldWithoutRoom(policy: PolicyName) {
   for (const text of names('before')) world.write(text, 'x'.repeat(1000), 0);
   world.run(2000);
   expect(world.difference()).toBeUndefined();
-  const { network } = world.simulation;
-  const links = [
-    network.link(source.process, copy.process),
-    network.link(copy.process, source.process),
-  ];
-  for (const link of links) network.cut(link);
+  const heal = world.cutOff(source.name, [copy.name]);
   for (const text of names('before')) world.write(text, '', 0);
   for (const text of names('after')) world.write(text, 'x'.repeat(1000), 0);
   world.run(5000);
-  const heal = (): void => {
-    for (const link of links) network.heal(link);
-  };
   return { world, source, copy, heal };
 }
 
@@ -188,7 +187,7 @@ describe('copies of a shard', () => {
       false,
     ],
   ])('%s equal after keys were deleted while the copy was made', (_, rules, isEqual) => {
-    const world = new TestWorld(1, {}, 1024 * 1024, rules);
+    const world = new ReplicationWorld(1, {}, 1024 * 1024, rules);
     for (let i = 0; i < 300; i++) world.write(`key:${i}`, `value ${i}`, 0);
     world.run(100);
     const [target] = world.map.shards;
@@ -207,7 +206,7 @@ describe('copies of a shard', () => {
   });
 
   test('lose nothing that they acknowledged when one becomes primary', () => {
-    const world = new TestWorld(1, {});
+    const world = new ReplicationWorld(1, {});
     for (let i = 0; i < 200; i++) world.write(`key:${i}`, `value ${i}`, 0);
     world.run(100);
     for (const target of world.map.shards) {
@@ -225,22 +224,18 @@ describe('copies of a shard', () => {
     const keys = Array.from({ length: 40 }, (_, i) => `key:${i}`);
     fc.assert(
       fc.property(fc.nat(40_000), fc.nat(1_000_000), (afterUs, seed) => {
-        const world = new TestWorld(seed, {}, 4096);
+        const world = new ReplicationWorld(seed, {}, 4096);
         for (const text of keys) world.write(text, '1', 0);
         world.run(100);
-        const { network, queue } = world.simulation;
+        const { queue } = world.simulation;
         const target = world.shardOf(Buffer.from('key:1'));
         const [old, copy] = [target.primary, target.replicas[0]].map((id) => world.node(id));
         if (old === undefined || copy === undefined) throw new Error('both are there');
-        const links = [
-          network.link(old.process, copy.process),
-          network.link(copy.process, old.process),
-        ];
-        for (const link of links) network.cut(link);
+        const heal = world.cutOff(old.name, [copy.name]);
         // More than the backlog holds, so that the copy has to be made anew.
         for (const text of keys) world.write(text, `2${'x'.repeat(3000)}`, 0);
         world.run(5000);
-        for (const link of links) network.heal(link);
+        heal();
         old.process.callbackUs = 500;
         const held = copy.replication?.held(target.id);
         for (let ms = 0; held?.isWhole === true && ms < 5000; ms++) world.run(1);
@@ -285,7 +280,7 @@ describe('copies of a shard', () => {
 
   test('have nothing of a shard that was to begin empty', () => {
     for (const afterMs of [0, 5, 20, 100]) {
-      const world = new TestWorld(1, {});
+      const world = new ReplicationWorld(1, {});
       for (let i = 0; i < 3000; i++) world.write(`key:${i}`, 'old', 0);
       world.run(200);
       const target = world.shardOf(Buffer.from('key:1'));
@@ -316,7 +311,7 @@ describe('copies of a shard', () => {
     ['nothing', {}, 'before'],
     ['all, where epochs are not compared,', { takesEpoch: () => true }, 'on its way'],
   ])('take %s of a primary that a seal shuts out', (_, rules, value) => {
-    const world = new TestWorld(1, {}, 1024 * 1024, rules);
+    const world = new ReplicationWorld(1, {}, 1024 * 1024, rules);
     world.write('key:1', 'before', 0);
     world.run(100);
     const { id, primary, replicas } = world.shardOf(Buffer.from('key:1'));
@@ -334,7 +329,7 @@ describe('copies of a shard', () => {
   });
 
   test('take nothing of it when they have connected anew, either', () => {
-    const world = new TestWorld(1, {});
+    const world = new ReplicationWorld(1, {});
     world.write('key:1', 'before', 0);
     world.run(100);
     const { id, primary, replicas } = world.shardOf(Buffer.from('key:1'));
@@ -350,7 +345,7 @@ describe('copies of a shard', () => {
   });
 
   test('say that they have all up to a position once they have it', () => {
-    const world = new TestWorld(1, {});
+    const world = new ReplicationWorld(1, {});
     world.run(100);
     const { id, primary, replicas } = world.shardOf(Buffer.from('key:1'));
     const replica = world.node(replicas[0])?.replication;
@@ -368,21 +363,18 @@ describe('copies of a shard', () => {
   });
 
   test('are cleared of what a deposed primary had not passed on', () => {
-    const world = new TestWorld(1, {});
+    const world = new ReplicationWorld(1, {});
     world.write('key:1', 'kept', 0);
     world.run(100);
     const target = world.shardOf(Buffer.from('key:1'));
     const old = world.node(target.primary);
-    const { network } = world.simulation;
     const other = world.node(target.replicas[0]);
     if (old === undefined || other === undefined) throw new Error('both are there');
-    network.cut(network.link(old.process, other.process));
-    network.cut(network.link(other.process, old.process));
+    const heal = world.cutOff(old.name, [other.name]);
     world.write('key:1', 'not passed on', 0);
     world.change(target, { primary: target.replicas[0], replicas: [idOf(old.name)] });
     world.write('key:1', 'new', 0);
-    network.heal(network.link(old.process, other.process));
-    network.heal(network.link(other.process, old.process));
+    heal();
     world.run(5000);
     expect(world.read(old, 'key:1')).toBe('new');
     expect(world.difference()).toBeUndefined();
@@ -390,7 +382,7 @@ describe('copies of a shard', () => {
 });
 
 test('a replica that is still catching up reports its old epoch, and can be promoted', () => {
-  const world = new TestWorld(1, {}, 4 * 1024 ** 2);
+  const world = new ReplicationWorld(1, {}, 4 * 1024 ** 2);
   const [a, b, c, d] = NAMES.map((each) => world.running(each));
   const promote = (...[primary, ...replicas]: string[]): void =>
     world.change(world.map.shards[0], { primary: idOf(primary), replicas: replicas.map(idOf) });
@@ -416,7 +408,7 @@ test('a replica that is still catching up reports its old epoch, and can be prom
 });
 
 test('a copy is paused no longer than it is said again and again', () => {
-  const world = new TestWorld(1, {});
+  const world = new ReplicationWorld(1, {});
   world.write('key:1', 'value', 0);
   const { id, primary } = world.shardOf(Buffer.from('key:1'));
   const isWhole = (): boolean | undefined => world.node(idOf('d'))?.replication?.held(id)?.isWhole;
@@ -433,7 +425,7 @@ test('a copy is paused no longer than it is said again and again', () => {
 });
 
 test('links last while nothing is written, be a copy paused or not', () => {
-  const world = new TestWorld(1, {});
+  const world = new ReplicationWorld(1, {});
   world.write('key:1', 'value', 0);
   // Nothing but this copy goes from its primary to that node.
   const { id, primary } = world.shardOf(Buffer.from('key:1'));
@@ -455,7 +447,7 @@ test('links last while nothing is written, be a copy paused or not', () => {
 });
 
 test('a replica acknowledges within milliseconds, and at once where somebody waits for it', () => {
-  const world = new TestWorld(1, {});
+  const world = new ReplicationWorld(1, {});
   const { id, primary } = world.shardOf(Buffer.from('key:1'));
   const { replication, process } = world.node(primary) ?? {};
   const held = replication?.held(id);
@@ -476,7 +468,7 @@ test('a replica acknowledges within milliseconds, and at once where somebody wai
 });
 
 test('a primary keeps of its past what a replica lacks, and hardly more', () => {
-  const world = new TestWorld(1, {});
+  const world = new ReplicationWorld(1, {});
   const { id, primary, replicas } = world.shardOf(Buffer.from('key:1'));
   const source = world.node(primary);
   const copy = world.node(replicas[0]);
@@ -484,20 +476,15 @@ test('a primary keeps of its past what a replica lacks, and hardly more', () => 
   const write = (value: string): void => {
     for (let i = 0; i < 50; i++) world.write('key:1', value + 'x'.repeat(9000), 0);
   };
-  const { network } = world.simulation;
-  const links = [
-    network.link(source.process, copy.process),
-    network.link(copy.process, source.process),
-  ];
   const twoChunks = 128 * 1024;
   write('first');
   world.run(100);
   expect(source.replication?.backlogBytes).toBeLessThanOrEqual(twoChunks);
-  for (const link of links) network.cut(link);
+  const heal = world.cutOff(source.name, [copy.name]);
   write('second');
   world.run(30_000);
   expect(source.replication?.backlogBytes).toBeGreaterThan(400_000);
-  for (const link of links) network.heal(link);
+  heal();
   world.run(5000);
   expect(world.read(copy, 'key:1')).toContain('second');
   expect(copy.replication?.held(id)?.copiedBytes).toBe(0);
@@ -508,19 +495,14 @@ test.each([
   [false, 'another took over without it'],
   [true, 'it was handed over with it'],
 ])('whoever waits for a replica is told %s where %s', (isHandedOver) => {
-  const world = new TestWorld(1, {});
+  const world = new ReplicationWorld(1, {});
   const target = world.shardOf(Buffer.from('key:1'));
   const [source, copy] = [target.primary, target.replicas[0]].map((id) => world.node(id));
   const held = source?.replication?.held(target.id);
   if (source === undefined || copy === undefined || held === undefined) {
     throw new Error('both are there');
   }
-  const { network } = world.simulation;
-  const links = [
-    network.link(source.process, copy.process),
-    network.link(copy.process, source.process),
-  ];
-  for (const link of links) network.cut(link);
+  world.cutOff(source.name, [copy.name]);
   world.write('key:1', 'second', 0);
   const told: boolean[] = [];
   world.simulation.step(source.process, 'wait', () =>
@@ -539,7 +521,7 @@ test.each([
   [2, 'another that has all', [idOf('b'), idOf('d')]],
   [1, 'one that takes the place of a silent one', [idOf('d')]],
 ])('whoever waits for %i replicas goes on once the map names %s', (count, _, replicas) => {
-  const world = new TestWorld(1, {});
+  const world = new ReplicationWorld(1, {});
   world.change(world.map.shards[0], { replicas: [idOf('b')], learners: [idOf('d')] });
   world.run(1000);
   if (count === 1) world.running('b').process.pause();
@@ -559,7 +541,7 @@ test.each([
 });
 
 test('what expires is gone at its copies, and where those become primaries', () => {
-  const world = new TestWorld(1, CALM);
+  const world = new ReplicationWorld(1, {});
   const left = (): number => world.nodes.reduce((sum, { domain }) => sum + (domain?.items ?? 0), 0);
   const wait = (): void => {
     for (let second = 0; second < 12; second++) {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { EFFORT } from '../../../../test/harness/effort.ts';
 import { asEpoch, asShardId, slotOfKey } from '../../../model/index.ts';
 import { shardsBySlot } from '../../../node/replication/index.ts';
-import { idOf, TestWorld } from './test-support.ts';
+import { idOf, ReplicationWorld } from '../../../../test/harness/simulated/replication.ts';
 
 const TYPES = 5;
 const slotOf = (number: number): number => {
@@ -35,7 +35,7 @@ type Change = typeof change extends fc.Arbitrary<infer T> ? T : never;
 /** The digest of each of `KEYS`; undefined where it is absent. */
 type State = ReadonlyArray<number | undefined>;
 
-class ResyncWorld extends TestWorld {
+class ResyncWorld extends ReplicationWorld {
   /** Each state of the primary since the last one that the replica acknowledged. */
   readonly states: State[] = [];
   /** Which key of each pair has the collection. */
@@ -56,17 +56,13 @@ class ResyncWorld extends TestWorld {
     const [primary, replica] = [this.running('a'), this.running('b')];
     replica.engine.tables.bytesOfOthers += Math.floor(this.memoryBytes * usedShare);
     const { network } = this.simulation;
-    const links = [
-      network.link(primary.process, replica.process),
-      network.link(replica.process, primary.process),
-    ];
-    for (const link of links) network.cut(link);
+    const heal = this.cutOff(primary.process.name, [replica.process.name]);
     network.resetConnections(primary.process, replica.process);
     for (const one of missed) this.apply(one);
     // More than the backlog holds.
     const [filler] = this.keysOf(0, 400).slice(-1);
     for (const value of ['x'.repeat(40_000), 'y'.repeat(40_000), '']) this.write(filler, value, 0);
-    for (const link of links) network.heal(link);
+    heal();
     for (let ms = 0; !this.held.isBeingRenewed && ms < 10_000; ms++) this.run(1);
     expect(this.held.isBeingRenewed).toBe(true);
     primary.process.callbackUs = replica.process.callbackUs = 50;

@@ -2,14 +2,14 @@
 import { describe, expect, test } from 'vitest';
 import { asEpoch } from '../../../model/index.ts';
 import { CONTROLLER_RULES } from '../../../meta/rules.ts';
-import { idOf, TestWorld } from './test-support.ts';
+import { idOf, ReplicationWorld } from '../../../../test/harness/simulated/replication.ts';
 
 const MIB = 1024 * 1024;
 const VALUE = 'x'.repeat(10_000);
 const [a, b, c, d] = ['a', 'b', 'c', 'd'].map(idOf);
 
 /** Slowly enough for replicas to keep up. */
-function fill(world: TestWorld, keys: Iterable<string>, value = VALUE): void {
+function fill(world: ReplicationWorld, keys: Iterable<string>, value = VALUE): void {
   for (const key of keys) {
     world.write(key, value, 0);
     world.run(2);
@@ -18,7 +18,7 @@ function fill(world: TestWorld, keys: Iterable<string>, value = VALUE): void {
 
 /** `a` leads shard 0, of which `b` has no room for all: it leads shard 1 itself, which has no copy. */
 function worldWithoutRoom(replicas = [b]) {
-  const world = new TestWorld(1, {});
+  const world = new ReplicationWorld(1, {});
   world.restart('noeviction', 4 * MIB);
   world.change(world.map.shards[0], { replicas });
   world.change(world.map.shards[1], { replicas: [] });
@@ -80,7 +80,7 @@ describe('a replica without room for all', () => {
   });
 
   test('is copied anew where only what may be evicted is in its way', () => {
-    const world = new TestWorld(1, {});
+    const world = new ReplicationWorld(1, {});
     const small = world.running('b');
     small.engine.ownShare = 0.5;
     world.change(world.map.shards[0], { replicas: [b] });
@@ -110,7 +110,7 @@ describe('a replica without room for all', () => {
   });
 
   test('is not copied time and again for a value that never fits', () => {
-    const world = new TestWorld(1, {});
+    const world = new ReplicationWorld(1, {});
     const small = world.node(b);
     small?.process.kill();
     world.memoryBytes = MIB;
@@ -134,7 +134,7 @@ describe('a replica without room for all', () => {
 });
 
 test('a node that gives the lead of a shard away has room for what it gets instead', () => {
-  const world = new TestWorld(1, {});
+  const world = new ReplicationWorld(1, {});
   world.restart('noeviction', 4 * MIB);
   world.change(world.map.shards[1], { replicas: [a] });
   for (const name of ['a', 'b']) world.running(name).engine.ownShare = 0.5;
@@ -155,7 +155,7 @@ test('a node that gives the lead of a shard away has room for what it gets inste
 });
 
 test('nothing of a shard is evicted while that is held back', () => {
-  const world = new TestWorld(1, {});
+  const world = new ReplicationWorld(1, {});
   world.change(world.map.shards[1], { primary: a, replicas: [c] });
   const { engine, replication, process } = world.running('a');
   const held = replication.held(world.map.shards[0].id);

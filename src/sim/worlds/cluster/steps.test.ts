@@ -2,7 +2,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { slotOfKey } from '../../../model/index.ts';
-import { idOf, NAMES, SHARDS, TestWorld } from './test-support.ts';
+import {
+  idOf,
+  NAMES,
+  SHARDS,
+  ReplicationWorld,
+} from '../../../../test/harness/simulated/replication.ts';
 
 const LOOK_US = 100;
 
@@ -27,7 +32,7 @@ const step = fc.oneof(
 );
 
 /** The first copy with keys that differ, which were always written together. */
-function torn(world: TestWorld, keys: readonly string[][]): string | undefined {
+function torn(world: ReplicationWorld, keys: readonly string[][]): string | undefined {
   for (const { id } of world.map.shards) {
     for (const name of NAMES) {
       const node = world.node(idOf(name));
@@ -45,7 +50,7 @@ function property(isTogether: boolean): fc.IProperty<unknown> {
     fc.nat(1_000_000),
     fc.constantFrom(4096, 64 * 1024, 1024 * 1024),
     (steps, seed, backlogBytesMax) => {
-      const world = new TestWorld(seed, { reset: [1, 400], split: [1, 3] }, backlogBytesMax);
+      const world = new ReplicationWorld(seed, { reset: [1, 400], split: [1, 3] }, backlogBytesMax);
       const keys = world.map.shards.map(({ id }) => world.keysOf(id, 4));
       const { queue } = world.simulation;
       for (const [number, of] of steps.entries()) {
@@ -82,7 +87,7 @@ test('some copy has, where it is written one by one', () => {
 });
 
 test('keys that lie in one Buffer are told apart, and may be overwritten before the end', () => {
-  const world = new TestWorld(1, {});
+  const world = new ReplicationWorld(1, {});
   const { engine, domain, replication, process } = world.running('a');
   const bytes = Buffer.from(world.keysOf(0, 4).join(' '));
   world.simulation.step(process, 'write together', () => {

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { adminCalls } from '../../../meta/admin/index.ts';
-import { MetaWorld } from '../../../meta/test-support.ts';
+import { MetaWorld } from '../../../../test/harness/simulated/meta.ts';
 import { LEASE_RULES } from '../../../node/index.ts';
 import type { RpcOutcome } from '../../../base/rpc/index.ts';
 import { SimNode } from './node.ts';
@@ -16,7 +16,7 @@ const FIRST = ['m1', 'm2', 'm3'].map((host) => ({ host, port: PORT }));
 function nodesIn(world: MetaWorld, names: readonly string[]): SimNode[] {
   const nodes: SimNode[] = [];
   for (const name of names) {
-    world.add(name, 0, (runtime) => {
+    world.add(name, (runtime) => {
       const process = world.simulation.processNamed(name);
       if (process === undefined) throw new Error(`no process ${name}`);
       nodes.push(new SimNode(process, runtime, FIRST, { rules: LEASE_RULES, onFrozen: () => {} }));

@@ -7,7 +7,7 @@ import {
   nodesDigest,
   PUSHES,
 } from '../../../model/index.ts';
-import { MetaWorld } from '../../../meta/test-support.ts';
+import { MetaWorld } from '../../../../test/harness/simulated/meta.ts';
 import { put } from '../../../meta/store/test-support.ts';
 import { LEASE_RULES } from '../../../node/cluster/lease.ts';
 import type { SimProcess } from '../../kernel/process.ts';
@@ -25,7 +25,7 @@ class MapWorld extends MetaWorld {
     super({ options: { shardCount: SHARDS, initialNodes: NODES.length } });
     const addresses = this.processes.map(({ name: host }) => ({ host, port: 7500 }));
     for (const name of NODES) {
-      const process = this.add(name, 0, (runtime) => {
+      const process = this.add(name, (runtime) => {
         const options = { rules: LEASE_RULES, onFrozen: () => {} };
         this.nodes.set(process, new SimNode(process, runtime, addresses, options));
       });

@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest';
 import { METADATA_KEYS, nodeIdOfName } from '../../../model/index.ts';
 import { put } from '../../../meta/store/test-support.ts';
-import { MetaWorld, StubNode } from '../../../meta/test-support.ts';
+import { MetaWorld } from '../../../../test/harness/simulated/meta.ts';
+import { StubNode } from '../../../../test/harness/simulated/stub-node.ts';
 import { LEASE_RULES } from '../../../node/cluster/lease.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 import { SimNode } from './node.ts';
@@ -10,7 +11,7 @@ import { SimNode } from './node.ts';
 test('a node that was removed while it stood still is told all as before', () => {
   const world = new MetaWorld();
   const addresses = world.processes.map(({ name: host }) => ({ host, port: 7500 }));
-  const process: SimProcess = world.add('a', 0, (runtime) => {
+  const process: SimProcess = world.add('a', (runtime) => {
     void new SimNode(process, runtime, addresses, { rules: LEASE_RULES, onFrozen: () => {} });
   });
   const id = nodeIdOfName('a');

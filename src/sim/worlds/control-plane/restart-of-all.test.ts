@@ -1,7 +1,7 @@
 /** All nodes lose their memory at once, as where a building loses power, and start one after another. */
 import { expect, test } from 'vitest';
 import { adminCalls } from '../../../meta/admin/index.ts';
-import { MetaWorld } from '../../../meta/test-support.ts';
+import { MetaWorld } from '../../../../test/harness/simulated/meta.ts';
 import { LEASE_RULES } from '../../../node/index.ts';
 import { SimNode } from './node.ts';
 
@@ -13,7 +13,7 @@ test.each([1, 2, 3])('nodes share the shards as before (seed %i)', (seed) => {
   const world = new MetaWorld({ seed, options });
   const nodes = new Map<string, SimNode>();
   const processes = NAMES.map((name) =>
-    world.add(name, 0, (runtime) => {
+    world.add(name, (runtime) => {
       const process = world.simulation.processNamed(name);
       if (process === undefined) throw new Error(`no process ${name}`);
       const node = new SimNode(process, runtime, METAS, { rules: LEASE_RULES, onFrozen: () => {} });

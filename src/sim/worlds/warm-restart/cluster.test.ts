@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
 import { EFFORT, IS_CAMPAIGN } from '../../../../test/harness/effort.ts';
 import { DATA_FILE, type WarmRestartRules } from '../../../node/index.ts';
-import { NODES } from '../cluster/scripted/test-support.ts';
+import { NODES } from '../../../../test/harness/simulated/cluster.ts';
 import type { DiskImage } from '../../kernel/disk-files.ts';
 import { Stream } from '../../kernel/keyed-random.ts';
 import {
@@ -12,8 +12,8 @@ import {
   runSeeds,
   STALE,
   WarmWorld,
-  type WorldOptions,
-} from './test-support.ts';
+  type WarmWorldOptions,
+} from '../../../../test/harness/simulated/warm-restart.ts';
 
 const SEEDS = 2;
 const ROUNDS = 4;
@@ -25,7 +25,7 @@ const SLOW_DISK_US = 700_000;
 class Run extends WarmWorld {
   readonly application = new Application(this, 'x1', KEYS);
 
-  constructor(options: WorldOptions = {}) {
+  constructor(options: WarmWorldOptions = {}) {
     super(options);
     this.application.fill();
   }

@@ -1,7 +1,7 @@
 /** What is kept when time passes, or tenants change, between the save and the end of the load. */
 import { expect, test } from 'vitest';
-import { NODES } from '../cluster/scripted/test-support.ts';
-import { STANDALONE, WarmWorld } from './test-support.ts';
+import { NODES } from '../../../../test/harness/simulated/cluster.ts';
+import { STANDALONE, WarmWorld } from '../../../../test/harness/simulated/warm-restart.ts';
 
 const PROXY = 'x1';
 /** Housekeeping then runs between two frames of the file. */

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { DATA_FILE } from '../../../node/index.ts';
-import { STANDALONE, WarmWorld } from './test-support.ts';
+import { STANDALONE, WarmWorld } from '../../../../test/harness/simulated/warm-restart.ts';
 
 const IN_2100 = '4102444800000';
 const LIBRARY = "#!lua name=sample\nredis.register_function('answer', function() return 42 end)";

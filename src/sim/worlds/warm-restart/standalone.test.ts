@@ -13,7 +13,7 @@ import {
   STALE,
   STANDALONE,
   WarmWorld,
-} from './test-support.ts';
+} from '../../../../test/harness/simulated/warm-restart.ts';
 
 const SEEDS = 3;
 const ROUNDS = 30;

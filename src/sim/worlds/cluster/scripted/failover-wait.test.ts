@@ -3,7 +3,10 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { EFFORT } from '../../../../../test/harness/effort.ts';
 import { nodeIdOfName, type Ack } from '../../../../model/index.ts';
-import { ScriptedCluster, type ScriptedOptions } from './test-support.ts';
+import {
+  ScriptedCluster,
+  type ScriptedOptions,
+} from '../../../../../test/harness/simulated/cluster.ts';
 
 const KEY = 'counter';
 

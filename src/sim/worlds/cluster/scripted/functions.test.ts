@@ -1,6 +1,6 @@
 /** Function libraries while the meta peer is down or slow, and after a restore. */
 import { expect, test } from 'vitest';
-import { NODES, ScriptedCluster } from './test-support.ts';
+import { NODES, ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 
 const NOT_FOUND = 'ERR Function not found';
 

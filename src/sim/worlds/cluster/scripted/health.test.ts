@@ -3,7 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { nodeIdOfName, replicaSet } from '../../../../model/index.ts';
 import { statusSchema, type ClusterStatus } from '../../../../meta/admin/views.ts';
 import { readMetaMetrics } from '../../../../meta/metrics.ts';
-import { META_PEERS, NODES, ScriptedCluster, type Client } from './test-support.ts';
+import { META_PEERS } from '../../../../../test/harness/simulated/world.ts';
+import { NODES, ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
+import type { SimClient } from '../../../../../test/harness/simulated/client.ts';
 
 const KEY = 'k';
 
@@ -19,7 +21,7 @@ function metricOf(cluster: ScriptedCluster, wanted: string) {
 }
 
 /** Sends the request five times a second. */
-function repeat(cluster: ScriptedCluster, client: Client, request: string[], ms: number): void {
+function repeat(cluster: ScriptedCluster, client: SimClient, request: string[], ms: number): void {
   for (let doneMs = 0; doneMs < ms; doneMs += 200) {
     client.send(request);
     cluster.run(200);

@@ -4,7 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { EFFORT } from '../../../../../test/harness/effort.ts';
 import { heldMs, LEASE_TIMES } from '../../../../model/index.ts';
 import { DUTY } from '../../../../node/index.ts';
-import { META_PEERS, NODES, ScriptedCluster } from './test-support.ts';
+import { META_PEERS } from '../../../../../test/harness/simulated/world.ts';
+import { NODES, ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 
 const KEY = 'key';
 

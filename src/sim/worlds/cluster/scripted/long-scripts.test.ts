@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { heldMs, LEASE_TIMES } from '../../../../model/index.ts';
 import { OutputBuffer, type Connection, type Runtime } from '../../../../base/runtime/index.ts';
-import { scriptOf, ScriptedCluster } from './test-support.ts';
+import { scriptOf, ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 
 const KEY = 'key';
 const HARD_LIMIT_MS = 10_000;

@@ -5,7 +5,12 @@ import { EFFORT } from '../../../../../test/harness/effort.ts';
 import { heldMs, LEASE_TIMES } from '../../../../model/index.ts';
 import type { SimProcess } from '../../../kernel/process.ts';
 import { SHARED_MACHINE } from '../../../kernel/scheduler.ts';
-import { META_PEERS, NODES, ScriptedCluster, type ScriptedOptions } from './test-support.ts';
+import { META_PEERS } from '../../../../../test/harness/simulated/world.ts';
+import {
+  NODES,
+  ScriptedCluster,
+  type ScriptedOptions,
+} from '../../../../../test/harness/simulated/cluster.ts';
 
 const BUSY_MACHINE = { everyMs: 400, msMax: 150 };
 const SEEDS = Array.from({ length: 5 * EFFORT }, (_, index) => index + 1);

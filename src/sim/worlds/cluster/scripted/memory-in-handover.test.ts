@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { CacheNode } from '../../../../node/index.ts';
 import { createTenants, DEFAULT_ACCOUNT } from '../tenants.ts';
 import { expectStarted, PROCESS_FACTS } from '../parts.ts';
-import { ScriptedCluster, type Client } from './test-support.ts';
+import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
+import type { SimClient } from '../../../../../test/harness/simulated/client.ts';
 
 const MIB = 1024 * 1024;
 /** One for each shard. */
@@ -40,7 +41,7 @@ function filledCluster(nodes: string[], shardMib: number) {
 }
 
 /** Adds keys to a shard for a few seconds, while the primary of another changes. */
-function writeDuring(cluster: ScriptedCluster, client: Client, tag: string, change: () => void) {
+function writeDuring(cluster: ScriptedCluster, client: SimClient, tag: string, change: () => void) {
   let written = 0;
   const write = (count: number): void => {
     for (const end = written + count; written < end; cluster.run(5)) {

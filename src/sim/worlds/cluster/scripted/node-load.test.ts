@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ScriptedCluster } from './test-support.ts';
+import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 
 test('a node shows the load that a proxy sends it, and the total counts it once', () => {
   const cluster = new ScriptedCluster();

@@ -2,7 +2,12 @@
 import { describe, expect, test } from 'vitest';
 import { heldMs, LEASE_TIMES } from '../../../../model/index.ts';
 import { Stream } from '../../../kernel/keyed-random.ts';
-import { META_PEERS, NODES, ScriptedCluster, type ScriptedOptions } from './test-support.ts';
+import { META_PEERS } from '../../../../../test/harness/simulated/world.ts';
+import {
+  NODES,
+  ScriptedCluster,
+  type ScriptedOptions,
+} from '../../../../../test/harness/simulated/cluster.ts';
 
 /** Processes that get no CPU for a while. */
 type Stall = readonly [names: readonly string[] | 'leader', atMs: number, forMs: number];

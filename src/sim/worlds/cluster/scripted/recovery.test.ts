@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { nodeIdOfName, roleOf, type ShardRole } from '../../../../model/index.ts';
-import { ScriptedCluster } from './test-support.ts';
+import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 
 const FOUR = ['n1', 'n2', 'n3', 'n4'];
 

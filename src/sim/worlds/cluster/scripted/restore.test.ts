@@ -2,7 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { Stream } from '../../../kernel/keyed-random.ts';
-import { META_PEERS, NODES, ScriptedCluster } from './test-support.ts';
+import { META_PEERS } from '../../../../../test/harness/simulated/world.ts';
+import { NODES, ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 
 const KEYS = ['a', 'b', 'c'];
 const FOUR_NODES = [...NODES, 'n4'];

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
-import { META_PEERS, ScriptedCluster, type Client } from './test-support.ts';
+import { META_PEERS } from '../../../../../test/harness/simulated/world.ts';
+import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
+import type { SimClient } from '../../../../../test/harness/simulated/client.ts';
 
 const QUOTA = 40;
 
@@ -38,7 +40,7 @@ class Run extends ScriptedCluster {
   }
 
   /** The clients that were let in. */
-  logIn(host: string, secret: string, count: number): Client[] {
+  logIn(host: string, secret: string, count: number): SimClient[] {
     const clients = Array.from({ length: count }, () => this.connect(host));
     for (const client of clients) client.send(['AUTH', 'shop', secret]);
     this.until(() => clients.every(({ replies }) => replies.length > 0));

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../../../test/harness/effort.ts';
 import { digestShards, shardsBySlot } from '../../../../node/replication/index.ts';
-import { ScriptedCluster } from './test-support.ts';
+import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 
 const TAG = '{t}';
 const KEYS = ['a', 'b', 'c'].map((name) => TAG + name);

@@ -4,7 +4,8 @@ import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { EFFORT } from '../../../../../test/harness/effort.ts';
 import { Stream } from '../../../kernel/keyed-random.ts';
-import { META_PEERS, ScriptedCluster } from './test-support.ts';
+import { META_PEERS } from '../../../../../test/harness/simulated/world.ts';
+import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 
 const reportSchema = z.object({
   days: z.array(z.object({ operations: z.number(), isIncomplete: z.boolean().optional() })),

@@ -1,7 +1,8 @@
 /** What ends serving on the promises of witnesses. */
 import { expect, test } from 'vitest';
 import { GONE_AFTER_MS } from '../../../../model/index.ts';
-import { META_PEERS, NODES, ScriptedCluster } from './test-support.ts';
+import { META_PEERS } from '../../../../../test/harness/simulated/world.ts';
+import { NODES, ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 
 const servingIn = ({ nodes }: ScriptedCluster): string[] =>
   [...nodes]

@@ -1,7 +1,7 @@
 /** Applies manifests to a simulated meta group. */
-import { AdminWorld } from '../../meta/admin/test-support.ts';
-import { StubNode } from '../../meta/test-support.ts';
-import type { RpcOutcome } from '../../base/rpc/index.ts';
+import { AdminWorld } from './meta.ts';
+import { StubNode } from './stub-node.ts';
+import type { RpcOutcome } from '../../../src/base/rpc/index.ts';
 import {
   changesOf,
   executePlan,
@@ -14,7 +14,7 @@ import {
   resolveSecrets,
   type Ask,
   type Change,
-} from './index.ts';
+} from '../../../src/tools/manifest/index.ts';
 
 export interface ApplyOptions {
   readonly prunes?: boolean;
@@ -27,18 +27,17 @@ export interface ApplyOptions {
 }
 
 export class ManifestWorld extends AdminWorld {
-  /** How many calls there have been. */
+  /** The number of admin calls so far. */
   calls = 0;
 
   readonly ask: Ask = async (name, input) => {
     this.calls++;
-    // As on the wire.
+    // Round-trip through JSON, as the wire does.
     const body: unknown = JSON.parse(JSON.stringify(input));
     const outcome = await new Promise<RpcOutcome>((resolve) => {
       this.leader.call(name, body, 10_000, resolve);
     });
     if (!outcome.ok) throw outcome.error;
-    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- both ends are of one table
     return outcome.body as never;
   };
 
@@ -47,8 +46,8 @@ export class ManifestWorld extends AdminWorld {
     const { prunes = false, overlapMs = 0, isDryRun = false, meanwhile } = options;
     const manifest = parseManifest([{ name: 'cluster.yaml', text }]);
     const { secrets } = resolveSecrets(manifest, ({ env }) => `secret-of-${env}`);
-    const live = await this.#drive(readLiveState(this.ask));
-    const hashes = await this.#drive(readSecretHashes(this.ask));
+    const live = await this.settled(readLiveState(this.ask));
+    const hashes = await this.settled(readSecretHashes(this.ask));
     const { random } = this.leader.runtime;
     const plan = planChanges(manifest, live, { prunes, overlapMs, secrets, hashes, random });
     meanwhile?.();
@@ -57,7 +56,7 @@ export class ManifestWorld extends AdminWorld {
       if (writesLeft-- <= 0) throw new Error('interrupted');
       return this.ask(name, input);
     };
-    if (!isDryRun) await this.#drive(executePlan(plan, ask, () => {}));
+    if (!isDryRun) await this.settled(executePlan(plan, ask, () => {}));
     return changesOf(plan);
   }
 
@@ -72,18 +71,6 @@ export class ManifestWorld extends AdminWorld {
   }
 
   async manifest(): Promise<string> {
-    return manifestText(manifestDocument(await this.#drive(readLiveState(this.ask))));
-  }
-
-  /** Advances the simulation until the work is done. */
-  async #drive<T>(work: Promise<T>): Promise<T> {
-    const state = { isDone: false };
-    const finish = () => (state.isDone = true);
-    work.then(finish, finish);
-    while (!state.isDone) {
-      await new Promise((resolve) => setImmediate(resolve));
-      this.run(2);
-    }
-    return work;
+    return manifestText(manifestDocument(await this.settled(readLiveState(this.ask))));
   }
 }

@@ -1,13 +1,13 @@
-/** A simulated machine for the tests of what this peer keeps on its disk. */
-import type { LogLevel, Runtime, SystemError } from '../runtime/index.ts';
+/** A simulated disk and clock without a process, for tests of the write-ahead log and snapshots. */
+import type { LogLevel, Runtime, SystemError } from '../../../src/base/runtime/index.ts';
 import {
   type DiskCall,
   type DiskImage,
   type DiskOutcome,
   EventQueue,
   SimDisk,
-} from '../../sim/index.ts';
-import { initialConfiguration } from './configuration.ts';
+} from '../../../src/sim/index.ts';
+import { initialConfiguration } from '../../../src/base/wal/configuration.ts';
 import {
   asClusterId,
   asIndex,
@@ -19,10 +19,10 @@ import {
   type SnapshotMetadata,
   type LogBatch,
   type LogContents,
-} from './records.ts';
-import type { WriteAheadLog } from './log.ts';
-import type { StorageError } from './storage-error.ts';
-import { type LogOpening, type LogOptions, openLog } from './open.ts';
+} from '../../../src/base/wal/records.ts';
+import type { WriteAheadLog } from '../../../src/base/wal/log.ts';
+import type { StorageError } from '../../../src/base/wal/storage-error.ts';
+import { type LogOpening, type LogOptions, openLog } from '../../../src/base/wal/open.ts';
 
 export const CLUSTER = asClusterId('green');
 export const PEER = asPeerId('m1');
@@ -71,7 +71,7 @@ export function makeMachine(options: MachineOptions = {}): Machine {
   };
 }
 
-/** Makes a call and lets time pass until it is answered. */
+/** Makes a call, and runs until its callback has been called once, asynchronously. */
 export function answerOf<T>(queue: EventQueue, call: (done: (answer: T) => void) => void): T {
   const answers: T[] = [];
   let hasReturned = false;
@@ -173,7 +173,7 @@ export const settle = ({ queue }: Machine): void => {
   while (queue.runNext());
 };
 
-/** What was written there comes back, on the same disk or on a copy of it. */
+/** The contents of the log in a disk image. */
 export function reopened(image: DiskImage, options: Partial<LogOptions> = {}): LogContents {
   return open(makeMachine({ image }), options).contents;
 }

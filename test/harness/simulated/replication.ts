@@ -1,4 +1,5 @@
-/** Nodes that are nothing but replication, over the simulated network. */
+/** Nodes that consist of only an engine and replication. The test writes to them directly. */
+import assert from 'node:assert/strict';
 import {
   asEpoch,
   asNodeId,
@@ -10,7 +11,7 @@ import {
   type Shard,
   type ShardChange,
   type ShardMap,
-} from '../../../model/index.ts';
+} from '../../../src/model/index.ts';
 import {
   EDIT,
   Engine,
@@ -25,29 +26,25 @@ import {
   type PolicyName,
   type SortedSet,
   type Stream,
-} from '../../../engine/index.ts';
+} from '../../../src/engine/index.ts';
 import {
   digestShards,
   Replication,
   shardsBySlot,
   type ReplicationRules,
   type ShardDigest,
-} from '../../../node/replication/index.ts';
-import type { Runtime } from '../../../base/runtime/index.ts';
-import { CALM_NETWORK, type NetworkSettings } from '../../kernel/network.ts';
-import type { SimProcess } from '../../kernel/process.ts';
-import { Simulation } from '../../kernel/simulation.ts';
+} from '../../../src/node/replication/index.ts';
+import type { Runtime } from '../../../src/base/runtime/index.ts';
+import type { NetworkSettings } from '../../../src/sim/kernel/network.ts';
+import type { SimProcess } from '../../../src/sim/kernel/process.ts';
+import { SimWorld, REPLICATION_PORT } from './world.ts';
 
 export const SHARDS = 3;
-const PORT = 17_400;
-/** What comes between two changes of collections: what has expired goes. */
+/** The engine's maintenance budget before each edit, in which it removes expired keys. */
 const HOUSEKEEPING_BYTES = 4096;
 export const NAMES = ['a', 'b', 'c', 'd'] as const;
 
-export const CALM: NetworkSettings = {
-  ...CALM_NETWORK,
-  latency: { shape: 'uniform', minUs: 100, spreadUs: 300 },
-};
+export const LATENCY = { shape: 'uniform', minUs: 100, spreadUs: 300 } as const;
 
 export function idOf(name: string): NodeId {
   return asNodeId(name.repeat(40));
@@ -59,19 +56,12 @@ export class TestNode {
   engine: Engine | undefined;
   domain: Domain | undefined;
   replication: Replication | undefined;
-  readonly #world: TestWorld;
+  readonly #world: ReplicationWorld;
 
-  constructor(world: TestWorld, name: string) {
+  constructor(world: ReplicationWorld, name: string) {
     this.name = name;
     this.#world = world;
-    this.process = world.simulation.addProcess({
-      name,
-      zone: 'z1',
-      clock: { offsetUs: 0, driftPpm: 0, wallUs: 1_767_225_600_000_000 },
-      timerLatenessUsMax: 0,
-      decideDisk: () => ({ delayUs: 1 }),
-      program: (runtime) => this.#run(runtime),
-    });
+    this.process = world.add(name, (runtime) => this.#run(runtime));
   }
 
   #run(runtime: Runtime): void {
@@ -119,9 +109,7 @@ export class TestNode {
       onApplied: () => this.#world.onApplied(),
       rules: this.#world.rules,
     });
-    this.replication.listen({ host: this.name, port: PORT }, (error) => {
-      if (error !== undefined) throw error;
-    });
+    this.replication.listen({ host: this.name, port: REPLICATION_PORT }, assert.ifError);
     this.learn();
   }
 
@@ -136,7 +124,7 @@ export class TestNode {
     collections.store.journal.out.clear();
   }
 
-  /** Is told the map, as the leader would. */
+  /** Applies the world's shard map, as if the leader had pushed it. */
   learn(): void {
     const { map, addresses } = this.#world;
     this.replication?.applyMap(map, addresses);
@@ -154,18 +142,19 @@ export class TestNode {
   }
 }
 
-/** Four nodes of which the first three lead a shard each, with one replica. */
-export class TestWorld {
-  readonly simulation: Simulation;
+/** Four nodes. The first three are each the primary of one shard, which has one replica. */
+export class ReplicationWorld extends SimWorld {
   readonly nodes: TestNode[];
-  readonly addresses = new Map(NAMES.map((name) => [idOf(name), { host: name, port: PORT }]));
+  readonly addresses = new Map(
+    NAMES.map((name) => [idOf(name), { host: name, port: REPLICATION_PORT }]),
+  );
   map: ShardMap;
 
   readonly backlogBytesMax: number;
   /** The memory of each node that starts from now on. */
   memoryBytes = 4 * 1024 * 1024;
   policy: PolicyName = 'lru';
-  /** The number that primaries give their one key space, and the highest that followers know. */
+  /** The namespace number that primaries write, and the highest that followers know. */
   namespace = 0;
   namespaceMax = 0;
   /** Called for each effect that a follower applies. */
@@ -178,9 +167,9 @@ export class TestWorld {
     backlogBytesMax = 1024 * 1024,
     rules: Partial<ReplicationRules> = {},
   ) {
+    super({ seed, network: { latency: LATENCY, ...network } });
     this.backlogBytesMax = backlogBytesMax;
     this.rules = rules;
-    this.simulation = new Simulation({ seed, network: { ...CALM, ...network } });
     this.map = {
       epoch: asEpoch(1),
       shards: shardSlots(SHARDS).map((slots, index) => ({
@@ -193,19 +182,14 @@ export class TestWorld {
       })),
     };
     this.nodes = NAMES.map((name) => new TestNode(this, name));
-    for (const { process } of this.nodes) process.start();
     this.run(100);
-  }
-
-  run(milliseconds: number): void {
-    this.simulation.queue.runUntil(this.simulation.queue.nowUs + milliseconds * 1000);
   }
 
   node(id: NodeId | null): TestNode | undefined {
     return this.nodes.find(({ name }) => idOf(name) === id);
   }
 
-  /** A node that runs, with what it has. */
+  /** The parts of a running node. */
   running(name: string) {
     const { engine, domain, replication, process } = this.node(idOf(name)) ?? {};
     const isThere = engine !== undefined && domain !== undefined && process !== undefined;
@@ -213,7 +197,7 @@ export class TestWorld {
     return { engine, domain, replication, process };
   }
 
-  /** Begins anew with nodes of such memory, in which such a policy evicts. */
+  /** Restarts all nodes empty, with this eviction policy and memory limit. */
   restart(policy: PolicyName, memoryBytes: number): void {
     this.policy = policy;
     this.memoryBytes = memoryBytes;
@@ -240,11 +224,11 @@ export class TestWorld {
   shardOf(key: Uint8Array): Shard {
     const slot = slotOfKey(key, 0, key.length);
     const shard = this.map.shards.find(({ slotLast }) => slot <= slotLast);
-    if (shard === undefined) throw new Error('each slot has a shard');
+    if (shard === undefined) throw new Error(`slot ${slot} has no shard`);
     return shard;
   }
 
-  /** As a client's command would. An empty value deletes. */
+  /** Sets a key at its primary, like `SET`. An empty value deletes it. */
   write(keyText: string, value: string, ttlMs: number): void {
     const node = this.node(this.shardOf(Buffer.from(keyText)).primary);
     if (node?.process.status !== 'running') return;
@@ -275,10 +259,10 @@ export class TestWorld {
   }
 
   /**
-   * Changes a collection, whose type follows from the key's number: gives an element a value, or removes it
-   * where that is undefined. An element of a list is known by its place.
+   * Sets an element of a collection, or removes it if `value` is undefined. The key's number
+   * determines the collection's type. In a list, `element` is an index.
    *
-   * @param fieldTtlMs of the element, where it is a field of a hash; 0: none
+   * @param fieldTtlMs the TTL of a hash field; 0: none
    */
   edit(
     keyNumber: number,
@@ -330,7 +314,7 @@ export class TestWorld {
     store.journal.out.length = 0;
   }
 
-  /** As `RENAME` of a collection would, between keys of one shard; nothing where `from` is no collection. */
+  /** Renames a collection within one shard, like `RENAME`. Does nothing for another type. */
   rename(fromNumber: number, toNumber: number): void {
     const [from, to] = [fromNumber, toNumber].map((number) => Buffer.from(`key:${number}`));
     const node = this.node(this.shardOf(from).primary);
@@ -350,7 +334,7 @@ export class TestWorld {
     });
   }
 
-  /** As a transaction would, on keys of one shard. */
+  /** Sets keys of one shard atomically, like a transaction. */
   writeTogether(keys: readonly string[], value: string): void {
     const { primary } = this.shardOf(Buffer.from(keys[0]));
     const node = this.node(primary);
@@ -373,7 +357,7 @@ export class TestWorld {
     return Buffer.from(bytes).toString();
   }
 
-  /** The first copy that differs from its primary, in words. */
+  /** Describes the first replica or learner that differs from its primary, if any. */
   difference(): string | undefined {
     for (const shard of this.map.shards) {
       const primary = this.node(shard.primary);
@@ -425,7 +409,7 @@ function changeElement(
   }
 }
 
-/** Adds an entry, which a group may give to a consumer; or removes some. */
+/** Adds an entry and may deliver it to a consumer, or removes some entries. */
 function changeStream(stream: Stream, element: number, value: string | undefined): void {
   if (value === undefined) {
     const rank = element % Math.max(1, stream.size);

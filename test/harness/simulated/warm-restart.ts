@@ -1,12 +1,12 @@
-/** Nodes with warm restarts in the simulator, and the oracle that no old value comes back. */
+/** Nodes with warm restarts in the simulator, and a checker that no stale value comes back. */
 import assert from 'node:assert/strict';
-import { CacheNode, type NodeOptions, type WarmRestartRules } from '../../../node/index.ts';
-import type { Log, Runtime } from '../../../base/runtime/index.ts';
-import { expectStarted, PROCESS_FACTS } from '../cluster/parts.ts';
-import { NODES, ScriptedCluster } from '../cluster/scripted/test-support.ts';
-import { DiskTrouble } from '../../faults/disk-trouble.ts';
-import type { Draws } from '../../kernel/keyed-random.ts';
-import type { SimProcess } from '../../kernel/process.ts';
+import { CacheNode, type NodeOptions, type WarmRestartRules } from '../../../src/node/index.ts';
+import type { Log, Runtime } from '../../../src/base/runtime/index.ts';
+import { expectStarted, PROCESS_FACTS } from '../../../src/sim/worlds/cluster/parts.ts';
+import { NODES, ScriptedCluster } from './cluster.ts';
+import { DiskTrouble } from '../../../src/sim/faults/disk-trouble.ts';
+import type { Draws } from '../../../src/sim/kernel/keyed-random.ts';
+import type { SimProcess } from '../../../src/sim/kernel/process.ts';
 
 /** The node that does not join the cluster. */
 export const STANDALONE = 'n0';
@@ -15,7 +15,7 @@ export const STALE = /a deleted or overwritten value is back/;
 /** How the scripted client shows a null reply. */
 const NIL = 'other';
 
-export interface WorldOptions {
+export interface WarmWorldOptions {
   readonly seed?: number;
   readonly nodes?: readonly string[];
   readonly rules?: Partial<WarmRestartRules>;
@@ -24,7 +24,7 @@ export interface WorldOptions {
 class Machine {
   readonly trouble = new DiskTrouble();
   diskUs = 100;
-  /** Of its last process. */
+  /** The log of its last process. */
   log: string[] = [];
   isListening = false;
   /** Set once its last process has reported a complete save. */
@@ -37,7 +37,7 @@ export class WarmWorld {
   readonly #machines = new Map<string, Machine>();
   readonly #rules: Partial<WarmRestartRules>;
 
-  constructor({ seed = 1, nodes = NODES, rules = {} }: WorldOptions = {}) {
+  constructor({ seed = 1, nodes = NODES, rules = {} }: WarmWorldOptions = {}) {
     this.#rules = rules;
     this.cluster = new ScriptedCluster({
       seed,
@@ -84,7 +84,7 @@ export class WarmWorld {
     return requests.map((_, at) => replies.at(at) ?? 'closed');
   }
 
-  /** As `node start` does. */
+  /** Runs a node as `node start` does. */
   #run(process: SimProcess, runtime: Runtime, { cluster, ...options }: NodeOptions): CacheNode {
     const machine = this.machine(process.name);
     machine.log = [];
@@ -163,7 +163,7 @@ export class Application {
     this.#send(keys.map((key) => (draws.chance([1, 4]) ? ['DEL', key] : this.#set(key))));
   }
 
-  /** Its database has changed, and the cache could not be told. */
+  /** Records that the database has changed while the cache could not be invalidated. */
   invalidate(): void {
     for (const key of this.keys) this.#allowed.set(key, [NIL]);
   }

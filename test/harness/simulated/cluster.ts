@@ -7,48 +7,40 @@ import {
   roleOf,
   type Ack,
   type Shard,
-} from '../../../../model/index.ts';
-import { openMetaPeer, type MetaPeer, type MetaPeerOptions } from '../../../../meta/index.ts';
+} from '../../../src/model/index.ts';
+import { openMetaPeer, type MetaPeer, type MetaPeerOptions } from '../../../src/meta/index.ts';
 import {
   decodeSnapshotFile,
   encodeSnapshotFile,
   restoreSnapshot,
   type Snapshot,
-} from '../../../../meta/snapshot/index.ts';
-import { CacheNode, type KnownNodes, type NodeOptions } from '../../../../node/index.ts';
-import { makeProxy } from '../../../../proxy/index.ts';
-import {
-  encodeRequest,
-  REPLY,
-  ReplyError,
-  ReplyParser,
-  replyText,
-  type Reply,
-} from '../../../../base/resp/index.ts';
-import type { RpcOutcome } from '../../../../base/rpc/index.ts';
-import { OutputBuffer, type Runtime } from '../../../../base/runtime/index.ts';
-import { CALM_NETWORK } from '../../../kernel/network.ts';
-import type { ProcessSettings, Program, SimProcess } from '../../../kernel/process.ts';
-import { SCRIPT_STEPS_A_MS, withScriptTime } from '../../../kernel/script-time.ts';
-import { Simulation } from '../../../kernel/simulation.ts';
-import { clusterWorld } from '../index.ts';
+} from '../../../src/meta/snapshot/index.ts';
+import type { CacheNode, KnownNodes, NodeOptions } from '../../../src/node/index.ts';
+import type { RpcOutcome } from '../../../src/base/rpc/index.ts';
+import type { Runtime } from '../../../src/base/runtime/index.ts';
+import type { SimProcess } from '../../../src/sim/kernel/process.ts';
+import { SCRIPT_STEPS_A_MS } from '../../../src/sim/kernel/script-time.ts';
+import { clusterWorld } from '../../../src/sim/worlds/cluster/index.ts';
 import {
   cacheNodeOptions,
   expectStarted,
   metaPeerOptions,
-  nodeAddress,
-  PROCESS_FACTS,
   shardOfKey,
-} from '../parts.ts';
-import { isMetaPeer, isNode, type ClusterScenario } from '../scenario.ts';
-import { createTenants, DEFAULT_ACCOUNT } from '../tenants.ts';
+} from '../../../src/sim/worlds/cluster/parts.ts';
+import {
+  isMetaPeer,
+  isNode,
+  type ClusterScenario,
+} from '../../../src/sim/worlds/cluster/scenario.ts';
+import { createTenants, DEFAULT_ACCOUNT } from '../../../src/sim/worlds/cluster/tenants.ts';
+import { SimWorld, META_PEERS, type WorldOptions } from './world.ts';
+import type { SimClient, Request } from './client.ts';
 
-export const META_PEERS = ['m1', 'm2', 'm3'];
 export const NODES = ['n1', 'n2', 'n3'];
-/** With one, a new connection takes a round trip before its first call, as in production. */
+/** With a token, a new connection takes a round trip before its first call, as in production. */
 const TOKEN = 'secret';
 const SHARDS = 3;
-const STEP_MS = 10;
+const LATENCY = { shape: 'uniform', minUs: 100, spreadUs: 300 } as const;
 
 const exportSchema = z.object({
   clusterId: z.string(),
@@ -71,51 +63,32 @@ export function scriptOf(key: string, ms: number): string[] {
   return ['EVAL', WRITE_AND_LOOP, '1', key, String(ms * SCRIPT_STEPS_A_MS)];
 }
 
-function textOf(reply: Reply): string {
-  if (reply instanceof ReplyError) return reply.text;
-  if (Array.isArray(reply)) return reply.map(textOf).join();
-  return replyText(reply) ?? (typeof reply === 'number' ? String(reply) : 'other');
-}
-
-export interface ScriptedOptions {
-  readonly seed?: number;
+export interface ScriptedOptions extends WorldOptions {
   readonly ack?: Ack;
   readonly metaPeers?: readonly string[];
   /** Default: `NODES`. */
   readonly nodes?: readonly string[];
   readonly meta?: Partial<MetaPeerOptions>;
-  /** Members speak TLS with each other. */
-  readonly isSecure?: boolean;
   readonly nodeRuntime?: (runtime: Runtime) => Runtime;
-  /** Makes and starts each cache node, in place of the default. */
+  /** Overrides how each cache node is created and started. */
   readonly runNode?: (process: SimProcess, runtime: Runtime, options: NodeOptions) => CacheNode;
-  readonly decideDisk?: ProcessSettings['decideDisk'];
-  /** Of every process. */
-  readonly schedulingDelays?: ProcessSettings['schedulingDelays'];
 }
 
-export interface Client {
-  /** As text; `closed` once the connection has ended. */
-  readonly replies: string[];
-  send(...requests: ReadonlyArray<readonly string[]>): void;
-}
-
-export class ScriptedCluster {
-  readonly simulation: Simulation;
-  readonly nodes = new Map<string, CacheNode>();
-  /** Of processes that are to start with another token than the cluster's. */
+export class ScriptedCluster extends SimWorld {
+  readonly nodes = this.cacheNodes;
+  /** Tokens for processes that are to start with a different one from the cluster's. */
   readonly tokens = new Map<string, string>();
   #knownNodes: KnownNodes | undefined;
   readonly #peers = new Map<SimProcess, MetaPeer>();
   readonly #scenario: ClusterScenario;
   readonly #options: ScriptedOptions;
-  #clients = 0;
   #restores = 0;
-  /** By meta peer: what it restores before it starts. */
+  /** The snapshot that each meta peer restores at its next start. */
   #restoring = new Map<string, Snapshot>();
 
   constructor(options: ScriptedOptions = {}) {
-    const { seed = 1, ack = 'primary', metaPeers = META_PEERS, nodes = NODES } = options;
+    super({ network: { latency: LATENCY }, waitMsMax: 60_000, ...options });
+    const { ack = 'primary', metaPeers = META_PEERS, nodes = NODES } = options;
     const names = [...metaPeers, ...nodes, 'x1'];
     const drawn = clusterWorld.draw(1);
     this.#options = options;
@@ -128,17 +101,11 @@ export class ScriptedCluster {
         ...{ electionTimeoutMs: 300, heartbeatIntervalMs: 60, snapshotEveryEntries: 10_000 },
       },
     };
-    const latency = { shape: 'uniform', minUs: 100, spreadUs: 300 } as const;
-    this.simulation = new Simulation({ seed, network: { ...CALM_NETWORK, latency } });
-    for (const name of names) this.#add(name, (runtime) => this.#run(name, runtime)).start();
+    for (const name of names) this.addNode(name);
     this.until(() => (this.#leading()?.[1].state.map.shards.length ?? 0) > 0);
     const account = { ...DEFAULT_ACCOUNT, settings: { ack, maxMemoryBytes: 2 ** 30 } };
     this.atLeader((peer) => createTenants(peer, [account]));
     this.run(3000);
-  }
-
-  get nowMs(): number {
-    return this.simulation.queue.nowUs / 1000;
   }
 
   get leader(): SimProcess {
@@ -152,10 +119,6 @@ export class ScriptedCluster {
 
   get hasLeader(): boolean {
     return this.#leading() !== undefined;
-  }
-
-  process(name: string): SimProcess {
-    return this.simulation.processNamed(name) ?? assert.fail(`there is no process ${name}`);
   }
 
   atLeader(act: (peer: MetaPeer) => void): void {
@@ -172,7 +135,7 @@ export class ScriptedCluster {
 
   /** Starts a node that the cluster does not know yet. */
   addNode(name: string): void {
-    this.#add(name, (runtime) => this.#run(name, runtime)).start();
+    this.add(name, (runtime) => this.#run(name, runtime));
   }
 
   snapshot(): Snapshot {
@@ -195,18 +158,6 @@ export class ScriptedCluster {
     this.run(100);
   }
 
-  /** Returns a function that heals the partition. */
-  cutOff(name: string, from: readonly string[]): () => void {
-    const { network } = this.simulation;
-    const one = this.process(name);
-    const links = from
-      .filter((other) => other !== name)
-      .map((other) => this.process(other))
-      .flatMap((other) => [network.link(one, other), network.link(other, one)]);
-    for (const link of links) network.cut(link);
-    return () => links.forEach((link) => network.heal(link));
-  }
-
   shardOf(key: string): Shard {
     return this.leadingPeer.state.map.shards[shardOfKey(key, SHARDS)];
   }
@@ -218,55 +169,17 @@ export class ScriptedCluster {
     return name ?? assert.fail(`${key} has no ${role}`);
   }
 
-  run(ms: number): void {
-    this.simulation.queue.runUntil(this.simulation.queue.nowUs + ms * 1000);
-  }
-
-  /** Returns how many milliseconds it took. */
-  until(isSo: () => boolean, msMax = 60_000): number {
-    for (let ms = 0; ms <= msMax; ms += STEP_MS) {
-      if (isSo()) return ms;
-      this.run(STEP_MS);
-    }
-    return assert.fail(`the condition was not met within ${msMax} ms`);
-  }
-
   /** Returns how many milliseconds it took until another node was the primary of the key. */
   untilFailover(key: string): number {
     const { primary } = this.shardOf(key);
     return this.until(() => this.hasLeader && this.shardOf(key).primary !== primary);
   }
 
-  connect(host: string): Client {
-    const replies: string[] = [];
-    let send: Client['send'] | undefined;
-    const process = this.#add(`c${++this.#clients}`, ({ network }) => {
-      network.connect(nodeAddress(host), {
-        onError: assert.fail,
-        onConnect: (connection) => {
-          const parser = new ReplyParser();
-          connection.start({
-            onData: (bytes, start, end) => {
-              parser.push(bytes, start, end);
-              while (parser.next() === REPLY) {
-                replies.push(textOf(parser.reply));
-              }
-            },
-            onDrain() {},
-            onEnd: () => connection.destroy(),
-            onClose: () => replies.push('closed'),
-          });
-          send = (...requests) => {
-            const output = new OutputBuffer();
-            for (const request of requests) encodeRequest(output, request);
-            this.simulation.step(process, 'test', () => connection.send(output));
-          };
-        },
-      });
-    });
-    process.start();
-    this.until(() => send !== undefined);
-    return { replies, send: (...requests) => send?.(...requests) };
+  /** Returns once the client is connected. */
+  override connect(host: string, ...requests: readonly Request[]): SimClient {
+    const client = super.connect(host, ...requests);
+    this.until(() => client.isConnected);
+    return client;
   }
 
   #leading(): [SimProcess, MetaPeer] | undefined {
@@ -274,20 +187,6 @@ export class ScriptedCluster {
       .filter(([{ status }, peer]) => status !== 'down' && peer.raftStatus().role === 'leader')
       .sort(([, one], [, other]) => other.raftStatus().term - one.raftStatus().term)
       .at(0);
-  }
-
-  #add(name: string, program: Program): SimProcess {
-    const process = this.simulation.addProcess({
-      name,
-      zone: name,
-      clock: { offsetUs: 0, driftPpm: 0, wallUs: 1_767_225_600_000_000 },
-      timerLatenessUsMax: 0,
-      schedulingDelays: this.#options.schedulingDelays,
-      decideDisk: this.#options.decideDisk ?? (() => ({ delayUs: 100 })),
-      program,
-    });
-    if (this.#options.isSecure === true) process.tlsOf = () => 'prefer';
-    return process;
   }
 
   #run(name: string, runtime: Runtime): void {
@@ -329,14 +228,7 @@ export class ScriptedCluster {
       this.nodes.set(name, this.#options.runNode(process, runtime, options));
       return;
     }
-    const isInScript = (): boolean => this.nodes.get(name)?.scripts.isRunning === true;
-    const node = new CacheNode(
-      withScriptTime(this.#options.nodeRuntime?.(runtime) ?? runtime, process, isInScript),
-      options,
-      () => PROCESS_FACTS,
-      isNode(name) ? undefined : makeProxy,
-    );
-    this.nodes.set(name, node);
-    node.start(expectStarted);
+    const setup = { isProxy: !isNode(name), hasScriptTime: true };
+    this.runNode(name, this.#options.nodeRuntime?.(runtime) ?? runtime, options, setup);
   }
 }
