@@ -1,7 +1,7 @@
-/** What several of the engine's tests need. */
+/** Shared helpers of the engine's tests. */
 import type { Random } from '../base/runtime/index.ts';
 
-/** A fixed sequence of numbers: the engine's only source of chance. */
+/** A seeded generator, which is the engine's only source of randomness. */
 export function sequence(seed: number): Random {
   let state = seed | 0;
   const uint32 = (): number => {

@@ -1,8 +1,8 @@
 /**
- * A small real system to try the simulator on: a log that one primary writes and every backup
- * copies, over the seam's network and disks. A write is acknowledged once all have synced it.
+ * A small system for testing the simulator itself: a log that one primary writes and every backup
+ * replicates, through the `Runtime`. A write is acknowledged once all peers have synced it.
  *
- * Its bugs can be switched on. Each is one that real systems have had.
+ * Bugs can be injected. Each is one that real systems have had.
  */
 import { z } from 'zod';
 import { invariant, OutputBuffer } from '../base/runtime/index.ts';
@@ -41,7 +41,7 @@ function encode(number: number, value: number): Uint8Array {
   return record;
 }
 
-/** A record at `offset`, or undefined where the checksum is wrong. */
+/** A record at `offset`, or undefined if the checksum is wrong. */
 function decode(bytes: Uint8Array, offset: number): { number: number; value: number } | undefined {
   const view = new DataView(bytes.buffer, bytes.byteOffset + offset, RECORD_BYTES);
   if (view.getUint32(8) !== hashBytes(bytes, offset, offset + 8)) return undefined;
@@ -109,7 +109,7 @@ class RecordStream {
   }
 }
 
-/** One life of a peer. */
+/** A peer, from one start of its process to the end of that process. */
 class CopyPeer {
   readonly values: number[] = [];
   isOpen = false;
@@ -322,7 +322,7 @@ class CopySubject implements Subject {
     return String(this.#peers.get(process)?.values.length ?? '-');
   }
 
-  /** The client: one write after another, again until it is known to be there. */
+  /** The client: makes one write at a time, and retries it until it is acknowledged. */
   #next(): void {
     if (this.#waiting.length === 0) return;
     const { value, thinkMs } = this.#waiting[0];
@@ -363,7 +363,7 @@ class CopySubject implements Subject {
     }
   }
 
-  /** What a supervisor does with a process that gives up. */
+  /** Restarts a process after a fatal error, as a supervisor would. */
   #stop(process: SimProcess): void {
     process.kill();
     this.#simulation.schedule(100_000, 'restart', () => {
@@ -423,7 +423,7 @@ export function copyWorld(bug: CopyOptions['bug']): World<CopyOptions, CopyOpera
       return { ...scenario, peers: scenario.peers.filter((peer) => peer.name !== name) };
     },
     build(simulation, scenario, hooks) {
-      invariant(scenario.peers[0].name === 'p1', 'the first peer is the primary');
+      invariant(scenario.peers[0].name === 'p1', 'the first peer is not the primary');
       return new CopySubject(simulation, scenario, hooks);
     },
   };

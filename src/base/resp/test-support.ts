@@ -1,4 +1,4 @@
-/** What the tests of this folder share: streams of requests, good and bad, and ways to cut them. */
+/** Generators of valid and malformed request streams, and ways to split them into chunks. */
 
 import fc from 'fast-check';
 import {
@@ -11,7 +11,7 @@ import {
   RequestReader,
 } from './index.ts';
 
-/** Small, so that short streams reach each of them. */
+/** Limits low enough for short streams to reach each of them. */
 export const SMALL_LIMITS: RequestLimits = {
   argumentCountMax: 40,
   argumentBytesMax: 1024,
@@ -19,13 +19,10 @@ export const SMALL_LIMITS: RequestLimits = {
   lineBytesMax: 64,
 };
 
-/**
- * Text of characters that take one to four bytes in UTF-8, and of surrogates without their other
- * half.
- */
+/** Text with characters of one to four bytes in UTF-8, and with lone surrogates. */
 export function textOfAny(lengthMax: number): fc.Arbitrary<string> {
   const codes = [0x7f, 0x7ff, 0xffff, 0x10ffff].map((max) => fc.nat(max));
-  // The `binary` of fast-check looks all of them up first, which takes seconds.
+  // fast-check's `binary` unit first enumerates all code points, which takes seconds.
   const unit = fc.oneof(...codes).map((code) => String.fromCodePoint(code));
   return fc.string({ unit, maxLength: lengthMax });
 }
@@ -34,12 +31,12 @@ export function latin1(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(text, 'latin1'));
 }
 
-/** A request in its binary form; lengths are those of the arguments. */
+/** A request as a RESP array. Each character stands for one byte. */
 export function multibulk(...args: string[]): string {
   return `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`;
 }
 
-/** The arguments that a parser has found, as text of one byte a character. */
+/** The parsed arguments, decoded as Latin-1. */
 export function argumentsOf(request: RequestParser): string[] {
   const found: string[] = [];
   for (let index = 0; index < request.argumentCount; index++) {
@@ -49,12 +46,12 @@ export function argumentsOf(request: RequestParser): string[] {
   return found;
 }
 
-/** What became of a stream: each request's arguments, and errors as `!oversized: …` and so on. */
+/** A parsed stream: each request's arguments, and errors as `!oversized: …` and so on. */
 export type Transcript = Array<readonly string[] | string>;
 
 /**
- * Reads the pieces as a connection does: each one lies somewhere in an array that all share and
- * that is overwritten once the piece is finished.
+ * Parses the chunks as a connection does: each is at some offset in a shared buffer, which is
+ * overwritten afterwards.
  */
 export function transcriptOf(
   pieces: readonly Uint8Array[],
@@ -113,7 +110,7 @@ export const cuts = fc.array(fc.double({ min: 0, max: 1, noNaN: true }), { maxLe
 const byteText = (maxLength: number): fc.Arbitrary<string> =>
   fc.uint8Array({ maxLength }).map((bytes) => Buffer.from(bytes).toString('latin1'));
 
-/** Bytes that mean something to the protocol come up more often than others. */
+/** Characters that are significant in the protocol. */
 const telling = fc.constantFrom(...'*$+-:_,#=%~>(|!0123456789\r\n \t"\'\\xnrab\0\u00ff'.split(''));
 const tellingText = fc.string({ unit: telling, maxLength: 24 });
 
@@ -173,7 +170,7 @@ const http = fc.constantFrom(
   'Host: cache\r\n',
 );
 
-/** Streams that a server must live through: mostly good, often bad somewhere, sometimes noise. */
+/** Streams that a server must survive: mostly valid requests, some malformed ones, and noise. */
 export const stream: fc.Arbitrary<Uint8Array> = fc
   .array(
     fc.oneof(

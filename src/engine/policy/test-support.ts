@@ -1,4 +1,4 @@
-/** What the tests of the policies share: an owner of records that runs any sequence of events. */
+/** Runs random sequences of events against an eviction policy. */
 import fc from 'fast-check';
 import { expect } from 'vitest';
 import { invariant } from '../../base/runtime/index.ts';
@@ -42,14 +42,14 @@ export const events: fc.Arbitrary<Event[]> = fc.array(
   { maxLength: 400, size: 'max' },
 );
 
-/** Well mixed, and the same for the same key. */
+/** A deterministic, well-mixed hash. */
 export function hashOf(number: number): number {
   let bits = Math.imul(number ^ (number >>> 16), 0x85eb_ca6b);
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2_ae35);
   return bits ^ (bits >>> 16);
 }
 
-/** Owns records as an engine does, and keeps a plain account of them. */
+/** Owns records as an engine does, and tracks them in a simple model. */
 export class Owner {
   readonly links = new ArrayLinks(1000);
   readonly policy: EvictionPolicy;
@@ -60,7 +60,7 @@ export class Owner {
     this.policy = makePolicy(this.links);
   }
 
-  /** @returns the key that an eviction took, if there was one */
+  /** @returns the evicted key, if any */
   run(event: Event): number | undefined {
     if (event.do === 'wait') {
       this.policy.nowSeconds += event.seconds;
@@ -87,7 +87,7 @@ export class Owner {
     return evicted;
   }
 
-  /** Evicts until nothing is left: each resident key once, and none else. */
+  /** Evicts everything, and checks that exactly the resident keys are evicted, once each. */
   drain(): number[] {
     const residents = new Set(this.refs.keys());
     const order: number[] = [];
@@ -136,7 +136,7 @@ export class Owner {
     }
   }
 
-  /** Every link leads to a resident record of the same queue that leads back. */
+  /** Checks that every link points to a resident record of the same queue, which links back. */
   checkLinks(): void {
     const { links } = this;
     const residents = new Set(this.refs.values());
@@ -146,14 +146,14 @@ export class Owner {
       const olderLeadsBack = older === 0 || (residents.has(older) && links.newer(older) === ref);
       const newerLeadsBack = newer === 0 || (residents.has(newer) && links.older(newer) === ref);
       for (const other of [older, newer]) {
-        invariant(other === 0 || links.queue(other) === links.queue(ref), 'a queue is not mixed');
+        invariant(other === 0 || links.queue(other) === links.queue(ref), 'a link crosses queues');
       }
-      invariant(olderLeadsBack && newerLeadsBack, `the links of ${ref} are whole`);
+      invariant(olderLeadsBack && newerLeadsBack, `the links of ${ref} are broken`);
     }
   }
 }
 
-/** Whoever still uses the old place of a record will be found out. */
+/** Corrupts a record's old location, so that any further use of it is detected. */
 function poison(links: ArrayLinks, ref: number): void {
   links.setOlder(ref, 999);
   links.setNewer(ref, 998);

@@ -1,3 +1,4 @@
+/** Stub nodes and helpers for tests of the admin API over real sockets. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeIdOfName, roleOf, type NodeFacts } from '../../model/index.ts';
 import { RpcClient, type RpcOutcome } from '../../base/rpc/index.ts';
@@ -8,10 +9,14 @@ import { heartbeatFrom, shardReport } from '../fleet/test-support.ts';
 export const BOOT_ID = '0123456789abcdef';
 
 export async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await sleep(10);
+  const deadlineMs = performance.now() + 60_000;
+  while (!(await isSo())) {
+    if (performance.now() > deadlineMs) throw new Error(`not within a minute: ${String(isSo)}`);
+    await sleep(10);
+  }
 }
 
-/** Stub nodes that register and send heartbeats over real sockets. Names are `n1`, `n2` and so on. */
+/** Stub nodes that register and send heartbeats over real sockets. Names are like `n1`. */
 export class HeardNodes {
   readonly #peer: MetaPeer;
   readonly #client: RpcClient;

@@ -1,9 +1,9 @@
-/** Transactions drawn at random over few keys, and the plainest store that could carry them out. */
+/** Random transactions over a few keys, and a reference model of the store. */
 import fc from 'fast-check';
 import { asRevision } from '../../model/index.ts';
 import type { KeyChange, Compare, Entry, Transaction, WatchEvent } from './metadata-store.ts';
 
-/** Prefixes of one another, neighbours, and text beyond ASCII. */
+/** Includes keys that are prefixes of others, adjacent keys, and non-ASCII text. */
 export const KEYS = ['a', 'a/', 'a/1', 'a/2', 'a/10', 'b', 'b/é', 'b/\u{1f600}', 'b/\uffff', ''];
 
 const key = fc.constantFrom(...KEYS);
@@ -15,7 +15,7 @@ const change: fc.Arbitrary<KeyChange> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('deletePrefix'), prefix }) },
 );
 
-/** The revision compared with is as often right as wrong: `back` counts from the newest. */
+/** `back` counts revisions from the newest. Undefined compares with the key's actual revision. */
 const compare = fc.oneof(
   fc.record({ key, isPresent: fc.constant(true as const) }),
   fc.record({ key, back: fc.option(fc.integer({ min: 0, max: 5 }), { nil: undefined }) }),
@@ -33,7 +33,7 @@ export const transactionPlan: fc.Arbitrary<TransactionPlan> = fc.record({
   changes: fc.array(change, { maxLength: 4 }),
 });
 
-/** Keeps every state there has ever been, and looks at nothing but those. */
+/** Keeps the complete state of every revision, and derives everything from those. */
 export class PlainStore {
   /** By revision. */
   readonly states: Array<ReadonlyMap<string, Entry>> = [new Map()];
@@ -95,7 +95,7 @@ export class PlainStore {
       .sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
-  /** What differs from one state to the next, sorted by key within a revision. */
+  /** The differences between consecutive states, sorted by key within a revision. */
   events(wanted: string, after: number, through: number): WatchEvent[] {
     const events: WatchEvent[] = [];
     for (let revision = after + 1; revision <= through; revision++) {
@@ -116,7 +116,7 @@ export class PlainStore {
   }
 }
 
-/** A record, as the store keeps it. */
+/** A change that stores a record as JSON. */
 export function put(at: string, record: unknown): KeyChange & { readonly kind: 'put' } {
   return { kind: 'put', key: at, value: JSON.stringify(record) };
 }

@@ -4,7 +4,7 @@ import { asEpoch, asNodeId, asShardId } from '../ids.ts';
 import { replicaSet, shardSlots, type Shard, type ShardMap } from '../shard-map.ts';
 import type { PlacementNode } from './ideal.ts';
 
-/** A node of its own zone and machine, unless told otherwise. */
+/** By default, a node in its own zone and on its own machine. */
 export function nodeAt(index: number, facts: Partial<PlacementNode> = {}): PlacementNode {
   const id = asNodeId((index + 1).toString(16).padStart(8, '0').repeat(5));
   return {
@@ -38,7 +38,7 @@ export const treeArbitrary: fc.Arbitrary<PlacementNode[]> = fc
     ),
   );
 
-/** A map of these nodes, however bad. */
+/** Any shard map of these nodes, however unbalanced. */
 export function mapArbitrary(nodes: readonly PlacementNode[]): fc.Arbitrary<ShardMap> {
   const ids = nodes.map(({ id }) => id);
   const sets = fc.array(

@@ -1,4 +1,4 @@
-/** What the tests of this folder share: a meta leader, and what it pushes. */
+/** A stub meta leader, and builders for the records that it pushes. */
 import {
   asEpoch,
   asNodeId,
@@ -31,23 +31,23 @@ import type { RpcOutcome, RpcSession } from '../../base/rpc/index.ts';
 import type { Address, Runtime } from '../../base/runtime/index.ts';
 import { TableLeader } from '../warm-up/table-leader.ts';
 
-/** A meta leader that does as a test tells it. */
+/** Records the nodes' calls, and answers as the test configures it. */
 export class TestLeader extends TableLeader {
   readonly left: NodeId[] = [];
-  /** How often it was asked to have a replica take over. */
+  /** The number of `shard.failover` calls. */
   switches = 0;
   beginsSwitches = false;
-  /** Whether it answers what nodes tell of themselves. */
+  /** Whether it answers `node.details`. */
   hearsDetails = true;
   readonly serviceLevels: Array<ServiceLevelsCall['levels']> = [];
   readonly details: NodeDetailsCall[] = [];
   readonly guardrailHits: Array<GuardrailsCall['hits'][number]> = [];
   readonly interruptions: Interruption[] = [];
-  /** What each node has told last. */
+  /** Each node's last `node.work` report. */
   readonly works = new Map<NodeId, WorkCall>();
-  /** What registrations are answered with; undefined: they are taken. */
+  /** The error for registrations; undefined: they are accepted. */
   refusal: CachectlError | undefined;
-  /** Undefined: the heartbeat is taken, and the answer never comes. */
+  /** If it returns undefined, the heartbeat is recorded but never answered. */
   answerHeartbeat: (call: HeartbeatCall) => RpcOutcome | undefined = (call) =>
     this.registered.has(call.id) ? { ok: true, body: { mapEpoch: this.map.epoch } } : UNKNOWN;
 
@@ -118,7 +118,7 @@ export function factsOf(digit: string, port: number, host = '127.0.0.1'): NodeFa
   };
 }
 
-/** A map of as many shards as there are primaries; `replicas` of all of them. */
+/** A map with one shard for each primary. Every shard has the same `replicas`. */
 export function mapOf(
   epoch: number,
   primaries: ReadonlyArray<NodeId | null>,
@@ -157,7 +157,7 @@ export function namespaceOf(tenant: string, name: string, number: number): Names
   return { tenant, name, number, createdAtMs: 1 };
 }
 
-/** All there is, as of a revision. */
+/** A complete push, not a delta. */
 export function tenantsPush(
   revision: number,
   tenants: readonly Tenant[],

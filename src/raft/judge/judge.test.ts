@@ -32,7 +32,7 @@ function leaderAlone(name: string, judge = newJudge(1000), term = 1): TestPeer {
 }
 
 function write(peer: TestPeer): void {
-  while (peer.writes.length > 0) peer.carryOut(peer.writes.length, 0);
+  while (peer.writes.length > 0) peer.persist(peer.writes.length, 0);
 }
 
 /** Tells of a peer that it is now as its `twin`. */

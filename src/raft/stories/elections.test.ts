@@ -1,4 +1,4 @@
-/** Elections and votes, as stories: see `testing/script.ts`. */
+/** Scripted tests of elections and votes: see `testing/script.ts`. */
 import { test } from 'vitest';
 import { play } from '../testing/script.ts';
 
@@ -20,14 +20,14 @@ const STORIES = {
     expect a commit 3
     expect a holds x
   `,
-  'three voters elect the one that asks first': `
+  'three voters elect the first candidate': `
     peers a b c
     elect b
     expect a follows b
     expect c follows b
     expect a term 2
   `,
-  'two that ask at the same time do not both win, and one of them does in the end': `
+  'exactly one of two simultaneous candidates wins': `
     peers a b c
     campaign a
     campaign b
@@ -43,7 +43,7 @@ const STORIES = {
     expect a leader
     expect b follows a
   `,
-  'a pre-candidate with a log behind is refused and goes back to follow': `
+  'a pre-candidate with an outdated log is refused, and becomes a follower again': `
     peers a b c
     log a 1 1
     log b 1 1 2
@@ -56,7 +56,7 @@ const STORIES = {
     elect b
     expect a log 1 1 2 3
   `,
-  'a pre-vote changes nothing at those asked': `
+  'a pre-vote changes no state at its recipients': `
     peers a b c
     campaign a
     deliver a>b preVote
@@ -83,7 +83,7 @@ const STORIES = {
     expect a preCandidate
     expect a term 2
   `,
-  'who was cut off comes back in the term that it left with': `
+  'a partitioned peer returns without having raised its term': `
     peers a b c
     elect a
     cut c a
@@ -91,13 +91,13 @@ const STORIES = {
     pass 6000
     expect c preCandidate
     expect c term 2
-    mend
+    heal
     pass 500
     expect a leader
     expect a term 2
     expect c follows a
   `,
-  'who does not hear the leader, but hears the others, does not unseat it': `
+  'a peer that is cut off from only the leader does not depose it': `
     peers a b c
     elect a
     cut a>c
@@ -106,7 +106,7 @@ const STORIES = {
     expect a term 2
     expect b follows a
   `,
-  'a leader that hears from no majority stands down, and follows the next one': `
+  'a leader that hears from no majority steps down, and follows the next one': `
     peers a b c
     elect a
     cut a b
@@ -114,19 +114,19 @@ const STORIES = {
     pass 800
     expect a follower
     pass 3000
-    mend
+    heal
     pass 2000
     expect a follower
     expect b leader
   `,
-  'a leader that sends and hears nothing does not keep the others quiet for ever': `
+  'a leader that can send but not receive is replaced': `
     peers a b c
     elect a
     cut b>a
     cut c>a
     pass 4000
     expect a follows nobody
-    mend
+    heal
     pass 2000
     expect b leader
     expect a follows b
@@ -142,12 +142,12 @@ const STORIES = {
     expect c term 3
     expect a leader
     pass 200
-    mend
+    heal
     pass 3000
     expect c leader
     expect a follows c
   `,
-  'a peer that believes to be a learner answers votes all the same': `
+  'a peer that believes it is a learner still answers vote requests': `
     peers a b learners c
     elect a
     change a voters=a,b,c
@@ -156,7 +156,7 @@ const STORIES = {
     expect a voters a b c
     expect c learners c
     crash a
-    mend
+    heal
     pass 3000
     expect b leader
     expect c learners
@@ -176,23 +176,23 @@ const STORIES = {
     expect b leader
     expect a follows b
   `,
-  'on a busy machine a leader leads on, though nobody was heard for long': `
+  'a leader on an overloaded machine keeps leading after a long stall': `
     peers a b c
     elect a
     patience a 2400
     patience b 2400
     patience c 2400
-    hold up 2000
+    stall 2000
     expect a leader
     expect b follows a
     pass 500
-    hold up 1000
+    stall 1000
     pass 1000
     expect a leader
     expect a term 2
     expect c follows a
   `,
-  'peers on a busy machine wait longer for a silent leader, and it for them': `
+  'under overload, the leader and its followers wait longer for each other': `
     peers a b c
     elect a
     patience a 2000
@@ -207,7 +207,7 @@ const STORIES = {
     expect a follower
     expect c term 3
   `,
-  'but no longer once the machine is calm': `
+  'the longer wait ends with the overload': `
     peers a b c
     elect a
     patience b 2400
@@ -221,7 +221,7 @@ const STORIES = {
     pass 1300
     expect b term 3
   `,
-  'nor for a leader whose connections have ended': `
+  'the longer wait does not apply to a leader whose connections have closed': `
     peers a b c
     elect a
     patience b 2000
@@ -232,7 +232,7 @@ const STORIES = {
     pass 1300
     expect b term 3
   `,
-  'unless it is heard again': `
+  'the longer wait applies again once that leader has reconnected': `
     peers a b c
     elect a
     patience b 2000
@@ -284,7 +284,7 @@ const STORIES = {
     expect b term 1
     expect b>a sends voteResponse 0
   `,
-  'a new leader writes an entry of its own term, and only so commits the older ones': `
+  'a new leader writes an entry of its own term, and commits older entries only with it': `
     peers a b c
     log a 1 1 1
     log b 1

@@ -1,4 +1,4 @@
-/** Changes of membership, as stories: see `testing/script.ts`. */
+/** Scripted tests of membership changes: see `testing/script.ts`. */
 import { test } from 'vitest';
 import { play } from '../testing/script.ts';
 
@@ -34,7 +34,7 @@ const STORIES = {
     expect a voters a b c d
     expect d holds x
   `,
-  'two new voters come in one step': `
+  'two voters are added in one step': `
     peers a spare b c
     elect a
     change a voters=a,b,c
@@ -43,7 +43,7 @@ const STORIES = {
     expect c voters a b c
     expect b follows a
   `,
-  'all voters are exchanged in one step, the leader too': `
+  'all voters are replaced in one step, including the leader': `
     peers a b c spare d e f
     elect a
     propose a x
@@ -55,7 +55,7 @@ const STORIES = {
     expect e holds x
     expect f holds x
   `,
-  'a leader that is removed leads until that is committed, then stands down': `
+  'a leader that is removed leads until that is committed, then steps down': `
     peers a b c
     elect a
     change a voters=b,c
@@ -76,7 +76,7 @@ const STORIES = {
     expect a commit 2
     pass 400
     expect a commit 2
-    mend
+    heal
     pass 800
     expect b voters b c
   `,
@@ -98,7 +98,7 @@ const STORIES = {
     pass 400
     expect a outgoing a b c
     expect a commit 2
-    mend
+    heal
     pass 600
     expect a voters a d e
     expect a outgoing
@@ -115,7 +115,7 @@ const STORIES = {
     expect b voters a b d
     expect b outgoing
   `,
-  'one-change-at-a-time': `
+  'only one change is in progress at a time': `
     peers a b c spare d e
     elect a
     change a voters=a,b,c,d
@@ -128,7 +128,7 @@ const STORIES = {
     pass 500
     expect a voters a b c e
   `,
-  'no change before an entry of the own term is committed': `
+  'a leader accepts no change before it has committed an entry of its term': `
     peers a b c spare d
     campaign a
     deliver a>b preVote
@@ -142,7 +142,7 @@ const STORIES = {
     change a voters=a,b,c,d
     expect accepted
   `,
-  'nonsense is refused': `
+  'an invalid change is refused': `
     peers a b c spare d
     elect a
     change a
@@ -166,11 +166,11 @@ const STORIES = {
     settle
     expect a voters a b
     expect a learners c
-    mend
+    heal
     pass 300
     expect c learners c
   `,
-  'learners come and go without a joint configuration': `
+  'learners are added and removed without a joint configuration': `
     peers a b c spare d
     elect a
     change a voters=a,b,c learners=d
@@ -185,7 +185,7 @@ const STORIES = {
     expect a learners
     expect a outgoing
   `,
-  'a learner does not stand, and does not count': `
+  'a learner does not campaign, and does not count toward a quorum': `
     peers a learners b c
     elect a
     crash b
@@ -200,7 +200,7 @@ const STORIES = {
     pass 5000
     expect b follower
   `,
-  'a configuration whose entry is cut is in force no more': `
+  'a configuration is reverted when its entry is truncated': `
     peers a b c learners d
     elect a
     cut a b
@@ -210,13 +210,13 @@ const STORIES = {
     expect a outgoing a b c
     crash a
     elect b
-    mend
+    heal
     start a
     pass 1000
     expect a voters a b c
     expect a learners d
   `,
-  'a removed peer learns of it, and keeps still': `
+  'a removed peer learns of its removal, and does not campaign': `
     peers a b c
     elect a
     change a voters=a,b
@@ -226,7 +226,7 @@ const STORIES = {
     expect c follower
     expect a term 2
   `,
-  'whose removal is not committed may be the only one that can be elected, and is': `
+  'a peer whose removal is uncommitted campaigns, since only it may be electable': `
     peers a b c d
     elect a
     change a voters=b,c

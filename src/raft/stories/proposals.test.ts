@@ -1,4 +1,4 @@
-/** Proposals, as stories: see `testing/script.ts`. */
+/** Scripted tests of proposals: see `testing/script.ts`. */
 import { test } from 'vitest';
 import { play } from '../testing/script.ts';
 
@@ -10,12 +10,12 @@ const STORIES = {
     settle
     expect b holds x
   `,
-  'without a leader there is nobody to take it': `
+  'without a leader a proposal is refused': `
     peers a b c
     propose a x
     expect refused noLeader
   `,
-  'who is asked in the belief that it leads says that it does not': `
+  'a former leader refuses a forwarded proposal': `
     peers a b c
     elect a
     propose b x
@@ -37,7 +37,7 @@ const STORIES = {
     settle
     expect b holds abc
   `,
-  'a leader takes on no more than it may have uncommitted, and at least one': `
+  'a leader limits its uncommitted bytes, but always accepts one entry': `
     peers a b c
     tight uncommittedBytesMax 60
     elect a
@@ -47,7 +47,7 @@ const STORIES = {
     expect accepted
     propose a x
     expect refused overloaded
-    mend
+    heal
     pass 300
     propose a x
     expect accepted

@@ -1,9 +1,9 @@
-/** Linearizable reads, as stories: see `testing/script.ts`. */
+/** Scripted tests of linearizable reads: see `testing/script.ts`. */
 import { test } from 'vitest';
 import { play } from '../testing/script.ts';
 
 const STORIES = {
-  'a read waits for a majority that was asked after it came': `
+  'a read waits for a majority that was asked after it arrived': `
     peers a b c
     elect a
     propose a x
@@ -59,13 +59,13 @@ const STORIES = {
     cut a b
     cut a c
     read a second
-    mend
+    heal
     deliver b>a heartbeatResponse
     expect read second pending
     pass 200
     expect read second 2
   `,
-  'reads that wait when leadership ends are refused': `
+  'reads that are pending when leadership ends are refused': `
     peers a b c
     elect a
     cut a b
@@ -75,7 +75,7 @@ const STORIES = {
     expect a follower
     expect read r refused
   `,
-  'a read at a follower is given up when there is no answer': `
+  'a read at a follower times out if the leader does not answer': `
     peers a b c
     elect a
     cut a b
@@ -88,7 +88,7 @@ const STORIES = {
     read a r
     expect read r refused
   `,
-  'a leader that was replaced unnoticed answers no read': `
+  'a leader that is unaware of its successor answers no read': `
     peers a b c
     elect a
     transfer a b
@@ -102,7 +102,7 @@ const STORIES = {
     settle
     read a r
     expect read r pending
-    mend
+    heal
     pass 300
     expect read r refused
   `,

@@ -1,9 +1,9 @@
-/** Replication and commit, as stories: see `testing/script.ts`. */
+/** Scripted tests of log replication and commit: see `testing/script.ts`. */
 import { test } from 'vitest';
 import { play } from '../testing/script.ts';
 
 const STORIES = {
-  'a follower is probed one message at a time until the logs meet': `
+  'a follower is probed one message at a time until the logs match': `
     peers a b c
     log a 1 1 2 2 2
     log b 1 1 2 2 2
@@ -12,7 +12,7 @@ const STORIES = {
     expect a>c replicate
     expect c log 1 1 2 2 2 3
   `,
-  'probing finds the place in one step for each term that differs, not for each entry': `
+  'probing takes one step for each conflicting term, not for each entry': `
     peers a b c
     log a 1 1 1 1 1 1 1 1 1 1 4 4 4
     log b 1 1 1 1 1 1 1 1 1 1 4 4 4
@@ -32,7 +32,7 @@ const STORIES = {
     settle
     expect c log 1 1 1 1 1 1 1 1 1 1 4 4 4 5
   `,
-  'a heartbeat that is answered repeats a probe that was lost': `
+  'a heartbeat response resends a lost probe': `
     peers a b c
     elect a
     lost a>c
@@ -47,7 +47,7 @@ const STORIES = {
     expect a>c replicate
     expect c holds x y
   `,
-  'a heartbeat that is answered repeats the last message, though no more entries come': `
+  'a heartbeat response resends the last append, even without new entries': `
     peers a b c
     elect a
     cut a>c
@@ -55,11 +55,11 @@ const STORIES = {
     settle
     expect a holds x
     expect c holds
-    mend
+    heal
     pass 200
     expect c holds x
   `,
-  'the window bounds what is under way, and moves on with the answers': `
+  'the window limits the messages in flight, and advances with their responses': `
     peers a b c
     tight inflightMessagesMax 3
     elect a
@@ -86,7 +86,7 @@ const STORIES = {
     pass 500
     expect b holds w x y
   `,
-  'messages that overtake each other do no harm': `
+  'reordered messages do no harm': `
     peers a b c
     elect a
     propose a x
@@ -97,7 +97,7 @@ const STORIES = {
     settle
     expect c holds x y
   `,
-  'an old message, come again, takes nothing back': `
+  'a duplicate of an old message truncates nothing': `
     peers a b c
     elect a
     propose a x
@@ -108,7 +108,7 @@ const STORIES = {
     expect b log 1 2 2 2
     expect b holds x y
   `,
-  'a follower cuts what a leader that was lost has left there': `
+  'a follower truncates the uncommitted entries of a former leader': `
     peers a b c
     elect a
     propose a x
@@ -125,7 +125,7 @@ const STORIES = {
     expect a holds z
     expect c holds z
   `,
-  'a follower commits no further than its log has been compared': `
+  'a follower commits no further than its log is known to match': `
     peers a b c
     log a 1 2
     log b 1 2
@@ -173,7 +173,7 @@ const STORIES = {
     write b
     expect b>a sends appendAccepted 1
   `,
-  'an answer to a write does not vouch for the entry that has taken its place': `
+  'a completed write does not count for the entry that has replaced it': `
     peers a b c d e
     elect a
     slow b
@@ -194,7 +194,7 @@ const STORIES = {
     deliver c>b heartbeat
     repeat c>b append
     expect b log 1 2 3
-    # The writes of the old entry and of the new term are done, that of the new entry is not.
+    # The old entry and the new term are durable, but the new entry is not.
     write b 2
     deliver c>b append
     expect b>c sends appendAccepted 0
@@ -248,7 +248,7 @@ const STORIES = {
     expect b log 1 2 2 2 2
     expect b holds x y z
   `,
-  'what a disk had replaced and has again is not taken for what it has lost': `
+  'a truncated entry that reappears after disk damage is not mistaken for the lost one': `
     peers a b c
     elect a
     cut a b
@@ -256,7 +256,7 @@ const STORIES = {
     propose a x
     settle
     elect b
-    mend
+    heal
     pass 300
     expect b leader
     expect a log 1 2 3
@@ -269,7 +269,7 @@ const STORIES = {
     expect a log 1 2 3
     expect a commit 3
   `,
-  'who has lost entries does not help to elect a leader without them': `
+  'a peer that has lost entries does not help to elect a leader without them': `
     peers a b c
     elect a
     cut a>c
@@ -280,7 +280,7 @@ const STORIES = {
     crash b
     damage b 3
     start b
-    mend
+    heal
     pass 6000
     expect c preCandidate
     expect b follower

@@ -1,9 +1,9 @@
-/** Followers too far behind for entries, as stories: see `testing/script.ts`. */
+/** Scripted tests of snapshots for lagging followers: see `testing/script.ts`. */
 import { test } from 'vitest';
 import { play } from '../testing/script.ts';
 
 const STORIES = {
-  'a follower whose entries are gone gets a snapshot, then entries': `
+  'a follower whose entries were compacted gets a snapshot, then entries': `
     peers a b c
     elect a
     crash c
@@ -17,7 +17,7 @@ const STORIES = {
     expect c holds x y z
     expect a>c replicate
   `,
-  'a snapshot comes in pieces': `
+  'a snapshot is sent in chunks': `
     peers a b c
     tight snapshotChunkBytes 3
     elect a
@@ -30,7 +30,7 @@ const STORIES = {
     expect c holds one two three four
     expect a>c replicate
   `,
-  'a piece that is lost is sent again, and what is there is not': `
+  'only a lost chunk is resent': `
     peers a b c
     tight snapshotChunkBytes 8
     elect a
@@ -51,7 +51,7 @@ const STORIES = {
     pass 2000
     expect c holds one two three
   `,
-  'the answer that makes a snapshot unnecessary ends it': `
+  'an acknowledgement that covers the snapshot ends its transfer': `
     peers a b c
     elect a
     crash c
@@ -70,7 +70,7 @@ const STORIES = {
     deliver c>a appendAccepted
     expect a>c replicate
   `,
-  'a snapshot in the place of entries that conflict leaves none of them': `
+  'a snapshot replaces all conflicting entries': `
     peers a b c
     elect a
     cut a b
@@ -82,7 +82,7 @@ const STORIES = {
     settle
     snapshot b
     snapshot c
-    mend
+    heal
     start a
     pass 1000
     expect a holds x y
@@ -91,7 +91,7 @@ const STORIES = {
     settle
     expect a holds x y z
   `,
-  'an old snapshot, come late, is not installed': `
+  'a delayed old snapshot is not installed': `
     peers a b c
     elect a
     crash c

@@ -1,9 +1,9 @@
-/** Handing over leadership, as stories: see `testing/script.ts`. */
+/** Scripted tests of leadership transfer: see `testing/script.ts`. */
 import { test } from 'vitest';
 import { play } from '../testing/script.ts';
 
 const STORIES = {
-  'to one that is up to date it takes no longer than an election': `
+  'a transfer to an up-to-date peer takes one election': `
     peers a b c
     elect a
     transfer a b
@@ -12,20 +12,20 @@ const STORIES = {
     expect b term 3
     expect a follows b
   `,
-  'to one that is behind, once it has caught up': `
+  'a transfer to a lagging peer waits until it has caught up': `
     peers a b c
     elect a
     cut a c
     propose a x
     settle
-    mend
+    heal
     transfer a c
     expect a>c sends timeoutNow 0
     pass 300
     expect c leader
     expect c holds x
   `,
-  'to one that needs a snapshot, once it has it': `
+  'a transfer to a peer that needs a snapshot waits for the snapshot': `
     peers a b c
     elect a
     crash c
@@ -38,7 +38,7 @@ const STORIES = {
     expect c leader
     expect c holds x
   `,
-  'from a follower it is refused': `
+  'a follower refuses a transfer': `
     peers a b c
     elect a
     transfer b c
@@ -46,7 +46,7 @@ const STORIES = {
     settle
     expect a leader
   `,
-  'to the leader itself, to a learner, or to a stranger it is refused': `
+  'a transfer to the leader itself, a learner or a non-member is refused': `
     peers a b learners c spare d
     elect a
     transfer a a
@@ -57,7 +57,7 @@ const STORIES = {
     expect refused notMember
     expect a leader
   `,
-  'meanwhile no proposal is taken, so that it can end': `
+  'proposals are refused during a transfer, so that it can finish': `
     peers a b c
     elect a
     cut a c
@@ -70,19 +70,19 @@ const STORIES = {
     settle
     expect b holds x
   `,
-  'it is given up after an election timeout': `
+  'a transfer is abandoned after an election timeout': `
     peers a b c
     elect a
     cut a c
     transfer a c
     pass 700
     expect a leader
-    mend
+    heal
     pass 300
     expect a leader
     expect a term 2
   `,
-  'asked again for the same, it is the same; asked for another, it is that one': `
+  'a repeated transfer changes nothing, and one to another peer replaces it': `
     peers a b c
     elect a
     cut a c
@@ -92,7 +92,7 @@ const STORIES = {
     settle
     expect b leader
   `,
-  'a later term ends it': `
+  'a later term ends a transfer': `
     peers a b c
     elect a
     cut a c
@@ -104,7 +104,7 @@ const STORIES = {
     settle
     expect b holds x
   `,
-  'a read that is asked for meanwhile is answered': `
+  'reads are answered during a transfer': `
     peers a b c
     elect a
     cut a c
@@ -113,7 +113,7 @@ const STORIES = {
     settle
     expect read r 2
   `,
-  'the chosen one is elected though the others hear from the leader': `
+  'the target is elected even though the others hear from the leader': `
     peers a b c d e
     elect a
     pass 300
@@ -122,7 +122,7 @@ const STORIES = {
     expect e leader
     expect d follows e
   `,
-  'a removed peer that is told to stand does not': `
+  'a membership change is refused during a transfer': `
     peers a b c
     elect a
     slow c

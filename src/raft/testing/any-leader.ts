@@ -1,11 +1,11 @@
 /**
- * One follower, and all that any correct leader may send to it.
+ * Sends one follower anything that a correct leader could send.
  *
- * A leader of ours sends appends in one manner, and a transport of ours keeps them in order. The
- * paper allows more: an append may begin anywhere in the leader's log, bring any number of entries,
- * none as well, be repeated and overtaken, and tell of any commit index up to that moment. Leaders
- * follow each other, each with all that is committed, and with any of what is not. Whatever comes,
- * the follower must vouch for, and commit, only what agrees with the leader of the term.
+ * Our leader sends appends in one pattern, and our transport keeps them in order. The paper allows
+ * more: an append may start anywhere in the leader's log, carry any number of entries, be
+ * duplicated or reordered, and have any commit index up to the current one. Each new leader has all
+ * committed entries, and any prefix of the rest. The follower must acknowledge and commit only
+ * entries that match the leader of the term.
  */
 import { InvariantError } from '../../base/runtime/invariant.ts';
 import type { RaftLog } from '../log.ts';
@@ -15,7 +15,7 @@ import { Dice } from './dice.ts';
 import { entriesOf, Solo } from './solo.ts';
 import { Violation } from './violation.ts';
 
-/** Messages that a follower is sent in one life. */
+/** Messages in one run. */
 const MESSAGES = 60;
 
 class AnyLeader {
@@ -25,7 +25,7 @@ class AnyLeader {
   #log: number[] = [1];
   #term = 1;
   #committed = 1;
-  /** The follower has said in this term that it has entries through here. */
+  /** The highest index that the follower has acknowledged in this term. */
   #acknowledged = 0;
 
   constructor(seed: number, rules: Partial<Rules>) {
@@ -44,7 +44,7 @@ class AnyLeader {
     }
   }
 
-  /** The next leader has what is committed, and of the rest as much as it may have got. */
+  /** The next leader has the committed entries, and a random prefix of the rest. */
   #elect(): void {
     const kept = this.#committed + this.#dice.pick(this.#log.length - this.#committed + 1);
     this.#log.length = kept;
@@ -57,7 +57,7 @@ class AnyLeader {
     for (let count = this.#dice.pick(6); count > 0; count -= 1) this.#log.push(this.#term);
   }
 
-  /** Any entry of the leader's own term: the others may have it. */
+  /** Any entry of the leader's own term may commit, because other followers may have it. */
   #commit(): void {
     const index = this.#committed + this.#dice.pick(this.#log.length - this.#committed + 1);
     if (this.#log[index - 1] === this.#term) this.#committed = index;
@@ -102,7 +102,7 @@ class AnyLeader {
   }
 }
 
-/** @returns in words what a follower did that it may not; undefined where it did nothing wrong */
+/** @returns a description of the follower's violation, or undefined if there was none */
 export function findDisagreement(seed: number, rules: Partial<Rules>): string | undefined {
   try {
     new AnyLeader(seed, rules).run();

@@ -1,4 +1,4 @@
-/** Chance from a seed, for the test worlds of the core alone. */
+/** A seeded random number generator for the core's test worlds. */
 export class Dice {
   #state: number;
 

@@ -1,7 +1,4 @@
-/**
- * A peer's disk in memory, for tests: carries out `Persist`s one by one, and forgets at a crash
- * whatever it has not carried out.
- */
+/** An in-memory disk. It applies each `Persist` whole; a crash loses the unapplied ones. */
 import { invariant } from '../../base/runtime/invariant.ts';
 import type { Persist } from '../effects.ts';
 import { isAtOrAfter } from '../rules.ts';
@@ -21,7 +18,7 @@ export class MemoryDisk {
   lostThrough: Position | undefined;
   #logSnapshot: SnapshotMetadata | undefined;
   #partial: Uint8Array = new Uint8Array(0);
-  /** What the last entries to be cut away were replaced by begins where they began. */
+  /** The entries that the last truncation removed. */
   #replaced: readonly Entry[] = [];
 
   get latest(): StoredSnapshot | undefined {
@@ -46,12 +43,12 @@ export class MemoryDisk {
     return this.entries.find((entry) => entry.index === index)?.term;
   }
 
-  /** @param crashAfterSnapshot stop when the snapshot is stored and the log is not yet begun anew. */
-  carryOut(persist: Persist, crashAfterSnapshot = false): void {
+  /** @param crashAfterSnapshot stops after storing the snapshot, before the log is reset */
+  persist(persist: Persist, crashAfterSnapshot = false): void {
     const { chunk, snapshot, entries, hardState, compact } = persist;
     if (chunk !== undefined) {
       const kept = chunk.offset === 0 ? new Uint8Array(0) : this.#partial;
-      invariant(kept.length === chunk.offset, 'chunks are written in order');
+      invariant(kept.length === chunk.offset, 'a snapshot chunk is out of order');
       this.#partial = concat([kept, chunk.bytes]);
     }
     if (snapshot !== undefined) {
@@ -62,7 +59,7 @@ export class MemoryDisk {
     }
     if (entries.length > 0) {
       const [first] = entries;
-      invariant(first.index <= this.lastIndex + 1, 'no gap is written into a log');
+      invariant(first.index <= this.lastIndex + 1, 'a write leaves a gap in the log');
       const replaced = this.entries.filter(({ index }) => index >= first.index);
       if (replaced.length > 0) this.#replaced = replaced;
       this.entries = [...this.entries.filter(({ index }) => index < first.index), ...entries];
@@ -78,7 +75,7 @@ export class MemoryDisk {
     }
   }
 
-  /** What is done to a log that a crash left behind its snapshot. */
+  /** Stores the repaired log after a crash has left it behind its snapshot. */
   repair({ hardState, snapshot, entries }: LogContents): void {
     this.hardState = hardState;
     this.entries = entries;
@@ -95,8 +92,8 @@ export class MemoryDisk {
   }
 
   /**
-   * Loses durable entries from `from` on, as bad sectors do, but not the knowledge of the loss. What the
-   * first of them had replaced is there again, since the log only grows.
+   * Loses durable entries from `from` on, as bad sectors do, and records the loss. The log file is
+   * append-only, so entries that the first lost one had replaced reappear.
    */
   loseFrom(from: Index): void {
     const last = this.entries.at(-1);

@@ -1,4 +1,4 @@
-/** Each historical mistake, put back, must be noticed. */
+/** Every injected bug must be caught. */
 import { describe, expect, test } from 'vitest';
 import { RAFT_RULES } from '../rules.ts';
 import { asIndex, asTerm } from '../types.ts';
@@ -7,10 +7,10 @@ import { play } from './script.ts';
 import { entriesOf, Solo } from './solo.ts';
 import { findViolation, TURNS, worldOf } from './world.ts';
 
-/** Seeds of the rough world within which a mistake must show. */
+/** A mutant must be caught within this many seeds of the random world. */
 const SEEDS_MAX = 150;
 
-/** Seeds that show these, as a rule: they are tried first, which spares the search for another. */
+/** Seeds that are known to catch these mutants. They are tried first. */
 const SHOWN_BY: Readonly<Record<string, number>> = {
   'compares-length-before-term': 87,
   'stale-write-answer': 77,
@@ -18,7 +18,7 @@ const SHOWN_BY: Readonly<Record<string, number>> = {
   'read-context-reused': 31,
 };
 
-/** Those that need a sequence of events too rare for so few seeds, told as it happens. */
+/** Scripts for the mutants that need a sequence of events too rare for so few seeds. */
 const STORIES: Readonly<Record<string, (rules: object) => void>> = {
   'acknowledges-whole-log'(rules) {
     const solo = new Solo({ log: [1, 1, 1], rules });
@@ -43,7 +43,7 @@ const STORIES: Readonly<Record<string, (rules: object) => void>> = {
         propose b x
         settle
         snapshot b
-        mend
+        heal
         start a
         pass 1000
         expect a holds x

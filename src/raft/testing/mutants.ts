@@ -1,8 +1,8 @@
 /**
- * Historical mistakes of Raft implementations, each as the rule that it got wrong.
+ * Bugs that real Raft implementations have had, for injection.
  *
- * A mutant replaces one of the core's `Rules` (or `SessionRules`); everything else is the real
- * program. Whoever runs clusters under trouble must notice each of them.
+ * A mutant replaces one of the core's `Rules` or `SessionRules`, and everything else is the real
+ * code. Tests with fault injection must catch each of them.
  */
 import { makeConfiguration } from '../../base/wal/configuration.ts';
 import { RAFT_RULES } from '../rules.ts';
@@ -14,9 +14,9 @@ import type { Append, Configuration, HardState, Heartbeat, Index, Message } from
 
 export interface Mutant {
   readonly name: string;
-  /** What the mistake is. */
+  /** A description of the bug. */
   readonly mistake: string;
-  /** Who made it. */
+  /** Where it has occurred. */
   readonly seenIn: string;
   readonly rules?: Partial<Rules>;
   readonly sessionRules?: Partial<SessionRules>;

@@ -1,8 +1,7 @@
 /**
- * One peer of a test world: a core, a disk in memory, and a state machine that keeps a list.
+ * One peer of a test world: a core, an in-memory disk, and a state machine that keeps a list.
  *
- * It performs effects by hand, so that a test decides when a write becomes durable, and what a
- * crash leaves behind.
+ * The test decides when a write becomes durable, and which writes survive a crash.
  */
 import { crc32 } from 'node:zlib';
 import { encodeConfiguration, initialConfiguration } from '../../base/wal/configuration.ts';
@@ -19,14 +18,14 @@ import { asIndex, asTerm } from '../types.ts';
 import type { Configuration, Entry, Index, PeerId, SnapshotMetadata } from '../types.ts';
 import { concat, MemoryDisk } from './disk.ts';
 
-/** Keeps every command in the order of applying; answers with its place. */
+/** Records every command in the order applied, and returns its position. */
 export class ListMachine implements StateMachine {
   commands: string[] = [];
   /** Digest of all commands. */
   digest = 0;
   readonly #onApply: (index: Index, digest: number, command: string) => void;
 
-  /** @param onApply told after each command, with the digest of all applied so far */
+  /** @param onApply called after each command, with the digest of all applied so far */
   constructor(onApply: (index: Index, digest: number, command: string) => void = () => undefined) {
     this.#onApply = onApply;
   }
@@ -62,9 +61,9 @@ export interface TestPeerOptions {
   /** `undefined`: commands are applied as they are, without sessions. */
   readonly sessionRules: SessionRules | undefined;
   readonly random: { uint32(): number };
-  /** Told of all that the peer does. */
+  /** The checker, which sees everything that the peer does. */
   readonly judge: RaftJudge;
-  /** Told of every step, before its effects are performed. */
+  /** Called for every step, before its effects are performed. */
   readonly observe: (peer: TestPeer, effects: Effects) => void;
 }
 
@@ -75,7 +74,7 @@ export class TestPeer {
   #core: RaftCore | undefined;
   machine: ListMachine;
   #sessions: SessionStateMachine | undefined;
-  /** Writes handed out and not carried out yet. */
+  /** Writes that the core has requested and that are not durable yet. */
   writes: Persist[] = [];
   reads: ReadOutcome[] = [];
   proposals: ProposalOutcome[] = [];
@@ -116,11 +115,11 @@ export class TestPeer {
     this.#core = new RaftCore({ identity, limits, rules, random, contents, nowUs });
   }
 
-  /** Stops at once; the first `carriedOut` of the writes under way still reach the disk. */
-  crash(carriedOut: number, halfSnapshot: boolean): void {
-    const reaching = this.writes.slice(0, carriedOut);
+  /** Stops at once. The first `completed` of the pending writes still reach the disk. */
+  crash(completed: number, halfSnapshot: boolean): void {
+    const reaching = this.writes.slice(0, completed);
     for (const [at, write] of reaching.entries()) {
-      this.disk.carryOut(write, halfSnapshot && at === reaching.length - 1);
+      this.disk.persist(write, halfSnapshot && at === reaching.length - 1);
       if (halfSnapshot && write.snapshot !== undefined && at === reaching.length - 1) break;
     }
     this.writes = [];
@@ -144,10 +143,10 @@ export class TestPeer {
     return effects;
   }
 
-  /** Carries out the first `count` writes, and answers them with the last one's number. */
-  carryOut(count: number, nowUs: number): void {
+  /** Completes the first `count` writes, and reports the last one's sequence number to the core. */
+  persist(count: number, nowUs: number): void {
     const done = this.writes.splice(0, count);
-    for (const write of done) this.disk.carryOut(write);
+    for (const write of done) this.disk.persist(write);
     const last = done.at(-1);
     if (last !== undefined) this.step({ kind: 'persisted', sequence: last.sequence }, nowUs);
   }
@@ -184,7 +183,7 @@ export class TestPeer {
 
   #restore(snapshot: SnapshotMetadata, nowUs: number): void {
     const stored = this.disk.readSnapshot(snapshot.index, 0, snapshot.sizeBytes);
-    if (stored === undefined) throw new Error('the snapshot to restore is on the disk');
+    if (stored === undefined) throw new Error('the snapshot to restore is not on the disk');
     (this.#sessions ?? this.machine).restore([stored]);
     this.step({ kind: 'applied', index: snapshot.index }, nowUs);
   }

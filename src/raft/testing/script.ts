@@ -1,23 +1,23 @@
 /**
- * Plays a scenario written down line by line, so that it reads as a story. Nothing happens but what
- * a line says: no message arrives, no time passes, unless told.
+ * Runs a script against a group of Raft cores, one command on each line. No message is delivered
+ * and no time passes unless a command says so.
  *
- *     peers a b c [learners d] [spare e]   who there is; spares belong to no configuration
- *     log a 1 1 2                          before anything else: the terms of a's entries
- *     tight NAME VALUE                     before anything else: a limit
+ *     peers a b c [learners d] [spare e]   the peers; spares are in no configuration
+ *     log a 1 1 2                          at the start only: the terms of a's entries
+ *     tight NAME VALUE                     at the start only: sets a limit
  *
- *     campaign a            a asks to be elected        timeout a      a's timer goes off
- *     elect a               nobody is loyal any more, a campaigns, and everything settles
- *     settle                messages arrive until there are none
- *     pass 500              milliseconds pass: timers go off, messages arrive
- *     hold up 500           so long nobody gets a processor; then timers go off
- *     patience a 2000       a's machine is busy: its election timeout is so much longer
- *     deliver a>b [KIND]    what is under way from a to b arrives; `repeat`: and stays under way;
- *                           `reverse`: the last comes first
- *     drop a>b [KIND]       it is lost; `a>*` and `*>b` name many links
- *     cut a b | cut a>b     nothing gets through; `mend` ends all cuts; `lost a>b` a is told so
- *     slow a                a's disk waits for `write a [COUNT]`; `quick a` ends that
- *     crash a, start a      with what was written; between them `damage a INDEX` loses entries
+ *     campaign a            a starts an election        timeout a      a's timer fires
+ *     elect a               leader stickiness expires, a campaigns, and all messages are delivered
+ *     settle                delivers messages until there are none
+ *     pass 500              advances time by 500 ms: timers fire and messages are delivered
+ *     stall 500             no peer gets the CPU for 500 ms, then timers fire
+ *     patience a 2000       extends a's election timeout, as under overload
+ *     deliver a>b [KIND]    delivers the messages in flight from a to b; `repeat` also keeps them
+ *                           in flight, and `reverse` delivers the last one first
+ *     drop a>b [KIND]       drops them; `a>*` and `*>b` match several links
+ *     cut a b | cut a>b     partitions; `heal` ends them all; `lost a>b` reports b unreachable
+ *     slow a                a's writes wait for `write a [COUNT]`, until `quick a`
+ *     crash a, start a      keeps completed writes; in between, `damage a INDEX` loses entries
  *     propose a x y         read a r1        snapshot a       transfer a b
  *     change a voters=a,b learners=c
  *
@@ -27,7 +27,7 @@
  *     expect a>b probe|replicate|snapshot|none             expect a>b sends KIND [COUNT]
  *     expect read r1 INDEX|pending|refused                 expect refused REASON, expect accepted
  *
- * Every step is judged as well.
+ * The checker also verifies Raft's invariants after every step.
  */
 import { RAFT_LIMITS } from '../options.ts';
 import type { RaftLimits } from '../options.ts';
@@ -105,8 +105,8 @@ class Stage {
         return this.#settle();
       case 'pass':
         return this.#pass(Number(who));
-      case 'hold':
-        this.#nowUs += Number(rest[0]) * 1000;
+      case 'stall':
+        this.#nowUs += Number(who) * 1000;
         return this.#pass(STEP_US / 1000);
       case 'patience':
         return void this.#step(who, { kind: 'patience', patienceUs: Number(rest[0]) * 1000 });
@@ -122,7 +122,7 @@ class Stage {
         return void this.#take(who, rest[0], false);
       case 'cut':
         return this.#cut(who, rest[0]);
-      case 'mend':
+      case 'heal':
         return this.#cuts.clear();
       case 'lost': {
         const [from, to] = who.split('>');
@@ -206,8 +206,8 @@ class Stage {
   }
 
   #write(peer: TestPeer, count: number): void {
-    if (count !== Infinity) return peer.carryOut(count, this.#nowUs);
-    while (peer.writes.length > 0) peer.carryOut(peer.writes.length, this.#nowUs);
+    if (count !== Infinity) return peer.persist(count, this.#nowUs);
+    while (peer.writes.length > 0) peer.persist(peer.writes.length, this.#nowUs);
   }
 
   #observe(peer: TestPeer, effects: Effects): void {
@@ -232,7 +232,7 @@ class Stage {
       (to === '*' || message.to === to) &&
       (kind === undefined || message.kind === kind);
     const taken = this.#messages.filter(matches);
-    if (taken.length === 0) throw new Error('no such message is under way');
+    if (taken.length === 0) throw new Error('no such message is in flight');
     if (!stays) this.#messages = this.#messages.filter((message) => !matches(message));
     return taken;
   }
@@ -328,7 +328,7 @@ class Stage {
   }
 }
 
-/** The peer's state in the words of an `expect` line that begins with `aspect`. */
+/** The peer's state, in the syntax of an `expect` line that begins with `aspect`. */
 function describeIfNamed({ core, machine }: TestPeer, aspect: string): string {
   const { log } = core;
   const list = (peers: readonly PeerId[]): string => peers.join(' ');

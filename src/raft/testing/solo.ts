@@ -1,5 +1,5 @@
 /**
- * One core alone, for tests that speak to it message by message and read its answers.
+ * A single core, for tests that send it individual messages and check its responses.
  *
  * Writes are durable at once unless `slowDisk` is set.
  */
@@ -15,7 +15,7 @@ import { asClusterId, asIndex, asPeerId, asTerm } from '../types.ts';
 import type { Configuration, Entry, Message, PeerId } from '../types.ts';
 
 export interface SoloOptions {
-  /** The others' names; the core under test is `a`. */
+  /** Names separated by spaces. The core under test is `a`. */
   readonly voters?: string;
   readonly learners?: string;
   /** Terms of the log's entries; the first is the configuration's. */
@@ -44,7 +44,7 @@ export function configurationOf(voters: string, learners = ''): Configuration {
   );
 }
 
-/** Entries with these terms from index `from` on, as data; from index 1 on the first is not. */
+/** Data entries with these terms, from index `from`. Index 1 holds `configuration`, if given. */
 export function entriesOf(terms: readonly number[], from = 1, configuration?: Configuration) {
   return terms.map((term, at): Entry => {
     const index = asIndex(from + at);
@@ -62,7 +62,7 @@ export function entriesOf(terms: readonly number[], from = 1, configuration?: Co
 
 export class Solo {
   readonly core: RaftCore;
-  /** All that was sent, oldest first. */
+  /** The messages sent, oldest first. */
   readonly sent: Message[] = [];
   readonly applied: Entry[] = [];
   readonly writes: Persist[] = [];
@@ -101,19 +101,19 @@ export class Solo {
     return effects;
   }
 
-  /** The writes asked for so far are durable. */
+  /** Completes all pending writes. */
   write(): void {
     const sequence = this.writes.splice(0).at(-1)?.sequence;
     if (sequence !== undefined) this.step({ kind: 'persisted', sequence });
   }
 
-  /** A message comes in, in the current term unless `term` says otherwise; it may be another's. */
+  /** Delivers a message. Its term defaults to the core's own. */
   receive(from: string, body: MessageBody, term: number = this.core.term): Effects {
     const envelope = { cluster: CLUSTER, from: asPeerId(from), to: A, term: asTerm(term) };
     return this.step({ kind: 'message', message: { ...body, ...envelope } });
   }
 
-  /** Time passes until the core wants to be woken. */
+  /** Advances to the core's next timer, and fires it. */
   timeOut(): Effects {
     this.nowUs = this.core.wakeAtUs;
     return this.step({ kind: 'tick' });
@@ -142,7 +142,7 @@ export class Solo {
     }
   }
 
-  /** Takes all messages of a kind sent so far, and forgets them. */
+  /** Returns the sent messages of one kind, and clears those of all kinds. */
   takeSent<Kind extends Message['kind']>(kind: Kind): Array<Message & { kind: Kind }> {
     const taken = this.sentOf(kind);
     this.sent.length = 0;

@@ -1,11 +1,11 @@
-/** What the worlds of the core alone throw where a promise is broken. */
+/** The error that the core's test worlds throw when an invariant is violated. */
 import { RaftJudge } from '../judge/judge.ts';
 import type { RaftPromise } from '../judge/promises.ts';
 
 export class Violation extends Error {
   override readonly name = 'Violation';
 
-  /** @param promise the last one is about a group as a whole, as in the simulator */
+  /** @param promise `convergence` is the liveness of the whole group, as in the simulator */
   constructor(promise: RaftPromise | 'convergence', words: string) {
     super(`${promise}: ${words}`);
   }

@@ -3,13 +3,13 @@ import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/harness/effort.ts';
 import { findViolation, TURNS, World, worldOf } from './world.ts';
 
-test('a cluster keeps all of its promises through crashes, cuts and changes of membership', () => {
+test('the invariants hold through crashes, partitions and membership changes', () => {
   for (let seed = 1; seed <= 25 * EFFORT; seed++) {
     expect(findViolation(worldOf(seed), TURNS), `seed ${seed}`).toBeUndefined();
   }
 }, 60_000);
 
-test('and so with any mixture of troubles, which shrinks to the one that matters', () => {
+test('the invariants hold under any mix of faults', () => {
   const troubles = fc.record({
     loss: fc.nat(200),
     repeat: fc.nat(300),
@@ -34,7 +34,7 @@ test('and so with any mixture of troubles, which shrinks to the one that matters
   );
 }, 60_000);
 
-test('a leader whose tick came late counts as held up, though it took other steps meanwhile', () => {
+test('a leader whose tick came late counts as stalled, though it took other steps meanwhile', () => {
   const messages = { loss: 13, repeat: 92, reorder: 126 };
   const peers = { crash: 0, cut: 1, change: 6, transfer: 0, pause: 4, burst: 1 };
   const disks = { snapshot: 1, damage: 0, stall: 1, slow: 0 };
@@ -44,7 +44,7 @@ test('a leader whose tick came late counts as held up, though it took other step
   ).toBeUndefined();
 });
 
-test('the same seed tells the same story', () => {
+test('the same seed gives the same run', () => {
   const [first, second] = [1, 2].map(() => {
     const world = new World(worldOf(7));
     world.run(TURNS);

@@ -1,9 +1,9 @@
 /**
- * A small cluster in memory, driven by one seed: messages are lost, repeated and overtake each
- * other, writes are slow, peers crash and lose what was not synced, links go down one way.
+ * A small in-memory cluster with seeded faults: messages are lost, duplicated and reordered, writes
+ * are slow, peers crash and lose unsynced writes, and links fail in one direction.
  *
- * It is no substitute for the simulator, which runs the shell, the log files and the wire as well.
- * It is quick, it needs nothing but the core, and it is what the core's own properties run on.
+ * It is fast and needs only the core, so the core's property tests run on it. It does not replace
+ * the simulator, which also covers the shell, the log files and the wire protocol.
  */
 import { InvariantError } from '../../base/runtime/invariant.ts';
 import { encodeCommand, SESSION_RULES } from '../sessions.ts';
@@ -20,7 +20,7 @@ import { Dice } from './dice.ts';
 import { TestPeer } from './peer.ts';
 import { newJudge, Violation } from './violation.ts';
 
-/** How rough the world is: chances in a thousand, at each turn. */
+/** Fault probabilities for each turn, in thousandths. */
 export interface Roughness {
   readonly loss: number;
   readonly repeat: number;
@@ -31,13 +31,13 @@ export interface Roughness {
   readonly transfer: number;
   readonly snapshot: number;
   readonly damage: number;
-  /** A peer stops for a while, as by a debugger or a moving virtual machine. */
+  /** A peer is paused, as by a debugger or the migration of a virtual machine. */
   readonly pause: number;
   /** A disk stops for a while. */
   readonly stall: number;
-  /** How likely a disk does nothing, at each turn. */
+  /** A disk skips a turn. */
   readonly slow: number;
-  /** Many proposals at once, to whoever believes to lead. */
+  /** Many proposals at once, to the leader or a random peer. */
   readonly burst: number;
 }
 
@@ -57,7 +57,7 @@ const CALM: Roughness = {
   burst: 0,
 };
 
-/** A different mixture for each seed: some troubles are absent, the others are mild or severe. */
+/** A different mix for each seed: some faults are absent, and the others are mild or severe. */
 function roughness(seed: number): Roughness {
   const level = (trouble: number, worst: number): number =>
     Math.floor((worst * ((Math.imul(seed + 1, 0x9e3779b1 + 2 * trouble) >>> 16) % 5)) / 4);
@@ -78,11 +78,11 @@ function roughness(seed: number): Roughness {
   };
 }
 
-/** Bounds so tight that they are met, or the defaults. */
+/** For each limit, the default or a value low enough to be reached. */
 function limitsFor(seed: number): Partial<RaftLimits> {
   const isTight = (limit: number): boolean => ((Math.imul(seed, 0x85ebca6b) >>> limit) & 1) === 1;
   return {
-    // The world's own: what a default is does not decide which runs there are.
+    // Fixed here, so that changing the default does not change the runs.
     electionTimeoutMs: 600,
     trailingEntries: isTight(8) ? 0 : 5,
     ...(isTight(9) ? { messageBytesMax: 80 } : {}),
@@ -104,10 +104,10 @@ export interface WorldOptions {
   readonly limits?: Partial<RaftLimits>;
 }
 
-/** As long as it takes for most troubles to have met. */
+/** Enough turns for most faults to overlap. */
 export const TURNS = 1500;
 
-/** Three voters and two others, or five voters: by turns. */
+/** Five peers, with three voters for odd seeds and five for even ones. */
 export function worldOf(seed: number): WorldOptions {
   return { seed, peers: 5, voters: seed % 2 === 0 ? 5 : 3, roughness: roughness(seed) };
 }
@@ -136,7 +136,7 @@ export class World {
   readonly #judge: RaftJudge;
   roughness: Roughness;
   messages: Message[] = [];
-  /** Links that carry nothing, as `from>to`. */
+  /** Links that are cut, as `from>to`. */
   readonly cuts = new Set<string>();
   readonly #options: WorldOptions;
   readonly #addresses: Configuration['addresses'];
@@ -199,15 +199,15 @@ export class World {
     return inThousand > 0 && this.pick(1000) < inThousand;
   }
 
-  /** Runs the whole story: trouble, then healing, then what a healed cluster must be able to do. */
+  /** Injects faults, heals the cluster, and then checks its liveness. */
   run(turns: number): void {
     for (let turn = 0; turn < turns; turn++) this.turn();
     this.heal();
-    // What was begun before, such as a handing over of leadership, comes to its end first.
+    // Let operations in progress finish first, such as a leadership transfer.
     this.runUntil(() => false, 2_000);
     this.#converge('after healing');
-    this.#mustKeepLeaderThoughOneHearsItNot();
-    this.#mustReplaceDeafLeader();
+    this.#checkLeaderStickiness();
+    this.#checkQuorumStepDown();
   }
 
   turn(): void {
@@ -220,9 +220,9 @@ export class World {
     for (const peer of this.awake) {
       const isStalled = (this.#stalledUntilUs.get(peer.id) ?? 0) > this.nowUs;
       if (isStalled || this.#chance(this.roughness.slow)) continue;
-      peer.carryOut(1 + this.pick(3), this.nowUs);
+      peer.persist(1 + this.pick(3), this.nowUs);
     }
-    // Timers come late rather than early: what has arrived is handled first.
+    // Timers fire late rather than early, so messages are handled first.
     for (const peer of this.awake) {
       if (peer.core.wakeAtUs <= this.nowUs) this.step(peer, { kind: 'tick' });
     }
@@ -240,7 +240,7 @@ export class World {
     for (const peer of this.peers) if (!peer.isUp) peer.start(this.nowUs);
   }
 
-  /** Lets time pass until `condition`, at most `limitMs`. @returns whether it came true. */
+  /** Runs until `condition` holds, for at most `limitMs`. Returns whether it holds. */
   runUntil(condition: () => boolean, limitMs: number): boolean {
     const untilUs = this.nowUs + limitMs * 1000;
     while (this.nowUs < untilUs) {
@@ -297,13 +297,13 @@ export class World {
     if (target !== undefined) this.step(target, { kind: 'message', message });
   }
 
-  /** A transport notices some of its losses. */
+  /** A transport detects some of its losses. */
   #reportUnreachable({ from, to }: Message): void {
     const sender = this.awake.find(({ id }) => id === from);
     if (this.pick(4) === 0 && sender) this.step(sender, { kind: 'unreachable', peer: to });
   }
 
-  /** A peer that was paused first does what has waited for it: here, a read. */
+  /** A resumed peer first handles a queued read, before it can learn of a new leader. */
   #resume(): void {
     for (const [id, untilUs] of this.#pausedUntilUs) {
       if (untilUs > this.nowUs) continue;
@@ -342,7 +342,7 @@ export class World {
     }
     if (this.#chance(stall)) this.#stall(peer);
     if (this.#chance(burst)) this.#burst(this.#leaderOrAnyone());
-    if (this.#chance(cut)) this.#cutOrMend();
+    if (this.#chance(cut)) this.#cutOrHeal();
     if (this.#chance(snapshot) && peer.isUp) peer.saveSnapshot(this.nowUs);
     if (this.#chance(change)) this.#change();
     if (this.#chance(transfer)) {
@@ -350,13 +350,13 @@ export class World {
     }
   }
 
-  /** Entries may be lost where the others have them: on one disk, with more voters than two. */
+  /** Lost entries are recoverable only with one damaged disk, among three or more voters. */
   #canBearDamage(): boolean {
     const voters = this.leader?.core.log.configuration.voters ?? [];
     return voters.length > 2 && this.peers.every(({ disk }) => disk.lostThrough === undefined);
   }
 
-  #cutOrMend(): void {
+  #cutOrHeal(): void {
     if (this.cuts.size > 0 && this.pick(3) > 0) {
       this.cuts.clear();
       return;
@@ -365,14 +365,14 @@ export class World {
     const mode = this.pick(5);
     const isOnOneSide = new Map(this.peers.map(({ id }) => [id, mode > 2 && this.pick(2) === 0]));
     isOnOneSide.set(leader, true);
-    // Just now it takes on what it may never commit, and what its disk may be slow to write.
+    // Just before the partition, it accepts entries that it may never commit or be slow to write.
     if (this.pick(2) === 0) this.#burst(this.peer(leader));
     if (this.#chance(this.roughness.stall * 10)) this.#stall(this.peer(leader));
     for (const { id: from } of this.peers) {
       for (const { id: to } of this.peers) {
         if (isOnOneSide.get(from) === isOnOneSide.get(to)) continue;
         const isOutward = isOnOneSide.get(from) === true;
-        // 1: nothing comes in, 2: nothing goes out, 0: neither; 3 and 4: two groups apart.
+        // 0 isolates it, 1 cuts its inbound links, 2 its outbound ones; 3 and 4 split the group.
         if (mode === (isOutward ? 1 : 2)) continue;
         this.cuts.add(`${from}>${to}`);
       }
@@ -451,7 +451,7 @@ export class World {
     }
   }
 
-  /** All members agree, and the cluster still does its work. */
+  /** Checks that all members catch up, and that the cluster still commits. */
   #converge(when: string): void {
     const before = this.#judge.commit;
     const isDone = this.runUntil(() => {
@@ -468,13 +468,13 @@ export class World {
     }
   }
 
-  /** A voter that hears all but the leader keeps asking to be elected, and must not unseat it. */
-  #mustKeepLeaderThoughOneHearsItNot(): void {
+  /** A voter that is cut off from only the leader keeps campaigning, and must not depose it. */
+  #checkLeaderStickiness(): void {
     const { leader } = this;
     const voters = leader?.core.log.configuration.voters ?? [];
     const deaf = voters.find((id) => id !== leader?.id);
     if (leader === undefined || deaf === undefined || voters.length < 3) return;
-    // With nothing to write, its log stays as good as any other's.
+    // Without writes, its log stays up to date, so only leader stickiness denies it votes.
     this.#isIdle = true;
     this.runUntil(() => false, 2_000);
     const { term } = leader.core;
@@ -487,8 +487,8 @@ export class World {
     }
   }
 
-  /** A leader that can send and hears nothing keeps all others quiet, unless it stands down. */
-  #mustReplaceDeafLeader(): void {
+  /** A leader that can send but not receive suppresses elections, so it must step down. */
+  #checkQuorumStepDown(): void {
     const { leader } = this;
     if (leader === undefined || leader.core.log.configuration.voters.length < 3) return;
     for (const { id } of this.peers) this.cuts.add(`${id}>${leader.id}`);
@@ -501,7 +501,7 @@ export class World {
   }
 }
 
-/** What went wrong with this world, or `undefined`. An invariant of the core counts as an oracle. */
+/** The first violation in this world, if any. A failed invariant of the core counts as one. */
 export function findViolation(options: WorldOptions, turns: number): string | undefined {
   try {
     new World(options).run(turns);

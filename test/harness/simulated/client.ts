@@ -1,4 +1,4 @@
-/** The Redis client of the simulated harness: one connection, which records all that it receives. */
+/** The harness's Redis client: one connection, which records all that it receives. */
 import assert from 'node:assert/strict';
 import {
   encodeRequest,
@@ -73,7 +73,7 @@ export class SimClient {
     this.use((connection) => connection.send(output));
   }
 
-  /** Waits, then returns and clears the raw replies. Scripts take simulated time, and get longer. */
+  /** Waits, then returns and clears the raw replies. A script gets longer, since it takes time. */
   take(waitMs = this.#hasSentScript ? 200 : 20): string {
     this.#world.run(waitMs);
     return this.received.splice(0).join('');

@@ -1,4 +1,4 @@
-/** One real cluster node. The test plays its meta leader, its clients, and a follower of its shards. */
+/** One real cluster node. The test plays its meta leader, its clients and a follower. */
 import assert from 'node:assert/strict';
 import { asShardId, type Ack, type ShardMap, type Tenant } from '../../../src/model/index.ts';
 import {

@@ -1,4 +1,4 @@
-/** A node with the tenants `default` and `shop`, and a client for each way that a command arrives. */
+/** A node with the tenants `default` and `shop`, and a client for each path of a command. */
 import assert from 'node:assert/strict';
 import type { GuardrailMode, GuardrailName, QuotaShare, Tenant } from '../../../src/model/index.ts';
 import { tenantOf } from '../../../src/node/cluster/test-support.ts';
@@ -79,7 +79,7 @@ const OK = /^\+OK\r\n$/;
 
 const CALL = 'return redis.pcall(unpack(ARGV))';
 
-/** Each opens a connection of `shop:app`, and returns a function that sends one command that way. */
+/** Each connects as `shop:app`, and returns a function that sends one command that way. */
 export const SENDERS = {
   directly: (world) => sender(world.client('shop:app'), (command) => [command]),
   'in MULTI': (world) =>

@@ -2,7 +2,7 @@
  * A model for tests of moves: the real key space and controller loops, with model nodes that get
  * pushes late or never. The test takes the steps, in any order.
  *
- * Checked at each step: only the shard's primary in the store acknowledges writes; a new primary has
+ * Checked at each step: only the primary in the store acknowledges writes; a new primary has
  * every acknowledged write; and no commit drops a replica that the primary still counts, or leaves
  * a shard with fewer complete copies than both its earlier and its desired number.
  */

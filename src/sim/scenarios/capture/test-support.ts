@@ -1,4 +1,4 @@
-/** Observations of clusters, by example and at random. */
+/** Builds observations of clusters, from examples or at random. */
 import fc from 'fast-check';
 import { stringify } from 'yaml';
 import { asRevision, FEATURE_VERSION } from '../../../model/index.ts';

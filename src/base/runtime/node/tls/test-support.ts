@@ -1,4 +1,4 @@
-/** Certificates in a directory of their own, and networks that use them. */
+/** Certificates in a temporary directory, and networks that use them. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,12 +10,12 @@ import { SecureNetwork, type SecureNetworkOptions } from './secure-network.ts';
 
 const HOSTS = ['127.0.0.1', 'localhost', MEMBER_NAME];
 
-/** The files of one certificate, and the authority that it is of. */
+/** The files of one certificate, and its CA. */
 export interface TestFiles extends CertificateFiles {
   readonly ca: string;
   readonly directory: string;
   readonly authority: Pair;
-  /** Puts another certificate in the place of the first. */
+  /** Replaces the certificate and its key. */
   renew(wanted?: Partial<Wanted>, authority?: Pair): Promise<void>;
 }
 
