@@ -1,5 +1,5 @@
 import { execFile, execFileSync } from 'node:child_process';
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { get } from 'node:http';
@@ -28,6 +28,11 @@ test.for<Case>([
   ['throws in a tick', () => process.nextTick(boom), 'uncaught exception: Error: boom'],
   ['throws in a microtask', () => queueMicrotask(boom), 'uncaught exception: Error: boom'],
   ['drops a rejection', () => void sleep(5).then(boom), 'unhandled rejection: Error: boom'],
+  [
+    'ignores an error event',
+    () => new EventEmitter().emit('error', new Error('boom')),
+    'without a listener',
+  ],
   ['exits', () => process.exit(3), 'i1 called process.exit(3)'],
   ['never settles', () => new Promise(() => {}), 'awaits a promise that nothing resolves'],
   ['sleeps too long', () => sleep(600_000), 'It still has a timeout of 600000 ms'],

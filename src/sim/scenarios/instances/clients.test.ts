@@ -1,10 +1,11 @@
 import { randomUUID } from 'node:crypto';
+import fastify from 'fastify';
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 import { expect, test } from 'vitest';
 import { connect } from '../../../sdk/connect.ts';
 import { scenario, simulate } from '../service/simulate.ts';
-import { logOf } from './test-support.ts';
+import { logOf, tiny } from './test-support.ts';
 import type { ServiceContext } from './types.ts';
 
 interface Client {
@@ -61,6 +62,21 @@ test('the SDK, ioredis and node-redis work through a failover, and a seed repeat
     });
   const first = await run();
   if (first.failure) throw first.failure;
+  expect(await run()).toEqual(first);
+});
+
+test("a Fastify application repeats exactly, although HTTP's date follows the real clock", async () => {
+  const run = () =>
+    simulate(tiny(), {
+      state: (): string[] => [],
+      async service({ seeds, state }) {
+        const redis = new Redis(seeds[0]);
+        const app = fastify().get('/', async () => String(await redis.incr('visits')));
+        state.push((await app.inject('/')).body);
+      },
+    });
+  const first = await run();
+  expect(first.state).toEqual(['1']);
   expect(await run()).toEqual(first);
 });
 

@@ -59,7 +59,7 @@ export class ServiceFailure extends Error implements Failure {
 const NOT_REPRODUCIBLE =
   'Warning: a second run of this seed was different, so the faults are not shrunk and a replay may ' +
   'pass. The service keeps state from one run to the next (in a module or a closure), or uses ' +
-  'a random function or clock that it saved before the run, as in `const { randomUUID } = crypto`.';
+  "a random function or clock that it saved before the run. Import 'cachectl/sim' before other modules.";
 
 function reportOf(findings: Findings, failure: Failure): string {
   const { title, original, smallest, isReproducible, replay } = findings;

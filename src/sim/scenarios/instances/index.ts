@@ -4,8 +4,8 @@
  * Each instance of the service is a simulated process, so the faults of a scenario apply to it.
  * Its code runs in the test's own process, in an asynchronous context that `sandbox/` recognizes:
  * there, the timers, clocks, randomness and sockets of Node.js lead to the process' `Runtime`, and
- * other I/O is refused. Code outside that context reaches the real functions, and all replacements
- * are undone when a run ends.
+ * other I/O is refused. Code outside that context reaches the real functions, and the replacements
+ * are undone when a run ends; `sandbox/randomness.ts` has the one exception.
  *
  * Every command and reply is recorded. A failing seed is run again with fewer faults, and the report
  * shows the commands on the key concerned.

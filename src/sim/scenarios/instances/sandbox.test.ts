@@ -2,17 +2,26 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import crypto, { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import dns from 'node:dns';
 import fs from 'node:fs';
+import { createRequire } from 'node:module';
 import net from 'node:net';
 import os from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { simulate } from '../service/simulate.ts';
 import { failureOf, logOf, tiny } from './test-support.ts';
 
 /** As a library that is loaded before the run has them. */
-const saved = { setTimeout, setInterval, setImmediate, Date, sleep, nextTick: process.nextTick };
+const saved = {
+  randomUUID,
+  setTimeout,
+  setInterval,
+  setImmediate,
+  Date,
+  sleep,
+  nextTick: process.nextTick,
+};
 
 test('every kind of timer runs in virtual time, also through a saved function', async () => {
   const log = await logOf(async ({ state }) => {
@@ -74,7 +83,12 @@ test('clocks, randomness and identity depend on the seed and the instance alone'
       async ({ state }) => {
         const callback = await promisify(randomBytes)(8);
         state.push([
-          ...[Math.random(), randomUUID(), globalThis.crypto.randomUUID(), randomInt(2 ** 40)],
+          ...[
+            Math.random(),
+            saved.randomUUID(),
+            globalThis.crypto.randomUUID(),
+            randomInt(2 ** 40),
+          ],
           ...[randomBytes(8).toString('hex'), callback.toString('hex')],
           crypto.getRandomValues(new Uint32Array(2)).join(),
           crypto.randomFillSync(Buffer.alloc(8), 4).toString('hex'),
@@ -103,10 +117,26 @@ test('imports, file reads, compression and hashing take no virtual time', async 
     state.push(text.equals(await promisify(gunzip)(await promisify(gzip)(text))));
     await promisify(gunzip)(text).catch(() => state.push('not gzip'));
     await promisify(crypto.pbkdf2)('secret', 'salt', 1000, 16, 'sha256');
+    await new Promise((resolve) => fs.stat('.', () => setImmediate(resolve)));
     await crypto.subtle.digest('SHA-256', text);
     state.push(performance.now() - start);
   });
   expect(log).toEqual([true, 'not gzip', 0]);
+});
+
+test('a module that draws random numbers as it loads does not change the first run', async () => {
+  const folder = fs.mkdtempSync(`${os.tmpdir()}/cachectl-`);
+  onTestFinished(() => fs.rmSync(folder, { recursive: true }));
+  fs.writeFileSync(`${folder}/lazy.cjs`, 'exports.salt = Math.random();');
+  const run = () =>
+    simulate(tiny(), {
+      state: (): number[] => [],
+      service({ state }) {
+        createRequire(import.meta.url)(`${folder}/lazy.cjs`);
+        state.push(Math.random());
+      },
+    });
+  expect(await run()).toEqual(await run());
 });
 
 test('a paused instance runs nothing until it resumes, and a killed one never again', async () => {

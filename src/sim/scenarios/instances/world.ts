@@ -207,7 +207,7 @@ export class InstancesSubject extends ServiceSubject {
       const sent = this.history.exchanges.findLast(({ instance }) => instance === name);
       const isActive = sent !== undefined && sent.atUs > this.#stageSinceUs + RETURN_MS * 500;
       let cause =
-        'It has no timer and no command in flight, so it awaits a promise that nothing resolves';
+        'It has no timer and no command in flight, so it awaits a promise that nothing resolves, or a client that was created outside the function';
       if (timer !== undefined) cause = `It still has ${timer.description}`;
       if (isActive) cause = 'It still sends commands';
       else if (sent !== undefined && sent.reply === undefined) {

@@ -19,7 +19,7 @@ import { patchEscapes } from './escapes.ts';
 import type { EventLoop } from './event-loop.ts';
 import { Problem } from './problem.ts';
 import { patchRandomness } from './randomness.ts';
-import { patchLocalWork, watchResources } from './resources.ts';
+import { patchImmediates, patchLocalWork, watchResources } from './resources.ts';
 import { patchSdk } from './sdk.ts';
 import { patchSockets } from './sockets.ts';
 import { VitestImports } from './vitest.ts';
@@ -74,7 +74,7 @@ export function drive(
 
 const PATCHES = [
   ...[patchClocks, patchRandomness, patchSockets, patchSdk],
-  ...[patchLocalWork, patchEscapes, patchUncaught],
+  ...[patchImmediates, patchLocalWork, patchEscapes, patchUncaught],
 ];
 
 /** Thrown on purpose after an interruption; see `Driver.#interrupted`. */

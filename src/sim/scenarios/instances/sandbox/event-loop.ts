@@ -7,7 +7,7 @@
  * as reading a module, it lasts until that work is done.
  */
 import { AsyncResource } from 'node:async_hooks';
-import { clearImmediate, setTimeout } from 'node:timers';
+import { clearImmediate, clearTimeout, setTimeout } from 'node:timers';
 import { fieldOf, invoke } from './context.ts';
 import type { Problem } from './problem.ts';
 import type { Sandbox } from './sandbox.ts';
@@ -25,8 +25,10 @@ export const isImmediate = (resource: object): resource is NodeImmediate =>
   '_onImmediate' in resource && '_destroyed' in resource;
 
 interface QueuedImmediate {
-  readonly immediate: NodeImmediate;
   readonly scope: AsyncResource;
+  readonly run: () => void;
+  /** Whether Node.js has reached it, while the turn waited for local work. */
+  wasDue: boolean;
 }
 
 /** Runs the pending ticks and promise reactions, and reports unhandled rejections. */
@@ -36,15 +38,15 @@ export class EventLoop {
   readonly sandboxes = new Set<Sandbox>();
   /** Local work in progress on real threads, by async id or by an object of the caller's. */
   readonly localWork = new Set<unknown>();
-  /** The timers that stand in for postponed immediates. */
-  readonly postponed = new WeakMap<object, NodeJS.Timeout>();
   /** False while the real event loop runs between two turns. */
   isInTurn = false;
   /** No code of an instance runs once this is set. */
   isOver = false;
   readonly #nowUs: () => number;
   #problem: { readonly problem: Problem; readonly atUs: number } | undefined;
-  #immediates: QueuedImmediate[] = [];
+  readonly #immediates = new Map<NodeImmediate, QueuedImmediate>();
+  /** The timers that stand in for postponed immediates. */
+  readonly #postponed = new WeakMap<object, NodeJS.Timeout>();
 
   constructor(nowUs: () => number) {
     this.#nowUs = nowUs;
@@ -59,25 +61,34 @@ export class EventLoop {
     this.#problem ??= { problem, atUs: this.#nowUs() };
   }
 
-  adoptImmediate(immediate: NodeImmediate): void {
-    this.#immediates.push({ immediate, scope: new AsyncResource('VirtualImmediate') });
+  /** Called from the constructor of `immediate`. From then on, only `finishTurn` runs it. */
+  adoptImmediate(sandbox: Sandbox, immediate: NodeImmediate): void {
+    const callback = fieldOf(immediate, '_onImmediate');
+    const args = immediate._argv ?? [];
+    const queued: QueuedImmediate = {
+      scope: new AsyncResource('VirtualImmediate'),
+      run: () => sandbox.guard(() => invoke(callback, args, immediate)),
+      wasDue: false,
+    };
+    Reflect.set(immediate, '_onImmediate', () => (queued.wasDue = true));
+    this.#immediates.set(immediate, queued);
+  }
+
+  cancelImmediate(immediate: NodeImmediate): void {
+    this.#immediates.delete(immediate);
+    clearTimeout(this.#postponed.get(immediate));
   }
 
   /** Runs what the last event has left to do. Must not be called from a promise reaction. */
   finishTurn(): void {
     runTicks();
-    for (let round = 1; this.#immediates.length > 0; round += 1) {
-      for (const { immediate, scope } of this.#immediates.splice(0)) {
-        if (immediate._destroyed) continue;
-        const callback = fieldOf(immediate, '_onImmediate');
-        const args = immediate._argv ?? [];
-        const run = (): unknown => invoke(callback, args, immediate);
-        const hasRef = immediate.hasRef();
+    for (let round = 1; this.#immediates.size > 0; round += 1) {
+      for (const [immediate, { scope, run, wasDue }] of [...this.#immediates]) {
+        if (!this.#immediates.delete(immediate) || (immediate._destroyed && !wasDue)) continue;
         clearImmediate(immediate);
         scope.runInAsyncScope(() => {
           if (round <= ROUNDS_MAX) run();
-          else
-            this.postponed.set(immediate, hasRef ? setTimeout(run, 1) : setTimeout(run, 1).unref());
+          else this.#postponed.set(immediate, setTimeout(run, 1));
         });
         runTicks();
       }
@@ -86,7 +97,7 @@ export class EventLoop {
 
   close(): void {
     this.isOver = true;
-    for (const { immediate } of this.#immediates.splice(0)) clearImmediate(immediate);
+    for (const immediate of this.#immediates.keys()) clearImmediate(immediate);
     for (const { timers } of this.sandboxes) timers.clear();
   }
 }

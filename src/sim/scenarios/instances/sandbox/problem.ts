@@ -38,7 +38,11 @@ export class Problem extends Error {
     if (error instanceof Problem) return error;
     const isError = error instanceof Error;
     const text = isError ? `${error.name}: ${error.message}` : inspect(error);
-    const problem = new Problem('no-exception', instance, `${instance} ${how}: ${text}`);
+    // Node.js marks the error of an 'error' event that has no listener.
+    const marks = isError ? Object.getOwnPropertySymbols(error) : [];
+    const isEvent = marks.some(({ description }) => description === 'kEnhanceStackBeforeInspector');
+    const hint = isEvent ? " (an 'error' event without a listener)" : '';
+    const problem = new Problem('no-exception', instance, `${instance} ${how}: ${text}${hint}`);
     problem.site = isError ? error : {};
     return problem;
   }

@@ -3,19 +3,35 @@
  * the arguments and allocates the result.
  */
 import crypto from 'node:crypto';
+import Module, { syncBuiltinESMExports } from 'node:module';
 import { types } from 'node:util';
-import { invoke, type Call, type Patches } from './context.ts';
+import { invoke, Patches, type Call } from './context.ts';
 import type { Sandbox } from './sandbox.ts';
 
 export function patchRandomness(patches: Patches): void {
-  const { randomBytes, randomFillSync, randomInt } = crypto;
   patches.intercept(Math, 'random', ({ sandbox }) => fraction(sandbox));
+  patches.intercept(globalThis.crypto, 'randomUUID', ({ sandbox }) => uuid(sandbox, 4));
   patches.intercept(globalThis.crypto, 'getRandomValues', ({ sandbox, real }) =>
     fill(sandbox, real()),
   );
-  for (const owner of [crypto, globalThis.crypto]) {
-    patches.intercept(owner, 'randomUUID', ({ sandbox }) => uuid(sandbox, 4));
-  }
+  patches.intercept(Module.prototype, '_compile', ({ sandbox, real }) => {
+    sandbox.loading += 1;
+    try {
+      return real();
+    } finally {
+      sandbox.loading -= 1;
+    }
+  });
+}
+
+// These are wrapped from the import on, not only during a run: modules commonly save them as they
+// load, as in `const { randomUUID } = require('node:crypto')`. Other code gets the real results.
+patchNodeCrypto(new Patches());
+syncBuiltinESMExports();
+
+function patchNodeCrypto(patches: Patches): void {
+  const { randomBytes, randomFillSync, randomInt } = crypto;
+  patches.intercept(crypto, 'randomUUID', ({ sandbox }) => uuid(sandbox, 4));
   patches.intercept(crypto, 'randomUUIDv7', ({ sandbox }) => uuid(sandbox, 7));
   patches.intercept(
     crypto,
@@ -53,12 +69,12 @@ function withCallback(draw: (sandbox: Sandbox, args: readonly unknown[]) => unkn
 }
 
 /** In [0, 1), with 53 random bits. */
-function fraction({ runtime: { random } }: Sandbox): number {
-  return ((random.uint32() >>> 5) * 2 ** 26 + (random.uint32() >>> 6)) / 2 ** 53;
+function fraction(sandbox: Sandbox): number {
+  return ((sandbox.randomUint32() >>> 5) * 2 ** 26 + (sandbox.randomUint32() >>> 6)) / 2 ** 53;
 }
 
 /** `offset` and `count` are in elements of `target`. */
-function fill({ runtime }: Sandbox, target: unknown, offset?: unknown, count?: unknown): unknown {
+function fill(sandbox: Sandbox, target: unknown, offset?: unknown, count?: unknown): unknown {
   let bytes: Uint8Array = new Uint8Array(0);
   if (types.isAnyArrayBuffer(target)) bytes = new Uint8Array(target);
   if (ArrayBuffer.isView(target)) {
@@ -67,13 +83,14 @@ function fill({ runtime }: Sandbox, target: unknown, offset?: unknown, count?: u
   const unit = types.isTypedArray(target) ? target.BYTES_PER_ELEMENT : 1;
   const start = Number(offset ?? 0) * unit;
   const length = count === undefined ? bytes.length - start : Number(count) * unit;
-  bytes.set(runtime.random.bytes(length), start);
+  for (let i = start; i < start + length; i += 1) bytes[i] = sandbox.randomUint32() >>> 24;
   return target;
 }
 
 /** RFC 9562. Version 7 begins with the time. */
 function uuid(sandbox: Sandbox, version: 4 | 7): string {
-  const bytes = Buffer.from(sandbox.runtime.random.bytes(16));
+  const bytes = Buffer.alloc(16);
+  fill(sandbox, bytes);
   if (version === 7) bytes.writeUIntBE(sandbox.wallMs(), 0, 6);
   bytes[6] = (bytes[6] & 0x0f) | (version << 4);
   bytes[8] = (bytes[8] & 0x3f) | 0x80;

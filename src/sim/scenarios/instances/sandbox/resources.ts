@@ -10,7 +10,7 @@ import { context, fieldOf, invoke, objectOf, type Patches } from './context.ts';
 import { isImmediate, type EventLoop } from './event-loop.ts';
 import { IN_A_FAKE } from './escapes.ts';
 import type { Sandbox } from './sandbox.ts';
-import { isTimeout } from './timers.ts';
+import { isTimeout, type NodeTimeout } from './timers.ts';
 
 /** Real I/O that got past `escapes.ts`. It cannot be prevented here, only reported. */
 const ESCAPES: ReadonlyMap<string, string> = new Map([
@@ -49,12 +49,11 @@ export function watchResources(loop: EventLoop | undefined): void {
 
 function adopt(sandbox: Sandbox, id: number, type: string, resource: object): void {
   if (type === 'TickObject') {
-    guardCallback(sandbox, resource, 'callback');
+    guardTick(sandbox, resource);
   } else if (type === 'Timeout' && isTimeout(resource)) {
-    sandbox.timers.adopt(resource);
+    if (!isOfHttpDate(resource)) sandbox.timers.adopt(resource);
   } else if (type === 'Immediate' && isImmediate(resource)) {
-    guardCallback(sandbox, resource, '_onImmediate');
-    sandbox.loop.adoptImmediate(resource);
+    sandbox.loop.adoptImmediate(sandbox, resource);
   } else if (FILE_REQUESTS.has(type)) {
     sandbox.loop.localWork.add(id);
   } else {
@@ -63,10 +62,14 @@ function adopt(sandbox: Sandbox, id: number, type: string, resource: object): vo
   }
 }
 
-function guardCallback(sandbox: Sandbox, resource: object, field: string): void {
-  const callback = fieldOf(resource, field);
-  Reflect.set(resource, field, (...args: unknown[]) => {
-    if (!sandbox.loop.isOver) sandbox.guard(() => invoke(callback, args, resource));
+/** The timer of the process-wide cache of the HTTP `Date` header, which follows the real clock. */
+const isOfHttpDate = (timeout: NodeTimeout): boolean =>
+  !timeout.hasRef() && fieldOf(fieldOf(timeout, '_onTimeout'), 'name') === 'resetCache';
+
+function guardTick(sandbox: Sandbox, tick: object): void {
+  const callback = fieldOf(tick, 'callback');
+  Reflect.set(tick, 'callback', (...args: unknown[]) => {
+    if (!sandbox.loop.isOver) sandbox.guard(() => invoke(callback, args));
   });
 }
 
@@ -106,9 +109,14 @@ export function patchLocalWork(patches: Patches): void {
       return job.finally(() => loop.localWork.delete(job));
     });
   }
+}
+
+/** Node.js ignores the clearing of an immediate that it has already taken from its queue. */
+export function patchImmediates(patches: Patches): void {
   for (const owner of [globalThis, timers]) {
     patches.intercept(owner, 'clearImmediate', ({ sandbox, args, real }) => {
-      timers.clearTimeout(sandbox.loop.postponed.get(objectOf(args[0])));
+      const immediate = objectOf(args[0]);
+      if (isImmediate(immediate)) sandbox.loop.cancelImmediate(immediate);
       return real();
     });
   }

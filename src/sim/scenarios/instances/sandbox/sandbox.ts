@@ -10,6 +10,7 @@ import type {
   ConnectHandler,
   Runtime,
 } from '../../../../base/runtime/index.ts';
+import { Stream, type Draws } from '../../../kernel/keyed-random.ts';
 import type { SimProcess } from '../../../kernel/process.ts';
 import { context } from './context.ts';
 import type { EventLoop } from './event-loop.ts';
@@ -38,7 +39,10 @@ export class Sandbox {
   readonly timers: VirtualTimers = new VirtualTimers(this);
   /** The wall-clock time of its start. */
   readonly timeOriginMs: number;
+  /** The depth of `require` calls that it is in. */
+  loading = 0;
   readonly #life: number;
+  readonly #draws: readonly [running: Draws, loading: Draws];
   readonly #startedUs: number;
   #lastReadUs = -1;
   #clockReads = 0;
@@ -51,6 +55,8 @@ export class Sandbox {
     this.#life = process.life;
     this.#startedUs = runtime.clock.monotonicUs();
     this.timeOriginMs = runtime.clock.wallUs() / 1000;
+    const stream = new Stream(runtime.random.uint32(), 'service');
+    this.#draws = [stream.sequence(0), stream.sequence(1)];
     process.around = (callback) => this.run(callback);
     loop.sandboxes.add(this);
   }
@@ -115,6 +121,11 @@ export class Sandbox {
     const owner = this.isAlive ? this.name : 'an instance that has ended';
     caller.fail('real-io', `${caller.name} used a connection of ${owner}. ${SHARED_CLIENT}`);
     return false;
+  }
+
+  /** A module loads in one run only, so its draws must not shift those of the service. */
+  randomUint32(): number {
+    return this.#draws[this.loading === 0 ? 0 : 1].uint32();
   }
 
   /** The time since its start. */
