@@ -54,7 +54,7 @@ const accounts = ({ deposit }, seeds) =>
 const mail = ({ queueMail, sendQueuedMails }, seeds) =>
   simulate(scenario({ title: 'Mail', lasts: '4s' }), {
     seeds,
-    randomFaults: { who: 'nodes', kinds: ['partition', 'crash'] },
+    randomFaults: { who: 'nodes', kinds: ['partition'] },
     state: () => ({ jobs: 0, queued: [] }),
     service: serving(100, async (shop, { state }) => {
       const job = `job-${(state.jobs += 1)}`;

@@ -68,27 +68,21 @@ test('timers that run out or are unreferenced, and a wait that is aborted, are n
   expect(log).toEqual(['late']);
 });
 
-const tickForever = (): void => process.nextTick(tickForever);
-
-test.for<readonly [string, () => unknown]>([
-  [
-    'a loop',
-    () =>
-      setTimeout(() => {
-        for (;;) continue;
-      }),
-  ],
-  [
-    'promises',
-    async () => {
-      for (;;) await Promise.resolve();
-    },
-  ],
-  ['ticks', tickForever],
-])('a service that spins in %s is stopped, and the next run works', async ([, service]) => {
-  const failure = await failureOf(service, { spinTimeoutMs: 200 });
-  expect(failure.sentence).toContain('i1 spins: it ran for 0.2 s of real time');
-  expect(await logOf(({ state }) => sleep(5).then(() => state.push('ok')))).toEqual(['ok']);
+// In a process of its own, since an interruption can affect the async hooks of other test files.
+test('a service that spins in a loop, in promises or in ticks is stopped, and the next run works', () => {
+  const script = `
+    import { failureOf, logOf } from ${JSON.stringify(new URL('test-support.ts', import.meta.url))};
+    const tick = () => process.nextTick(tick);
+    const loop = () => setTimeout(() => { for (;;); });
+    for (const service of [loop, async () => { for (;;) await null; }, tick]) {
+      console.log((await failureOf(service, { spinTimeoutMs: 200 })).sentence.slice(0, 39));
+      console.log(...(await logOf(({ sleep, state }) => sleep(5000).then(() => state.push('ok')))));
+    }`;
+  const output = execFileSync(process.execPath, ['--input-type=module', '--eval', script], {
+    encoding: 'utf8',
+    timeout: 240_000,
+  });
+  expect(output).toBe('i1 spins: it ran for 0.2 s of real time\nok\n'.repeat(3));
 });
 
 let accepted = 0;

@@ -66,7 +66,8 @@ function reportOf(findings: Findings, failure: Failure): string {
   const { subject, problem, steps, seed } = smallest;
   const atUs = Math.max(0, failure.timeUs - subject.beganUs);
   const events = eventsOf(smallest, findings.lastsMs).filter((event) => event.atUs <= atUs);
-  const story = storyOf(subject.history.exchanges, events, problem, subject.beganUs);
+  const exchanges = subject.history.exchanges.filter((one) => one.atUs <= failure.timeUs);
+  const story = storyOf(exchanges, events, problem, subject.beganUs);
   const place = problem?.place;
   const where =
     problem === undefined || problem.instance === CHECKER ? '' : ` in ${problem.instance}`;
