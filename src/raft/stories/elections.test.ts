@@ -19,6 +19,8 @@ const STORIES = {
     write a
     expect a commit 3
     expect a holds x
+    catches leader-counts-unsynced-self: on too few disks
+    catches commit-of-earlier-term: commits entry 1 of term 1
   `,
   'three voters elect the first candidate': `
     peers a b c
@@ -26,6 +28,9 @@ const STORIES = {
     expect a follows b
     expect c follows b
     expect a term 2
+    catches vote-before-sync: sends voteResponse of term 2, but its disk
+    catches candidacy-before-sync: sends vote of term 2, but its disk
+    catches ack-before-sync: before it is on its disk
   `,
   'exactly one of two simultaneous candidates wins': `
     peers a b c
@@ -42,6 +47,7 @@ const STORIES = {
     settle
     expect a leader
     expect b follows a
+    catches vote-twice-in-a-term: one-vote-a-term
   `,
   'a pre-candidate with an outdated log is refused, and becomes a follower again': `
     peers a b c
@@ -55,6 +61,17 @@ const STORIES = {
     expect b term 2
     elect b
     expect a log 1 1 2 3
+  `,
+  'a duplicated vote counts once': `
+    peers a b c d e
+    campaign a
+    deliver a>* preVote
+    deliver *>a preVoteResponse
+    deliver a>b vote
+    repeat b>a voteResponse
+    deliver b>a voteResponse
+    expect a candidate
+    catches counts-every-vote: election-safety
   `,
   'a pre-vote changes no state at its recipients': `
     peers a b c
@@ -105,6 +122,7 @@ const STORIES = {
     expect a leader
     expect a term 2
     expect b follows a
+    catches no-loyalty: expect a leader
   `,
   'a leader that hears from no majority steps down, and follows the next one': `
     peers a b c
@@ -130,6 +148,8 @@ const STORIES = {
     pass 2000
     expect b leader
     expect a follows b
+    catches deaf-leader-stays: heard-leader
+    catches vote-survives-term: expect b leader
   `,
   'a candidate stuck in a later term frees itself through the leader that it cannot follow': `
     peers a b c
@@ -146,6 +166,7 @@ const STORIES = {
     pass 3000
     expect c leader
     expect a follows c
+    catches silent-to-earlier-terms: expect c leader
   `,
   'a peer that believes it is a learner still answers vote requests': `
     peers a b learners c

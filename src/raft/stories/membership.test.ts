@@ -17,6 +17,7 @@ const STORIES = {
     expect a learners
     expect a outgoing
     expect d holds x
+    catches leaves-joint-early: one-change-at-a-time
   `,
   'a new voter that cannot be reached changes no quorum': `
     peers a b c spare d
@@ -42,6 +43,7 @@ const STORIES = {
     expect a voters a b c
     expect c voters a b c
     expect b follows a
+    catches change-without-joint: quorums-intersect
   `,
   'all voters are replaced in one step, including the leader': `
     peers a b c spare d e f
@@ -127,6 +129,7 @@ const STORIES = {
     expect accepted
     pass 500
     expect a voters a b c e
+    catches changes-overlap: one-change-at-a-time
   `,
   'a leader accepts no change before it has committed an entry of its term': `
     peers a b c spare d
@@ -199,6 +202,7 @@ const STORIES = {
     crash a
     pass 5000
     expect b follower
+    catches learners-count: elect a
   `,
   'a configuration is reverted when its entry is truncated': `
     peers a b c learners d
@@ -243,6 +247,8 @@ const STORIES = {
     pass 6000
     expect b voters b c
     expect b outgoing
+    catches removed-peer-gives-up: expect b outgoing
+    catches new-majority-decides: election-safety
   `,
   'the last voter can be replaced by another': `
     peers a spare b

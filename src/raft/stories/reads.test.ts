@@ -13,6 +13,7 @@ const STORIES = {
     deliver a>b heartbeat
     deliver b>a heartbeatResponse
     expect read r 3
+    catches read-unconfirmed: expect read r pending
   `,
   'a lone voter answers at once': `
     peers a
@@ -38,6 +39,7 @@ const STORIES = {
     expect b>c sends heartbeat 0
     settle
     expect read r 4
+    catches read-before-own-commit: expect b>c sends heartbeat 0
   `,
   'a follower asks the leader': `
     peers a b c
@@ -64,6 +66,7 @@ const STORIES = {
     expect read second pending
     pass 200
     expect read second 2
+    catches read-context-reused: expect read second pending
   `,
   'reads that are pending when leadership ends are refused': `
     peers a b c

@@ -97,6 +97,19 @@ const STORIES = {
     settle
     expect c holds x y
   `,
+  'the commit index is the median of match indices of different lengths': `
+    peers a b c
+    elect a
+    propose a 3 4 5 6 7 8 9
+    settle
+    cut a c
+    propose a 10
+    settle
+    cut a b
+    propose a 11
+    expect a commit 10
+    catches sorts-numbers-as-text: on too few disks
+  `,
   'a duplicate of an old message truncates nothing': `
     peers a b c
     elect a
@@ -107,6 +120,8 @@ const STORIES = {
     settle
     expect b log 1 2 2 2
     expect b holds x y
+    catches match-regresses: lowered the match index
+    catches cuts-on-every-append: cut-on-conflict
   `,
   'a follower truncates the uncommitted entries of a former leader': `
     peers a b c
@@ -147,6 +162,7 @@ const STORIES = {
     pass 200
     expect c commit 4
     expect c log 1 2 3 3
+    catches heartbeat-commits-unverified: compared-first
   `,
   'a leader does not count itself before its own disk has the entry': `
     peers a b c
@@ -200,6 +216,7 @@ const STORIES = {
     expect b>c sends appendAccepted 0
     write b
     expect b>c sends appendAccepted 2
+    catches stale-write-answer: durable-before-visible
   `,
   'an acknowledgement of an earlier term is not sent any more': `
     peers a b c
@@ -234,6 +251,7 @@ const STORIES = {
     drop a>* append
     pass 110
     expect a commit 3
+    catches compares-length-before-term: election-restriction
   `,
   'a disk that has lost entries gets them back, and the leader forgets that it had them': `
     peers a b c
@@ -289,6 +307,8 @@ const STORIES = {
     expect a leader
     expect b holds x
     expect c holds x
+    catches vote-for-shorter-log: election-restriction
+    catches forgets-lost-entries: leader-completeness
   `,
 };
 

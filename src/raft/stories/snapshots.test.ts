@@ -90,6 +90,7 @@ const STORIES = {
     propose b z
     settle
     expect a holds x y z
+    catches snapshot-keeps-suffix: compared-first
   `,
   'a delayed old snapshot is not installed': `
     peers a b c
@@ -110,6 +111,7 @@ const STORIES = {
     expect c holds x y
     pass 200
     expect c holds x y
+    catches snapshot-sets-back: not ahead of the commit index
   `,
   'a snapshot brings the configuration of its last entry': `
     peers a b c spare d
@@ -126,6 +128,7 @@ const STORIES = {
     pass 500
     expect c voters a b c d
     expect c holds x
+    catches snapshot-keeps-membership: configuration-of-snapshot
   `,
   'a peer restarts from its snapshot and the log after it': `
     peers a b c

@@ -26,6 +26,7 @@
  *     expect a follows b|nobody                            expect a voters a b / joint / learners c
  *     expect a>b probe|replicate|snapshot|none             expect a>b sends KIND [COUNT]
  *     expect read r1 INDEX|pending|refused                 expect refused REASON, expect accepted
+ *     catches MUTANT: REASON   with this mutant, the story fails with an error that includes REASON
  *
  * The checker also verifies Raft's invariants after every step.
  */
@@ -36,17 +37,33 @@ import type { Rules } from '../rules.ts';
 import type { Effects, Input } from '../effects.ts';
 import { asClusterId, asIndex, asPeerId, asTerm } from '../types.ts';
 import type { Message, PeerId } from '../types.ts';
+import { MUTANTS } from './mutants.ts';
 import { TestPeer } from './peer.ts';
 import { addressesOf, configurationOf, entriesOf } from './solo.ts';
 import { newJudge } from './violation.ts';
 
 /** @throws with the line that failed, and why. */
-export function play(script: string, rules: Partial<Rules> = {}): void {
+export function play(script: string): void {
+  playWith(script, {});
+  for (const [line, name, reason] of script.matchAll(/catches (\S+): (.+)/g)) {
+    const rules = MUTANTS.find((mutant) => mutant.name === name)?.rules;
+    if (rules === undefined) throw new Error(`there is no mutant ${name}`);
+    let outcome = 'the story passes';
+    try {
+      playWith(script, rules);
+    } catch (error) {
+      outcome = String(error);
+    }
+    if (!outcome.includes(reason)) throw new Error(`"${line}", but: ${outcome}`);
+  }
+}
+
+function playWith(script: string, rules: Partial<Rules>): void {
   const stage = new Stage(rules);
   const lines = script.split('\n');
   lines.forEach((line, at) => {
     const words = line.replace(/#.*/, '').trim().split(/\s+/).filter(Boolean);
-    if (words.length === 0) return;
+    if (words.length === 0 || words[0] === 'catches') return;
     try {
       stage.perform(words);
     } catch (cause) {

@@ -1,8 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../../../test/harness/effort.ts';
-import { findSeed } from '../../../../test/harness/find-seed.ts';
+import { EFFORT, IS_CAMPAIGN } from '../../../../test/harness/effort.ts';
 import { MUTANTS } from '../../../raft/testing/mutants.ts';
 import { parseScenarioFile } from '../../scenarios/scenario-file.ts';
 import { runScenario } from '../../runner/run.ts';
@@ -14,7 +13,7 @@ const TIMEOUT_MS = 300_000;
 
 const scenarios = join(import.meta.dirname, '../../../../scenarios');
 
-test('what seeds draw is well-formed, with 3 and with 5 peers', () => {
+test('generated scenarios are valid, and have 3 or 5 peers', () => {
   const schema = scenarioSchema('raft', raftWorld.options, raftWorld.operation);
   const sizes = new Set<number>();
   for (let seed = 0; seed < 50; seed += 1) {
@@ -25,7 +24,7 @@ test('what seeds draw is well-formed, with 3 and with 5 peers', () => {
   expect(sizes).toEqual(new Set([3, 5]));
 });
 
-test('a run is the same run again, draw by draw', { timeout: TIMEOUT_MS }, () => {
+test('a replay makes the same random draws', { timeout: TIMEOUT_MS }, () => {
   for (let seed = 1; seed <= 2 * EFFORT; seed += 1) {
     const scenario = raftWorld.draw(seed);
     const { drawLog, traceHash } = runScenario(raftWorld, scenario, { record: true });
@@ -46,14 +45,7 @@ test.each(readdirSync(scenarios).filter((name) => name.endsWith('.yaml')))(
   },
 );
 
-/** Seeds that catch these, as a rule: they are tried first, which spares the search for another. */
-const CAUGHT_BY: Readonly<Record<string, number>> = {
-  'vote-twice-in-a-term': 19,
-  'forgets-lost-entries': 31,
-  'silent-to-earlier-terms': 52,
-};
-
-/** Mistakes, and within how many seeds from 1 on each must be caught. */
+/** The campaign checks that random runs find each of these mutants within so many seeds. */
 const CAUGHT_WITHIN = {
   'vote-before-sync': 5,
   'candidacy-before-sync': 5,
@@ -78,14 +70,13 @@ const CAUGHT_WITHIN = {
   'snapshot-without-sessions': 5,
 } as const satisfies Record<string, number>;
 
-test.each(Object.entries(CAUGHT_WITHIN))(
-  'the mistake %s is caught within %i seeds',
+test.each(IS_CAMPAIGN ? Object.entries(CAUGHT_WITHIN) : [])(
+  'the mutant %s is caught within %i seeds',
   (name, max) => {
-    const mutant = MUTANTS.find((each) => each.name === name);
-    expect(mutant).toBeDefined();
-    const { rules = {}, sessionRules = {} } = mutant ?? {};
+    const { rules = {}, sessionRules = {} } = MUTANTS.find((each) => each.name === name) ?? {};
     const world = raftWorldWith({ rules, sessionRules });
-    const isCaughtBy = (seed: number) => runScenario(world, world.draw(seed)).failure !== undefined;
-    expect(findSeed(name, CAUGHT_BY[name] ?? 1, max, isCaughtBy)).toBeDefined();
+    let seed = 1;
+    while (seed <= max && runScenario(world, world.draw(seed)).failure === undefined) seed += 1;
+    expect(seed).toBeLessThanOrEqual(max);
   },
 );
