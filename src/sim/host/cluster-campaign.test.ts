@@ -1,35 +1,32 @@
-/** The share of the campaigns of the whole cluster that every run of the tests does. */
+/** Random runs of the cluster world, which together must reach every coverage point. */
 import { availableParallelism } from 'node:os';
 import { expect, test } from 'vitest';
-import { IS_CAMPAIGN } from '../../../test/harness/effort.ts';
+import { IS_ALL, IS_CAMPAIGN } from '../../../test/harness/effort.ts';
+import { clusterWorld } from '../worlds/cluster/index.ts';
 import { runCampaign } from './index.ts';
 
-const SEEDS = IS_CAMPAIGN ? 90 : 30;
-/** Some points are rare: where a campaign has not reached all, others follow, up to so many. */
-const CAMPAIGNS_MAX = IS_CAMPAIGN ? 5 : 1;
-/** It is bounded by events, not by time. */
+const BATCH_SEEDS = IS_CAMPAIGN ? 90 : IS_ALL ? 30 : 8;
+/** The rarest point occurs in about one run in 100. Batches stop once every point is reached. */
+const SEEDS_MAX = IS_ALL ? 900 : BATCH_SEEDS;
+/** The runs are bounded by events, not by time. */
 const TIMEOUT_MS = 1_800_000;
 
-test(
-  `the cluster holds under all faults, with ${SEEDS} seeds or more`,
-  { timeout: TIMEOUT_MS },
-  async () => {
+test('the cluster passes random runs under all faults', { timeout: TIMEOUT_MS }, async () => {
+  let missed = clusterWorld.points;
+  for (let seedFirst = 1; seedFirst <= SEEDS_MAX && missed.length > 0; seedFirst += BATCH_SEEDS) {
     const failures: string[] = [];
-    let missed: readonly string[] | undefined;
-    for (let campaign = 0; campaign < CAMPAIGNS_MAX && missed?.length !== 0; campaign++) {
-      const found = await runCampaign({
-        target: { kind: 'world', name: 'cluster' },
-        seedFirst: 1 + campaign * SEEDS,
-        seeds: SEEDS,
-        milliseconds: Infinity,
-        jobs: availableParallelism(),
-        onResult: ({ seed, failure }) => {
-          if (failure !== undefined) failures.push(`seed ${seed}: ${failure.oracle}`);
-        },
-      });
-      missed = found.missed.filter((point) => missed?.includes(point) !== false);
-    }
+    const batch = await runCampaign({
+      target: { kind: 'world', name: 'cluster' },
+      seedFirst,
+      seeds: BATCH_SEEDS,
+      milliseconds: Infinity,
+      jobs: IS_ALL ? availableParallelism() : 1,
+      onResult: ({ seed, failure }) => {
+        if (failure !== undefined) failures.push(`seed ${seed}: ${failure.oracle}`);
+      },
+    });
     expect(failures).toEqual([]);
-    if (IS_CAMPAIGN) expect(missed).toEqual([]);
-  },
-);
+    missed = missed.filter((point) => batch.missed.includes(point));
+  }
+  if (IS_ALL) expect(missed).toEqual([]);
+});
