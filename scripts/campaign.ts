@@ -32,8 +32,8 @@ const PROPERTIES = 0.2;
 const DIFFERENTIAL_RUNS_A_MINUTE = 1500;
 /** The multiplier for the run counts of `npm test`. */
 const EFFORT = 5;
-/** Excludes the slow tests that have fixed seeds: injected bugs and regression files. */
-const SEARCHING = '^(?!.*(within \\d+ seeds|found no more))';
+/** Excludes the slow tests that have fixed seeds: mutants and regression files. */
+const SEARCHING = '^(?!.*(within \\d+ seeds|the regression \\S+ passes))';
 
 /** Incremented for each run, so that each round of properties gets new inputs. */
 let testSeed = seed;
@@ -61,7 +61,7 @@ const testsWith = (glob: string, pattern: RegExp): string[] =>
     pattern.test(readFileSync(join(root, file), 'utf8')),
   );
 
-const sampled = testsWith('{src,test}/**/*.test.ts', /IS_CAMPAIGN/);
+const sampled = testsWith('{src,test}/**/*.test.ts', /IS_CAMPAIGN|assertCatches/);
 const properties = testsWith('src/**/*.test.ts', /numRuns|EFFORT/).filter(
   (file) => !sampled.includes(file),
 );

@@ -302,6 +302,22 @@ describe('a link, in a simulated world', () => {
     });
   });
 
+  test('is reset if it is given up with a write in flight, which must not arrive later', () => {
+    const world = new SdkWorld();
+    const caller = new Caller(world);
+    world.run(50);
+    const { network } = world.simulation;
+    const link = network.link(world.client, world.node);
+    network.cut(link);
+    caller.call(['SET', 'k', 'late']);
+    world.run(3000);
+    network.heal(link);
+    world.run(3000);
+    const read = caller.call(['GET', 'k']);
+    world.run(50);
+    expect(read.result).toBeNull();
+  });
+
   test('takes calls that are made when others end, also as it breaks', () => {
     const { program } = scripted(answering(':1\r\n:2\r\n'));
     const world = new SdkWorld({ program });

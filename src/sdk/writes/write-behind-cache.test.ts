@@ -1,10 +1,13 @@
 /** What the cache has of keys whose writes reach the source later, in a simulated world. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { CacheClient } from '../client.ts';
+import { CacheWrites } from './cache-writes.ts';
+import { NewestWrites } from './newest-writes.ts';
+import { UntilDone } from './until-done.ts';
 import type { CacheStore, StoreOptions } from './store.ts';
 import type { Write } from './write-queue.ts';
-import { answerAfter } from '../test-support.ts';
+import { answerAfter, Caller } from '../test-support.ts';
 import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 
 class Service {
@@ -299,4 +302,93 @@ describe('a write that reaches the source later', () => {
       for (const store of stores) expect(await service.until(store.get(key))).toBe(value);
     }
   });
+});
+
+const NOTE = 'cachectl:written{k}';
+/** Saves only when it is flushed. */
+const ON_FLUSH = { behind: { every: '1m' } } as const;
+
+async function command(service: Service, ...args: string[]): Promise<void> {
+  const caller = new Caller(service.world);
+  await service.world.pass(5);
+  const outcome = caller.call(args);
+  await service.world.pass(5);
+  expect(outcome.result).toBe(1);
+}
+
+/** Each script writes `old` and then `new`, and returns what is left. The mutant undoes its fix. */
+const RACES = [
+  {
+    name: 'a stale value is deleted although the note cannot be written',
+    mutant: () => vi.spyOn(CacheWrites.prototype, 'removeLater').mockReturnValue(),
+    async script(service: Service): Promise<unknown> {
+      const [own, other] = [await service.store(ON_FLUSH), await service.store()];
+      await command(service, 'RPUSH', NOTE, 'the wrong type for a note');
+      service.source.set('k', 'old');
+      await service.until(own.set('k', 'new'));
+      await command(service, 'DEL', 'k');
+      expect(await service.until(other.get('k'))).toBe('old');
+      await service.until(own.flush());
+      await service.world.pass(500);
+      return service.until(other.get('k'));
+    },
+  },
+  {
+    name: 'a late confirmation does not save an earlier write again',
+    mutant: () => vi.spyOn(UntilDone.prototype, 'delete').mockReturnValue(),
+    async script(service: Service): Promise<unknown> {
+      const own = await service.store(ON_FLUSH);
+      await command(service, 'RPUSH', NOTE, 'the wrong type for a note');
+      await service.until(own.set('k', 'old'));
+      await service.until(own.flush());
+      // The confirmation fails, and is retried after 100, 300, 700 and 1,500 ms.
+      await service.world.pass(900);
+      await command(service, 'DEL', NOTE);
+      await service.until(own.set('k', 'new'));
+      await service.until(own.flush());
+      // The note looks minutes old, as on a node whose clock is ahead.
+      await command(service, 'PEXPIRE', NOTE, '60000');
+      await service.world.pass(1000);
+      await service.until(own.flush());
+      return service.source.get('k');
+    },
+  },
+  {
+    name: 'a write that times out behind an earlier one is not replaced by its late note',
+    mutant() {
+      const { add } = NewestWrites.prototype;
+      return vi.spyOn(NewestWrites.prototype, 'add').mockImplementation(function (
+        this: NewestWrites,
+        key,
+        bytes,
+        options,
+      ) {
+        return add.call(this, key, bytes, { ...options, onNote: () => {} });
+      });
+    },
+    async script(service: Service): Promise<unknown> {
+      const { simulation, client, node } = service.world;
+      const own = await service.store(ON_FLUSH);
+      // Another writer holds the note's lease, so the first write gets it just before its timeout.
+      const load = () => new Promise<never>(() => {});
+      service.clients[0].getOrSet({ key: NOTE, ttl: '1m', loadTimeout: 210, load }).catch(() => {});
+      await service.world.pass(5);
+      const link = simulation.network.link(node, client);
+      link.extraUs = 75_000;
+      const first = own.set('k', 'old');
+      await service.world.pass(10);
+      await expect(service.until(own.set('k', 'new'))).rejects.toThrow('an earlier write');
+      await service.until(first);
+      link.extraUs = 0;
+      await service.until(own.flush());
+      return service.source.get('k');
+    },
+  },
+];
+
+test.each(RACES)('$name', async (race) => {
+  expect(await race.script(new Service())).toBe('new');
+  const mutant = race.mutant();
+  onTestFinished(() => mutant.mockRestore());
+  expect(await race.script(new Service())).toBe('old');
 });

@@ -8,6 +8,7 @@ import {
   LEASE_TIMES,
   METADATA_KEYS,
   nodeIdOfName,
+  receiptSchema,
   reportCallSchema,
   shardSlots,
   tenantSchema,
@@ -29,6 +30,7 @@ const [dead, ...replicas] = ['dead', 'r1', 'r2', 'r3'].map(nodeIdOfName);
 interface Position {
   readonly epoch: number;
   readonly offset: number;
+  readonly lagMs?: number;
 }
 
 /** What is known of all learners. */
@@ -450,6 +452,20 @@ describe('a promotion', () => {
     expect(promoted(failover.step(200))).toEqual(isAwaited ? [] : [others[0]]);
     failover.report(learner, [{ epoch: 3, offset: 9 }]);
     expect(promoted(failover.step(200))).toEqual([learner]);
+  });
+
+  test.each([0, 1000, 8000])('bounds the loss after %i ms of clock drift', (endedAgoMs) => {
+    // The replica lacks the primary's last 500 ms. Its clock is 10% slow, and the leader's 10% fast.
+    const heardAgoMs = LEASE_TIMES.leaseMs + Math.round(1.1 * endedAgoMs);
+    const lagMs = 0.9 * (500 + endedAgoMs);
+    const failover = new Failover({ facts: { heardAgoMs } });
+    failover.step();
+    for (const node of replicas) failover.report(node, [{ epoch: 3, offset: 1, lagMs }]);
+    const changes = failover.step().commit?.transaction().changes ?? [];
+    const puts = changes.filter((change) => change.kind === 'put');
+    const { value = 'null' } = puts.find(({ key }) => key.startsWith(METADATA_KEYS.receipts)) ?? {};
+    const receipt = receiptSchema.parse(JSON.parse(value));
+    expect(receipt.msAtRisk).toBe(0.9 * 500);
   });
 
   test('repeats the seal until it is answered', () => {

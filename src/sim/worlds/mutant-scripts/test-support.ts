@@ -244,7 +244,7 @@ export function runClusterScript(
 }
 
 /** Directs a cluster. Roles are those in shard 0, by the leader's current map. */
-export class ClusterDirector extends Director<ClusterSubject> {
+class ClusterDirector extends Director<ClusterSubject> {
   get nodes(): string[] {
     return this.allBut().filter(isNode);
   }

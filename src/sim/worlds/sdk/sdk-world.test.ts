@@ -30,25 +30,38 @@ test('a replay makes the same random draws', async () => {
   }
 });
 
-test('the TTL of a value starts when a node stores it', async () => {
-  const { options, peers, ...drawn } = sdkWorld.draw(1);
-  const servers = peers.map(({ name }) => name).filter((name) => /^[mn]/.test(name));
-  const read = { client: 101, kind: 'call', thinkMs: 40, key: 0, call: 'read', bytes: 0 } as const;
-  const times = { timeoutMs: 50, ttlMs: 100, graceMs: 0, loadTimeoutMs: 2000, nearTtlMs: 0 };
-  const scenario: SdkScenario = {
-    ...drawn,
-    peers,
-    // From the middle of the first load until long after its end.
-    faults: [{ id: 0, kind: 'starve', atMs: 120, peers: servers, forMs: 600 }],
-    operations: Array.from({ length: 150 }, (_, id) => ({ ...read, id })),
-    options: {
-      ...options,
-      origin: { latencyMs: 200, capacity: 100, failures: 0, outages: [] },
-      service: { ...options.service, ...times },
-    },
-  };
-  expect((await runScenarioAsync(sdkWorld, scenario)).failure).toBeUndefined();
-});
+// The checker does not see the writes of a primary without replicas.
+test.each([0, 1])(
+  'a TTL starts when a node stores the value, with %i replicas',
+  async (replicas) => {
+    const { options, peers, ...drawn } = sdkWorld.draw(1);
+    const servers = peers.map(({ name }) => name).filter((name) => /^[mn]/.test(name));
+    const read = {
+      client: 101,
+      kind: 'call',
+      thinkMs: 40,
+      key: 0,
+      call: 'read',
+      bytes: 0,
+    } as const;
+    const times = { timeoutMs: 50, ttlMs: 100, graceMs: 0, loadTimeoutMs: 2000, nearTtlMs: 0 };
+    const scenario: SdkScenario = {
+      ...drawn,
+      peers,
+      // From the middle of the first load until long after its end.
+      faults: [{ id: 0, kind: 'starve', atMs: 120, peers: servers, forMs: 600 }],
+      operations: Array.from({ length: 150 }, (_, id) => ({ ...read, id })),
+      options: {
+        ...options,
+        replicas,
+        tenants: ['default'],
+        origin: { latencyMs: 200, capacity: 100, failures: 0, outages: [] },
+        service: { ...options.service, ...times, tenant: 'default' },
+      },
+    };
+    expect((await runScenarioAsync(sdkWorld, scenario)).failure).toBeUndefined();
+  },
+);
 
 /** Three services write each key in turn while nodes are killed, so the cache misses some writes. */
 function withSharedKeys(seed: number): SdkScenario {
