@@ -292,14 +292,16 @@ const primaryLostDuringResync: ClusterScript = {
   options: { workloads: ['large-collection'], backlogBytes: 8192 },
   *play(cluster) {
     const { primary, replicas } = cluster.roles;
-    yield cluster.signalled('collectionLarge');
+    // More than one piece of a full sync, which for a list is 256 elements.
+    const bytes = (): number => cluster.copyAt(replicas[0])?.backlog.end ?? 0;
+    yield until('the replica has 300 elements', () => bytes() > 300 * 2000);
     // The replica falls out of the backlog, and its full sync takes many steps.
     const heal = cluster.partition(primary, replicas);
     cluster.simulation.network.resetConnections(
       cluster.process(primary),
       cluster.process(replicas[0]),
     );
-    const replicated = cluster.copyAt(replicas[0])?.backlog.end ?? 0;
+    const replicated = bytes();
     yield until(
       'the backlog has moved on',
       () => cluster.copyAt(primary)?.backlog.holds(replicated) === false,
