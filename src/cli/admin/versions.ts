@@ -19,45 +19,75 @@ const ANSWER_MS_MAX = 1000;
 /** The version of the releases whose peers do not report one. */
 const UNREPORTED_VERSION = '0.1.0';
 
-/** Asks each peer that is up, because the leader does not know their versions. */
+/** What a meta peer reports about itself. */
+export interface PeerIdentity {
+  readonly version: string;
+  readonly zone?: string | undefined;
+  readonly machine?: string | undefined;
+  /** The external metadata store, if any. */
+  readonly store?: string | undefined;
+}
+
 export async function withVersions(
   peers: readonly PeerView[],
-  { token, tlsCa }: Pick<ClusterTarget, 'token' | 'tlsCa'>,
+  target: Pick<ClusterTarget, 'token' | 'tlsCa'>,
 ): Promise<VersionedPeer[]> {
+  const identities = await identitiesOf(peers, target);
+  return peers.map((peer, i) => {
+    const version = identities[i]?.version;
+    return { ...peer, ...(version === undefined ? {} : { version }) };
+  });
+}
+
+/**
+ * Asks each peer that is up, because the leader does not know these facts.
+ *
+ * @returns one entry per peer; undefined if it did not answer
+ */
+export async function identitiesOf(
+  peers: readonly PeerView[],
+  { token, tlsCa }: Pick<ClusterTarget, 'token' | 'tlsCa'>,
+): Promise<Array<PeerIdentity | undefined>> {
   const network = await networkTo(tlsCa);
   return Promise.all(
-    peers.map(async (peer) => {
-      const version = peer.isReachable ? await askVersion(peer, token, network) : undefined;
-      return { ...peer, ...(version === undefined ? {} : { version }) };
-    }),
+    peers.map(async (peer) => (peer.isReachable ? askIdentity(peer, token, network) : undefined)),
   );
 }
 
-function askVersion(
+function askIdentity(
   { name, address }: PeerView,
   token: string | undefined,
   network: Network,
-): Promise<string | undefined> {
+): Promise<PeerIdentity | undefined> {
   const place = parseAddress(address);
   if (place === undefined) return Promise.resolve(undefined);
-  const { promise, resolve } = Promise.withResolvers<string | undefined>();
+  const { promise, resolve } = Promise.withResolvers<PeerIdentity | undefined>();
   const client = new RpcClient(
     { clock, timers, network, random },
     { addresses: [place], token, connectTimeoutMs: ANSWER_MS_MAX },
   );
   client.call('meta.identity', {}, ANSWER_MS_MAX, (outcome) => {
     client.close();
-    if (outcome.ok) resolve(versionIn(outcome.body, name));
-    else resolve(outcome.error.code === 'ERR_CACHECTL_NOT_FOUND' ? UNREPORTED_VERSION : undefined);
+    if (outcome.ok) resolve(identityIn(outcome.body, name));
+    else if (outcome.error.code !== 'ERR_CACHECTL_NOT_FOUND') resolve(undefined);
+    else resolve({ version: UNREPORTED_VERSION });
   });
   return promise;
 }
 
 /** Undefined if a different peer answered. */
-function versionIn(body: unknown, name: string): string | undefined {
+function identityIn(body: unknown, name: string): PeerIdentity | undefined {
   const isAnswer = typeof body === 'object' && body !== null && 'peer' in body;
   if (!isAnswer || String(body.peer).split(':', 1)[0] !== name) return undefined;
-  return 'version' in body && typeof body.version === 'string' ? body.version : UNREPORTED_VERSION;
+  const [version = UNREPORTED_VERSION, zone, machine, store] = [
+    'version',
+    'zone',
+    'machine',
+    'store',
+  ]
+    .map((field): unknown => Reflect.get(body, field))
+    .map((value) => (typeof value === 'string' ? value : undefined));
+  return { version, zone, machine, store };
 }
 
 /** Process names by version. */

@@ -1,8 +1,18 @@
-/** What `sim capture` does: reads a cluster for a while, with operations that a viewer may call. */
-import { CachectlError, formatDuration } from '../../model/index.ts';
+/** Implements `sim capture`: reads a cluster for a while, with operations that a viewer may call. */
+import { CachectlError, formatDuration, parseAddress } from '../../model/index.ts';
+import type { ClusterStatus, PeerView } from '../../meta/admin/index.ts';
 import { readLiveState, type Ask } from '../../tools/manifest/index.ts';
 import { clock } from '../../base/runtime/node/clock.ts';
-import { captureScenario, TENANTS_MAX, type Sample } from '../../sim/scenarios/capture/index.ts';
+import {
+  captureScenario,
+  TENANTS_MAX,
+  type Counter,
+  type ObservedPeer,
+  type Sample,
+  type Violations,
+} from '../../sim/scenarios/capture/index.ts';
+import type { ClusterTarget } from '../admin/cluster-target.ts';
+import { identitiesOf } from '../admin/versions.ts';
 import { stoppedProxies } from '../diagnostics/stopped-proxies.ts';
 import { pause } from '../output/pause.ts';
 import { progressBar, withProgress } from '../output/progress.ts';
@@ -13,7 +23,7 @@ const SAMPLE_EVERY_MS = 2500;
 const SETTLE_MS = 7500;
 
 export async function capture(
-  ask: Ask,
+  { ask, target }: { readonly ask: Ask; readonly target: ClusterTarget },
   durationMs: number,
   tenants: readonly string[],
   warn: (message: string) => void,
@@ -28,17 +38,71 @@ export async function capture(
   const { settings } = await ask('cluster.settings', {});
   const stopped = await stoppedProxies(ask, status, Date.now());
   const live = await withProgress('reading the cluster', async () => readLiveState(ask));
+  const peers = await observePeers(status.peers, target);
+  const shards = (await ask('shard.list', {})).shards.map(({ copies }) =>
+    copies.filter(({ role }) => role !== 'learner').map(({ name }) => name),
+  );
+  const counters = countersOf(status);
   const down = new Set(status.nodes.filter(({ isAlive }) => !isAlive).map(({ name }) => name));
   const samples = await sampleFor(durationMs, async () => sample(ask, down), warn);
+  const violations = await violationsOf(ask);
   return captureScenario(
-    { status, stoppedProxies: stopped, settings, live, samples, durationMs },
+    {
+      status: { ...status, peers },
+      stoppedProxies: stopped,
+      shards,
+      settings,
+      live,
+      counters,
+      violations,
+      samples,
+      durationMs,
+    },
     tenants,
   );
 }
 
+async function observePeers(
+  peers: readonly PeerView[],
+  target: ClusterTarget,
+): Promise<ObservedPeer[]> {
+  const identities = await identitiesOf(peers, target);
+  return peers.map(({ address, isVoter }, i) => {
+    const { zone, machine, store } = identities[i] ?? {};
+    const host = parseAddress(address)?.host ?? address;
+    return { host, isVoter, zone, machine, hasExternalStore: store !== undefined };
+  });
+}
+
+/** Proxies enforce guardrails themselves. Their other errors come from nodes, which count them. */
+function countersOf({ nodes, proxies = [] }: ClusterStatus): Counter[] {
+  const of = (members: ClusterStatus['nodes']): Counter[] =>
+    members.flatMap(({ name, errors = [] }) => errors.map((own) => ({ ...own, member: name })));
+  return [...of(nodes), ...of(proxies).filter(({ code }) => code === 'GUARD')];
+}
+
+async function violationsOf(ask: Ask): Promise<Violations[]> {
+  const { guardrails = [] } = (await unlessOlder(ask('guardrail.list', {}))) ?? {};
+  return guardrails.flatMap(({ tenant, namespace, rule, mode, value, met }) => {
+    if (mode !== 'enforce' || met === null) return [];
+    const { count, sinceMs, lastMs } = met;
+    return { tenant, namespace: namespace ?? undefined, rule, value, count, sinceMs, lastMs };
+  });
+}
+
+/** @returns undefined if the meta peers run a release without the operation */
+async function unlessOlder<T>(answer: Promise<T>): Promise<T | undefined> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (error instanceof CachectlError && error.code === 'ERR_CACHECTL_OLDER') return undefined;
+    throw error;
+  }
+}
+
 async function sampleFor(
   durationMs: number,
-  take: () => Promise<Sample>,
+  take: () => Promise<Omit<Sample, 'atMs'>>,
   warn: (message: string) => void,
 ): Promise<Sample[]> {
   const startUs = clock.monotonicUs();
@@ -52,7 +116,7 @@ async function sampleFor(
     for (let leftMs = Infinity; leftMs > 0;) {
       leftMs = Math.floor(durationMs - elapsedMs());
       try {
-        samples.push(await take());
+        samples.push({ ...(await take()), atMs: elapsedMs() });
       } catch (error) {
         if (!isTransient(error)) throw error;
         errors.push(error);
@@ -69,13 +133,10 @@ async function sampleFor(
   return samples;
 }
 
-async function sample(ask: Ask, down: ReadonlySet<string>): Promise<Sample> {
+async function sample(ask: Ask, down: ReadonlySet<string>): Promise<Omit<Sample, 'atMs'>> {
   const { tenants: usage } = await ask('cluster.usage', {});
-  try {
-    const { workloads, silentNodes } = await ask('workload.list', {});
-    return { usage, workloads, isComplete: silentNodes.every((name) => down.has(name)) };
-  } catch (error) {
-    if (!(error instanceof CachectlError) || error.code !== 'ERR_CACHECTL_OLDER') throw error;
-    return { usage, workloads: [], isComplete: false };
-  }
+  const counters = countersOf(await ask('cluster.status', {}));
+  const listed = await unlessOlder(ask('workload.list', {}));
+  const isComplete = listed?.silentNodes.every((name) => down.has(name)) ?? false;
+  return { usage, counters, workloads: listed?.workloads ?? [], isComplete };
 }

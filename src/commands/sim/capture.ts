@@ -1,12 +1,13 @@
 import { Flags } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
+import { targetOf } from '../../cli/admin/cluster-target.ts';
 import { durationFlag } from '../../cli/input/flags.ts';
 
 export default class SimCapture extends AdminCommand {
   static override summary = 'Print a scenario of a live cluster, for sim drill and sim run.';
   static override description =
-    "The scenario has the cluster's nodes, zones, proxies and tenants, and each tenant's rate, " +
-    'read share, value sizes, TTL and key skew. It contains no key, value or secret, and a viewer ' +
+    "The scenario has the cluster's nodes, proxies and meta peers with their zones and machines, and each tenant's rate " +
+    '(including rejected calls), read share, value sizes, TTL and key skew. It contains no key, value or secret, and a viewer ' +
     'token is enough. A large cluster is scaled down; the section `captured` says by how much, ' +
     'and what was assumed. See docs/drills.md.';
   static override examples = [
@@ -30,7 +31,7 @@ export default class SimCapture extends AdminCommand {
     const { flags } = await this.parse(SimCapture);
     const { capture } = await import('../../cli/sim/capture.ts');
     const { raw, text, warnings } = await capture(
-      async (name, input) => this.ask(flags, name, input),
+      { ask: async (name, input) => this.ask(flags, name, input), target: targetOf(flags) },
       flags.for,
       flags.tenant ?? [],
       (message) => this.warn(message),

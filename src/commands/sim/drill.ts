@@ -6,9 +6,11 @@ import { countFlag } from '../../cli/input/flags.ts';
 export default class SimDrill extends BaseCommand {
   static override summary = 'Simulate the standard failures on a scenario, and show their impact.';
   static override description =
-    'The failures are node-dies, zone-lost, control-plane-down, rolling-restart, node-added, ' +
-    'hot-key-expires, tenant-floods and cold-start. If a tenant misses a limit, the command tries ' +
-    'remedies, names one that helped, and exits with 1. See docs/drills.md.';
+    'It runs steady-state, node-dies, zone-lost, control-plane-down, rolling-restart, node-added, ' +
+    'hot-key-expires, tenant-floods, cold-start, proxy-dies, leader-machine-lost, machine-lost, ' +
+    'two-nodes-die and node-and-meta-down, and reports the worst run of each. If a tenant misses a ' +
+    'limit, the command tries remedies, names one that helped, and exits with 1. Where a limit is ' +
+    'unknown or there is no traffic, the result is "not judged". See docs/drills.md.';
   static override examples = [
     '<%= config.bin %> sim drill production.yaml',
     '<%= config.bin %> sim drill production.yaml --manifest cluster.yaml --junit drill.xml',
@@ -31,7 +33,10 @@ export default class SimDrill extends BaseCommand {
       multiple: true,
       multipleNonGreedy: true,
     }),
-    seed: countFlag({ min: 0 })({ summary: "Seed. Default: the scenario's, or 1." }),
+    seed: countFlag({ min: 0 })({ summary: "First seed. Default: the scenario's, or 1." }),
+    seeds: countFlag({ min: 1, max: 100 })({
+      summary: 'Seeds for each failure. Default: 3 where timing matters, otherwise 1.',
+    }),
     jobs: countFlag({ min: 1, max: 256 })({ summary: 'Number of threads. Default: one per CPU.' }),
     junit: Flags.string({ summary: 'JUnit file to write the results to.' }),
     report: Flags.string({ summary: 'HTML report to write.' }),
@@ -45,12 +50,13 @@ export default class SimDrill extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SimDrill);
     const { drill } = await import('../../cli/sim/drill.ts');
-    const { report, hasFailed, writeFiles } = await drill(
+    const { report, summary, hasFailed, writeFiles } = await drill(
       args.file,
       { ...flags, jobs: flags.jobs ?? availableParallelism() },
       { say: (message) => this.say(message), warn: (message) => this.warn(message) },
     );
     await this.print(report);
+    this.say(summary);
     writeFiles();
     if (hasFailed) this.exit(1);
   }

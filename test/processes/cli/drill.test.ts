@@ -114,21 +114,35 @@ describe('the CI example @all', () => {
     return { read, args: words.map((word) => (word.includes('.') ? join(project, word) : word)) };
   }
 
-  test('passes all eight failures as it is', SLOW, async () => {
+  test('passes as it is', SLOW, async () => {
     const { args, read } = copy('unchanged', 1);
     const { exit, out, words } = await sim([...args, '--jobs', '2']);
     expect(exit, out + words).toBe(0);
-    expect(words).toContain('100% 8 of 8 failures');
+    expect(words).toContain('100% 14 of 14 failures');
     expect(out).toMatch(/^node-dies +shop +[0-2]\.\d s +[1-9]\d*00 +[01] +[1-9]\d*00\/s +ok$/m);
-    expect(read('drill.xml')).toContain('tests="8" failures="0"');
+    expect(out).toMatch(/^FAILURE.*\nsteady-state +shop .* ok$/m);
+    expect(out).toMatch(/^node-and-meta-down .* not judged: .*surviving nodes stop serving/m);
+    expect(words).toMatch(/^Assumptions:\n- /m);
+    expect(words).not.toContain('Warning');
+    expect(read('drill.xml')).toContain('tests="14" failures="0"');
     expect(read('drill.html')).toContain('All results are within the limits');
   });
 
   test("fails when the manifest lowers a tenant's replicas to 0", SLOW, async () => {
     const { args, read } = copy('lowered', 0);
     const saved = join(directory, 'saved');
-    const { exit, out, words } = await sim([...args, '--only', 'node-dies', '--save', saved]);
+    const { exit, out, words } = await sim([
+      ...args,
+      '--only',
+      'node-dies',
+      '--seeds',
+      '1',
+      '--save',
+      saved,
+    ]);
     expect(exit, out + words).toBe(1);
+    expect(words).toContain('    cachectl tenant update shop --replicas 1\n');
+    expect(words).toContain('Warning: single point of failure: shards have no replicas');
     expect(words).toContain('lowers the replicas of shop from 1 to 0');
     expect(out).toMatch(/FAILED: .*\d+ acknowledged writes lost\. Passes with replicas: 1\./);
     expect(read('drill.xml')).toContain('failures="1"');
@@ -155,6 +169,6 @@ describe('the CI example @all', () => {
     started.process.kill('SIGINT');
     const { out, words } = await started.ended();
     expect(out).toBe('');
-    expect(words).not.toContain('8 of 8');
+    expect(words).not.toContain('14 of 14');
   });
 });

@@ -2,11 +2,16 @@
 import { few, formatSize, parseSize } from '../../../model/index.ts';
 import type { Manifest } from '../../../tools/manifest/index.ts';
 import { ScenarioFileError, type Raw, type Source } from '../scenario-source.ts';
-import type { ServiceFile } from '../service/schema.ts';
+import type { Group, ServiceFile } from '../service/schema.ts';
 import { overlay, readServiceFile, type ReadServiceFile } from '../service/service-file.ts';
 import { tenantOf } from '../service/topology.ts';
 import { RECORD_OVERHEAD_BYTES } from './scale.ts';
-import { raisedQuota, tenantSettings, unsimulatedSettings } from './tenant-settings.ts';
+import {
+  quotaScaleOf,
+  raisedQuota,
+  tenantSettings,
+  unsimulatedSettings,
+} from './tenant-settings.ts';
 
 const MIB = 1024 ** 2;
 /** A full tenant with `noeviction` can exceed its quota by an eighth. */
@@ -41,6 +46,7 @@ export function applyManifest(
   ]);
   const warnings: string[] = [];
   const tenants: Record<string, Raw> = {};
+  const measured: Record<string, Raw> = {};
   const absent: string[] = [];
   const asked = [service.cluster.replicas];
   const lowered: number[] = [];
@@ -51,17 +57,20 @@ export function applyManifest(
       absent.push(name);
       continue;
     }
-    const { calls, replicas: before } = capturedTenant(service, name);
+    const { calls, keysPerCommand, replicas: before } = capturedTenant(service, name);
     const quota = spec.settings['max-memory'];
     const usedBytes = usedBytesOf(service, name);
     if (usedBytes > USED_TOLERANCE * (parseSize(quota ?? '') ?? Infinity)) {
       const used = formatSize(Math.round(usedBytes / MIB) * MIB);
       const problem = `sets the max-memory of ${name} to ${quota}, but it uses about ${used}`;
       const { file, line } = manifest.placeOf(['tenants', name, 'max-memory']);
-      const words = `${problem}; cachectl apply refuses a limit below the usage`;
-      throw new ScenarioFileError(`${file}:${line}`, undefined, '', words);
+      const message = `${problem}; cachectl apply refuses a limit below the usage`;
+      throw new ScenarioFileError(`${file}:${line}`, undefined, '', message);
     }
-    const own = { ...scale, calls, dataBytes: dataOf(service, name) };
+    const own = { ...scale, calls, keysPerCommand, dataBytes: dataOf(service, name) };
+    if (Object.hasOwn(service.captured.tenants, name)) {
+      measured[name] = { memory: quotaScaleOf(spec, own) };
+    }
     tenants[name] = tenantSettings(spec, own);
     const raised = raisedQuota(name, spec, own);
     if (raised !== undefined) warnings.push(raised);
@@ -82,7 +91,11 @@ export function applyManifest(
   if ((manifest.configs?.size ?? 0) > 0) warnings.push('config documents are not simulated');
   const replicas = lowered.length > 0 ? Math.min(...lowered) : Math.max(...asked);
   try {
-    const changed = overlay(raw, { cluster: { replicas }, tenants });
+    const changed = overlay(raw, {
+      cluster: { replicas },
+      tenants,
+      ...(Object.keys(measured).length > 0 && { captured: { tenants: measured } }),
+    });
     return { ...readServiceFile(source, undefined, changed), warnings };
   } catch (error) {
     if (error instanceof ScenarioFileError) error.message += ' (with the manifest applied)';
@@ -90,28 +103,32 @@ export function applyManifest(
   }
 }
 
-/** What is known of the real tenant; for a scenario that was not captured, what the scenario says. */
+/** What is known of the real tenant. Without a capture, the scenario itself is the real cluster. */
 export function capturedTenant({ captured, cluster }: ServiceFile, name: string) {
   const own = Object.hasOwn(captured.tenants, name) ? captured.tenants[name] : {};
   return {
+    ...own,
     calls: own.calls ?? captured.scale.calls,
     replicas: own.replicas ?? cluster.replicas,
-    used: own.used,
+    memory: own.memory ?? captured.scale.memory,
+    keysPerCommand: own.keysPerCommand ?? 1,
+    limitsHit: own.limitsHit ?? {},
   };
 }
 
 /** At real scale. A scenario that is not scaled may describe a cluster that has no data yet. */
-function usedBytesOf(service: ServiceFile, name: string): number {
+export function usedBytesOf(service: ServiceFile, name: string): number {
   const { keys } = service.captured.scale;
   const held = Math.min(dataOf(service, name), tenantOf(service, name)?.maxMemory ?? Infinity);
   return capturedTenant(service, name).used ?? (keys > 1 ? held * keys : 0);
 }
 
-function dataOf({ traffic }: ServiceFile, name: string): number {
+/** The size of all keys of a tenant's traffic groups, at the scale of the scenario. */
+export function dataOf({ traffic }: ServiceFile, name: string): number {
   return Object.values(traffic)
     .filter(({ tenant }) => tenant === name)
-    .reduce(
-      (sum, { keys, size }) => sum + keys * ((size.from + size.to) / 2 + RECORD_OVERHEAD_BYTES),
-      0,
-    );
+    .reduce((sum, group) => sum + dataBytesOf(group), 0);
 }
+
+export const dataBytesOf = ({ keys, size }: Group): number =>
+  keys * ((size.from + size.to) / 2 + RECORD_OVERHEAD_BYTES);

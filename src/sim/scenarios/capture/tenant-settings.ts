@@ -2,7 +2,7 @@
 import { DEFAULT_NAMESPACE, formatSize, parseSize } from '../../../model/index.ts';
 import type { TenantSpec } from '../../../tools/manifest/index.ts';
 import type { Raw } from '../scenario-source.ts';
-import type { Scale } from './scale.ts';
+import { rough, type Scale } from './scale.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -10,6 +10,7 @@ const MIB = 1024 * KIB;
 export interface TenantScale extends Omit<Scale, 'nodes'> {
   /** The size of the tenant's simulated data. */
   readonly dataBytes: number;
+  readonly keysPerCommand: number;
 }
 
 /**
@@ -27,6 +28,15 @@ function scaledMemory(text: string | undefined, factor: number): string | null {
   const bytes = parseSize(text ?? '');
   if (bytes === undefined) return null;
   return formatSize(Math.round(Math.max(MIB, bytes / factor) / KIB) * KIB);
+}
+
+/** The ratio of the tenant's real memory quota to the simulated one. Null without a quota. */
+export function quotaScaleOf(spec: TenantSpec, scale: TenantScale): number | null {
+  const quota = spec.settings['max-memory'];
+  const [real, scaled] = [quota, scaledMemory(quota, memoryFactor(spec, scale))].map((text) =>
+    parseSize(text ?? ''),
+  );
+  return real === undefined || scaled === undefined ? null : rough(real / scaled, 4);
 }
 
 /** @returns a sentence if the tenant's memory quota is too small to be scaled */
@@ -62,7 +72,7 @@ export function tenantSettings(spec: TenantSpec, scale: TenantScale): Raw {
     policy: settings.policy,
     ack: settings.ack,
     maxMemory: scaledMemory(settings['max-memory'], factor),
-    maxQps: qps === undefined ? null : Math.ceil(qps / scale.calls),
+    maxQps: qps === undefined ? null : Math.ceil((qps * scale.keysPerCommand) / scale.calls),
     maxConnections: settings['max-connections'] ?? null,
     maxBandwidth:
       bandwidth === undefined ? null : formatSize(Math.ceil(bandwidth / scale.calls / KIB) * KIB),

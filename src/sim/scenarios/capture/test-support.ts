@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { stringify } from 'yaml';
 import { asRevision, FEATURE_VERSION } from '../../../model/index.ts';
 import { parseManifest } from '../../../tools/manifest/index.ts';
-import type { Observation, Sample } from './observation.ts';
+import type { Counter, Observation, Sample, Usage } from './observation.ts';
 
 const GIB = 1024 ** 3;
 
@@ -12,6 +12,8 @@ export interface TenantExample {
   readonly settings?: object;
   readonly rate?: number;
   readonly keys?: number;
+  /** Its usage, by the number of the sample: 0 or 1. */
+  readonly usage?: (sample: number) => Partial<Usage>;
   readonly workload?: Partial<Sample['workloads'][number]>;
 }
 
@@ -23,11 +25,22 @@ export interface ClusterExample {
   readonly replicas?: number;
   readonly shards?: number;
   readonly memoryBytes?: number;
+  /** Replaces parts of the status, such as the members. */
+  readonly status?: Partial<Observation['status']>;
+  /** At the end of the capture. At its start there were none. */
+  readonly counters?: readonly Counter[];
+  readonly violations?: Observation['violations'];
   readonly tenants: Readonly<Record<string, TenantExample>>;
 }
 
 export const manifestOf = (tenants: object, more: object = {}) =>
   parseManifest([{ name: 'cluster.yaml', text: stringify({ version: 1, tenants, ...more }) }]);
+
+/** A node, or without memory a proxy, whose host is named like its machine. */
+export function memberAt(zone: string, machine: string, memoryBytes = GIB) {
+  const rest = { weight: 1, isDraining: false, usedBytes: 0 };
+  return { name: machine, host: machine, zone, machine, memoryBytes, ...rest };
+}
 
 export function observationOf(example: ClusterExample): Observation {
   const { nodes = 3, zones = 3, peers = 3, proxies = 0, replicas = 1, shards = 64 } = example;
@@ -39,12 +52,18 @@ export function observationOf(example: ClusterExample): Observation {
   const specs = [...(manifestOf(Object.fromEntries(declared)).tenants ?? [])];
   const revision = asRevision(1);
   const members = (length: number, memoryBytes: number) =>
-    Array.from({ length }, (_, at) => ({ zone: `eu_west-${at % zones}`, memoryBytes }));
-  const sample: Sample = {
+    Array.from({ length }, (_, at) =>
+      memberAt(`eu_west-${at % zones}`, `10.0.0.${at}`, memoryBytes),
+    );
+  const sample = (number: number): Sample => ({
+    atMs: 10_000 * number,
     isComplete: true,
-    usage: all.map(([tenant, { rate = 0, keys = 0 }]) => {
-      return { tenant, opsPerSecond: rate, keys, bytes: keys * 1080, hits: 0, misses: 0 };
-    }),
+    counters: number === 0 ? [] : (example.counters ?? []),
+    usage: all.map(([tenant, { rate = 0, keys = 0, usage }]) => ({
+      ...{ tenant, opsPerSecond: rate, demandPerSecond: rate, bandwidthPerSecond: rate * 1100 },
+      ...{ keys, bytes: keys * 1080, hits: 0, misses: 0, evicted: 0, connections: 0 },
+      ...usage?.(number),
+    })),
     workloads: all
       .filter(([, { rate = 0 }]) => rate > 0)
       .map(([tenant, { rate = 0, workload }]) => ({
@@ -52,14 +71,18 @@ export function observationOf(example: ClusterExample): Observation {
         ...{ leaseShare: 0, collectionShare: 0, valueBytes: 1024, valueBytesDeviation: 0 },
         ...{ ttlShare: 1, ttlMs: 60_000, repeatChance: null, ...workload },
       })),
-  };
+  });
   return {
     status: {
       ...{ health: 'healthy', featureVersion: FEATURE_VERSION },
-      peers: Array.from({ length: peers }, () => ({ isVoter: true })),
+      peers: Array.from({ length: peers }, (_, at) => ({ isVoter: true, host: `10.0.0.${at}` })),
       nodes: members(nodes, example.memoryBytes ?? GIB),
       proxies: members(proxies, 0),
+      ...example.status,
     },
+    shards: [],
+    counters: [],
+    violations: example.violations ?? [],
     settings: { shardCount: shards, replicas },
     live: {
       tenants: new Map(
@@ -72,7 +95,7 @@ export function observationOf(example: ClusterExample): Observation {
       ),
       configs: new Map(),
     },
-    samples: [sample, sample],
+    samples: [sample(0), sample(1)],
     durationMs: 10_000,
   };
 }

@@ -1,6 +1,7 @@
-/** The simulated counterpart of a cluster's nodes, zones, peers and proxies. */
+/** The simulated counterpart of a cluster's nodes, zones, machines, meta peers and proxies. */
 import {
   CachectlError,
+  FAILOVER_WAIT_RANGE_MS,
   FEATURE_VERSION,
   FIRST_FEATURE_VERSION,
   formatDuration,
@@ -8,69 +9,120 @@ import {
   plural,
 } from '../../../model/index.ts';
 import { LIMITS } from '../service/limits.ts';
+import { locateBy, locateNode, type Location } from './locations.ts';
 import type { Observation } from './observation.ts';
+import { placementOf, sampleOf, type Located } from './placement.ts';
 
-/** The cost of a run grows with these, so they are below the simulator's limits. */
-const NODES_MAX = 6;
 const SHARDS_PER_NODE = 6;
-const PROXIES_MAX = 3;
 
-export function topologyOf({ status, settings }: Observation, assume: (text: string) => void) {
-  const real = status.nodes.length;
-  if (real === 0) {
+type Assume = (text: string) => void;
+
+/** The nodes that shards are placed on, including those that are down. */
+export function dataNodesOf({ status }: Observation): Observation['status']['nodes'] {
+  const active = status.nodes.filter(({ weight, isDraining }) => weight > 0 && !isDraining);
+  return active.length > 0 ? active : status.nodes;
+}
+
+/** @throws {CachectlError} if the cluster has no nodes */
+export function topologyOf(observation: Observation, assume: Assume) {
+  const { status, settings } = observation;
+  if (status.nodes.length === 0) {
     const hint = 'Start nodes with: cachectl node start --meta ADDRESS';
     throw new CachectlError('ERR_CACHECTL_UNHEALTHY', 'the cluster has no nodes', { hint });
   }
-  // Round-robin gives the first zones the most nodes and proxies.
-  const proxiesIn = (name: string): number =>
-    status.proxies?.filter(({ zone }) => zone === name).length ?? 0;
-  const byZone = [...Map.groupBy(status.nodes, ({ zone }) => zone)].toSorted(
-    ([name, one], [otherName, other]) =>
-      other.length - one.length ||
-      proxiesIn(otherName) - proxiesIn(name) ||
-      (name < otherName ? -1 : 1),
-  );
-  const zones = byZone.slice(0, LIMITS.zones).map(([zone]) => zone);
+  const real = locate(observation, assume);
   const wanted = Math.min(settings.replicas, LIMITS.replicas);
-  const nodes =
-    real <= NODES_MAX ? real : Math.max(wanted + 1, NODES_MAX - (NODES_MAX % zones.length));
+  const sample = sampleOf(real, wanted + 1);
+  const { zones, placement, unlocated } = placementOf(sample);
+  const [nodes, peers, proxies] = [sample.nodes.length, sample.peers.length, sample.proxies.length];
   const replicas = Math.min(wanted, nodes - 1);
-  const voters = status.peers.filter(({ isVoter }) => isVoter).length;
-  const peers = voters >= 5 ? 5 : voters >= 3 ? 3 : 1;
   const shards = Math.min(settings.shardCount, nodes * SHARDS_PER_NODE);
-  const realProxies = status.proxies?.length ?? 0;
-  const proxies = Math.min(realProxies, PROXIES_MAX);
-
+  const voters = status.peers.filter(({ isVoter }) => isVoter).length;
+  const everything = [...real.nodes, ...real.peers, ...real.proxies];
   const counts = [
-    [real, nodes, 'node'],
+    [real.nodes.length, nodes, 'node'],
     [settings.shardCount, shards, 'shard'],
-    [byZone.length, zones.length, 'zone'],
+    [new Set(everything.map(({ zone }) => zone)).size, zones.length, 'zone'],
     [settings.replicas, replicas, 'replica'],
     [voters, peers, 'meta peer'],
+    [real.proxies.length, proxies, 'proxy', 'proxies'],
   ] as const;
-  for (const [from, to, what] of counts) {
-    if (from !== to) assume(`The cluster has ${plural(from, what)}, simulated as ${to}.`);
+  for (const [from, to, one, many] of counts) {
+    if (from !== to) assume(`The cluster has ${plural(from, one, many)}, simulated as ${to}.`);
   }
-  if (proxies < realProxies)
-    assume(`The cluster has ${realProxies} proxies, simulated as ${proxies}.`);
-  if (nodes < real)
-    assume(`A node that dies affects 1/${nodes} of the calls instead of 1/${real}.`);
-  if (zones.length > 1) assume('Meta peers, nodes and proxies are spread evenly over the zones.');
-  if (new Set(status.nodes.map(({ memoryBytes }) => memoryBytes)).size > 1) {
-    assume('Nodes differ in memory. Each is simulated with the mean.');
+  if (nodes < real.nodes.length) {
+    assume(`A node that dies affects 1/${nodes} of the calls instead of 1/${real.nodes.length}.`);
   }
+  for (const text of assumptionsOf(observation, unlocated)) assume(text);
   const { leaseMs = LEASE_TIMES.leaseMs, featureVersion = FIRST_FEATURE_VERSION } = status;
-  if (leaseMs !== LEASE_TIMES.leaseMs) {
-    const [own, simulated] = [leaseMs, LEASE_TIMES.leaseMs].map(formatDuration);
-    assume(`Leases last ${own}, simulated as ${simulated}. Real failovers differ by that much.`);
-  }
-  return {
-    peers,
-    nodes,
-    zones,
-    replicas,
-    shards,
+  const cluster = {
+    ...{ peers, nodes, zones, replicas, shards },
     ...(proxies > 0 && { proxies }),
     ...(featureVersion < FEATURE_VERSION && { featureVersion }),
+    ...(leaseMs !== LEASE_TIMES.leaseMs && { lease: formatDuration(leaseMs) }),
+    placement,
   };
+  return { cluster, unlocated, unspread: unspreadOf(observation) };
+}
+
+function locate(observation: Observation, assume: Assume): Located {
+  const { nodes, proxies = [], peers } = observation.status;
+  const voters = peers.filter(({ isVoter }) => isVoter);
+  const located = locateBy(nodes, voters);
+  const hasStore = voters.some((peer) => peer.hasExternalStore === true);
+  if (hasStore) assume('The external metadata store is assumed to survive every failure.');
+  return {
+    nodes: dataNodesOf(observation).map(locateNode),
+    peers: hasStore ? asRaftGroup(located) : located,
+    proxies: locateBy(nodes, proxies),
+  };
+}
+
+/**
+ * With an external store, any one meta peer can lead. The simulator has only Raft, so this returns
+ * a group of three that loses its majority exactly when all real peers are lost.
+ */
+function asRaftGroup(peers: readonly Location[]): readonly Location[] {
+  const [first] = peers;
+  const second =
+    peers.find(({ zone }) => zone !== first.zone) ??
+    peers.find(({ machine }) => machine !== first.machine);
+  if (second === undefined) return [first];
+  const zone = second.zone === first.zone ? first.zone : 'external-store';
+  return [first, second, { zone, machine: 'external store', isAssumed: false }];
+}
+
+function assumptionsOf(observation: Observation, unlocated: readonly string[]): string[] {
+  const { failover } = observation.status;
+  const nodes = dataNodesOf(observation);
+  const distinct = (of: (node: (typeof nodes)[number]) => unknown): number =>
+    new Set(nodes.map(of)).size;
+  return [
+    unlocated.length > 0 &&
+      `The zones of ${unlocated.join(', ')} are unknown, and assumed to be spread evenly. Start meta peers and proxies with --zone and --machine.`,
+    distinct((node) => locateNode(node).machine) > distinct(({ machine }) => machine) &&
+      'Nodes in different zones report the same machine. It counts as a separate machine in each zone.',
+    distinct(({ memoryBytes }) => memoryBytes) > 1 &&
+      'Nodes differ in memory. Each is simulated with the mean.',
+    distinct(({ weight }) => weight) > 1 && 'Nodes differ in weight. All are simulated as equal.',
+    failover !== undefined &&
+      failover.waitMs !== FAILOVER_WAIT_RANGE_MS.min &&
+      `The failover wait is simulated as ${formatDuration(FAILOVER_WAIT_RANGE_MS.min)}, unlike the cluster's. It applies when several copies of a shard are lost.`,
+  ].filter((text) => text !== false);
+}
+
+/** The simulator places shards ideally. A real cluster does so only in a rebalance. */
+function unspreadOf(observation: Observation): { zone?: string; machine?: string } {
+  const { status, shards } = observation;
+  const byName = new Map(status.nodes.map((node) => [node.name, locateNode(node)]));
+  const available = dataNodesOf(observation).map(locateNode);
+  const shares = (['zone', 'machine'] as const).flatMap((domain): Array<[string, string]> => {
+    if (new Set(available.map((own) => own[domain])).size < 2) return [];
+    const { length } = shards.filter(
+      (nodes) =>
+        nodes.length > 1 && new Set(nodes.map((name) => byName.get(name)?.[domain])).size === 1,
+    );
+    return length === 0 ? [] : [[domain, `${Math.ceil((100 * length) / shards.length)}%`]];
+  });
+  return Object.fromEntries(shares);
 }

@@ -26,6 +26,8 @@ interface Place {
   readonly maxQps: number | undefined;
   /** The names of all tenants, and of the groups so far. */
   readonly taken: Set<string>;
+  /** The fraction of the tenant's keys to simulate. */
+  readonly fitting: number;
 }
 
 export function groupsOf(profile: Profile, place: Place): Array<[name: string, group: Raw]> {
@@ -44,7 +46,7 @@ export function groupsOf(profile: Profile, place: Place): Array<[name: string, g
     // Nodes count commands, and a session call is several.
     rate: `${rough((rate * part) / ('data' in client ? CALL_WEIGHTS.sessions : 1))}/s`,
     reads: `${readPercentOf(profile)}%`,
-    keys: Math.max(1, Math.round(keysOf(profile, scale) * part)),
+    keys: Math.max(1, Math.round(keysOf(profile, scale) * place.fitting * part)),
     ...(skew > 0 && { pick: 'zipf', skew }),
     size: sizesOf(profile),
     ttl: ttl === 0 ? 0 : formatDuration(roughMs(ttl)),

@@ -1,86 +1,150 @@
-import { expect, test } from 'vitest';
-import { stringify } from 'yaml';
-import { Source } from '../scenario-source.ts';
-import type { DrillName } from '../service/drill-fields.ts';
-import { readServiceFile } from '../service/index.ts';
-import { drillJunit, drillPage, rowsOf, runDrills, simulateImpact } from './index.ts';
+import { describe, expect, test } from 'vitest';
+import { assumptionsOf, drillJunit, drillPage } from './index.ts';
+import { verdictOf } from './rows.ts';
+import { drill, fileOf, shop } from './test-support.ts';
 
 const SLOW = { timeout: 300_000 };
-const shop = { tenant: 'shop', client: 'plain', loads: true, rate: '60/s', keys: 100, reads: 0.5 };
+const ONE_NODE = { nodes: 1, peers: 1, replicas: 0, shards: 1 };
 
-async function drill(name: DrillName, fields: object) {
-  const file = { version: 2, title: '<b>Shop</b>', tenants: { shop: {} }, traffic: { shop } };
-  const read = readServiceFile(new Source(stringify({ ...file, ...fields }), 'shop.yaml'));
-  // Simulations cannot overlap in one thread, and those of one failure follow each other.
-  const [result] = await runDrills(read, { names: [name], seed: 1, simulate: simulateImpact });
-  return { service: read.service, rows: rowsOf(read.service, result) };
-}
+describe('is not judged', () => {
+  const verdicts = async (fields: object) => {
+    const { rows } = await drill(['cold-start'], fileOf({ cluster: ONE_NODE, ...fields }), 1);
+    return rows.map(verdictOf);
+  };
+  const origin = { latency: '20ms', capacity: 100 };
 
-test('with ack: replica, a lost zone fails writes, and a second replica helps', SLOW, async () => {
-  const { service, rows } = await drill('zone-lost', {
-    tenants: { shop: { ack: 'replica' } },
-    // However rare its writes are.
-    traffic: { shop: { ...shop, reads: '99.9%' } },
+  test('with an origin that is a default or an assumption', SLOW, async () => {
+    const unknown = ["not judged: the origin's capacity is unknown"];
+    expect(await verdicts({})).toEqual(unknown);
+    expect(await verdicts({ origin, captured: { assumptions: ['Some.'] } })).toEqual(unknown);
+    expect(await verdicts({ origin })).toEqual(['ok']);
   });
-  expect(rows).toMatchObject([{ result: 'failed', lostWrites: 0, remedy: 'replicas: 2' }]);
-  expect(rows[0].downtimeMs).toBeGreaterThan(10_000);
-  expect(rows[0].findings).toEqual([
-    expect.stringMatching(/[6-9]\d% of writes fail for (over )?1\d/),
+
+  test('without traffic', SLOW, async () => {
+    const captured = { tenants: { shop: { idle: true } } };
+    expect(await verdicts({ origin, captured })).toEqual([
+      'not judged: the capture saw no traffic',
+    ]);
+    const { rows } = await drill(
+      ['steady-state'],
+      fileOf({
+        cluster: ONE_NODE,
+        tenants: { shop: {}, blog: {} },
+        traffic: { shop: { ...shop, rate: 0 } },
+      }),
+    );
+    expect(rows.map(verdictOf)).toEqual([
+      'not judged: it made no calls',
+      'not judged: it has no traffic',
+    ]);
+    expect(drillJunit('shop.yaml', rows, 1)).toContain('<skipped message="not judged: it made');
+  });
+});
+
+test('a bad steady state fails once, or in each row if it has none of its own', SLOW, async () => {
+  const file = fileOf({ cluster: ONE_NODE, tenants: { shop: { maxQps: 10 } } });
+  const { rows } = await drill(['steady-state', 'cold-start'], file, 1);
+  expect(rows.map(verdictOf)).toEqual([
+    expect.stringMatching(/^FAILED: .* rejected by max-qps/),
+    'not judged: it fails in the steady state',
   ]);
-  expect(drillJunit('shop.yaml', rows, 1)).toMatch(/failures="1"[^]*<failure .*replicas: 2/);
-  const page = drillPage(service, rows, []);
-  expect(page).toContain('Passes with replicas: 2');
-  expect(page).not.toContain('<b>Shop');
+  expect((await drill(['cold-start'], file, 1)).rows).toMatchObject([
+    {
+      result: 'failed',
+      findings: [`in the steady state, ${rows[0].findings[0]}`],
+      remedy: rows[0].remedy,
+    },
+  ]);
 });
 
-test('a single proxy in a lost zone is named as the cause', SLOW, async () => {
-  const { rows } = await drill('zone-lost', {
-    cluster: { proxies: 1, shards: 3 },
-    traffic: { shop: { ...shop, via: 'proxies', rate: '20/s', keys: 20 } },
-  });
-  expect(rows).toMatchObject([{ isStillDown: true, remedy: 'a second proxy in another zone' }]);
+test('a remedy that spoils the steady state is not named @all', SLOW, async () => {
+  // Twice the copies leave too little memory, and nodes of this size cannot be simulated larger.
+  const { rows } = await drill(
+    ['node-dies'],
+    fileOf({
+      cluster: { replicas: 0, shards: 3, memory: '64mb' },
+      traffic: { shop: { ...shop, warm: false, keys: 100_000, size: '3kb' } },
+    }),
+    1,
+  );
+  expect(rows).toMatchObject([{ result: 'failed', remedy: null }]);
+  expect(rows[0].remediesWithoutEffect[0]).toBe('replicas: 1 and 128mb of memory on each node');
 });
 
-test('a single proxy and a single meta peer are named together', SLOW, async () => {
-  const { rows } = await drill('zone-lost', {
-    cluster: { proxies: 1, peers: 1, shards: 3 },
-    traffic: { shop: { ...shop, via: 'proxies', rate: '20/s', keys: 20 } },
-  });
-  expect(rows).toMatchObject([{ remedy: 'a second proxy in another zone and 3 meta peers' }]);
+test('origin loads are judged at real scale, for all tenants together @all', SLOW, async () => {
+  const reader = { ...shop, reads: 1, keys: 5000 };
+  const { rows } = await drill(
+    ['cold-start'],
+    fileOf({
+      cluster: ONE_NODE,
+      tenants: { shop: {}, blog: {} },
+      traffic: { shop: reader, blog: { ...reader, tenant: 'blog' } },
+      origin: { latency: '20ms', capacity: 100 },
+      captured: { scale: { calls: 100 } },
+    }),
+    1,
+  );
+  for (const row of rows) {
+    expect(verdictOf(row)).toMatch(
+      /with other tenants \(the origin manages 5000.*at most 100 concurrent/,
+    );
+    expect((row.originPeakPerSecond ?? 0) / 3000).toBeCloseTo(1, 0);
+  }
 });
 
-test('rejections name a rate quota that the traffic exceeds by itself', SLOW, async () => {
-  const { rows } = await drill('cold-start', { tenants: { shop: { maxQps: 20 } } });
-  expect(rows[0].findings).toEqual([expect.stringContaining('exceeds max-qps even without')]);
-});
+test(
+  'every node dies in turn until one has the only key of a quiet tenant @all',
+  SLOW,
+  async () => {
+    const quiet = (tenant: string) => ({ ...shop, tenant, rate: '1/s', keys: 1 });
+    const names = ['one', 'two', 'three'];
+    const { rows } = await drill(
+      ['node-dies'],
+      fileOf({
+        tenants: Object.fromEntries(names.map((name) => [name, {}])),
+        traffic: Object.fromEntries(names.map((name) => [name, quiet(name)])),
+      }),
+      1,
+    );
+    expect(rows[0].runs).toBeGreaterThan(1);
+    for (const { downtimeMs, failedCalls } of rows) {
+      expect(downtimeMs).toBeGreaterThan(800);
+      // One call a second, although more were simulated.
+      expect(failedCalls).toBeLessThan(3);
+    }
+  },
+);
 
-test('a hot key is read at its real rate, and fill leases end the stampede', SLOW, async () => {
-  const { rows } = await drill('hot-key-expires', {
-    traffic: { shop: { ...shop, pick: 'zipf' } },
-    captured: { scale: { calls: 300 } },
-  });
-  expect(rows).toMatchObject([{ result: 'failed', remedy: expect.stringContaining('leases') }]);
-  // 30 reads a second, times 300, of which the first of 100 keys has 19%, during a load of 20 ms.
-  expect(rows[0].originPeakPerSecond).toBe(1 + 35);
-});
+test(
+  "the machine that is lost is the meta leader's, and the worst run is reported @all",
+  SLOW,
+  async () => {
+    const runs = await Promise.all(
+      [1, 3].map(async (seeds) => drill(['leader-machine-lost'], fileOf({}), seeds)),
+    );
+    expect(runs.map(({ rows }) => rows[0].runs)).toEqual([1, 3]);
+    expect(runs[1].rows[0].downtimeMs).toBeGreaterThanOrEqual(
+      runs[0].rows[0].downtimeMs ?? Infinity,
+    );
+    for (const { entries } of runs) {
+      const samples = entries[0].run?.impacts.cluster.samples ?? [];
+      const [before, after] = [samples[13].members, samples[17].members];
+      const down = [...after.keys()].filter((name) => after.get(name)?.status === 'down');
+      expect(down).toEqual([expect.stringMatching(/^m/), expect.stringMatching(/^n/)]);
+      expect(before.get(down[0])?.isServing).toBe(true);
+    }
+  },
+);
 
-test('a cold start sends the reads to the origin, reported at real scale', SLOW, async () => {
-  const { rows } = await drill('cold-start', {
-    traffic: { shop: { ...shop, reads: 1, keys: 5000 } },
-    captured: { scale: { calls: 100 } },
-    drill: { originLoad: '1000/s' },
-  });
-  expect(rows).toMatchObject([{ result: 'failed', remedy: null, failedCalls: 0 }]);
-  expect(rows[0].remediesWithoutEffect).toEqual([expect.stringContaining('leases')]);
-  expect((rows[0].originPeakPerSecond ?? 0) / 6000).toBeCloseTo(1, 0);
-});
-
-test('a tenant without a quota floods, and only its neighbors are judged', SLOW, async () => {
-  const { rows } = await drill('tenant-floods', {
-    cluster: { memory: '2mb' },
-    tenants: { shop: { maxMemory: '1mb' }, crawler: { maxQps: 100 } },
-    traffic: { shop, crawler: { ...shop, tenant: 'crawler' } },
-  });
+test('a tenant without a quota floods, and only its neighbors are judged @all', SLOW, async () => {
+  const { rows } = await drill(
+    ['tenant-floods'],
+    fileOf({
+      cluster: { memory: '2mb' },
+      tenants: { shop: { maxMemory: '1mb' }, crawler: { maxQps: 100 } },
+      traffic: { shop, crawler: { ...shop, tenant: 'crawler' } },
+    }),
+  );
   expect(rows).toMatchObject([
     { tenant: 'shop', result: 'passed', failedCalls: 0, isFlooding: false },
     { tenant: 'crawler', result: 'passed', isFlooding: true },
@@ -88,26 +152,29 @@ test('a tenant without a quota floods, and only its neighbors are judged', SLOW,
   expect(rows[1].failedCalls).toBeGreaterThan(0);
 });
 
-test('a flood that evicts a neighbor fails, and a memory quota helps', SLOW, async () => {
-  const pages = { ...shop, reads: 1, keys: 500, size: '4kb' };
-  const { rows } = await drill('tenant-floods', {
-    cluster: { nodes: 1, peers: 1, replicas: 0, memory: '4mb' },
-    tenants: { shop: { maxMemory: '3mb' }, crawler: { maxMemory: '64mb' } },
-    traffic: { shop: pages, crawler: { ...shop, tenant: 'crawler', rate: '10/s' } },
-  });
-  expect(rows[0]).toMatchObject({
-    findings: [expect.stringMatching(/hit rate down \d+ points as crawler floods/)],
-    remedy: expect.stringContaining('max-memory for crawler'),
-  });
+test('the reports show a failure first, with its remedy and timeline', SLOW, async () => {
+  const file = fileOf({ cluster: ONE_NODE, origin: { latency: '500ms', capacity: 4 } });
+  const { read, rows, entries } = await drill(['steady-state', 'cold-start'], file, 1);
+  expect(drillJunit('shop.yaml', rows, 1)).toMatch(/failures="1"[^]*<failure .*concurrent loads/);
+  const notes = { warnings: ['A warning'], assumptions: assumptionsOf(read, rows) };
+  const page = drillPage(read.service, entries, notes);
+  expect(page).toMatch(
+    /<h3>cold-start: shop[^]*loadsMax[^]*aria-label="origin loads"[^]*A warning[^]*>cold-start<[^]*>steady-state<[^]*no CPU time/,
+  );
+  expect(page).not.toContain('<b>Shop');
 });
 
 test('a failure that does not apply is skipped, and one past a limit fails', async () => {
-  const { rows: skipped } = await drill('zone-lost', { cluster: { zones: ['a'] } });
+  const drilled = { skip: ['steady-state'] };
+  const { rows: skipped } = await drill(
+    ['zone-lost'],
+    fileOf({ cluster: { zones: ['a'] }, drill: drilled }),
+  );
   expect(skipped).toMatchObject([{ result: 'skipped', findings: ['the cluster has one zone'] }]);
   expect(drillJunit('shop.yaml', skipped, 1)).toContain('<skipped message="the cluster has one');
-  const { rows } = await drill('node-dies', {
-    lasts: '1s',
-    traffic: { shop: { ...shop, rate: '100000/s' } },
-  });
+  const { rows } = await drill(
+    ['node-dies'],
+    fileOf({ lasts: '1s', traffic: { shop: { ...shop, rate: '100000/s' } } }),
+  );
   expect(rows).toMatchObject([{ result: 'failed', findings: [expect.stringContaining('limit')] }]);
 });

@@ -1,136 +1,99 @@
-/** Runs the failures on a scenario, and then remedies for those with a bad result. */
+/** Runs the steady state and the failures on a scenario, and then remedies for the bad results. */
 import type { Raw } from '../scenario-source.ts';
-import { problemsOf } from '../service/checks.ts';
 import type { DrillName } from '../service/drill-fields.ts';
-import { serviceFileSchema, type ServiceFile, type Workload } from '../service/schema.ts';
+import { serviceFileSchema, type Workload } from '../service/schema.ts';
 import { overlay, type ReadServiceFile } from '../service/service-file.ts';
-import { FAILURES, mapValues, peakRateOf, type Plan } from './failures.ts';
-import { findingsOf, type Finding, type Symptom } from './findings.ts';
-import type { Impact, Impacts, Trial } from './impact.ts';
-import { remediesFor } from './remedies.ts';
+import { assess, type Assessment, type RunOptions, type Simulate } from './assess.ts';
+import { FAILURES, STEADY_STATE } from './failures.ts';
+import type { Finding } from './findings.ts';
+import type { Impacts } from './impact.ts';
+import { sharedMachines } from './layout.ts';
+import { mapValues, peakRateOf } from './plan.ts';
+import { findRemedy, ownFindings, type Advice } from './remedies/index.ts';
 
-/** Runs a trial, in this thread or another. */
-export type Simulate = (trial: Trial) => Promise<Impacts>;
-
-export interface DrillOptions {
+export interface DrillOptions extends Pick<RunOptions, 'seed' | 'seeds' | 'simulate'> {
   readonly names: readonly DrillName[];
-  readonly seed: number;
-  readonly simulate: Simulate;
-  readonly onDone?: (result: DrillResult) => void;
+  readonly onDone?: (name: DrillName) => void;
 }
 
-export interface TenantResult {
-  readonly impact: Impact;
+export interface Verdict extends Advice {
+  /** Without those that follow from a bad steady state. */
   readonly findings: readonly Finding[];
-  /** The first remedy with which the tenant had no findings. */
-  remedy: string | undefined;
-  /** The remedies that were tried before it, or all if none helped. */
-  readonly tried: string[];
 }
 
-export type DrillResult = { readonly name: DrillName } & (
-  | { readonly kind: 'skipped'; readonly reason: string }
-  /** With the failure, the scenario is past a limit of the simulator. */
-  | { readonly kind: 'invalid'; readonly reason: string }
-  | {
-      readonly kind: 'run';
-      readonly plan: Plan;
-      /** The scenario that was run. */
-      readonly raw: Raw;
-      readonly violation: string | undefined;
-      readonly tenants: readonly TenantResult[];
-    }
-);
+export interface DrillResult {
+  readonly name: DrillName;
+  readonly assessment: Assessment;
+  /** Whether findings fail the drill. Double faults do so only with `drill.faults: 2`. */
+  readonly isRequired: boolean;
+  /** By tenant. */
+  readonly verdicts: ReadonlyMap<string, Verdict>;
+}
+
+export interface Drilled {
+  /** The scenario that the failures were applied to. */
+  readonly base: ReadServiceFile;
+  /** It runs even if it was not asked for, unless the scenario skips it. */
+  readonly steady: DrillResult | undefined;
+  readonly results: readonly DrillResult[];
+}
 
 const atPeakRate = (workload: Workload): Raw => ({ rate: Number(peakRateOf(workload).toFixed(3)) });
 
-export async function runDrills(
-  read: ReadServiceFile,
-  options: DrillOptions,
-): Promise<DrillResult[]> {
-  const base = overlay(read.raw, {
+export async function runDrills(read: ReadServiceFile, given: DrillOptions): Promise<Drilled> {
+  const { names, onDone } = given;
+  const raw = overlay(read.raw, {
     ...{ timeline: null, phases: null, expect: null, without: null, teaches: null },
-    seed: options.seed,
+    cluster: { placement: sharedMachines(read.service) },
     traffic: mapValues(read.service.traffic, atPeakRate),
     queues: mapValues(read.service.queues, atPeakRate),
   });
-  return Promise.all(
-    options.names.map(async (name) => {
-      const result = await runDrill(name, base, options);
-      options.onDone?.(result);
+  const base = { raw, service: serviceFileSchema.parse(raw) };
+  const options = { seed: given.seed, seeds: given.seeds, simulate: memoized(given.simulate) };
+  const hasSteady = names.includes(STEADY_STATE) || !base.service.drill.skip.includes(STEADY_STATE);
+  const baseline = hasSteady ? assess(STEADY_STATE, base, options) : Promise.resolve(undefined);
+  const all = await Promise.all(
+    [...new Set<DrillName>(hasSteady ? [STEADY_STATE, ...names] : names)].map(async (name) => {
+      const result = await runDrill(name, base, baseline, options);
+      if (names.includes(name)) onDone?.(name);
       return result;
     }),
   );
+  const steady = all.find(({ name }) => name === STEADY_STATE);
+  return { base, steady, results: all.filter(({ name }) => names.includes(name)) };
 }
 
-async function runDrill(name: DrillName, base: Raw, options: DrillOptions): Promise<DrillResult> {
-  const first = await attempt(name, base, options);
-  if (first.kind !== 'run') return { name, ...first };
-  const { service, plan, raw, violation } = first;
-  const tenants = first.tenants.map((own): TenantResult => ({
-    ...own,
-    remedy: undefined,
-    tried: [],
-  }));
-  const affected = (wanted: Symptom): string[] =>
-    tenants
-      .filter(({ findings }) => findings.some(({ symptom }) => symptom === wanted))
-      .map(({ impact }) => impact.tenant);
-  const remedies = violation === undefined ? remediesFor({ name, service, plan, affected }) : [];
-  for (const remedy of remedies) {
-    const open = tenants
-      .filter((own) => own.findings.length > 0 && own.remedy === undefined)
-      .filter(({ impact }) => remedy.tenants?.includes(impact.tenant) ?? true);
-    if (open.length === 0) continue;
-    // The same tenant has to flood, although the remedy gives it a quota.
-    const same = plan.culprit === undefined ? undefined : plan;
-    const next = await attempt(name, overlay(base, remedy.overlay), options, same);
-    if (next.kind !== 'run') continue;
-    for (const own of open) {
-      const after = next.tenants.find(({ impact }) => impact.tenant === own.impact.tenant);
-      if (next.violation === undefined && after?.findings.length === 0) own.remedy = remedy.text;
-      else own.tried.push(remedy.text);
-    }
+async function runDrill(
+  name: DrillName,
+  base: ReadServiceFile,
+  baseline: Promise<Assessment | undefined>,
+  options: RunOptions,
+): Promise<DrillResult> {
+  const [assessment, steady] = await Promise.all([assess(name, base, options), baseline]);
+  const isRequired = FAILURES[name].isDouble !== true || base.service.drill.faults > 1;
+  const verdicts = new Map<string, Verdict>();
+  if (assessment.kind !== 'run' || assessment.violating !== undefined) {
+    return { name, assessment, isRequired, verdicts };
   }
-  return { name, kind: 'run', plan, raw, violation, tenants };
-}
-
-async function attempt(name: DrillName, base: Raw, { seed, simulate }: DrillOptions, given?: Plan) {
-  const service = checked(base);
-  if (typeof service === 'string') return { kind: 'invalid', reason: service } as const;
-  const plan = given ?? FAILURES[name](service);
-  if (typeof plan === 'string') return { kind: 'skipped', reason: plan } as const;
-  const raw = overlay(overlay(base, plan.overlay), {
-    ...withQuotasAtStart(service, plan),
-    title: name,
+  const search = { name, base, before: assessment, steady, options };
+  const entries = assessment.tenants.map(async ({ tenant }): Promise<[string, Verdict]> => {
+    const findings = ownFindings(search, assessment, tenant);
+    const advice =
+      isRequired && findings.length > 0
+        ? await findRemedy(search, tenant, findings)
+        : { remedy: undefined, tried: [] };
+    return [tenant, { findings, ...advice }];
   });
-  const problem = checked(raw);
-  if (typeof problem === 'string') return { kind: 'invalid', reason: problem } as const;
-  const impacts = await simulate({ raw, seed, atMs: plan.atMs, ignored: plan.culprit?.group });
-  const tenants = impacts.tenants.map((impact) => ({
-    impact,
-    findings: findingsOf(name, service, plan, impact),
-  }));
-  return { kind: 'run', service, plan, raw, violation: impacts.violation, tenants } as const;
+  return { name, assessment, isRequired, verdicts: new Map(await Promise.all(entries)) };
 }
 
-/** Rate quotas begin with the traffic, so that they do not delay the loading of the keys before it. */
-function withQuotasAtStart({ tenants }: ServiceFile, { timeline, isRealScale }: Plan): Raw {
-  const steps = Object.entries(isRealScale === true ? {} : tenants)
-    .filter(([, { maxQps, maxBandwidth }]) => (maxQps ?? maxBandwidth) !== undefined)
-    .map(([tenant, { maxQps = null, maxBandwidth = null }]) =>
-      overlay({ at: '0s', do: 'tenant', tenant }, { maxQps, maxBandwidth }),
-    );
-  return {
-    tenants: mapValues(tenants, () => ({ maxQps: null, maxBandwidth: null })),
-    timeline: [...steps, ...timeline],
+/** Tenants and failures often try the same remedy, and each checks it in the steady state. */
+function memoized(simulate: Simulate): Simulate {
+  const results = new Map<string, Promise<Impacts>>();
+  return async (trial) => {
+    const key = JSON.stringify(trial);
+    const result = results.get(key) ?? simulate(trial);
+    results.set(key, result);
+    return result;
   };
-}
-
-/** @returns a string if the scenario is invalid: its first problem */
-function checked(raw: Raw): ServiceFile | string {
-  const { data, error } = serviceFileSchema.safeParse(raw);
-  if (data === undefined) return `${error.issues[0].path.join('.')}: ${error.issues[0].message}`;
-  const [problem] = problemsOf(data);
-  return problem === undefined ? data : `${problem.path.join('.')}: ${problem.words}`;
 }

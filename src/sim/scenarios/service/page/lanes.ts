@@ -1,4 +1,4 @@
-/** A lane for each thing that was done, and for each member of the cluster. */
+/** The lanes of a timeline: one for each step, and one for each member of the cluster. */
 import { isMetaPeer, isNode } from '../../../worlds/cluster/scenario.ts';
 import type { ClusterSample, MemberSample, Recorder } from '../recorder.ts';
 import type { ServiceFile, Step } from '../schema.ts';
@@ -9,7 +9,7 @@ import { LEFT, round, WIDTH, type Scale } from './scale.ts';
 const ROW = 18;
 const LANE = 26;
 
-/** What was done, a row each, as in the file. */
+/** One row per step of the scenario. */
 export function steps(
   { timeline }: Pick<ServiceFile, 'timeline'>,
   scale: Scale,
@@ -18,18 +18,18 @@ export function steps(
   const height = timeline.length * ROW + 4;
   const rows = timeline.map((step, i) => {
     const from = scale.x(step.at);
-    const isForGood = step.do === 'crash' && step.restart === undefined;
-    const width = Math.max(3, round(scale.x(isForGood ? scale.lastsMs : endOf(step)) - from));
+    const isPermanent = step.do === 'crash' && step.restart === undefined;
+    const width = Math.max(3, round(scale.x(isPermanent ? scale.lastsMs : endOf(step)) - from));
     const y = i * ROW + 4;
     const isLate = from > (WIDTH * 2) / 3;
     const at = isLate ? from - 5 : from + 5;
-    return markup`<g><rect class="step" x="${from}" y="${y}" width="${width}" height="${ROW - 5}" rx="2"/><text class="done${isLate ? ' end' : ''}" x="${at}" y="${y + 10}">${inWords(step)}</text></g>`;
+    return markup`<g><rect class="step" x="${from}" y="${y}" width="${width}" height="${ROW - 5}" rx="2"/><text class="done${isLate ? ' end' : ''}" x="${at}" y="${y + 10}">${describe(step)}</text></g>`;
   });
   return markup`<svg viewBox="0 0 ${WIDTH} ${height}" role="img" aria-label="timeline">${scale.bands(height)}${rows}</svg>`;
 }
 
-/** As it is written, without its time. */
-function inWords(step: Step): string {
+/** A step's action and fields, without its time. */
+function describe(step: Step): string {
   const { at: _, do: what, ...fields } = step;
   const rest = Object.entries(fields).flatMap(([name, value]) => {
     if (value === undefined) return [];
@@ -46,8 +46,11 @@ interface Stretch {
   readonly toMs: number;
 }
 
-/** Members of the cluster: how each was, what it got, and how many shards it led. */
-export function members({ samples, happenings }: Recorder, scale: Scale): Markup {
+/** Each member's state over time, the decisions about it, and its number of primary shards. */
+export function members(
+  { samples, happenings }: Pick<Recorder, 'samples' | 'happenings'>,
+  scale: Scale,
+): Markup {
   const names = [...new Set(samples.flatMap(({ members: own }) => [...own.keys()]))];
   const height = names.length * LANE + 22;
   const lanes = names.map((name, i) => {
@@ -82,12 +85,12 @@ export function members({ samples, happenings }: Recorder, scale: Scale): Markup
   )}</svg>`;
 }
 
-/** Numbers that would stand on each other are left out, but the last. */
+/** Of epochs whose labels would overlap, keeps only the last. */
 function thinned(epochs: readonly ClusterSample[], scale: Scale): ClusterSample[] {
-  const roomPx = 22;
+  const gapPx = 22;
   return epochs.filter(({ atUs }, i) => {
     const next = epochs.at(i + 1);
-    return next === undefined || scale.x(next.atUs / 1000) - scale.x(atUs / 1000) >= roomPx;
+    return next === undefined || scale.x(next.atUs / 1000) - scale.x(atUs / 1000) >= gapPx;
   });
 }
 
@@ -99,7 +102,7 @@ const peerState = ({ status, isServing }: MemberSample): string =>
 
 const ledBy = ({ primaries }: MemberSample): string => String(primaries);
 
-/** Samples that are alike, as one. */
+/** Merges consecutive samples with the same state. */
 function stretches(
   samples: readonly ClusterSample[],
   name: string,

@@ -1,4 +1,4 @@
-/** Plots of what was measured, a line for each group of clients. */
+/** Plots of the measured series, with one line per group of clients. */
 import { rounded } from '../expectation.ts';
 import { seriesOf } from '../series.ts';
 import type { Recorder } from '../recorder.ts';
@@ -9,12 +9,12 @@ const SLICES = 120;
 const HEIGHT = 70;
 const TOP = 10;
 
-interface Line {
+export interface Line {
   readonly name: string;
   readonly values: ReadonlyArray<number | undefined>;
 }
 
-/** @param groups by name */
+/** @param groups the names of the groups */
 export function lines(recorder: Recorder, groups: readonly string[], scale: Scale): Markup[] {
   const all = groups.map((name) => ({
     name,
@@ -27,7 +27,7 @@ export function lines(recorder: Recorder, groups: readonly string[], scale: Scal
   });
 }
 
-function plot(title: string, unit: string, own: readonly Line[], scale: Scale): Markup {
+export function plot(title: string, unit: string, own: readonly Line[], scale: Scale): Markup {
   const most = Math.max(0, ...own.flatMap(({ values }) => values.flatMap((value) => value ?? [])));
   const y = (value: number): number =>
     round(HEIGHT - 6 - ((HEIGHT - TOP - 6) * value) / (most || 1));
@@ -38,7 +38,7 @@ function plot(title: string, unit: string, own: readonly Line[], scale: Scale): 
   )}</svg>`;
 }
 
-/** Nothing is drawn where nothing was measured. */
+/** Leaves a gap for each slice without a value. */
 function pathOf(values: Line['values'], scale: Scale, y: (value: number) => number): string {
   const sliceMs = scale.lastsMs / values.length;
   let isDrawing = false;
@@ -46,7 +46,7 @@ function pathOf(values: Line['values'], scale: Scale, y: (value: number) => numb
   values.forEach((value, i) => {
     if (value !== undefined) {
       path += `${isDrawing ? 'L' : 'M'}${scale.x((i + 0.5) * sliceMs)} ${y(value)}`;
-      // A point of its own is seen as well.
+      // Makes an isolated point visible.
       if (!isDrawing) path += 'h0.1';
     }
     isDrawing = value !== undefined;

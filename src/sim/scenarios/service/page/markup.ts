@@ -1,4 +1,4 @@
-/** HTML that is written as a template, in which everything that is put in stays text. */
+/** HTML templates that escape every interpolated value, except other markup. */
 
 export class Markup {
   readonly text: string;
@@ -12,14 +12,14 @@ type Part = Markup | string | number | undefined | readonly Part[];
 
 export function markup(strings: TemplateStringsArray, ...parts: readonly Part[]): Markup {
   return new Markup(
-    strings.map((text, i) => text + (i < parts.length ? shown(parts[i]) : '')).join(''),
+    strings.map((text, i) => text + (i < parts.length ? escaped(parts[i]) : '')).join(''),
   );
 }
 
-function shown(part: Part): string {
+function escaped(part: Part): string {
   if (part === undefined) return '';
   if (part instanceof Markup) return part.text;
-  if (typeof part === 'object') return part.map(shown).join('');
+  if (typeof part === 'object') return part.map(escaped).join('');
   return String(part)
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')

@@ -1,4 +1,4 @@
-/** Runs of scenarios as one page, which needs nothing but a browser. */
+/** The runs of scenarios as one self-contained HTML page. */
 import { columns } from '../../../runner/report.ts';
 import type { Verdict } from '../../../runner/world.ts';
 import { rounded, WHOLE } from '../expectation.ts';
@@ -13,14 +13,17 @@ import { STYLE } from './style.ts';
 export interface Shown extends Recorded {
   readonly title: string;
   readonly service: ServiceFile;
-  /** Where it comes from, and how it is run again. */
+  /** The command that repeats the run. */
   readonly command: string;
-  /** Seeds that failed, of all that were run. */
+  /** How many of the `seeds` failed. */
   readonly failures: number;
   readonly seeds: number;
 }
 
-/** How much is shown of what led to a failure. */
+/** The legend of the members' lanes. */
+export const MEMBER_KEY = markup`<p class="key"><i class="serving"></i> serves, with its number of shards <i class="waiting"></i> no lease <i class="leading"></i> leads the metadata <i class="down"></i> down <i class="paused"></i> paused or asleep <i class="dot failover"></i> failover <i class="dot switch"></i> planned switch <i class="dot move"></i> move</p>`;
+
+/** The number of events that are shown before a failure. */
 const TRANSITIONS_SHOWN = 60;
 
 export function page(runs: readonly Shown[]): string {
@@ -70,7 +73,7 @@ ${failure(run)}
 ${scale.axis()}
 ${steps(service, scale)}
 ${members(recorder, scale)}
-<p class="key"><i class="serving"></i> serves, with its number of shards <i class="waiting"></i> no lease <i class="leading"></i> leads the metadata <i class="down"></i> down <i class="paused"></i> paused or asleep <i class="dot failover"></i> failover <i class="dot switch"></i> planned switch <i class="dot move"></i> move</p>
+${MEMBER_KEY}
 ${lines(recorder, groups, scale)}
 <p class="key">${groups.map((name, at) => markup`<i class="l${at % 6}"></i> ${name} `)}</p>
 </figure>
@@ -86,7 +89,7 @@ function verdicts(all: readonly Verdict[]): Markup | undefined {
   )}</tbody></table>`;
 }
 
-/** What was violated, and what led to it. */
+/** The violation, and the events before it. */
 function failure({ result }: Shown): Markup | undefined {
   if (result.failure === undefined) return undefined;
   const { oracle, sentence } = result.failure;

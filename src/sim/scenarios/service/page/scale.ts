@@ -1,4 +1,4 @@
-/** What all drawings of a run share: its time from left to right, and phases behind everything. */
+/** The time axis and the phase bands that all charts of a run share. */
 import type { ServiceFile } from '../schema.ts';
 import { markup, type Markup } from './markup.ts';
 
@@ -24,7 +24,7 @@ export class Scale {
     }));
   }
 
-  /** Where a time lies, from the left. */
+  /** The horizontal position of a time. */
   x(ms: number): number {
     const within = Math.min(this.lastsMs, Math.max(0, ms));
     return round(LEFT + ((WIDTH - LEFT - RIGHT) * within) / this.lastsMs);
@@ -37,7 +37,7 @@ export class Scale {
     );
   }
 
-  /** Names of phases, and seconds. */
+  /** The phase names and the time ticks. */
   axis(): Markup {
     const stepMs =
       [500, 1000, 2000, 5000, 10_000, 30_000, 60_000].find((ms) => this.lastsMs / ms <= 16) ??

@@ -1,4 +1,4 @@
-/** How the page looks, in light and in dark. */
+/** The style sheet of the reports, for light and dark mode. */
 import { Markup } from './markup.ts';
 
 export const STYLE = new Markup(`
