@@ -3,7 +3,7 @@
  * faster than many small ones.
  */
 import { spawnSync } from 'node:child_process';
-import { cpSync, globSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BUILD_FILE, buildOf } from '../src/cli/build.ts';
 import { buildConsole, consoleBundle } from './console.ts';
@@ -53,9 +53,23 @@ export async function buildProgram(folder: string): Promise<void> {
       },
     },
   });
+  checkWorkerPaths(folder);
   writeFileSync(join(folder, BUILD_FILE), `${buildOf(join(sources, '..'))}\n`);
   cpSync(consoleBundle, join(folder, 'console', 'bundle'), { recursive: true });
   describeCommands(folder);
+}
+
+/**
+ * One top-level `await` anywhere makes the bundler move the code of entries into `chunks`, where
+ * they no longer find their workers.
+ */
+function checkWorkerPaths(folder: string): void {
+  const moved = globSync('chunks/*.js', { cwd: folder }).filter((path) =>
+    /worker.*import\.meta\.url/i.test(readFileSync(join(folder, path), 'utf8')),
+  );
+  if (moved.length > 0) {
+    throw new Error(`${moved.join(', ')} cannot find their workers: remove any top-level await`);
+  }
 }
 
 /** Writes oclif's manifest by running the bundle, which also tests it before it ships. */
