@@ -244,16 +244,21 @@ if (unknown !== undefined) {
 }
 let passed = 0;
 let isInterrupted = false;
-const interrupted = Promise.race(['SIGINT', 'SIGTERM'].map(async (name) => once(process, name))).then(() => {
+const interrupted = Promise.race(
+  ['SIGINT', 'SIGTERM'].map(async (name) => once(process, name)),
+).then(() => {
   isInterrupted = true;
   throw new Error('interrupted');
 });
 for (const name of names) {
   console.log(name);
   await using lab = new Lab();
-  await Promise.race([TRIALS[name](lab), interrupted]).then(() => passed++, (error: unknown) => {
-    console.log(`  FAILED: ${error instanceof Error ? error.message : String(error)}`);
-  });
+  await Promise.race([TRIALS[name](lab), interrupted]).then(
+    () => passed++,
+    (error: unknown) => {
+      console.log(`  FAILED: ${error instanceof Error ? error.message : String(error)}`);
+    },
+  );
   if (isInterrupted) break;
 }
 console.log(`${passed} of ${names.length} trials passed.`);

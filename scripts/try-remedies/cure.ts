@@ -4,7 +4,7 @@ import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 import { isRecord, type Raw } from '../../src/sim/scenarios/scenario-source.ts';
 import { overlay } from '../../src/sim/scenarios/service/service-file.ts';
-import { startCachectl } from '../../test/harness/cachectl.ts';
+import { cachectl } from '../../test/harness/cachectl.ts';
 import type { Lab } from './lab.ts';
 
 export interface Round {
@@ -43,11 +43,13 @@ async function drill(lab: Lab, failure: string, edits: Raw) {
     '--seeds',
     '1',
   ];
-  await using started = startCachectl([...args, '--jobs', '1', '--json']);
-  const { out, words } = await started.ended();
+  const { out, words } = await cachectl([...args, '--jobs', '1', '--json']);
   assert(out.includes('DrillReport'), words);
   const rows = report.parse(JSON.parse(out)).data;
-  return { rows, context: `${rows.map((row) => JSON.stringify(row)).join('\n')}\n${JSON.stringify(captured)}` };
+  return {
+    rows,
+    context: `${rows.map((row) => JSON.stringify(row)).join('\n')}\n${JSON.stringify(captured)}`,
+  };
 }
 
 export async function cure(lab: Lab, { failure, remedies, edits = {}, changeClients }: Round) {

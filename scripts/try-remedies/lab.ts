@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { startCachectl, type Started } from '../../test/harness/cachectl.ts';
+import { cachectl, startCachectl, type Started } from '../../test/harness/cachectl.ts';
 import { freePort } from '../../test/harness/redis-server.ts';
 import { until } from '../../test/harness/until.ts';
 
@@ -89,8 +89,7 @@ export class Lab implements AsyncDisposable {
   /** Runs a command of the admin client, which must succeed. */
   async run(command: string): Promise<string> {
     const args = [...command.split(' '), '--meta', this.#meta, '--timeout', '60s'];
-    await using started = startCachectl(args);
-    const { exit, out, words } = await started.ended();
+    const { exit, out, words } = await cachectl(args);
     if (exit !== 0) throw new Error(`cachectl ${command} exited with ${exit}: ${words}`);
     return out;
   }

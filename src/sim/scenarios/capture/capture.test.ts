@@ -169,13 +169,20 @@ describe('rejected calls', () => {
   });
 
   test('keep a quiet tenant in the capture before busier ones', () => {
-    const violated = { namespace: undefined, rule: 'max-value-size', value: '1kb', count: 9, sinceMs: 0 };
+    const violated = {
+      namespace: undefined,
+      rule: 'max-value-size',
+      value: '1kb',
+      count: 9,
+      sinceMs: 0,
+    };
     const busy = Array.from({ length: 9 }, (_, at) => [`t${at}`, { rate: 100 - at }]);
     const { service } = capture({
       counters: [{ member: 'n1', code: 'GUARD', count: 20, lastMs: 90_000 }],
       violations: [
-{ ...violated, tenant: 'quiet', lastMs: 60_000 },
-{ ...violated, tenant: 't0', lastMs: 0 }],
+        { ...violated, tenant: 'quiet', lastMs: 60_000 },
+        { ...violated, tenant: 't0', lastMs: 0 },
+      ],
       tenants: { ...Object.fromEntries(busy), quiet: { rate: 2 } },
     });
     expect(service.traffic['quiet']).toMatchObject({ rate: 4, reads: 0.45 });

@@ -104,7 +104,9 @@ export function captureScenario(observation: Observation, wanted: readonly strin
       tenants: measured,
       ...(Object.keys(unspread).length > 0 && { unspread }),
       ...(unlocated.length > 0 && { unlocated }),
-      ...(observation.status.peers.some((peer) => peer.hasExternalStore) && { externalStore: true }),
+      ...(observation.status.peers.some((peer) => peer.hasExternalStore) && {
+        externalStore: true,
+      }),
       assumptions: [...warnings, ...assumptions],
     },
   };
@@ -141,7 +143,10 @@ function warningsOf(
 ): string[] {
   const { status, samples, stoppedProxies = [] } = observation;
   const idle = namesWhere(profiles, ({ measured }) => measured === 'nothing');
-  const unsampled = namesWhere(profiles, ({ measured, rejections }) => measured === 'rate' && rejections.length === 0);
+  const unsampled = namesWhere(
+    profiles,
+    ({ measured, rejections }) => measured === 'rate' && rejections.length === 0,
+  );
   const omitted = namesWhere(candidates.filter(counts), (one) => !profiles.includes(one));
   const shape = `${percent(ASSUMED.readShare)} reads of ${formatSize(ASSUMED.valueBytes)} values`;
   return [
@@ -159,7 +164,8 @@ function warningsOf(
         : `The cluster rejected requests of ${tenant} (${causes.join(', ')}). Rejected calls are included in its traffic.`;
     }),
     ...rejectionsOf(observation).unexplained.map(
-      (code) => `The cluster rejected calls with -${code}, of an unknown tenant. They are not in the traffic: see cachectl doctor.`,
+      (code) =>
+        `The cluster rejected calls with -${code}, of an unknown tenant. They are not in the traffic: see cachectl doctor.`,
     ),
     idle !== '' &&
       `No traffic was seen for ${idle}. A light load with ${shape} is assumed, and a drill does not pass it.`,

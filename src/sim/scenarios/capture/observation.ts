@@ -191,7 +191,10 @@ function profileOf(
     keys,
     usedBytes,
     skew: fitSkew(keys, repeatChance),
-    valueBytes: shape?.valueBytes ?? (isIdle || rejected(true) === 0 ? undefined : storedBytes) ?? ASSUMED.valueBytes,
+    valueBytes:
+      shape?.valueBytes ??
+      (isIdle || rejected(true) === 0 ? undefined : storedBytes) ??
+      ASSUMED.valueBytes,
     valueBytesDeviation: shape?.valueBytesDeviation ?? 0,
     ttlMs: (shape?.ttlShare ?? 1) < 0.5 ? 0 : (shape?.ttlMs ?? ASSUMED.ttlMs),
     // The counters of a node that restarts begin at zero.

@@ -95,6 +95,8 @@ const needsReplicas = ({ settings }: TenantSpec): boolean =>
 
 /** Errors per second, on all members together. */
 function errorRateOf({ samples, counters, durationMs }: Observation, code: string): number {
+  // A report within a shorter capture would mostly describe the time before it.
+  if (durationMs < COUNTER_PERIOD_MS) return 0;
   const [first, last] = [samples[0], samples[samples.length - 1]];
   // The counts at the start can be seconds old, so a later baseline is preferred.
   const isLong = last.atMs - first.atMs >= COUNTER_PERIOD_MS;
@@ -162,10 +164,18 @@ export function memoryLimitOf(observation: Observation, tenant: string, spec: Te
     : { limit: 'memory', isFull };
 }
 
-function outOfMemory(observation: Observation, tenants: ReadonlyArray<[string, TenantSpec]>): Suspect[] {
+function outOfMemory(
+  observation: Observation,
+  tenants: ReadonlyArray<[string, TenantSpec]>,
+): Suspect[] {
   const candidates = tenants
     .filter(([, { settings }]) => !evictsAnyKey(settings.policy))
     .map(([name, spec]) => ({ name, ...memoryLimitOf(observation, name, spec) }));
   const full = candidates.filter(({ isFull }) => isFull);
-  return (full.length > 0 ? full : candidates).map(({ name, limit }) => ({ tenant: name, limit, isOfWrites: true, weight: 1 }));
+  return (full.length > 0 ? full : candidates).map(({ name, limit }) => ({
+    tenant: name,
+    limit,
+    isOfWrites: true,
+    weight: 1,
+  }));
 }

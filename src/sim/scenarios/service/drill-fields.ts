@@ -92,7 +92,10 @@ export const drill = z.strictObject({
     z.union([z.literal(1), z.literal(2)], { error: 'is 1 or 2' }),
     'Simultaneous faults that the cluster must tolerate. With 1, double faults are shown but do not fail.',
   ).default(1),
-  skip: about(z.array(z.enum(DRILL_NAMES)), 'Failures to leave out. `node-dies` also leaves out the machine losses and double faults.').default([]),
+  skip: about(
+    z.array(z.enum(DRILL_NAMES)),
+    'Failures to leave out. `node-dies` also leaves out the machine losses and double faults.',
+  ).default([]),
 });
 
 export const manifest = about(

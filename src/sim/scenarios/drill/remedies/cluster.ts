@@ -188,7 +188,9 @@ const spreadPeers =
           `cachectl meta start --name NAME --listen ADDRESS ${storage} --zone ${zone}  ${ON_NEW_MACHINE}`,
           ...(externalStore ? [] : ['cachectl meta add NAME ADDRESS']),
         ]),
-        ...(externalStore ? [] : moved).map(({ zone }) => `cachectl meta remove OLD_NAME --yes  # a peer in zone ${zone}`),
+        ...(externalStore ? [] : moved).map(
+          ({ zone }) => `cachectl meta remove OLD_NAME --yes  # a peer in zone ${zone}`,
+        ),
       ],
       overlay: placing(service, added),
     };
