@@ -216,7 +216,10 @@ test('contexts and certificates', async () => {
   const { out: scenario, words } = await capture.ended();
   expect(scenario, words).toContain('"proxies": 2');
   writeFileSync(join(directory, 'captured.json'), scenario);
-  await show({ 'sim drill @/captured.json --only hot-key-expires': 'shop' });
+  // The verdict depends on how much of the earlier tests' traffic the nodes still report.
+  await using drill = start('sim drill @/captured.json --only hot-key-expires');
+  const drilled = await drill.ended();
+  expect(drilled.out, drilled.words).toMatch(/^hot-key-expires +shop +\d/m);
   await run('context remove prod');
   await run('cert create --dir @/certs --name billing --client');
   await run('cert renew --dir @/certs --name billing');
