@@ -1,7 +1,7 @@
 /** The conformance matrix. Each shape is started once, and all checks run against it. */
 import assert from 'node:assert/strict';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { EFFORT, IS_ALL } from '../harness/effort.ts';
+import { EFFORT, IS_ALL, sampled } from '../harness/effort.ts';
 import { redisServerIsMissing } from '../harness/redis-server.ts';
 import { CHANGES, checkBlocked, NO_CHANGE } from './blocking.ts';
 import {
@@ -118,7 +118,7 @@ describe.each(rows)('$name', ({ name, start, routes, hasTenants = false, isSwitc
     async (limits) => check(async () => checkRate(matrix, limits)),
   );
 
-  test.skipIf(redisServerIsMissing()).each(['free', 'full'] as const)(
+  test.skipIf(redisServerIsMissing()).each(sampled(['free', 'full'] as const, 2))(
     'sequences of connection state match Redis, with %s memory',
     async (memory) => check(async () => checkSequences(matrix, memory)),
   );

@@ -1,15 +1,15 @@
-/** `npm test` runs a seeded sample of the matrix; with a higher `EFFORT`, all of it runs. */
+/** A seeded sample of the matrix, which is larger with `--all`. With a higher `EFFORT`, all of it runs. */
 import { createHash } from 'node:crypto';
-import { EFFORT } from '../harness/effort.ts';
+import { EFFORT, IS_ALL } from '../harness/effort.ts';
 
 const SEED = process.env['CACHECTL_TEST_SEED'] ?? '1';
 export const IS_WHOLE = EFFORT > 1;
 
-/** About one in `every` items, and at least one. Each `salt` selects different ones. */
+/** About one in `every` items (a third of that without `--all`), and at least one. Each `salt` selects different ones. */
 export function sample<Item>(items: readonly Item[], every: number, salt: string): Item[] {
   if (IS_WHOLE) return [...items];
   const rank = (at: number) => createHash('sha1').update(`${SEED} ${salt} ${at}`).digest('hex');
   const ranks = items.map((_, at) => rank(at));
-  const chosen = new Set(ranks.toSorted().slice(0, Math.ceil(items.length / every)));
+  const chosen = new Set(ranks.toSorted().slice(0, Math.ceil(items.length / every / (IS_ALL ? 1 : 3))));
   return items.filter((_, at) => chosen.has(ranks[at]));
 }

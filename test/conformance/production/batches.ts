@@ -55,7 +55,7 @@ test('batches are split by slot for nodes of an earlier feature version', async 
   expect(proxy.node.front?.counts.splitBatches).toBeGreaterThan(10);
 });
 
-test('a standalone node with several processes splits them', async () => {
+test('a standalone node with several processes splits them @all', async () => {
   await using node = await startStandalone(2, '--split-batches', '*');
   await using client = await node.connect(node.ports[0], node.operator);
   expect(await exec(client, 'SET a 1', 'SET b 2', 'DEL a b c')).toBe('*3\r\n+OK\r\n+OK\r\n:2\r\n');
@@ -107,7 +107,7 @@ describe('in the production shape', () => {
     );
   });
 
-  test('other tenants are refused, and doctor counts that and names the option', async () => {
+  test('other tenants are refused, and doctor counts that and names the option @all', async () => {
     const { owner } = await shape.createAccount({}, 'blog');
     await using client = await shape.connect(port, owner);
     await using direct = await shape.connect(shape.cluster.nodes[0].port, owner);

@@ -73,7 +73,7 @@ test('a cluster client can send a change to each node, once', async () => {
   await expectEverywhere(owner, NOT_FOUND, 'FCALL', 'f', '0');
 });
 
-test('concurrent changes through different processes are all kept', async () => {
+test('concurrent changes through different processes are all kept @all', async () => {
   const { owner } = await shape.createAccount();
   const names = Array.from({ length: 10 }, (_, index) => `f${index}`);
   const replies = await Promise.all(

@@ -214,7 +214,7 @@ test('a script is not ended for time in which its node had no processor', async 
   expect(await ask('while true do end')).toMatch(/^-ERR the script took longer than 100 ms/);
 });
 
-test('no script keeps a node for much longer than it may', async () => {
+test('no script keeps a node for much longer than it may @all', async () => {
   const scriptMsMax = 100;
   const { processor } = createRuntime();
   await using own = await startCacheNode({ scriptMsMax });

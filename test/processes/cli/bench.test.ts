@@ -47,7 +47,7 @@ describe('cachectl bench', () => {
     expect(exit).toBe(0);
   });
 
-  test('shows a table, and says on stderr what it does', async () => {
+  test('shows a table, and says on stderr what it does @all', async () => {
     const { exit, out, words } = await bench([
       ...SHORT,
       '--pipeline',
@@ -63,7 +63,7 @@ describe('cachectl bench', () => {
     expect(exit).toBe(0);
   });
 
-  test('counts the errors of a server and warns of them', async () => {
+  test('counts the errors of a server and warns of them @all', async () => {
     const { exit, out, words } = await bench([
       ...SHORT,
       ...['--reads', '0.5', '--value-size', '1kb-200kb', '--no-prefill', '--json'],
@@ -80,7 +80,7 @@ describe('cachectl bench', () => {
     expect(exit).toBe(0);
   });
 
-  test('keeps to a rate', async () => {
+  test('keeps to a rate @all', async () => {
     const { out } = await bench([
       ...['--keys', '500', '--warm-up', '0', '--duration', '500ms'],
       ...['--rate', '400', '--connections', '3', '--json'],
@@ -91,7 +91,7 @@ describe('cachectl bench', () => {
     expect(server.answered + server.unsent).toBeLessThanOrEqual(400 * seconds + 3);
   });
 
-  test.skipIf(redisServerIsMissing())('asks a node of a cluster for its own keys', async () => {
+  test.skipIf(redisServerIsMissing())('asks a node of a cluster for its own keys @all', async () => {
     const partial = ['--cluster-enabled', 'yes', '--cluster-require-full-coverage', 'no'];
     await using redis = await startRedisServer(...partial);
     await using client = await WireClient.to(redis.port);
@@ -105,7 +105,7 @@ describe('cachectl bench', () => {
     expect({ answered, errors, hitRatio }).toEqual({ answered: 2000, errors: [], hitRatio: 1 });
   });
 
-  test.skipIf(redisServerIsMissing())('compares with another server, in turns', async () => {
+  test.skipIf(redisServerIsMissing())('compares with another server, in turns @all', async () => {
     await using redis = await startRedisServer();
     const other = `127.0.0.1:${redis.port}`;
     const { exit, out, words } = await bench([
@@ -136,7 +136,7 @@ describe('cachectl bench', () => {
     expect(exit).toBe(0);
   });
 
-  test.skipIf(redisServerIsMissing())('leaves the other server as it was', async () => {
+  test.skipIf(redisServerIsMissing())('leaves the other server as it was @all', async () => {
     await using redis = await startRedisServer();
     await using client = await WireClient.to(redis.port);
     await client.ask('SET', 'own', 'kept');

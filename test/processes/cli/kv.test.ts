@@ -39,7 +39,7 @@ describe('cachectl kv', () => {
     expect((await kv(['get', 'grüße', '-o', 'name'])).out).toBe('grüße\n');
   });
 
-  test('ends keys when it is told, and says when', async () => {
+  test('ends keys when it is told, and says when @all', async () => {
     await kv(['set', 'session', 'x', '--ttl', '10m']);
     expect((await kv(['ttl', 'session'])).out).toMatch(/^5\d\ds\n$/);
     await kv(['set', 'session', 'x']);
@@ -49,7 +49,7 @@ describe('cachectl kv', () => {
     });
   });
 
-  test('counts up and down', async () => {
+  test('counts up and down @all', async () => {
     expect((await kv(['incr', 'visits'])).out).toBe('1\n');
     expect((await kv(['incr', 'visits', '--by=-5'])).out).toBe('-4\n');
     await kv(['set', 'word', 'abc']);
@@ -58,7 +58,7 @@ describe('cachectl kv', () => {
     expect(refused.exit).toBe(1);
   });
 
-  test('exits with 3 for a missing key, whatever it was to do', async () => {
+  test('exits with 3 for a missing key, whatever it was to do @all', async () => {
     for (const args of [
       ['get', 'gone'],
       ['del', 'gone'],
@@ -71,7 +71,7 @@ describe('cachectl kv', () => {
     }
   });
 
-  test('sets with --nx once, and exits with 6 after that', async () => {
+  test('sets with --nx once, and exits with 6 after that @all', async () => {
     expect((await kv(['set', 'lock', 'me', '--nx'])).exit).toBe(0);
     const { exit, words } = await kv(['set', 'lock', 'you', '--nx']);
     expect(words).toContain("key 'lock' already exists");
@@ -115,7 +115,7 @@ describe('cachectl kv', () => {
   });
 });
 
-test('without an address it asks the cluster on this machine, once its usual node is gone', async () => {
+test('without an address it asks the cluster on this machine, once its usual node is gone @all', async () => {
   await using cluster = await ClusterProcesses.start({ nodes: 1, replicas: 0, metaPeers: 1 });
   const [[peer], [{ port }]] = [cluster.metas, cluster.nodes];
   const local = {

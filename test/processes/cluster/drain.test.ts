@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 
-test('waits until a drained node holds nothing, and says where nothing else can take its shards', async () => {
+test('waits until a drained node holds nothing, and says where nothing else can take its shards @all', async () => {
   await using cluster = await ClusterProcesses.start({ nodes: 3, replicas: 1, metaPeers: 1 });
   const [first, second] = cluster.nodes;
 

@@ -38,7 +38,7 @@ function rowsOf(data: string): string[][] {
   return lines.map((line) => line.trim().split(/\s{2,}/));
 }
 
-test('a failover says who was primary, and its receipt is listed', async () => {
+test('a failover says who was primary, and its receipt is listed @all', async () => {
   const before = await primaryOf(3);
   const other = cluster.nodes.map(({ name }) => name).find((name) => name !== before);
   const { exit, out } = await cluster.cachectl('failover', '3', '--wait');
@@ -64,7 +64,7 @@ test('a failover says who was primary, and its receipt is listed', async () => {
   expect(await receipts('--shard', '4')).toEqual([]);
 });
 
-test('receipts have every form that lists have', async () => {
+test('receipts have every form that lists have @all', async () => {
   const { out: table } = await cluster.cachectl('receipt', 'list', '--shard', '3');
   expect(table).toMatch(/^EPOCH +SHARD +KIND +FROM +TO +WHEN +WRITES AT RISK +BYTES +TIME\n/);
   const { out: wide } = await cluster.cachectl('receipt', 'list', '-o', 'wide');

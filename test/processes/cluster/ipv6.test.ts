@@ -11,7 +11,7 @@ const hasIpv6 = Object.values(networkInterfaces())
   .flat()
   .some((one) => one?.address === HOST);
 
-test.skipIf(!hasIpv6)('peers, a node and commands meet at [::1]', async () => {
+test.skipIf(!hasIpv6)('peers, a node and commands meet at [::1] @all', async () => {
   const nodeFlags = ['--memory', '32mb'];
   await using cluster = await ClusterProcesses.start({
     nodes: 1,

@@ -296,7 +296,7 @@ test('a project with simulated tests passes as its users run it @all', { timeout
   expect(run.status, run.stdout).toBe(0);
 });
 
-test('the planted bugs of a service are found, and a replay tells the same story', () => {
+test('the planted bugs of a service are found, and a replay tells the same story @all', () => {
   const cwd = join(app, 'three-bugs');
   cpSync(join(root, 'examples', 'three-bugs'), cwd, { recursive: true });
   const options = {
@@ -312,7 +312,7 @@ test('the planted bugs of a service are found, and a replay tells the same story
   expect(spawnSync('sh', ['-c', only], options).stdout).toContain(story);
 });
 
-test("under Vitest's own loader, a service may import its client, and a replay works", () => {
+test("under Vitest's own loader, a service may import its client, and a replay works @all", () => {
   const cwd = join(app, 'vitest-project');
   cpSync(join(root, 'test', 'fixtures', 'vitest-project'), cwd, { recursive: true });
   const PATH = `${dirname(process.execPath)}:${process.env['PATH']}`;

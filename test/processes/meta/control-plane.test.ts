@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { cachectl } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
+import { sampled } from '../../harness/effort.ts';
 import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
@@ -84,7 +85,7 @@ describe('a cluster of three peers and three nodes', () => {
     }
   });
 
-  test('takes the next write after its leader is killed, and lets another lead when asked', async () => {
+  test('takes the next write after its leader is killed, and lets another lead when asked @all', async () => {
     const leader = await cluster.leader();
     await cluster.kill(leader);
     const created = await cluster.cachectl('tenant', 'create', 'next', '--timeout', '20s');
@@ -148,7 +149,7 @@ describe('a cluster of three peers and three nodes', () => {
     expect(inspected.words).toContain('checksum');
   });
 
-  test.each([
+  const refusals: ReadonlyArray<[args: string[], exit: number, message: string]> = [
     [['tenant', 'show', 'shopp'], 3, "no tenant 'shopp'"],
     [['tenant', 'create', 'default'], 6, "tenant 'default' exists already"],
     [['tenant', 'create', 'x', '--max-memory', '64mbb'], 2, "--max-memory is '64mbb'"],
@@ -184,7 +185,9 @@ describe('a cluster of three peers and three nodes', () => {
     [['status', '--meta', 'nowhere'], 2, "--meta is 'nowhere'"],
     [['status', '--meta', '127.0.0.1:1', '--timeout', '500ms'], 4, '127.0.0.1:1'],
     [['meta', 'snapshot', 'inspect', '/nowhere'], 1, 'cannot read the snapshot'],
-  ])('refuses %j with exit code %i', async (args, exit, message) => {
+  ];
+
+  test.each(sampled(refusals, 4))('refuses %j with exit code %i', async (args, exit, message) => {
     const ran = await cluster.cachectl(...args);
     expect(ran.words).toContain(message);
     expect(ran.out).toBe('');

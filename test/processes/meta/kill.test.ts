@@ -64,7 +64,7 @@ test('three peers take the next write after their leader was killed, time and ag
   }
 });
 
-test('three peers keep what they acknowledged when all are killed', async () => {
+test('three peers keep what they acknowledged when all are killed @all', async () => {
   await expectRegistered('n0', 7000);
   await cluster.kill(...cluster.metas);
   await cluster.start(...cluster.metas);

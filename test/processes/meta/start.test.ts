@@ -40,7 +40,7 @@ describe('cachectl meta start', () => {
     expect(line).toBe(`meta peer m1 serves 127.0.0.1:${port}`);
   });
 
-  test('refuses data of another cluster or peer, and a directory in use', async () => {
+  test('refuses data of another cluster or peer, and a directory in use @all', async () => {
     const directory = newDirectory();
     const first = await alone(directory);
     await first.line(/serves/);
@@ -108,7 +108,7 @@ describe('cachectl meta start', () => {
     expect(words).toContain(`the data directory '${file}' cannot be used`);
   });
 
-  test('says that its port is taken, and leaves its data alone', async () => {
+  test('says that its port is taken, and leaves its data alone @all', async () => {
     await using first = await alone(newDirectory());
     await first.line(/serves/);
     const listen = `127.0.0.1:${first.port}`;

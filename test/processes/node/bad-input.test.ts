@@ -137,7 +137,7 @@ describe('what is too large', () => {
     await expectOthersServed();
   });
 
-  it('passes over a value of hundreds of megabytes without keeping it', async () => {
+  it('passes over a value of hundreds of megabytes without keeping it @all', async () => {
     const before = residentBytes();
     const size = 300 * MIB;
     const socket = connect(port, '127.0.0.1');
@@ -173,7 +173,7 @@ describe('what is too large', () => {
 });
 
 describe('what is too much', () => {
-  it('serves a million commands sent at once', async () => {
+  it('serves a million commands sent at once @all', async () => {
     const socket = connect(port, '127.0.0.1');
     const batch = Buffer.from('*1\r\n$4\r\nPING\r\n'.repeat(10_000));
     const before = residentBytes();
@@ -265,7 +265,7 @@ describe('what is too much', () => {
     await answer(command('CONFIG', 'SET', 'request-timeout', '1'), 1);
   });
 
-  it('serves ten thousand connections, and the one that was there before', async () => {
+  it('serves ten thousand connections, and the one that was there before @all', async () => {
     const sockets: Socket[] = [];
     const connected: Array<Promise<unknown>> = [];
     for (let i = 0; i < 9900; i++) {

@@ -60,7 +60,7 @@ describe('cachectl node start', () => {
     expect(exit).toBe(0);
   });
 
-  test.runIf(process.platform === 'linux')('keeps no freed memory for each thread', async () => {
+  test.runIf(process.platform === 'linux')('keeps no freed memory for each thread @all', async () => {
     await using node = await startNode();
     expect(arenasOf(node.process.pid)).toBe(0);
     await using other = await startNode([], { MALLOC_ARENA_MAX: '8' });
@@ -110,7 +110,7 @@ describe('cachectl node start', () => {
     expect(exit).toBe(0);
   });
 
-  test('waits at its stop for a client that reads slowly, and a second Ctrl-C ends it at once', async () => {
+  test('waits at its stop for a client that reads slowly, and a second Ctrl-C ends it at once @all', async () => {
     await using node = await startNode(['--max-value-size', '64mb']);
     const value = Buffer.alloc(32 * 1024 * 1024);
     const reader = connect(node.port, '127.0.0.1').pause();
@@ -158,7 +158,7 @@ describe('cachectl node start', () => {
     expect(await exchange(node.port, 'GET k\r\n', 5)).toMatch(/^-NOAUTH /);
   });
 
-  test('says which address is taken, and exits with 1', async () => {
+  test('says which address is taken, and exits with 1 @all', async () => {
     await using first = await startNode();
     const { exit, out, words } = await cachectl([
       'node',
@@ -192,7 +192,7 @@ describe('cachectl node start', () => {
   });
 });
 
-describe('cachectl dev', () => {
+describe('cachectl dev @all', () => {
   test('prints where to connect and what to try, serves there, and stops at Ctrl-C', async () => {
     const port = await freeBasePort();
     await using dev = startCachectl([

@@ -178,7 +178,7 @@ test.each([
   for (const client of clients) await client[Symbol.asyncDispose]();
 });
 
-test('a node that others reach says so where there is no secret', async () => {
+test('a node that others reach says so where there is no secret @all', async () => {
   const words = 'can read and write all keys';
   const start = async (host: string, environment: Readonly<Record<string, string>>) => {
     const args = [cachectlBin, 'node', 'start', '--listen', `${host}:0`];
@@ -213,7 +213,7 @@ test.runIf(canBeFirst)('as process 1, a command ends at a signal before it serve
   expect(await once(run, 'exit')).toEqual([143, null]);
 });
 
-test('standard input is read to its end, and an empty one changes nothing', () => {
+test('standard input is read to its end, and an empty one changes nothing @all', () => {
   const apply = (shell: string) => {
     const rest = 'config apply limits -f - --meta 127.0.0.1:1 --timeout 100ms';
     const command = `${shell} | ${process.execPath} ${cachectlBin} ${rest}`;

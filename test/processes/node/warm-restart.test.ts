@@ -102,7 +102,7 @@ describe('a standalone node', () => {
     expect(await stop(started)).toContain('starting empty, because no clean stop');
   });
 
-  test('saves at SHUTDOWN unless told not to, and discards what it does not load', async () => {
+  test('saves at SHUTDOWN unless told not to, and discards what it does not load @all', async () => {
     await using node = new Node();
     const shutDown = async (started: Started, ...words: string[]): Promise<void> => {
       await node.ask('SET', 'key', 'old');
@@ -122,7 +122,7 @@ describe('a standalone node', () => {
     expect(await stop(started)).toMatch(/the node was down for .*, and --max-downtime is 1ms/);
   });
 
-  test('starts empty from a truncated file, and fails if it cannot save', async () => {
+  test('starts empty from a truncated file, and fails if it cannot save @all', async () => {
     await using node = new Node();
     let started = await node.start();
     await writeSampleData(node.client);

@@ -85,7 +85,7 @@ test('a thousand calls in four processes load once', async () => {
   expect(Number(String(await cache.get('loads:bare')))).toBeGreaterThan(CALLS);
 });
 
-test('where the process that loads is killed, one more load is made', async () => {
+test('where the process that loads is killed, one more load is made @all', async () => {
   const workers = await startAll(load('two', 'if (loads === 1) await sleep(60_000);'));
   await expect.poll(async () => String(await cache.get('loads:two'))).toBe('1');
   const pid = Number(String(await cache.get('loader')));

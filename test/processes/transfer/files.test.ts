@@ -94,7 +94,7 @@ describe.skipIf(redisServerIsMissing())('files', () => {
     expect([refused.exit, await client.exists('hash:1')]).toEqual([7, 0]);
   });
 
-  test('a multi-part AOF is replayed, with TTLs that were renewed after they had passed', async () => {
+  test('a multi-part AOF is replayed, with TTLs that were renewed after they had passed @all', async () => {
     const home = newDirectory();
     await using redis = await startRedisServer('--dir', home, '--appendonly', 'yes');
     await using node = await startCacheNode();
@@ -176,13 +176,13 @@ describe.skipIf(redisServerIsMissing())('files', () => {
   test.each([
     ['noeviction', /is full: OOM.* Copied [\d,]+ of 1,5\d\d keys/],
     ['lru', /is full, and has evicted keys\. Copied /],
-  ] as const)('a full target with the policy %s ends the import', async (policy, message) => {
+  ] as const)('a full target with the policy %s ends the import @all', async (policy, message) => {
     await using node = await startCacheNode({ memoryBytes: 6 * 1024 ** 2, policy });
     const { exit, output } = await cachectl(['import', dump], at(node));
     expect([exit, output]).toEqual([1, expect.stringMatching(message)]);
   });
 
-  test('field TTLs are exported in the formats that have them, and reported in the other', async () => {
+  test('field TTLs are exported in the formats that have them, and reported in the other @all', async () => {
     await using node = await startCacheNode();
     using client = clientOf(node.port);
     await send(client, [

@@ -72,7 +72,7 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     ).toMatchObject({ exit: 0 });
   });
 
-  test('finds the databases without INFO, and fails if a scan or the libraries fall short of it', async () => {
+  test('finds the databases without INFO, and fails if a scan or the libraries fall short of it @all', async () => {
     await using redis = await startRedisServer();
     await using node = await startCacheNode();
     using source = clientOf(redis.port);
@@ -153,7 +153,7 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     expect([(await allowed.cutOver()).exit, await target.dbsize()]).toEqual([0, 89]);
   });
 
-  test('says that a skipped key is outdated, and the way back overwrites it only after a write', async () => {
+  test('says that a skipped key is outdated, and the way back overwrites it only after a write @all', async () => {
     await using redis = await startRedisServer();
     await using node = await startCacheNode({ valueBytesMax: 2048 });
     using old = clientOf(redis.port);
@@ -192,7 +192,7 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     expect(await old.mget(names)).toEqual([large, large, 'fresh', null]);
   });
 
-  test('lets expiry, a queue and an empty flush pass together, but not a loss among them', async () => {
+  test('lets expiry, a queue and an empty flush pass together, but not a loss among them @all', async () => {
     await using redis = await startRedisServer();
     await using node = await startCacheNode();
     using source = clientOf(redis.port);

@@ -43,7 +43,7 @@ describe.skipIf(redisServerIsMissing())('a target that runs out of memory', () =
   });
 });
 
-test('a large hash whose fields have all expired deletes the old value, and is not skipped', async () => {
+test('a large hash whose fields have all expired deletes the old value, and is not skipped @all', async () => {
   const yesterdayMs = Date.now() - DAY_MS;
   await using source = await startCacheNode({}, { wallUs: () => yesterdayMs * 1000 });
   await using target = await startCacheNode();

@@ -97,7 +97,7 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     },
   );
 
-  test('keys that the target loses are copied again, and an empty or stale source deletes none', async () => {
+  test('keys that the target loses are copied again, and an empty or stale source deletes none @all', async () => {
     await using redis = await startRedisServer();
     await using node = await startCacheNode();
     using source = clientOf(redis.port);
@@ -123,7 +123,7 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     expect(await target.dbsize()).toBe(100);
   });
 
-  test('--check names what cannot move, translates settings, and estimates memory', async () => {
+  test('--check names what cannot move, translates settings, and estimates memory @all', async () => {
     await using redis = await startRedisServer('--maxmemory', '1gb', '--timeout', '300');
     using source = clientOf(redis.port);
     await fill(source, KEYS);
@@ -140,7 +140,7 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     });
   });
 
-  test('mistakes are named, and no message shows the password', async () => {
+  test('mistakes are named, and no message shows the password @all', async () => {
     await using redis = await startRedisServer('--requirepass', 'right');
     await using node = await startCacheNode();
     const place = `127.0.0.1:${redis.port}`;

@@ -148,7 +148,7 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
     await fc.assert(property, { numRuns: RUNS, endOnFailure: true });
   });
 
-  test("another application's keys and libraries are neither read nor replaced", async () => {
+  test("another application's keys and libraries are neither read nor replaced @all", async () => {
     await using redis = await startRedisServer();
     await using node = await startCacheNode();
     using shared = clientOf(redis.port);
@@ -205,7 +205,7 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
     });
   });
 
-  test('a lone name in the URL is a password or a user, also after a failed save', async () => {
+  test('a lone name in the URL is a password or a user, also after a failed save @all', async () => {
     const own = mkdtempSync(join(directory, 'gone'));
     await using redis = await startRedisServer('--dir', own, '--save', '3600 1');
     await using node = await startCacheNode();
@@ -227,7 +227,7 @@ describe.skipIf(redisServerIsMissing())('a shared Redis', () => {
     expect(await importAs('open@')).toMatchObject({ exit: 0 });
   });
 
-  test("a node that announces its address may have a certificate for the URL's host", async () => {
+  test("a node that announces its address may have a certificate for the URL's host @all", async () => {
     const { ca, cert, key, renew } = await testFiles({ hosts: ['localhost'] });
     const [port, bus] = [await freePort(), await freePort()];
     await using redis = await startRedisServer(
