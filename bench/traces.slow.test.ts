@@ -61,7 +61,7 @@ describe.skipIf(missing.length > 0)('the policies on published traces', () => {
     }
   });
 
-  test('tinylfu holds on to a part of a loop that does not fit, where lru hits nothing', () => {
+  test('tinylfu holds on to a part of a loop that does not fit, where lru hits nothing @all', () => {
     const trace = load('loop');
     const share = (amount: number): number =>
       1 - missesOf(trace, 'tinylfu', { amount, unit: 'entries' }, 1) / trace.hashes.length;

@@ -30,7 +30,7 @@ describe('npm scripts', () => {
     expect(stderr).toMatch(/^unknown name 'traces.slow.test'\n[^]* {2}traces /);
   });
 
-  it('passes arguments to the entry point, and its exit code back', () => {
+  it('passes arguments to the entry point, and its exit code back @all', () => {
     const { status, stderr } = run('bench', 'scale', '--nodes', '0');
     expect(stderr).toContain('usage: npm run bench -- scale');
     expect(status).toBe(2);

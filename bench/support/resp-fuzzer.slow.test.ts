@@ -11,7 +11,7 @@ function bytesHeld(): number {
   return heapUsed + arrayBuffers;
 }
 
-test('random and mutated inputs crash nothing, depend on no cut, and leave nothing behind', () => {
+test('random and mutated inputs crash nothing, depend on no cut, and leave nothing behind @all', () => {
   const fuzzer = new RespFuzzer(1);
   fuzzer.run(INPUTS);
   const { counts } = fuzzer;

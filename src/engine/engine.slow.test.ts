@@ -1,7 +1,7 @@
 import { notStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EFFORT } from '../../test/harness/effort.ts';
+import { EFFORT, runs } from '../../test/harness/effort.ts';
 import type { Random } from '../base/runtime/index.ts';
 import type { Domain } from './domain.ts';
 import type { RemovalReason } from './engine-options.ts';
@@ -265,7 +265,7 @@ describe('the engine against a plain model', () => {
         fc.array(steps(40, 3000), { maxLength: 300, size: 'max' }),
         (policy, sequenceOfSteps) => runAll(new Model(policy, 4 * MIB), sequenceOfSteps),
       ),
-      { numRuns: 15 * EFFORT },
+      { numRuns: runs(15) * EFFORT },
     );
   });
 
@@ -276,7 +276,7 @@ describe('the engine against a plain model', () => {
         fc.array(steps(400, 60_000), { minLength: 200, maxLength: 600, size: 'max' }),
         (policy, sequenceOfSteps) => runAll(new Model(policy, MIB), sequenceOfSteps),
       ),
-      { numRuns: 8 * EFFORT },
+      { numRuns: runs(8) * EFFORT },
     );
   });
 
@@ -316,7 +316,7 @@ describe('the engine against a plain model', () => {
           ok(item.deadlineMs === 0 || item.deadlineMs > model.nowMs);
         }
       }),
-      { numRuns: 3 * EFFORT },
+      { numRuns: runs(3) * EFFORT },
     );
     expect(relocations).toBeGreaterThan(0);
   });
@@ -451,7 +451,7 @@ describe('the engine against a plain model', () => {
           ok(seen.has(keyOf(key).toString('latin1')));
         }
       }),
-      { numRuns: 4 * EFFORT },
+      { numRuns: runs(4) * EFFORT },
     );
   });
 });

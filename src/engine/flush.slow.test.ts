@@ -228,7 +228,7 @@ describe('flushing domains and changing policies in steps', () => {
     expect(other.items).toBe(1);
   });
 
-  it('flushes more often than there are numbers to spare', () => {
+  it('flushes more often than there are numbers to spare @all', () => {
     const engine = new Engine({ memoryBytes: 2 * MIB, random: sequence(3) });
     const value = Buffer.alloc(10, 'v');
     const kept = engine.addDomain(0, 'lru');

@@ -112,7 +112,7 @@ describe('a ghost', () => {
   const requests = zipf(300_000, 0.9, REQUESTS);
 
   test.each(['lru', 'lfu', 'tinylfu'] as const)(
-    'tells the hit rates of other sizes under %s within 3 points, and 1.5 on average',
+    'tells the hit rates of other sizes under %s within 3 points, and 1.5 on average @all',
     (policyName) => {
       const { estimates, truth } = estimateAndTruth(policyName, 10_000 * SIZE_MEAN, requests);
       expect(estimates.map(({ capacityFactor }) => capacityFactor)).toEqual(FACTORS);

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { EFFORT } from '../../test/harness/effort.ts';
+import { EFFORT, runs } from '../../test/harness/effort.ts';
 import { TIMING } from '../model/index.ts';
 import type { RaftLimits } from '../raft/index.ts';
 import { idOf, StubNode } from '../../test/harness/simulated/stub-node.ts';
 import { KEEPERS, MetaWorld, type Keeper } from '../../test/harness/simulated/meta.ts';
 
 const NAMES = ['a', 'b', 'c'];
-const SEEDS = Array.from({ length: 30 * EFFORT }, (_, seed) => seed);
+const SEEDS = Array.from({ length: runs(30) * EFFORT }, (_, seed) => seed);
 
 /** How many of three nodes were without a lease at some time after the leader of the peers was killed. */
 function lapses(seed: number, keptBy: Keeper, raftLimits?: Partial<RaftLimits>): number {
@@ -44,7 +44,7 @@ test.each(KEEPERS)(
   },
 );
 
-test('and would often have none in time with twice the election timeout', () => {
+test('and would often have none in time with twice the election timeout @all', () => {
   const electionTimeoutMs = 2 * TIMING.electionTimeoutMs;
   expect(slowSeeds('peers', { electionTimeoutMs }).length).toBeGreaterThan(SEEDS.length / 10);
 });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { EFFORT } from '../../../test/harness/effort.ts';
+import { EFFORT, runs } from '../../../test/harness/effort.ts';
 import { patternBytes, sizeSweep } from '../../../test/harness/size-sweep.ts';
 import {
   INCOMPLETE,
@@ -31,7 +31,7 @@ describe('a stream of bytes', () => {
         const whole = transcriptOf([bytes], SMALL_LIMITS);
         expect(transcriptOf(cut(bytes, fractions), SMALL_LIMITS)).toEqual(whole);
       }),
-      { numRuns: 600 * EFFORT },
+      { numRuns: runs(600) * EFFORT },
     );
   });
 
@@ -41,7 +41,7 @@ describe('a stream of bytes', () => {
         const single = Array.from(bytes, (byte) => Uint8Array.of(byte));
         expect(transcriptOf(single, SMALL_LIMITS)).toEqual(transcriptOf([bytes], SMALL_LIMITS));
       }),
-      { numRuns: 150 * EFFORT },
+      { numRuns: runs(150) * EFFORT },
     );
   });
 
@@ -51,7 +51,7 @@ describe('a stream of bytes', () => {
         const whole = transcriptOf([bytes], SMALL_LIMITS);
         expect(transcriptOf(cut(bytes, fractions), SMALL_LIMITS, most)).toEqual(whole);
       }),
-      { numRuns: 200 * EFFORT },
+      { numRuns: runs(200) * EFFORT },
     );
   });
 
@@ -63,7 +63,7 @@ describe('a stream of bytes', () => {
         const whole = transcriptOf([bytes], SMALL_LIMITS);
         expect(transcriptOf(cut(bytes, fractions), SMALL_LIMITS, most)).toEqual(whole);
       }),
-      { numRuns: 100 * EFFORT },
+      { numRuns: runs(100) * EFFORT },
     );
   });
 
@@ -259,7 +259,7 @@ test('a scout sees waiting requests, and is told before their memory changes', (
         expect(seen).toBeUndefined();
       }
     }),
-    { numRuns: 100 * EFFORT },
+    { numRuns: runs(100) * EFFORT },
   );
   expect(backlogsSeen).toBeGreaterThan(0);
 });

@@ -1,7 +1,7 @@
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EFFORT } from '../../../test/harness/effort.ts';
+import { EFFORT, runs } from '../../../test/harness/effort.ts';
 import type { Domain } from '../domain.ts';
 import { Engine } from '../engine.ts';
 import { sequence } from '../test-support.ts';
@@ -116,7 +116,7 @@ describe('a list in the engine', () => {
         }
         pair.compare();
       }),
-      { numRuns: 60 * EFFORT },
+      { numRuns: runs(60) * EFFORT },
     );
   });
 
@@ -146,7 +146,7 @@ describe('a list in the engine', () => {
           }
         },
       ),
-      { numRuns: 100 * EFFORT },
+      { numRuns: runs(100) * EFFORT },
     );
   });
 
@@ -202,7 +202,7 @@ describe('a list in the engine', () => {
           }
           pair.compare();
         }),
-        { numRuns: 12 * EFFORT },
+        { numRuns: runs(12) * EFFORT },
       );
     },
   );

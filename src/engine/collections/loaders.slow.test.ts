@@ -1,7 +1,7 @@
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
-import { EFFORT } from '../../../test/harness/effort.ts';
+import { EFFORT, runs } from '../../../test/harness/effort.ts';
 import { Engine } from '../engine.ts';
 import { sequence } from '../test-support.ts';
 import { IS_LARGE, type Collection } from './collection.ts';
@@ -126,7 +126,7 @@ describe('elements that are stored together', () => {
       while (engine.arena.bytesLive > 0 && engine.maintain(64 * 1024) !== 'done');
       strictEqual(engine.arena.bytesLive, 0);
     });
-    fc.assert(property, { numRuns: 80 * EFFORT });
+    fc.assert(property, { numRuns: runs(80) * EFFORT });
   });
 });
 
@@ -156,6 +156,6 @@ describe('a set that is compared with another', () => {
       }
       strictEqual(seen, walked.count);
     });
-    fc.assert(property, { numRuns: 30 * EFFORT });
+    fc.assert(property, { numRuns: runs(30) * EFFORT });
   });
 });

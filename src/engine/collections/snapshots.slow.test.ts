@@ -1,7 +1,7 @@
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
-import { EFFORT } from '../../../test/harness/effort.ts';
+import { EFFORT, runs } from '../../../test/harness/effort.ts';
 import type { Domain } from '../domain.ts';
 import { Engine } from '../engine.ts';
 import { sequence } from '../test-support.ts';
@@ -162,6 +162,6 @@ describe.each(TYPES)('who reads a %s in several turns', (type) => {
       for (let turn = 0; turn < 100; turn++) world.clean();
       strictEqual(world.engine.report().liveBytes, 0);
     });
-    fc.assert(property, { numRuns: 50 * EFFORT });
+    fc.assert(property, { numRuns: runs(50) * EFFORT });
   });
 });

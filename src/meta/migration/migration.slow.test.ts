@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { EFFORT } from '../../../test/harness/effort.ts';
+import { EFFORT, runs } from '../../../test/harness/effort.ts';
 import { put } from '../store/test-support.ts';
 import type { MetaPeer } from '../index.ts';
 import type { SimProcess } from '../../sim/index.ts';
@@ -52,7 +52,7 @@ const WAYS = [
 ] as const;
 
 test.each(WAYS)('metadata move to %s while nodes keep their leases', (_where, places) => {
-  for (let seed = 1; seed <= 5 * EFFORT; seed++) {
+  for (let seed = 1; seed <= runs(5) * EFFORT; seed++) {
     const { world, nodes } = served(seed);
     world.commit(commit('test/before'));
     const { settings } = world.leader.state;
@@ -96,7 +96,7 @@ const FAULTS = [
 
 describe.each(STEPS)('on the way %s', (_where, keptBy, to) => {
   test.each(FAULTS)('a leader or another peer may be %s', (_what, begin, end) => {
-    for (let seed = 1; seed <= 12 * EFFORT; seed++) {
+    for (let seed = 1; seed <= runs(12) * EFFORT; seed++) {
       const { world, nodes } = served(seed, keptBy);
       world.commit(commit('test/before'));
       const { leader } = world;

@@ -1,6 +1,7 @@
 /** A full standalone node does not evict a collection while it stores it in steps. */
 import { expect, test } from 'vitest';
 import { startCacheNode } from '../../../test/harness/cache-node.ts';
+import { sampled } from '../../../test/harness/effort.ts';
 import { WireClient } from '../../../test/harness/wire-client.ts';
 import { POLICY_NAMES, type PolicyName } from '../../engine/index.ts';
 import { DumpWriter } from '../../base/rdb/index.ts';
@@ -37,14 +38,14 @@ async function restoreWhenFull(policy: PolicyName, bytes: number) {
 
 const EVICTING = POLICY_NAMES.filter((policy) => policy !== 'noeviction');
 
-test.for(EVICTING)('with %s, it is stored in one attempt', async (policy) => {
+test.for(sampled(EVICTING, 4))('with %s, it is stored in one attempt', async (policy) => {
   const { calls, ...result } = await restoreWhenFull(policy, 2 * MIB);
   expect(result).toEqual({ reply: '+OK\r\n', length: (2 * MIB) / 128, strings: STRINGS });
   // The request is executed a second time to give the collection its key.
   expect(calls).toBeLessThanOrEqual(2);
 });
 
-test.for(EVICTING)('with %s, it is refused if it cannot fit', async (policy) => {
+test.for(sampled(EVICTING, 4))('with %s, it is refused if it cannot fit', async (policy) => {
   const { reply, length, strings } = await restoreWhenFull(policy, 7.75 * MIB);
   expect([reply.slice(0, 4), length, strings]).toEqual(['-OOM', 0, STRINGS]);
 });

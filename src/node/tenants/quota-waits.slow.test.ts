@@ -81,7 +81,7 @@ function sendBatches(world: NodeWorld, size: number, load: number, isTransaction
 /** The largest burst that passes at the full rate. */
 const BURST = QUOTA / 5;
 
-test('steady batches pass just below the quota', () => {
+test('steady batches pass just below the quota @all', () => {
   for (const isTransaction of [false, true]) {
     const world = limited();
     const batches = sendBatches(world, BURST, 0.95, isTransaction);
@@ -89,7 +89,7 @@ test('steady batches pass just below the quota', () => {
   }
 });
 
-test('transactions above the quota get most of it, and no more', () => {
+test('transactions above the quota get most of it, and no more @all', () => {
   const world = limited();
   sendBatches(world, BURST, 1.3, true);
   const executed = count(world, /\$-1\r\n/g) / (QUOTA * 2 * SECONDS);

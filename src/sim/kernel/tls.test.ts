@@ -17,7 +17,7 @@ test('members find a way to each other until one takes nothing that is plain', (
 });
 
 /** Each start of a process may be with certificates or without, as while a cluster goes over. */
-test('a cluster of which a part has certificates keeps all its promises', () => {
+test('a cluster of which a part has certificates keeps all its promises @all', () => {
   const mixed: typeof clusterWorld = {
     ...clusterWorld,
     build: (simulation, scenario, hooks) => {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { EFFORT } from '../../../test/harness/effort.ts';
+import { EFFORT, runs } from '../../../test/harness/effort.ts';
 import { evictionPolicySchema, GUARDRAIL_MODES, PRIORITIES } from '../../model/index.ts';
 import { ManifestWorld } from '../../../test/harness/simulated/manifest.ts';
 
@@ -99,10 +99,10 @@ test('apply converges from any state and after any interruption, and manifest is
       expect(comparable(await fresh.manifest())).toEqual(comparable(printed));
     },
   );
-  await fc.assert(property, { numRuns: 25 * EFFORT });
+  await fc.assert(property, { numRuns: runs(25) * EFFORT });
 });
 
-test('each tenant costs a fixed number of calls, and commits are shared', async () => {
+test('each tenant costs a fixed number of calls, and commits are shared @all', async () => {
   const world = new ManifestWorld();
   const fields = '{ max-qps: 100, secret: { env: A }, users: { app: { rules: +get } } }';
   const tenants = Array.from({ length: 1000 }, (_, index) => `  t${index}: ${fields}`);

@@ -184,7 +184,7 @@ describe('event list --follow', () => {
   });
 });
 
-test('event list --follow goes on after the control plane was away', async () => {
+test('event list --follow goes on after the control plane was away @all', async () => {
   const words = ['event', 'list', '--follow', '--timeout', '500ms', '--meta', cluster.meta];
   await using followed = startCachectl(words);
   await followed.line(/^WHEN/);
@@ -233,7 +233,7 @@ describe('top', () => {
 });
 
 describe('hotkeys', () => {
-  test('shows the key that a client hammers, as text, and only to whom it belongs', async () => {
+  test('shows the key that a client hammers, as text, and only to whom it belongs @all', async () => {
     const key = '{cart:7}\u001B[2J';
     const { owner } = (await cluster.data('why', key)) as { readonly owner: string };
     await using client = await WireClient.to(cluster.node(owner).port);
@@ -281,7 +281,7 @@ describe('hotkeys', () => {
 });
 
 // The last of all: the cluster is not whole afterwards.
-describe('after the death of a node', () => {
+describe('after the death of a node @all', () => {
   test('doctor fails, and says what to do', async () => {
     await cluster.kill(cluster.node('n2'));
     await expect

@@ -149,7 +149,7 @@ class World extends TestStore {
   }
 }
 
-test('no good change is stopped by noise, in a thousand rollouts', () => {
+test('no good change is stopped by noise, in a thousand rollouts @all', () => {
   const stopped: string[] = [];
   for (let seed = 1; seed <= 1000; seed++) {
     const world = new World(seed);

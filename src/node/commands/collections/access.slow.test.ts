@@ -21,7 +21,7 @@ function evictedFor(...words: string[]): number {
   return domain.evicted - before;
 }
 
-test('a long element makes no more of others go than a string of that length', () => {
+test('a long element makes no more of others go than a string of that length @all', () => {
   const bytesAsString = evictedFor('SET', 'new');
   expect(bytesAsString).toBeGreaterThan(1500);
   expect(evictedFor('HSET', 'new', 'field')).toBeLessThan(bytesAsString * 1.25);

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { EFFORT, IS_CAMPAIGN } from '../../../../test/harness/effort.ts';
+import { EFFORT, IS_CAMPAIGN, sampled } from '../../../../test/harness/effort.ts';
 import { runScenarioAsync } from '../../runner/run.ts';
 import { parseScenarioFile } from '../scenario-file.ts';
 import { WORLDS } from '../../worlds/index.ts';
@@ -18,7 +18,7 @@ const parse = (name: string, without?: string) =>
   parseScenarioFile(readFileSync(join(folder, name), 'utf8'), name, WORLDS, without);
 const protectionsOf = (name: string) => Object.keys(parse(name).service?.without ?? {});
 
-test.each(names)('%s passes', { timeout: TIMEOUT_MS }, async (name) => {
+test.each(sampled(names, 7))('%s passes', { timeout: TIMEOUT_MS }, async (name) => {
   const { world, resolve } = parse(name);
   for (const seed of SEEDS) {
     const { failure } = await runScenarioAsync(world, resolve(seed));
@@ -29,7 +29,7 @@ test.each(names)('%s passes', { timeout: TIMEOUT_MS }, async (name) => {
 
 const unprotected = names.flatMap((name) => protectionsOf(name).map((without) => [name, without]));
 
-test.each(unprotected.filter((_, index) => IS_CAMPAIGN || index % 7 === 1))(
+test.each(sampled(unprotected.filter((_, index) => IS_CAMPAIGN || index % 7 === 1), 4))(
   '%s fails without %s',
   { timeout: TIMEOUT_MS },
   async (name, without) => {

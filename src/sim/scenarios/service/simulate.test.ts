@@ -30,7 +30,7 @@ test('an expectation that never got data fails', { timeout: TIMEOUT_MS }, async 
   expect(expectations).toMatchObject([{ measured: undefined, holds: false }]);
 });
 
-test('what fast-check draws keeps to the oracles', { timeout: TIMEOUT_MS }, async () => {
+test('what fast-check draws keeps to the oracles @all', { timeout: TIMEOUT_MS }, async () => {
   for (const drawn of fc.sample(arbitrary(fc), { seed: 1, numRuns: 2 * EFFORT })) {
     const { failure } = await simulate(drawn);
     expect(failure, drawn.text).toBeUndefined();
@@ -38,7 +38,7 @@ test('what fast-check draws keeps to the oracles', { timeout: TIMEOUT_MS }, asyn
 });
 
 test(
-  'a cluster that gets a rule wrong is found out, in a file that fails again, and explained',
+  'a cluster that gets a rule wrong is found out, in a file that fails again, and explained @all',
   { timeout: TIMEOUT_MS },
   async () => {
     const { found } = await explore({

@@ -4,6 +4,7 @@ import type { OperationInput } from '../../../meta/admin/index.ts';
 import { AdminWorld } from '../../../../test/harness/simulated/meta.ts';
 import { slotOfKey } from '../../../model/index.ts';
 import type { SimClient } from '../../../../test/harness/simulated/client.ts';
+import { sampled } from '../../../../test/harness/effort.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 const QPS = 1000;
@@ -97,7 +98,7 @@ const evenly = (members: readonly string[], part: number): Record<string, number
   Object.fromEntries(members.map((member) => [member, part / members.length]));
 
 describe.each(RATES)('a quota of %s', (quota, quotas) => {
-  test.each([1, 2, 3])('refuses nothing far below it, with %i proxies', (proxies) => {
+  test.each(sampled([2, 1, 3], 3))('refuses nothing far below it, with %i proxies', (proxies) => {
     const world = new QuotaWorld(proxies, quotas);
     world.prepareReaders();
     const all = world.members.slice(NODES.length);
@@ -114,7 +115,7 @@ describe.each(RATES)('a quota of %s', (quota, quotas) => {
     expect(world.call('tenant.show', { name: 'shop' }).usage.refused).toBeUndefined();
   });
 
-  test('is reached, and exceeded by at most 5 % in any ten seconds', () => {
+  test('is reached, and exceeded by at most 5 % in any ten seconds @all', () => {
     const world = new QuotaWorld(2, quotas);
     world.prepareReaders();
     const served = [
@@ -143,7 +144,7 @@ test('steady bursts of 0.3 seconds of the quota pass through one proxy at half t
 });
 
 describe('a quota of connections', () => {
-  test.each([1, 2, 3])('admits bursts far below it, with %i proxies', (proxies) => {
+  test.each(sampled([2, 1, 3], 3))('admits bursts far below it, with %i proxies', (proxies) => {
     const world = new QuotaWorld(proxies, { maxConnections: 120 });
     for (const [member, burst] of [
       ['p1', 42],
@@ -193,7 +194,7 @@ describe('a quota of connections', () => {
     }
   });
 
-  test('is never exceeded, and its refusals are reported for a minute', () => {
+  test('is never exceeded, and its refusals are reported for a minute @all', () => {
     const world = new QuotaWorld(2, { maxConnections: 40 });
     const clients = world.members.flatMap((member) => world.pool(member, 20));
     world.run(5000);

@@ -17,7 +17,7 @@ function wordsOf(scenario: string, seed: number): readonly string[] {
 }
 
 test(
-  'a shard waits for its last copy while its primary is started anew',
+  'a shard waits for its last copy while its primary is started anew @all',
   { timeout: 300_000 },
   () => {
     let waited = 0;
@@ -35,7 +35,7 @@ test(
 test.each([
   ['is asked, though its time is almost over', 'replica-comes-back-late'],
   ['counts, though it was away for long before the primary was gone', 'replica-comes-back-last'],
-])('a last copy that comes back %s', { timeout: 300_000 }, (_words, scenario) => {
+])('a last copy that comes back %s @all', { timeout: 300_000 }, (_words, scenario) => {
   for (const seed of [2, 3]) {
     const words = wordsOf(scenario, seed);
     const back = words.lastIndexOf('n2 is up');
@@ -51,7 +51,7 @@ test('the best copy is waited for, though its answer is late', { timeout: 300_00
   expect(given.length).toBeGreaterThan(0);
 });
 
-test('a node that is stopped gives last copies away first', { timeout: 300_000 }, () => {
+test('a node that is stopped gives last copies away first @all', { timeout: 300_000 }, () => {
   const words = wordsOf('last-copy-ends', 1);
   const after = words.slice(words.indexOf('is stopped in order'));
   expect(after.filter((text) => /: switch to n2,/.test(text)).length).toBeGreaterThan(0);

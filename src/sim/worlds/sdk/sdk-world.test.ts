@@ -17,7 +17,7 @@ test('generated scenarios are valid, and have one to four services', () => {
   expect(sizes).toEqual(new Set([1, 2, 3, 4]));
 });
 
-test('a replay makes the same random draws', async () => {
+test('a replay makes the same random draws @all', async () => {
   // Seed 7 has a short run.
   for (let seed = 7; seed < 7 + EFFORT; seed += 1) {
     const scenario = sdkWorld.draw(seed);
@@ -92,7 +92,7 @@ function withSharedKeys(seed: number): SdkScenario {
   };
 }
 
-test('the last write of several services to one key wins, although nodes are killed', async () => {
+test('the last write of several services to one key wins, although nodes are killed @all', async () => {
   for (let seed = 1; seed <= EFFORT; seed += 1) {
     expect((await runScenarioAsync(sdkWorld, withSharedKeys(seed))).failure).toBeUndefined();
   }

@@ -122,7 +122,7 @@ function restartOften(seed: number, rules: Partial<WarmRestartRules> = {}): numb
   return loads;
 }
 
-test('no old value comes back, and the cluster becomes healthy again', () => {
+test('no old value comes back, and the cluster becomes healthy again @all', () => {
   let loads = 0;
   runSeeds(SEEDS * EFFORT, (seed) => (loads += restartOften(seed)));
   expect(loads).toBeGreaterThan(0);
@@ -364,7 +364,7 @@ describe('clean stops and starts lose no key', () => {
     assert.equal(run.application.check(), 0, run.answer('event.list'));
   }
 
-  test('in any order', () => {
+  test('in any order @all', () => {
     expect(() => runSeeds(4 * EFFORT, stopAndStart)).not.toThrow();
   });
 

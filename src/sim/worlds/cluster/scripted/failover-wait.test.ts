@@ -56,7 +56,7 @@ function counterIn(ack: Ack, replicas: number, options: ScriptedOptions = {}) {
   return { cluster, primary, copies, isolate, increment, isServed, read, ask, receipts };
 }
 
-test('no write that replicas acknowledged is lost by a partition shorter than the wait', () => {
+test('no write that replicas acknowledged is lost by a partition shorter than the wait @all', () => {
   const partition = fc.record({
     ack: fc.constantFrom('replica', 'quorum'),
     replicas: fc.integer({ min: 2, max: 4 }),

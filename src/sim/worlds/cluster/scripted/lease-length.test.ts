@@ -129,7 +129,7 @@ describe('once it has been shortened', () => {
   });
 });
 
-test('no shard has two primaries, however changes of length, leaders and partitions mix', () => {
+test('no shard has two primaries, however changes of length, leaders and partitions mix @all', () => {
   const step = fc.record({
     leaseMs: fc.option(fc.constantFrom(1000, 2000, 5000)),
     restartsLeader: fc.boolean(),

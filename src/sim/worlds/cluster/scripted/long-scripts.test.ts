@@ -53,7 +53,7 @@ test('a script that the hard limit stops is answered, without a failover', () =>
   expect(cluster.shardOf(KEY).epoch).toBe(epoch);
 });
 
-test('a hard limit of minutes outlasts the idle timeout of the connection to the leader', () => {
+test('a hard limit of minutes outlasts the idle timeout of the connection to the leader @all', () => {
   const cluster = new ScriptedCluster();
   const { epoch } = cluster.shardOf(KEY);
   for (const node of cluster.nodes.values()) node.settings.scriptHardMsMax = 120_000;

@@ -132,7 +132,7 @@ describe('after a restore', () => {
     expect(readAll(cluster)).toEqual(['new', 'new', 'new']);
   });
 
-  test('a node that is removed meanwhile fails over, and drops its shards if it returns', () => {
+  test('a node that is removed meanwhile fails over, and drops its shards if it returns @all', () => {
     const cluster = new ScriptedCluster({ nodes: FOUR_NODES });
     writeAll(cluster, 'old');
     const snapshot = cluster.snapshot();
@@ -154,7 +154,7 @@ describe('after a restore', () => {
     );
   });
 
-  test('nodes do not rejoin from the same snapshot twice', () => {
+  test('nodes do not rejoin from the same snapshot twice @all', () => {
     const cluster = new ScriptedCluster();
     const snapshot = cluster.snapshot();
     for (let round = 0; round < 2; round++) {
@@ -164,7 +164,7 @@ describe('after a restore', () => {
     expect(answerOf(cluster, 'cluster.status')).toContain('old cluster: n1, n2, n3.');
   });
 
-  test.each([1, 2, 3])('that interrupts a handover, no write is lost (%i)', (seed) => {
+  test.each([1, 2, 3])('that interrupts a handover, no write is lost (%i) @all', (seed) => {
     const draws = new Stream(seed, 'restore').sequence(0);
     const cluster = new ScriptedCluster({ seed, nodes: FOUR_NODES });
     const snapshot = cluster.snapshot();
