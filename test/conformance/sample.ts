@@ -10,6 +10,8 @@ export function sample<Item>(items: readonly Item[], every: number, salt: string
   if (IS_WHOLE) return [...items];
   const rank = (at: number) => createHash('sha1').update(`${SEED} ${salt} ${at}`).digest('hex');
   const ranks = items.map((_, at) => rank(at));
-  const chosen = new Set(ranks.toSorted().slice(0, Math.ceil(items.length / every / (IS_ALL ? 1 : 3))));
+  const chosen = new Set(
+    ranks.toSorted().slice(0, Math.ceil(items.length / every / (IS_ALL ? 1 : 3))),
+  );
   return items.filter((_, at) => chosen.has(ranks[at]));
 }

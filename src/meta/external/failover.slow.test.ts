@@ -26,10 +26,15 @@ function failoverMs(keptBy: Keeper, seed: number, withLeader: boolean): number {
 test.each([
   ['a node', false],
   ['a node and the meta leader', true],
-])('where %s dies, a store takes hardly longer than the disks of peers @all', (_who, withLeader) => {
-  const mean = (keptBy: Keeper): number => {
-    const times = Array.from({ length: SEEDS }, (_, seed) => failoverMs(keptBy, seed, withLeader));
-    return times.reduce((sum, ms) => sum + ms) / SEEDS;
-  };
-  expect(mean('etcd') - mean('peers')).toBeLessThan(LONGER_MS_MAX);
-});
+])(
+  'where %s dies, a store takes hardly longer than the disks of peers @all',
+  (_who, withLeader) => {
+    const mean = (keptBy: Keeper): number => {
+      const times = Array.from({ length: SEEDS }, (_, seed) =>
+        failoverMs(keptBy, seed, withLeader),
+      );
+      return times.reduce((sum, ms) => sum + ms) / SEEDS;
+    };
+    expect(mean('etcd') - mean('peers')).toBeLessThan(LONGER_MS_MAX);
+  },
+);

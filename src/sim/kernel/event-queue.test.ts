@@ -37,6 +37,6 @@ test('an event that is due now runs after those that were due before it', () => 
 
 test('refuses a time that is not a whole number of microseconds from now on', () => {
   const queue = new EventQueue();
-  expect(() => queue.schedule(0.5, () => undefined)).toThrow('whole number');
-  expect(() => queue.schedule(-1, () => undefined)).toThrow('whole number');
+  expect(() => queue.schedule(0.5, () => undefined)).toThrow('non-negative integer');
+  expect(() => queue.schedule(-1, () => undefined)).toThrow('non-negative integer');
 });

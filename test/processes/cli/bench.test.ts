@@ -91,19 +91,22 @@ describe('cachectl bench', () => {
     expect(server.answered + server.unsent).toBeLessThanOrEqual(400 * seconds + 3);
   });
 
-  test.skipIf(redisServerIsMissing())('asks a node of a cluster for its own keys @all', async () => {
-    const partial = ['--cluster-enabled', 'yes', '--cluster-require-full-coverage', 'no'];
-    await using redis = await startRedisServer(...partial);
-    await using client = await WireClient.to(redis.port);
-    await client.ask('CLUSTER', 'ADDSLOTSRANGE', '9000', '9999');
-    await until('the cluster is up', async () =>
-      (await client.ask('CLUSTER', 'INFO')).includes('cluster_state:ok'),
-    );
-    const other = `127.0.0.1:${redis.port}`;
-    const { out } = await bench([...SHORT, '--against', other, '--rounds', '1', '--json']);
-    const [, { answered, errors, hitRatio }] = JSON.parse(out).data.servers;
-    expect({ answered, errors, hitRatio }).toEqual({ answered: 2000, errors: [], hitRatio: 1 });
-  });
+  test.skipIf(redisServerIsMissing())(
+    'asks a node of a cluster for its own keys @all',
+    async () => {
+      const partial = ['--cluster-enabled', 'yes', '--cluster-require-full-coverage', 'no'];
+      await using redis = await startRedisServer(...partial);
+      await using client = await WireClient.to(redis.port);
+      await client.ask('CLUSTER', 'ADDSLOTSRANGE', '9000', '9999');
+      await until('the cluster is up', async () =>
+        (await client.ask('CLUSTER', 'INFO')).includes('cluster_state:ok'),
+      );
+      const other = `127.0.0.1:${redis.port}`;
+      const { out } = await bench([...SHORT, '--against', other, '--rounds', '1', '--json']);
+      const [, { answered, errors, hitRatio }] = JSON.parse(out).data.servers;
+      expect({ answered, errors, hitRatio }).toEqual({ answered: 2000, errors: [], hitRatio: 1 });
+    },
+  );
 
   test.skipIf(redisServerIsMissing())('compares with another server, in turns @all', async () => {
     await using redis = await startRedisServer();

@@ -37,7 +37,7 @@ function live(scenario: string, ...args: readonly string[]) {
   return { ...run, leftovers };
 }
 
-test.skipIf(redisPyIsMissing())('the redis-py example sees the failover', async () => {
+test.skipIf(redisPyIsMissing())('the redis-py example sees the failover @all', async () => {
   const scenario = readFileSync(join(example, 'scenario.yaml'), 'utf8');
   const script = join(example, 'check_failover.py');
   await using run = live(scenario, '--wait-ready', '--', '/usr/bin/python3', script);
@@ -48,7 +48,7 @@ test.skipIf(redisPyIsMissing())('the redis-py example sees the failover', async 
   expect(run.leftovers()).toEqual([]);
 });
 
-test('a partition moves the shards, while clients still reach the old primary', async () => {
+test('a partition moves the shards, while clients still reach the old primary @all', async () => {
   const scenario = `lasts: 5m
 cluster: { peers: 1, nodes: 2, shards: 2, lease: 3s }
 timeline: [{ at: 0s, do: partition, between: n1, and: [leader, n2], for: 4m }]`;
@@ -93,7 +93,7 @@ test.each([
   await expect.poll(run.leftovers).toEqual([]);
 });
 
-test('a command that hangs is stopped at the timeout', async () => {
+test('a command that hangs is stopped at the timeout @all', async () => {
   await using run = live(PAUSED, '--timeout', '300ms', ...HANGS);
   const { exit, words } = await run.ended();
   expect([exit, words]).toEqual([124, expect.stringContaining('did not exit within 300ms')]);
@@ -113,7 +113,7 @@ test.each([
   expect(run.leftovers()).toEqual([]);
 });
 
-test("--traffic generates the scenario's own calls", async () => {
+test("--traffic generates the scenario's own calls @all", async () => {
   const scenario = `lasts: 1s\n${ONE_NODE}
 tenants: { shop: {} }
 traffic:

@@ -60,12 +60,15 @@ describe('cachectl node start', () => {
     expect(exit).toBe(0);
   });
 
-  test.runIf(process.platform === 'linux')('keeps no freed memory for each thread @all', async () => {
-    await using node = await startNode();
-    expect(arenasOf(node.process.pid)).toBe(0);
-    await using other = await startNode([], { MALLOC_ARENA_MAX: '8' });
-    expect(arenasOf(other.process.pid)).toBeGreaterThan(0);
-  });
+  test.runIf(process.platform === 'linux')(
+    'keeps no freed memory for each thread @all',
+    async () => {
+      await using node = await startNode();
+      expect(arenasOf(node.process.pid)).toBe(0);
+      await using other = await startNode([], { MALLOC_ARENA_MAX: '8' });
+      expect(arenasOf(other.process.pid)).toBeGreaterThan(0);
+    },
+  );
 
   // It waits for them at each collection of garbage: on a busy machine, others would go first for seconds.
   test.runIf(process.platform === 'linux')('puts no thread that compiles last', async () => {

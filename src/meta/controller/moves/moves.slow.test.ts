@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EFFORT, runs } from '../../../../test/harness/effort.ts';
+import { EFFORT } from '../../../../test/harness/effort.ts';
 import {
   asShardId,
   isMoveOver,
@@ -155,7 +155,7 @@ function property(rules: ControllerRules): fc.IProperty<unknown> {
 
 describe('moves', () => {
   it('lose no write and no copy, end, and hold nothing back, whatever happens meanwhile', () => {
-    fc.assert(property(CONTROLLER_RULES), { numRuns: runs(60) * EFFORT });
+    fc.assert(property(CONTROLLER_RULES), { numRuns: 60 * EFFORT });
   });
 
   it('make of a map what the plan wants', () => {

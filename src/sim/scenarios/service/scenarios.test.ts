@@ -29,11 +29,12 @@ test.each(sampled(names, 7))('%s passes', { timeout: TIMEOUT_MS }, async (name) 
 
 const unprotected = names.flatMap((name) => protectionsOf(name).map((without) => [name, without]));
 
-test.each(sampled(unprotected.filter((_, index) => IS_CAMPAIGN || index % 7 === 1), 4))(
-  '%s fails without %s',
-  { timeout: TIMEOUT_MS },
-  async (name, without) => {
-    const { world, resolve } = parse(name, without);
-    expect((await runScenarioAsync(world, resolve(SEEDS[0]))).failure).toBeDefined();
-  },
-);
+test.each(
+  sampled(
+    unprotected.filter((_, index) => IS_CAMPAIGN || index % 7 === 1),
+    4,
+  ),
+)('%s fails without %s', { timeout: TIMEOUT_MS }, async (name, without) => {
+  const { world, resolve } = parse(name, without);
+  expect((await runScenarioAsync(world, resolve(SEEDS[0]))).failure).toBeDefined();
+});

@@ -36,11 +36,15 @@ test('a cluster on a busy machine goes on serving', { timeout: 300_000 }, () => 
   }
 });
 
-test('a new leader on a busy machine waits for nodes that are late @all', { timeout: 300_000 }, () => {
-  for (const { during } of runsOf('busy-election.yaml')) {
-    expect(during.filter(isTakeover)).toEqual(['leads']);
-  }
-});
+test(
+  'a new leader on a busy machine waits for nodes that are late @all',
+  { timeout: 300_000 },
+  () => {
+    for (const { during } of runsOf('busy-election.yaml')) {
+      expect(during.filter(isTakeover)).toEqual(['leads']);
+    }
+  },
+);
 
 test('leaders wait the longer, the later nodes have been @all', { timeout: 300_000 }, () => {
   for (const { during } of runsOf('busy-for-long.yaml')) {
@@ -48,9 +52,13 @@ test('leaders wait the longer, the later nodes have been @all', { timeout: 300_0
   }
 });
 
-test('peers that are late themselves keep a leader that is later @all', { timeout: 300_000 }, () => {
-  for (const { met, during } of runsOf('busy-by-turns.yaml')) {
-    expect(during.filter(isTakeover)).toEqual([]);
-    expect(met).not.toContain('cluster: a client is told that the cluster is down');
-  }
-});
+test(
+  'peers that are late themselves keep a leader that is later @all',
+  { timeout: 300_000 },
+  () => {
+    for (const { met, during } of runsOf('busy-by-turns.yaml')) {
+      expect(during.filter(isTakeover)).toEqual([]);
+      expect(met).not.toContain('cluster: a client is told that the cluster is down');
+    }
+  },
+);
