@@ -369,6 +369,7 @@ test('the defaults are what they say', () => {
     optional: false,
     onReadError: 'miss',
     callsPerNodeMax: 10_000,
+    loadQueueMax: 1_000,
     hedge: false,
   });
 });
