@@ -1,5 +1,12 @@
 /** The encodings of hashes, sets, sorted sets and lists, by their type code. */
-import { readIntset, readListpack, readZiplist, readZipmap } from './packed-lists.ts';
+import {
+  COMPLETE,
+  readIntset,
+  readListpack,
+  readZiplist,
+  readZipmap,
+  type Unpack,
+} from './packed-lists.ts';
 import { Parts } from './parts.ts';
 import { Span, type RdbReader } from './rdb-reader.ts';
 
@@ -15,7 +22,6 @@ export const PARTS_OF_ELEMENTS: Readonly<Record<CollectionName, number>> = {
 };
 
 type Field = 'string' | 'length' | 'eight bytes' | 'double text';
-type Unpack = (list: Span, into: Parts) => boolean;
 
 /** A value is a sequence of items: elements, or packed lists of them. */
 export interface Form {
@@ -27,6 +33,8 @@ export interface Form {
   /** Whether the number of items precedes them; otherwise there is one. */
   readonly isCounted: boolean;
   readonly fields: readonly Field[];
+  /** For forms with packed items: reads up to the item's string, and returns its reader if any. */
+  readonly packingOf: ((reader: RdbReader) => Unpack | undefined) | undefined;
   /** Appends the parts of an item's elements; false if it is damaged. */
   read(reader: RdbReader, into: Parts, earliestMs: number): boolean;
 }
@@ -44,9 +52,6 @@ function addOne(reader: RdbReader, into: Parts): boolean {
 
 const addPair = (reader: RdbReader, into: Parts): boolean =>
   addOne(reader, into) && addOne(reader, into);
-
-const addPacked = (reader: RdbReader, into: Parts, unpack: Unpack): boolean =>
-  reader.locate(span) && unpack(span, into);
 
 function addDeadline(into: Parts, deadlineMs: number): boolean {
   into.addInteger(deadlineMs);
@@ -71,17 +76,42 @@ function formWith(
   { isCounted, fields, read }: Pick<Form, 'isCounted' | 'fields' | 'read'>,
 ): Form {
   const partsOfElement = PARTS_OF_ELEMENTS[type];
-  return { type, partsOfElement, hasEarliest: false, isCounted, fields, read };
+  return {
+    type,
+    partsOfElement,
+    hasEarliest: false,
+    isCounted,
+    fields,
+    read,
+    packingOf: undefined,
+  };
 }
 
 function counted(type: CollectionName, fields: readonly Field[], read: Form['read']): Form {
   return formWith(type, { isCounted: true, fields, read });
 }
 
-function packed(type: CollectionName, unpack: Unpack): Form {
-  const read: Form['read'] = (reader, into) => addPacked(reader, into, unpack);
-  return formWith(type, { isCounted: false, fields: ['string'], read });
+type PackingOf = NonNullable<Form['packingOf']>;
+
+function ofPackedItems(
+  type: CollectionName,
+  isCounted: boolean,
+  fields: readonly Field[],
+  packingOf: PackingOf,
+): Form {
+  const read: Form['read'] = (reader, into) => {
+    const unpack = packingOf(reader);
+    if (unpack === undefined) return addOne(reader, into);
+    return reader.locate(span) && unpack(span, into) === COMPLETE;
+  };
+  return { ...formWith(type, { isCounted, fields, read }), packingOf };
 }
+
+const packed = (type: CollectionName, unpack: Unpack): Form =>
+  ofPackedItems(type, false, ['string'], () => unpack);
+
+const quicklist = (fields: readonly Field[], packingOf: PackingOf): Form =>
+  ofPackedItems('list', true, fields, packingOf);
 
 /** Expiry times are relative to the earliest, plus one, or else absolute. 0 means none. */
 const TIMED = counted('timed hash', ['length', 'string', 'string'], (reader, into, earliestMs) => {
@@ -119,11 +149,11 @@ const FORMS: Readonly<Record<number, Form | undefined>> = {
   11: packed('set', readIntset),
   12: packed('sorted set', readZiplist),
   13: packed('hash', readZiplist),
-  14: counted('list', ['string'], (reader, into) => addPacked(reader, into, readZiplist)),
+  14: quicklist(['string'], () => readZiplist),
   16: packed('hash', readListpack),
   17: packed('sorted set', readListpack),
-  18: counted('list', ['length', 'string'], (reader, into) =>
-    reader.length() === PLAIN ? addOne(reader, into) : addPacked(reader, into, readListpack),
+  18: quicklist(['length', 'string'], (reader) =>
+    reader.length() === PLAIN ? undefined : readListpack,
   ),
   20: packed('set', readListpack),
   // Written by release candidates of Redis 7.4.
@@ -151,7 +181,7 @@ export function skipCollection(reader: RdbReader, form: Form): boolean {
   return !Number.isNaN(count);
 }
 
-function skipField(reader: RdbReader, field: Field): boolean {
+export function skipField(reader: RdbReader, field: Field): boolean {
   switch (field) {
     case 'string':
       return reader.skipString();
@@ -172,6 +202,20 @@ export function readCollection(reader: RdbReader, form: Form, into: Parts): bool
   for (let item = 0; isSound && item < count; item++) {
     isSound = readItem(reader, form, into, earliestMs);
   }
+  span.release();
+  return isSound;
+}
+
+/** Decodes the items up to this position; false if one is damaged. */
+export function readItemsUntil(
+  reader: RdbReader,
+  form: Form,
+  into: Parts,
+  earliestMs: number,
+  end: number,
+): boolean {
+  let isSound = true;
+  while (isSound && reader.position < end) isSound = readItem(reader, form, into, earliestMs);
   span.release();
   return isSound;
 }

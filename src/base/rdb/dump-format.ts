@@ -22,7 +22,7 @@ const FORMAT_VERSION = 10;
 const FORMAT_VERSION_TIMED = 12;
 /** Valkey's own versions begin here. */
 const FORMAT_VERSION_VALKEY = 80;
-const VERSION_BYTES = 2;
+export const VERSION_BYTES = 2;
 export const FOOTER_BYTES = VERSION_BYTES + 8;
 const LENGTH_BYTES_MAX = 9;
 /** Valkey's type code for hashes with field TTLs. */

@@ -8,6 +8,7 @@
  * Start with `rdb-reader.ts`, then `dump-format.ts` and `file-reader.ts`.
  */
 export { type CollectionName, PARTS_OF_ELEMENTS, piecesOf } from './collection-forms.ts';
+export { CollectionDump } from './collection-dump.ts';
 export { crc64 } from './crc64.ts';
 export {
   appendDump,
@@ -18,6 +19,7 @@ export {
   readDump,
   type Restored,
 } from './dump-format.ts';
+export { isDumpSound, isStringDump, measureDump, type DumpSize } from './dump-size.ts';
 export { isRdbFile, RdbError, RdbFileReader } from './file-reader.ts';
 export { RdbFileWriter, type RdbFormat } from './file-writer.ts';
 export { dumpLibraries, readLibraries } from './function-dump.ts';
@@ -26,8 +28,10 @@ export { Parts } from './parts.ts';
 export { RdbEntry } from './rdb-entry.ts';
 export { type ByteSource, RdbReader, Span } from './rdb-reader.ts';
 export {
+  areAscending,
+  type DumpedEntry,
   type DumpedGroup,
-  type DumpedStream,
+  type StreamState,
   HAS_FIRST_FIELDS,
   idText,
   NUMBER_AT,

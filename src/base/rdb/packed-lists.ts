@@ -1,6 +1,6 @@
 /**
  * Redis' encodings for small collections: listpacks, intsets, and the older ziplists and zipmaps.
- * Each reader adds the entries as text, and returns false if the input is damaged.
+ * Each reader adds the entries as text; see `Unpack`.
  */
 import { OutputBuffer, viewOf } from '../runtime/index.ts';
 import type { Parts } from './parts.ts';
@@ -8,7 +8,18 @@ import { integerAt, type Span } from './rdb-reader.ts';
 
 const END = 0xff;
 /** Returned instead of the end of an entry. It is beyond the end of any list. */
-const DAMAGED = 2 ** 31 - 1;
+export const DAMAGED = 2 ** 31 - 1;
+/** Returned after the last entry. */
+export const COMPLETE = -1;
+
+/**
+ * Adds entries until `into` is full. Returns `COMPLETE`, `DAMAGED`, or the offset to continue from.
+ *
+ * @param from an offset from the previous call; default: the first entry
+ */
+export type Unpack = (list: Span, into: Parts, from?: number) => number;
+
+const endingAt = (at: number, end: number): number => (at + 1 === end ? COMPLETE : DAMAGED);
 
 /** Adds a string, and returns where it ends. */
 function addString({ bytes, end }: Span, start: number, length: number, into: Parts): number {
@@ -29,15 +40,16 @@ const BACK_LENGTHS = [128, 16_383, 2_097_151, 268_435_455];
 /** The sizes of integers, by first byte from 0xf1 on. */
 const LISTPACK_INTEGERS = [2, 3, 4, 8];
 
-export function readListpack(list: Span, into: Parts): boolean {
+export function readListpack(list: Span, into: Parts, from?: number): number {
   const { bytes, start, end } = list;
-  for (let at = start + LISTPACK_HEADER_BYTES; at < end;) {
-    if (bytes[at] === END) return at + 1 === end;
+  for (let at = from ?? start + LISTPACK_HEADER_BYTES; at < end;) {
+    if (bytes[at] === END) return endingAt(at, end);
+    if (into.isFull) return at;
     const length = addListpackEntry(list, at, into) - at;
     at += length + 1;
     for (let more = 0; length >= BACK_LENGTHS[more]; more++) at++;
   }
-  return false;
+  return DAMAGED;
 }
 
 function addListpackEntry(list: Span, at: number, into: Parts): number {
@@ -143,14 +155,15 @@ const ZIPLIST_INTEGERS: Readonly<Record<number, number>> = {
 /** A length byte with this value is followed by a four-byte length. */
 const LONG = 254;
 
-export function readZiplist(list: Span, into: Parts): boolean {
+export function readZiplist(list: Span, into: Parts, from?: number): number {
   const { bytes, start, end } = list;
-  for (let at = start + ZIPLIST_HEADER_BYTES; at < end;) {
-    if (bytes[at] === END) return at + 1 === end;
+  for (let at = from ?? start + ZIPLIST_HEADER_BYTES; at < end;) {
+    if (bytes[at] === END) return endingAt(at, end);
+    if (into.isFull) return at;
     // Skip the length of the previous entry.
     at = addZiplistEntry(list, at + (bytes[at] === LONG ? 5 : 1), into);
   }
-  return false;
+  return DAMAGED;
 }
 
 function addZiplistEntry(list: Span, at: number, into: Parts): number {
@@ -170,24 +183,26 @@ function addZiplistEntry(list: Span, at: number, into: Parts): number {
 
 const INTSET_HEADER_BYTES = 8;
 
-export function readIntset(list: Span, into: Parts): boolean {
+export function readIntset(list: Span, into: Parts, from?: number): number {
   const { bytes, start, end } = list;
   const first = start + INTSET_HEADER_BYTES;
-  if (first > end) return false;
+  if (first > end) return DAMAGED;
   const size = viewOf(bytes).getUint32(start, true);
   const count = viewOf(bytes).getUint32(start + 4, true);
-  if ((size !== 2 && size !== 4 && size !== 8) || end !== first + size * count) return false;
-  for (let at = first; at < end;) at = addInteger(list, at, size, into);
-  return true;
+  if ((size !== 2 && size !== 4 && size !== 8) || end !== first + size * count) return DAMAGED;
+  let at = from ?? first;
+  while (at < end && !into.isFull) at = addInteger(list, at, size, into);
+  return at < end ? at : COMPLETE;
 }
 
-export function readZipmap(list: Span, into: Parts): boolean {
+export function readZipmap(list: Span, into: Parts, from?: number): number {
   const { bytes, start, end } = list;
-  for (let at = start + 1; at < end;) {
-    if (bytes[at] === END) return at + 1 === end;
+  for (let at = from ?? start + 1; at < end;) {
+    if (bytes[at] === END) return endingAt(at, end);
+    if (into.isFull) return at;
     for (const isValue of [false, true]) {
       const isLong = bytes[at] === LONG;
-      if (at + (isLong ? 5 : 1) >= end) return false;
+      if (at + (isLong ? 5 : 1) >= end) return DAMAGED;
       const length = isLong ? viewOf(bytes).getUint32(at + 1, true) : bytes[at];
       at += isLong ? 5 : 1;
       // A byte before each value gives the number of unused bytes after it.
@@ -195,5 +210,5 @@ export function readZipmap(list: Span, into: Parts): boolean {
       at = addString(list, at, length, into) + spare;
     }
   }
-  return false;
+  return DAMAGED;
 }

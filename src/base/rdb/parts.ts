@@ -3,6 +3,10 @@ import { putIntegerAtEnd } from '../resp/index.ts';
 import { haveSameBytes, OutputBuffer, viewOf, withView } from '../runtime/index.ts';
 
 const BYTES_KEPT = 64 * 1024;
+/** Counted for each part towards `sizeMax`, for the work that it causes. */
+const PART_BYTES = 64;
+/** This many parts are whole elements of any type. */
+const WHOLE_PARTS = 6;
 /** Holds any safe integer. */
 const digits = withView(new Uint8Array(17));
 
@@ -10,6 +14,8 @@ export class Parts {
   count = 0;
   /** Whether every second part is a score in eight bytes instead of text. */
   hasBinaryScores = false;
+  /** The size at which a packed list is interrupted. */
+  sizeMax = Infinity;
   readonly #out = new OutputBuffer(256, BYTES_KEPT);
   /** Where each part starts, and the last one ends. */
   #bounds = [0];
@@ -17,6 +23,21 @@ export class Parts {
   /** Invalidated by adding a part. */
   get bytes(): Uint8Array {
     return this.#out.bytes;
+  }
+
+  get size(): number {
+    return this.#out.length + this.count * PART_BYTES;
+  }
+
+  get isFull(): boolean {
+    return this.size >= this.sizeMax && this.count % WHOLE_PARTS === 0;
+  }
+
+  /** The length of the longest part. */
+  get longest(): number {
+    let longest = 0;
+    for (let at = 0; at < this.count; at++) longest = Math.max(longest, this.lengthOf(at));
+    return longest;
   }
 
   startOf(index: number): number {

@@ -6,6 +6,7 @@
  */
 import { putIntegerAtEnd } from '../resp/index.ts';
 import { withView } from '../runtime/index.ts';
+import { Lzf } from './lzf.ts';
 
 /** The two highest bits of a first byte: how a length is written. */
 const LENGTH_6 = 0;
@@ -22,8 +23,10 @@ const EXPANSION_MAX = 88;
 /** Redis' default `proto-max-bulk-len`, and the highest that a node allows. */
 const STRING_BYTES_MAX = 512 * 1024 * 1024;
 /** Counted for each string in `expandedBytes`, so that many empty ones add up. */
-const STRING_OVERHEAD_BYTES = 8;
+export const STRING_OVERHEAD_BYTES = 8;
 const WINDOW_BYTES = 256 * 1024;
+/** Bytes decompressed between two yields. */
+const EXPANDED_TOGETHER = 32 * 1024;
 const NO_BYTES: Uint8Array = withView(new Uint8Array(0));
 
 /** A file that can be read at any position. */
@@ -102,6 +105,8 @@ export class RdbReader {
   #end = 0;
   #base = 0;
   #at = 0;
+  /** The results of `expandAhead`, by position. */
+  #expandedAhead: Map<number, Uint8Array> | undefined;
 
   constructor(input: Uint8Array | ByteSource = NO_BYTES) {
     if (input instanceof Uint8Array) {
@@ -120,7 +125,7 @@ export class RdbReader {
   begin(bytes: Uint8Array, start: number, end: number, lengthMax = STRING_BYTES_MAX): void {
     this.isTooLong = this.isCutOff = false;
     this.expandedBytes = this.#base = 0;
-    this.#source = undefined;
+    this.#source = this.#expandedAhead = undefined;
     this.#lengthMax = lengthMax;
     this.#bytes = bytes;
     this.#at = start;
@@ -138,6 +143,11 @@ export class RdbReader {
 
   get isAtEnd(): boolean {
     return this.position === this.size;
+  }
+
+  /** Whether a compressed string is next. */
+  get isAtCompressed(): boolean {
+    return this.peek() === COMPRESSED;
   }
 
   /** An independent reader of the same input. */
@@ -249,6 +259,26 @@ export class RdbReader {
     return true;
   }
 
+  /** Skips a string. If it is compressed, it is expanded in steps, and kept for a later read. */
+  *expandAhead(): Generator<undefined, boolean> {
+    if (!this.isAtCompressed) return this.skipString();
+    const { position } = this;
+    const lzf = this.#compressed();
+    if (lzf === undefined) return false;
+    const output = Buffer.allocUnsafe(lzf.length);
+    while (!lzf.isDone) {
+      if (!lzf.expand(output, EXPANDED_TOGETHER)) return false;
+      yield;
+    }
+    (this.#expandedAhead ??= new Map()).set(position, output);
+    return true;
+  }
+
+  /** Frees the results of `expandAhead`. */
+  dropExpanded(): void {
+    this.#expandedAhead = undefined;
+  }
+
   /** A double in the text encoding of older releases. Lengths 253 to 255 mean NaN and ±infinity. */
   doubleText(): Buffer | undefined {
     const length = this.byte();
@@ -309,41 +339,22 @@ export class RdbReader {
   }
 
   #expand(span: Span): boolean {
+    const ready = this.#expandedAhead?.get(this.position);
+    const lzf = this.#compressed();
+    if (lzf === undefined) return false;
+    if (ready === undefined) return lzf.expand(span.allocate(lzf.length)) && lzf.isDone;
+    span.set(ready);
+    return true;
+  }
+
+  /** Consumes a compressed string; undefined if it is invalid or too long. */
+  #compressed(): Lzf | undefined {
     this.#at++;
     const stored = this.length();
     const length = this.length();
-    if (Number.isNaN(length) || !this.#has(stored)) return false;
+    if (Number.isNaN(length) || !this.#has(stored)) return undefined;
     this.isTooLong ||= length > this.#lengthMax;
-    if (length > this.#lengthMax || length > stored * EXPANSION_MAX) return false;
-    const from = this.#at;
-    this.#at += stored;
-    return expandLzf(this.#bytes, from, from + stored, span.allocate(length), length);
+    if (length > this.#lengthMax || length > stored * EXPANSION_MAX) return undefined;
+    return new Lzf(this.#bytes, this.#at, (this.#at += stored), length);
   }
-}
-
-/** Decompresses LZF: literal runs, and back references of up to 8 KiB. */
-function expandLzf(
-  input: Uint8Array,
-  start: number,
-  end: number,
-  output: Uint8Array,
-  length: number,
-): boolean {
-  let from = start;
-  let to = 0;
-  while (from < end) {
-    const control = input[from++];
-    if (control < 32) {
-      if (from + control >= end || to + control >= length) return false;
-      for (let left = control; left >= 0; left--) output[to++] = input[from++];
-      continue;
-    }
-    let count = (control >>> 5) + 2;
-    if (from + (count === 9 ? 2 : 1) > end) return false;
-    if (count === 9) count += input[from++];
-    let source = to - ((control & 0x1f) << 8) - input[from++] - 1;
-    if (source < 0 || to + count > length) return false;
-    for (; count > 0; count--) output[to++] = output[source++];
-  }
-  return to === length;
 }

@@ -7,7 +7,7 @@
  */
 import { parseInteger } from '../resp/index.ts';
 import { compareBytes, copyBytes, viewOf } from '../runtime/index.ts';
-import { readListpack } from './packed-lists.ts';
+import { COMPLETE, DAMAGED, readListpack } from './packed-lists.ts';
 import { Parts } from './parts.ts';
 import { Span, type RdbReader } from './rdb-reader.ts';
 
@@ -21,6 +21,9 @@ export const HAS_FIRST_FIELDS = 2;
 export const NUMBER_AT = 8;
 const ID_BYTES = 16;
 const TIME_BYTES = 8;
+/** Unpacked between two checks of the memory, and what a part takes as a `Buffer`. */
+const UNPACKED_BYTES = 256 * 1024;
+const PART_OBJECT_BYTES = 128;
 const WORD = 2 ** 32;
 const ZERO_ID = Buffer.alloc(ID_BYTES);
 
@@ -42,7 +45,7 @@ interface Pending {
   readonly times: number;
 }
 
-interface DumpedEntry {
+export interface DumpedEntry {
   readonly id: Uint8Array;
   /** Alternating fields and values. */
   readonly content: readonly Buffer[];
@@ -91,14 +94,23 @@ export function readStream(reader: RdbReader, code: number): DumpedStream | unde
   return isSound ? Object.assign(state, { entries }) : undefined;
 }
 
-/** Yields the entries of each listpack. A damaged stream ends with undefined. */
-export function* streamNodesOf(reader: RdbReader): Generator<DumpedEntry[] | undefined, void> {
+/**
+ * Yields the entries of each listpack. A damaged stream ends with undefined.
+ *
+ * @param mayUnpack asked before a large listpack's objects take this many bytes; false ends it too
+ */
+export function* streamNodesOf(
+  reader: RdbReader,
+  mayUnpack: (bytes: number) => boolean = () => true,
+): Generator<DumpedEntry[] | undefined, void> {
   for (let left = reader.length(); left !== 0; left--) {
     const entries: DumpedEntry[] = [];
     const first = Number.isNaN(left) ? undefined : reader.string();
     const packed = reader.string();
     const isSound =
-      first?.length === ID_BYTES && packed !== undefined && unpack(first, packed, entries);
+      first?.length === ID_BYTES &&
+      packed !== undefined &&
+      unpack(first, packed, entries, mayUnpack);
     yield isSound ? entries : undefined;
     if (!isSound) return;
   }
@@ -167,8 +179,13 @@ function skipProducers(reader: RdbReader): boolean {
   return reader.skipLengths(2);
 }
 
-function areAscending(entries: readonly DumpedEntry[], lastId: Uint8Array): boolean {
-  let before: Uint8Array = ZERO_ID;
+/** Whether the ids ascend, from above `after` to at most `lastId`. */
+export function areAscending(
+  entries: readonly DumpedEntry[],
+  lastId: Uint8Array,
+  after: Uint8Array = ZERO_ID,
+): boolean {
+  let before = after;
   for (const { id } of entries) {
     if (compareBytes(before, 0, ID_BYTES, id, 0, ID_BYTES) >= 0) return false;
     before = id;
@@ -204,11 +221,22 @@ function integerAt(parts: Parts, index: number): number {
 }
 
 /** Adds the entries of a listpack; false if it is damaged. */
-function unpack(first: Buffer, packed: Buffer, entries: DumpedEntry[]): boolean {
+function unpack(
+  first: Buffer,
+  packed: Buffer,
+  entries: DumpedEntry[],
+  mayUnpack: (bytes: number) => boolean,
+): boolean {
   const list = new Span();
   const parts = new Parts();
   list.set(packed);
-  if (!readListpack(list, parts)) return false;
+  parts.sizeMax = UNPACKED_BYTES;
+  let next = readListpack(list, parts);
+  while (next !== COMPLETE) {
+    if (next === DAMAGED || !mayUnpack(parts.count * PART_OBJECT_BYTES)) return false;
+    parts.sizeMax = parts.size + UNPACKED_BYTES;
+    next = readListpack(list, parts, next);
+  }
   const live = integerAt(parts, 0);
   const deleted = integerAt(parts, 1);
   const fieldCount = integerAt(parts, 2);

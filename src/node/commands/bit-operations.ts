@@ -102,6 +102,11 @@ function bitop(call: Call, node: NodeParts): void {
   const { arena } = call.engine;
   const sources = sourcesOf(call);
   const length = sources.reduce((most, ref) => Math.max(most, ref && arena.valueLength(ref)), 0);
+  const refusal = node.longCommands.memory.refusalOf(length);
+  if (refusal !== undefined) {
+    call.fail(refusal);
+    return;
+  }
   const result = takeAtLeast(Math.max(length, POOLED_BYTES_MIN));
   const work = new WorkInSteps(node, [], () => combine(call, operation, sources, result, length));
   work.isAtOnce = true;

@@ -1,16 +1,26 @@
 /** `DUMP` and `RESTORE`: values in Redis's serialization format. */
-import { collectionIn, dumpString, readDump } from '../../base/rdb/index.ts';
+import {
+  collectionIn,
+  dumpString,
+  isDumpSound,
+  measureDump,
+  readDump,
+  type DumpSize,
+} from '../../base/rdb/index.ts';
 import { writeBulk } from '../../base/resp/index.ts';
 import { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { restoreCollection, whyNotRestored } from './collections/restoring.ts';
 import { replyDump } from './collections/whole.ts';
-import { restoreStream } from './streams/dumps.ts';
+import { longestValueOf, PAYLOAD } from './dump-limits.ts';
+import { restoreStream, workingBytesOf } from './streams/dumps.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { INT64_MAX, parseInt64, parseInteger } from '../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 const FREQUENCY_MAX = 255;
+/** Decompressing this much needs no check for free memory. */
+const SMALL_BYTES = 32 * 1024;
 const dumped = OutputBuffer.borrowing(1024);
 
 function dump(call: Call, node: NodeParts): void {
@@ -95,45 +105,65 @@ function restore(call: Call, node: NodeParts): void {
   }
   const deadlineMs = parseDeadline(call, options.isAbsolute);
   if (deadlineMs === undefined) return;
-  const isDue = deadlineMs !== 0 && deadlineMs <= call.nowMs;
-  const type = collectionIn(call.bytes[call.starts[3]]);
-  if (type !== undefined && !isDue) {
+  const { bytes } = call;
+  const [start, end] = [call.starts[PAYLOAD], call.ends[PAYLOAD]];
+  const type = collectionIn(bytes[start]);
+  if (type !== undefined) {
     restoreCollection(call, node, type, deadlineMs);
     return;
   }
-  const restored = readDump(call.bytes, node.settings.valueBytesMax, call.starts[3], call.ends[3]);
+  const size = measureDump(bytes, start, end);
+  const problem = problemOf(call, node, size);
+  if (problem !== undefined) call.fail(problem);
+  else if (size.kind !== 'stream') restoreString(call, deadlineMs);
+  else if (restoreStream(call, node, size, deadlineMs)) call.ok();
+}
+
+/** The error reply for a string or stream that must not be decompressed. */
+function problemOf(
+  call: Call,
+  { longCommands, atomic }: NodeParts,
+  size: DumpSize,
+): string | undefined {
+  const isStream = size.kind === 'stream';
+  if (!isStream && size.allocatedBytes <= SMALL_BYTES) return undefined;
+  if (!isDumpSound(call.bytes, call.starts[PAYLOAD], call.ends[PAYLOAD])) {
+    return whyNotRestored({ kind: 'damaged' });
+  }
+  if (size.allocatedBytes > call.valueBytesMax && !isStream) return ERRORS.valueTooLong;
+  const { allocator, arena } = call.engine;
+  const old = call.find(1);
+  const bytes = size.bytes - (old === 0 ? 0 : arena.recordBytes(old));
+  if (
+    bytes > SMALL_BYTES &&
+    !allocator[atomic.isRunning ? 'canFinish' : 'canHold'](call.domain, bytes)
+  ) {
+    return ERRORS.noRoom;
+  }
+  return longCommands.memory.refusalOf(isStream ? workingBytesOf(size) : size.allocatedBytes);
+}
+
+/** Also replies to payloads of unknown types. */
+function restoreString(call: Call, deadlineMs: number): void {
+  const restored = readDump(
+    call.bytes,
+    call.valueBytesMax,
+    call.starts[PAYLOAD],
+    call.ends[PAYLOAD],
+  );
   const problem = whyNotRestored(restored);
   if (problem !== undefined) {
     call.fail(problem);
-  } else if (isDue) {
+  } else if (deadlineMs !== 0 && deadlineMs <= call.nowMs) {
     const old = call.find(1);
     if (old !== 0) call.remove(1, old);
     call.ok();
-  } else if (restored.kind === 'stream') {
-    if (restoreStream(call, node, restored.stream, deadlineMs)) call.ok();
   } else if (restored.kind === 'string' && call.fitsLimits(1, restored.bytes.length)) {
     const { bytes } = restored;
     if (call.store(1, bytes, 0, bytes.length, deadlineMs)) call.ok();
     else call.fail(ERRORS.noRoom);
   }
 }
-
-/** Returns 0 for a payload that `RESTORE` rejects. */
-function longestValueOf(call: Call): number {
-  const restored = readDump(call.bytes, call.valueBytesMax, call.starts[3], call.ends[3]);
-  if (restored.kind === 'string') return restored.bytes.length;
-  if (restored.kind === 'collection') {
-    const { parts } = restored;
-    let longest = 0;
-    for (let at = 0; at < parts.count; at++) longest = Math.max(longest, parts.lengthOf(at));
-    return longest;
-  }
-  if (restored.kind !== 'stream') return 0;
-  return restored.stream.entries.reduce((most, it) => Math.max(most, longestOf(it.content)), 0);
-}
-
-const longestOf = (values: readonly Uint8Array[]): number =>
-  values.reduce((most, { length }) => Math.max(most, length), 0);
 
 /** A dump is compressed and has no index. */
 const DUMP_EXPANSION = 3;

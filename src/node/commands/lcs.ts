@@ -11,7 +11,10 @@ import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { CommonSubsequence, type CommonRange } from './algorithms/common-subsequence.ts';
 import { ERRORS } from '../exec/errors.ts';
+import { WorkInSteps, type Work } from '../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
+
+const COPIED_AHEAD_BYTES = 64 * 1024;
 
 interface LcsOptions {
   isLengthOnly: boolean;
@@ -33,19 +36,36 @@ function lcs(call: Call, node: NodeParts): void {
     return;
   }
   const { version } = call;
-  const common = new CommonSubsequence(
-    copyOfValue(call, refA),
-    copyOfValue(call, refB),
-    options.isLengthOnly,
-  );
-  node.longCommands.start(call, {
-    step: () => common.step(),
-    reply: (out) => {
-      if (options.givesRanges) writeRanges(out, common, options, version);
-      else if (options.isLengthOnly) writeInteger(out, common.length);
-      else writeBulk(out, common.result);
-    },
+  const copy = (): [Uint8Array, Uint8Array] => [copyOfValue(call, refA), copyOfValue(call, refB)];
+  // Only a command that has its values can wait for working memory.
+  const copies = lengthA + lengthB <= COPIED_AHEAD_BYTES ? copy() : undefined;
+  const bytes = CommonSubsequence.bytesFor(lengthA, lengthB, options.isLengthOnly);
+  const work = new WorkInSteps(node, [], (reply, self) => {
+    const begin = (): CommonSubsequence => {
+      self.space.reserve(bytes);
+      return new CommonSubsequence(...(copies ?? copy()), options.isLengthOnly);
+    };
+    return writeResult(reply.out, begin, () => self.giveWay(), options, version);
   });
+  if (copies !== undefined) work.space.expect(bytes);
+  node.longCommands.start(call, work);
+}
+
+function* writeResult(
+  out: OutputBuffer,
+  begin: () => CommonSubsequence,
+  pause: () => void,
+  options: LcsOptions,
+  version: RespVersion,
+): Work {
+  const common = begin();
+  while (!common.step()) {
+    pause();
+    yield;
+  }
+  if (options.givesRanges) writeRanges(out, common, options, version);
+  else if (options.isLengthOnly) writeInteger(out, common.length);
+  else writeBulk(out, common.result);
 }
 
 /** Copied because the command may outlive the record. A missing value counts as empty. */

@@ -102,6 +102,11 @@ export class Turn implements RequestScout {
     return this.#tenantTurns.waiting();
   }
 
+  /** Whether several tenants have recently competed for turns. */
+  get isShared(): boolean {
+    return this.#sharedTurns > 0;
+  }
+
   /** Whether the node is overloaded, so that background work should yield. */
   get isPressed(): boolean {
     const sinceUs = this.#behindSinceUs;

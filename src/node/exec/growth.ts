@@ -25,7 +25,8 @@ export function extensionTo(call: Call, length: number, valueBytesMax: number): 
   return bytes > valueBytesMax ? 0 : bytes;
 }
 
-const COMBINE = {
+/** Bounds the size of an operation's result, from those of two operands. */
+export const COMBINE = {
   union: (one: number, other: number) => one + other,
   inter: (one: number, other: number) => Math.min(one, other),
   diff: (one: number) => one,

@@ -2,11 +2,12 @@
  * Schedules commands that take too long for one event loop turn. They run in steps, and other
  * clients are served in between.
  *
- * The command's own client is blocked until the reply. Each turn runs one step in total. A few
+ * The command's own client is blocked until the reply. A turn usually runs one step in total. A few
  * commands run round-robin and the rest queue, which limits their memory. A long reply is sent in
  * parts as the client reads it; a command that waits for its client leaves the rotation.
  *
- * While the node is overloaded, each step is followed by a pause.
+ * While several tenants overload the node, each step is followed by a pause. If one tenant's own
+ * pipelines make the turns long, each turn runs several steps, so that these commands do not starve.
  */
 import { writeError } from '../../base/resp/index.ts';
 import { invariant, type OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
@@ -16,6 +17,7 @@ import type { Command } from './command.ts';
 import { failureOf } from './failure.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import { StoresInSteps } from './store-in-steps.ts';
+import { WorkingMemory } from './working-memory.ts';
 import type { Session } from '../connection/session.ts';
 import type { SlowRequest } from '../observability/slow-log.ts';
 import { describeRequest } from '../observability/slow-request.ts';
@@ -27,6 +29,8 @@ export interface LongCommand {
   failure?: string | undefined;
   /** Frees its resources if the command is abandoned. */
   end?(): void;
+  /** Whether its last step did nothing, because it waits for working memory. */
+  readonly isWaiting?: boolean;
   /** Writes the reply, or its beginning, once, after the last step. */
   reply(out: OutputBuffer): void;
   /** Writes the next part of a long reply; returns whether it was the last. */
@@ -37,7 +41,7 @@ export interface LongCommand {
 export interface LongCommandsHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'log'>;
   readonly atomic: Pick<AtomicExecution, 'budget' | 'exceeded' | 'isRunning' | 'stopped'>;
-  readonly turn: { readonly isPressed: boolean };
+  readonly turn: { readonly isPressed: boolean; readonly isShared: boolean };
   beginBatch(): void;
   countError(text: string): void;
   /** Accounts for the time that a command has taken. */
@@ -61,10 +65,16 @@ interface Running {
 const CONCURRENT_MAX = 4;
 /** The pause after each half-millisecond step while the node is overloaded. */
 const REST_PRESSED_MS = 10;
+/** After a long turn: one step for each millisecond of it, up to this many. */
+const STEPS_A_TURN_MAX = 10;
+/** The pause while all commands wait for working memory. */
+const RETRY_MS = 1;
+const US_PER_MS = 1000;
 
 export class LongCommands {
   /** Builds and stores large result collections. */
   readonly stores: StoresInSteps;
+  readonly memory: WorkingMemory;
   readonly #node: LongCommandsHost;
   /** In order of arrival. */
   #running: Running[] = [];
@@ -73,9 +83,11 @@ export class LongCommands {
   #turn = 0;
   /** Whether the next step is scheduled. */
   #isScheduled = false;
+  #scheduledAtUs = 0;
 
   constructor(node: LongCommandsHost & NodeParts) {
     this.stores = new StoresInSteps(node);
+    this.memory = new WorkingMemory(node);
     this.#node = node;
   }
 
@@ -154,10 +166,26 @@ export class LongCommands {
     if (this.#isScheduled || this.#running.length === 0) return;
     this.#isScheduled = true;
     const { runtime, turn } = this.#node;
-    if (turn.isPressed && !this.#areOthersWaiting())
-      runtime.timers.after(REST_PRESSED_MS, this.#runNext);
-    else runtime.timers.defer(this.#runNext);
+    this.#scheduledAtUs = runtime.clock.monotonicUs();
+    if (this.#running.every(({ work }) => work.isWaiting))
+      runtime.timers.after(RETRY_MS, this.#runTurn);
+    else if (turn.isPressed && turn.isShared && !this.#areOthersWaiting())
+      runtime.timers.after(REST_PRESSED_MS, this.#runTurn);
+    else runtime.timers.defer(this.#runTurn);
   }
+
+  readonly #runTurn = (): void => {
+    const { runtime, turn } = this.#node;
+    const waitedMs = (runtime.clock.monotonicUs() - this.#scheduledAtUs) / US_PER_MS;
+    let steps = turn.isShared ? 1 : Math.min(STEPS_A_TURN_MAX, waitedMs);
+    try {
+      do this.#runNext();
+      while (--steps >= 1);
+    } finally {
+      this.#isScheduled = false;
+    }
+    this.#schedule();
+  };
 
   /**
    * Whether other clients wait for locked keys, or behind a long command on a shared connection.
@@ -167,8 +195,7 @@ export class LongCommands {
     return stores.locks.isUsed || this.#running.some(({ session }) => session.origin.isShared);
   }
 
-  readonly #runNext = (): void => {
-    this.#isScheduled = false;
+  #runNext(): void {
     this.#running = this.#running.filter(({ session }) => !session.closed);
     if (this.#running.length === 0) return;
     this.#turn = (this.#turn + 1) % Math.min(CONCURRENT_MAX, this.#running.length);
@@ -182,6 +209,8 @@ export class LongCommands {
     // It only waits once it is replying: earlier it would hold its working memory for long.
     const mustWait = !isDone && running.isReplying && session.isClogged;
     if (isDone || mustWait) this.#running.splice(this.#turn, 1);
+    // It must not keep the commands that hold the memory out of the rotation.
+    else if (running.work.isWaiting) this.#running.push(...this.#running.splice(this.#turn, 1));
     if (isDone) {
       this.#node.took(running.command, running.tookUs, () => running.request);
       session.endReply();
@@ -189,8 +218,7 @@ export class LongCommands {
     } else if (mustWait && !session.closed) {
       this.#waiting.set(session, running);
     }
-    this.#schedule();
-  };
+  }
 
   /** Unblocks the client. A request that was kept runs again, now that its result is ready. */
   #end({ session, failure }: Running): void {

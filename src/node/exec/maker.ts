@@ -16,6 +16,8 @@ export class Maker {
   elements = 0;
   /** The size of all pieces so far. */
   bytes = 0;
+  /** The least memory that the collection will need, if that is known in advance. */
+  expectedBytes = 0;
   /** Whether all elements have been added. */
   isWhole = false;
   /** Holds the pieces back to back, until all are taken. */
@@ -32,7 +34,7 @@ export class Maker {
   /** Prepares it for reuse. */
   reset(): void {
     this.#forgetPieces();
-    this.elements = this.bytes = 0;
+    this.elements = this.bytes = this.expectedBytes = 0;
     this.isWhole = false;
     this.journal.out.clear();
     this.journal.out.reserve(BORROWED_BYTES);

@@ -1,6 +1,6 @@
 /** A stable merge sort that yields regularly, so that other clients can be served. */
 
-type Compare = (one: number, other: number) => number;
+export type Compare = (one: number, other: number) => number;
 
 /** The length of the runs that are insertion-sorted before merging. */
 const RUN = 16;
@@ -13,13 +13,15 @@ const COMPARED_A_RUN = 64;
  * Returns the indexes from 0 to `count - 1`, sorted by `compare`.
  *
  * @param wanted only the first this many are merged and returned
+ * @param allocate returns an array of `count` indexes; called at most twice
  */
 export function* placesInOrder(
   count: number,
   compare: Compare,
   wanted = count,
+  allocate = (): Int32Array => new Int32Array(count),
 ): Generator<undefined, Int32Array> {
-  let places = new Int32Array(count);
+  let places = allocate();
   let compared = 0;
   let isInOrder = true;
   for (let at = 0; at < count; at += RUN) {
@@ -28,7 +30,7 @@ export function* placesInOrder(
     isInOrder &&= at === 0 || compare(places[at - 1], places[at]) <= 0;
   }
   if (isInOrder) return wanted < count ? places.subarray(0, wanted) : places;
-  let merged = new Int32Array(count);
+  let merged = allocate();
   for (let width = RUN; width < count; width *= 2) {
     for (let at = 0; at < count; at += width * 2) {
       const middle = Math.min(at + width, count);

@@ -24,7 +24,9 @@ import { ERRORS } from './errors.ts';
 import { KeyLocks } from './key-locks.ts';
 import type { LongReply } from './long-reply.ts';
 import { Maker } from './maker.ts';
+import type { RequestArguments } from './request.ts';
 import { WorkInSteps, type Work } from './work-in-steps.ts';
+import type { Workspace } from './working-memory.ts';
 
 /** The most that is stored in the command's own turn. */
 const AT_ONCE_BYTES = 32 * 1024;
@@ -51,7 +53,11 @@ export interface Plan {
   readonly isAtOnce?: boolean;
   /** Whether the result is the remainder of the collection at the key. */
   readonly isChange?: boolean;
-  make(maker: Maker): Work;
+  /** The most working memory that `make` may reserve. */
+  readonly workingBytes?: number;
+  /** For work that reads its arguments in later turns: returns its one copy of the request. */
+  readonly request?: () => RequestArguments;
+  make(maker: Maker, space: Workspace): Work;
 }
 
 /** A result collection being built. */
@@ -103,10 +109,11 @@ export class StoresInSteps {
     const work = new WorkInSteps(this.#node, plan.reads, (reply, self) =>
       this.#make(session, plan, maker, self, reply),
     );
+    work.space.expect(plan.workingBytes ?? 0);
     work.isAtOnce = !canHide || plan.isAtOnce === true;
     this.#node.longCommands.start(call, work);
     if (work.isLong && canHide) {
-      this.#begin(call, maker, this.#hiddenKey(call, plan.key));
+      this.#begin(call, plan, maker, this.#hiddenKey(call, plan.key));
       return;
     }
     if (work.failure === undefined && storeAtOnce(maker)) writeReply(call, maker);
@@ -145,12 +152,17 @@ export class StoresInSteps {
   }
 
   *#makeAll(session: Session, plan: Plan, maker: Maker, work: WorkInSteps, reply: LongReply): Work {
-    const made = plan.make(maker);
+    const made = plan.make(maker, work.space);
+    let heldBytes = 0;
     while (made.next().done !== true) {
-      if (maker.bytes > this.#node.engine.memoryBytes) {
+      if (maker.bytes > this.#node.engine.memoryBytes || !this.#hasRoom(session, maker, work)) {
         reply.failure = ERRORS.noRoom;
         return;
       }
+      // Work that cannot pause holds its whole result until it ends.
+      const moreBytes = maker.journal.out.length - heldBytes;
+      if (moreBytes > 0) work.space.reserve(moreBytes);
+      heldBytes += Math.max(0, moreBytes);
       yield;
       if (work.isLong && !(yield* this.#storePieces(session, plan, work, reply))) return;
     }
@@ -164,6 +176,16 @@ export class StoresInSteps {
       yield;
     }
     if (work.isLong) yield* this.#storePieces(session, plan, work, reply);
+  }
+
+  /** Checks an expected size once, so that a result that cannot fit evicts nothing. */
+  #hasRoom({ domain }: Session, maker: Maker, work: WorkInSteps): boolean {
+    const { engine, atomic } = this.#node;
+    const bytes = maker.expectedBytes;
+    if (bytes === 0) return true;
+    maker.expectedBytes = 0;
+    if (atomic.isRunning) return work.aside(() => engine.allocator.canFinish(domain, bytes));
+    return work.aside(() => engine.hasRoomFor(domain, bytes));
   }
 
   /** Stores the pieces collected so far; false if the command must fail or restart. */
@@ -276,11 +298,11 @@ export class StoresInSteps {
   }
 
   /** Blocks the client and locks the keys, so that the command can continue in later turns. */
-  #begin(call: Call, maker: Maker, key: Uint8Array): void {
+  #begin(call: Call, plan: Plan, maker: Maker, key: Uint8Array): void {
     const { session, domain, command, slot } = call;
     const { watches } = this.#node;
     if (command === undefined) return;
-    session.block({ reason: 'steps', request: call.keep() });
+    session.block({ reason: 'steps', request: plan.request?.() ?? call.keep() });
     this.locks.add(call, command);
     const watcher: Watcher = { domain, watched: undefined };
     const keys = command.keysOf(call);

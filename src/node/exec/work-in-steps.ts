@@ -11,6 +11,7 @@ import type { NodeParts } from '../node-parts.ts';
 import { replyTooLong } from './errors.ts';
 import type { LongCommand } from './long-commands.ts';
 import { LongReply } from './long-reply.ts';
+import { WorkingMemoryError, Workspace } from './working-memory.ts';
 
 /** Yields after some 50 µs of work. */
 export type Work = Generator<undefined, void>;
@@ -39,6 +40,9 @@ export class WorkInSteps implements LongCommand {
   #hasEnough = false;
   /** Whether it continues in later turns. */
   isLong = false;
+  isWaiting = false;
+  /** Released when the work ends. */
+  readonly space: Workspace;
 
   /**
    * @param collections the opened collections that the work reads; it takes ownership of them
@@ -55,6 +59,7 @@ export class WorkInSteps implements LongCommand {
     spareReply = undefined;
     this.#node = node;
     this.#collections = collections;
+    this.space = new Workspace(node.longCommands.memory);
     this.#work = work(this.#reply, this);
   }
 
@@ -68,7 +73,7 @@ export class WorkInSteps implements LongCommand {
       isDone = this.#runStep();
     } finally {
       snapshots.leave();
-      if (isDone) this.#releaseSnapshot();
+      if (isDone) this.#release();
     }
     if (this.failure !== undefined) this.end();
     if (!isDone && !atomic.isRunning && this.#snapshot === undefined) {
@@ -110,10 +115,11 @@ export class WorkInSteps implements LongCommand {
 
   end(): void {
     this.#reply.end();
-    this.#releaseSnapshot();
+    this.#release();
   }
 
-  #releaseSnapshot(): void {
+  #release(): void {
+    this.space.end();
     const snapshot = this.#snapshot;
     this.#snapshot = undefined;
     if (snapshot !== undefined) this.#node.engine.collections.store.snapshots.end(snapshot);
@@ -121,6 +127,8 @@ export class WorkInSteps implements LongCommand {
 
   /** Runs one step; returns whether the work is finished. */
   #runStep(): boolean {
+    this.isWaiting = !this.space.isReady(!this.isAtOnce && !this.#node.atomic.isRunning);
+    if (this.isWaiting) return false;
     // Small inputs finish in the first piece, which costs no more than reading the clock.
     if (this.#doPiece()) return true;
     const { runtime, atomic } = this.#node;
@@ -140,7 +148,14 @@ export class WorkInSteps implements LongCommand {
 
   /** Returns whether the work is finished. */
   #doPiece(): boolean {
-    const isDone = this.#work.next().done === true;
+    let isDone: boolean;
+    try {
+      isDone = this.#work.next().done === true;
+    } catch (error) {
+      if (!(error instanceof WorkingMemoryError)) throw error;
+      this.failure = error.message;
+      return true;
+    }
     this.#reply.pack();
     this.failure = this.#reply.failure ?? this.#excess(isDone);
     return isDone || this.failure !== undefined;

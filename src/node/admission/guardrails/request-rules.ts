@@ -113,6 +113,18 @@ export class RequestRules {
     return !this.#isTooLong(limit, call, command, valueLength);
   }
 
+  /** Whether a value of this length may be stored, for a command that finds it while decoding. */
+  allowsDecoded(call: GuardedCall, command: GuardedCommand, valueLength: number): boolean {
+    const limit = this.#valueSize;
+    if (limit === undefined || valueLength <= limit.value) return true;
+    return !this.#isTooLong(limit, call, command, valueLength);
+  }
+
+  /** Values up to this length violate no rule. */
+  get valueBytesAllowed(): number {
+    return this.#valueSize?.value ?? Infinity;
+  }
+
   #denies(fullName: string): boolean {
     let isDenied = this.#isDenied.get(fullName);
     if (isDenied === undefined) {

@@ -45,6 +45,12 @@ export class CommonSubsequence {
     return pairs <= PAIRS_MAX && aLength * (bLength / 4 + 1) + bLength * 4 <= BYTES_MAX;
   }
 
+  /** The memory that it allocates, including copies of the strings. */
+  static bytesFor(aLength: number, bLength: number, isLengthOnly: boolean): number {
+    const tableBytes = isLengthOnly ? 0 : aLength * ((bLength >>> 2) + 1);
+    return aLength + bLength + (bLength + 1) * Uint32Array.BYTES_PER_ELEMENT + tableBytes;
+  }
+
   constructor(a: Uint8Array, b: Uint8Array, isLengthOnly: boolean) {
     this.#a = a;
     this.#b = b;

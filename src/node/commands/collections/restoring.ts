@@ -1,6 +1,7 @@
 /** Restores a dumped hash, set, sorted set or list: directly if small, otherwise in steps. */
-import { ElementRun, TYPE, type CollectionType } from '../../../engine/index.ts';
+import { ElementRun, KeyHash, TYPE, type CollectionType } from '../../../engine/index.ts';
 import {
+  CollectionDump,
   Parts,
   PARTS_OF_ELEMENTS,
   readDump,
@@ -8,28 +9,31 @@ import {
   type Restored,
 } from '../../../base/rdb/index.ts';
 import { writeSimpleString } from '../../../base/resp/index.ts';
-import { OutputBuffer } from '../../../base/runtime/index.ts';
+import { OutputBuffer, withView } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
+import { HashIndex } from '../../exec/hash-index.ts';
 import type { Maker } from '../../exec/maker.ts';
 import { parseInteger } from '../../exec/numbers.ts';
+import type { RequestArguments } from '../../exec/request.ts';
 import type { Work } from '../../exec/work-in-steps.ts';
+import type { Workspace } from '../../exec/working-memory.ts';
 import type { NodeParts } from '../../node-parts.ts';
+import { PAYLOAD, sizeCheckOf, type SizeCheck } from '../dump-limits.ts';
 import { create, reserveElements } from './access.ts';
 import { putScored } from './scored-members.ts';
 import { doubleOf } from './scores.ts';
 import { stored, storeWhole } from './whole.ts';
 
-const BAD_FORMAT = 'ERR Bad data format';
-const PAYLOAD = 3;
+export const BAD_FORMAT = 'ERR Bad data format';
 const SCORE_BYTES = 8;
-/** Elements of a dump that are stored between two pauses. */
-const RESTORED_TOGETHER = 128;
+/** A large item is held decompressed, and again as parts. */
+const ITEM_COPIES = 2;
+/** A smaller value is refused only when it is stored, which may use the headroom. */
+const CHECKED_BYTES_MIN = 32 * 1024;
 /** Restoring this much takes microseconds, or under a millisecond if highly compressed. */
 const SMALL_DUMP_BYTES = 1024;
 const SMALL_PARTS_MAX = 1024;
-/** Up to this many names are compared with each other, which is faster than a set of them. */
-const COMPARED_MAX = 32;
 
 function typeOf(name: CollectionName): CollectionType {
   if (name === 'list') return TYPE.list;
@@ -53,21 +57,28 @@ export function whyNotRestored(restored: Restored): string | undefined {
   }
 }
 
-/** Stores the collection of the payload at key 1, and replies. */
+/** Stores the payload's collection at key 1, or deletes the key if it has expired, and replies. */
 export function restoreCollection(
   call: Call,
   node: NodeParts,
   type: CollectionName,
   deadlineMs: number,
 ): void {
+  const isDue = deadlineMs !== 0 && deadlineMs <= call.nowMs;
   const isSmall = call.length(PAYLOAD) <= SMALL_DUMP_BYTES && type !== 'timed hash';
-  if (isSmall && restoreSmall(call, node, deadlineMs)) return;
-  const make = (maker: Maker): Work => putDump(maker, call);
-  storeWhole(call, node, { key: 1, type: typeOf(type), reads: [], deadlineMs, make });
-}
-
-function readPayload({ bytes, starts, ends, valueBytesMax }: Call, into: Parts): Restored {
-  return readDump(bytes, valueBytesMax, starts[PAYLOAD], ends[PAYLOAD], into);
+  if (isSmall && !isDue && restoreSmall(call, node, deadlineMs)) return;
+  let kept: RequestArguments | undefined;
+  const request = (): RequestArguments => (kept ??= call.keep());
+  const check = sizeCheckOf(call, request);
+  storeWhole(call, node, {
+    key: 1,
+    type: typeOf(type),
+    reads: [],
+    deadlineMs,
+    workingBytes: call.length(PAYLOAD) * ITEM_COPIES,
+    request,
+    make: (maker, space) => putDump(maker, { node, space, request: request(), isDue, check }),
+  });
 }
 
 const smallParts = new Parts();
@@ -79,7 +90,8 @@ const run = new ElementRun(SMALL_PARTS_MAX);
 function restoreSmall(call: Call, node: NodeParts, deadlineMs: number): boolean {
   const parts = smallParts;
   parts.clear();
-  const restored = readPayload(call, parts);
+  const { bytes, starts, ends, valueBytesMax } = call;
+  const restored = readDump(bytes, valueBytesMax, starts[PAYLOAD], ends[PAYLOAD], parts);
   if (restored.kind !== 'collection' || parts.count > SMALL_PARTS_MAX) return false;
   const { type } = restored;
   if (type !== 'sorted set') readElements(parts, type === 'hash');
@@ -127,31 +139,46 @@ function scoreAt(parts: Parts, index: number): number {
   return doubleOf(parts.bytes, parts.startOf(index), parts.startOf(index + 1)) + 0;
 }
 
-/** For the next dump. A restore that takes several turns keeps its own. */
-let spareParts: Parts | undefined;
+interface Restoring {
+  readonly node: NodeParts;
+  readonly space: Workspace;
+  readonly request: RequestArguments;
+  /** Whether the value has expired, so that it is only validated. */
+  readonly isDue: boolean;
+  readonly check: SizeCheck | undefined;
+}
 
-function* putDump(maker: Maker, call: Call): Work {
-  const parts = spareParts ?? new Parts();
-  spareParts = undefined;
-  const restored = readPayload(call, parts);
+function* putDump(maker: Maker, restoring: Restoring): Work {
+  const { node, space, request, isDue, check } = restoring;
+  const { argumentBytes, starts, ends } = request;
   const { reply } = maker;
-  reply.failure = whyNotRestored(restored);
-  if (restored.kind === 'collection') {
-    const { type } = restored;
-    const step = PARTS_OF_ELEMENTS[type];
-    const names = parts.count > COMPARED_MAX * step ? new Set<string>() : undefined;
-    const isReversed = type === 'sorted set' && isDescending(parts);
-    for (let done = 0; done < parts.count && reply.failure === undefined; done += step) {
-      const at = isReversed ? parts.count - step - done : done;
-      const isSound =
-        (type === 'list' || isNew(parts, done, step, names)) && putElement(maker, type, parts, at);
-      if (!isSound) reply.failure = BAD_FORMAT;
-      if ((done / step) % RESTORED_TOGETHER === RESTORED_TOGETHER - 1) yield;
+  const payload = withView(argumentBytes.subarray(starts[PAYLOAD], ends[PAYLOAD]));
+  const dump = new CollectionDump(payload, node.settings.valueBytesMax);
+  let problem = yield* dump.measure();
+  if (problem === undefined && dump.form !== undefined) {
+    if (dump.bytes > CHECKED_BYTES_MIN) {
+      maker.expectedBytes = dump.bytes;
+      yield;
     }
-    if (reply.failure === undefined) writeSimpleString(reply.out, 'OK');
+    space.reserve(dump.itemBytesMax * ITEM_COPIES);
+    const { type } = dump.form;
+    const parts = new Parts();
+    const isNew = type === 'list' ? undefined : duplicateCheck(restoring, parts, dump.count);
+    const step = PARTS_OF_ELEMENTS[type];
+    let isEmpty = true;
+    problem = yield* dump.decode(parts, () => {
+      isEmpty &&= parts.count === 0;
+      reply.failure = check?.(parts.longest);
+      for (let done = 0; done < parts.count && !isDue; done += step) {
+        const at = dump.isDescending ? parts.count - step - done : done;
+        if (isNew?.(at) === false || !putElement(maker, type, parts, at)) return false;
+      }
+      return reply.failure === undefined;
+    });
+    if (isEmpty) problem ??= { kind: 'unknown' };
   }
-  parts.clear();
-  spareParts = parts;
+  if (problem === undefined) writeSimpleString(reply.out, 'OK');
+  else reply.failure ??= whyNotRestored(problem);
 }
 
 /** Redis dumps a large sorted set in descending order, but ascending is faster to insert. */
@@ -159,12 +186,30 @@ function isDescending(parts: Parts): boolean {
   return parts.hasBinaryScores && parts.binaryScoreAt(1) > parts.binaryScoreAt(parts.count - 1);
 }
 
-/** Whether no earlier element has this name. */
-function isNew(parts: Parts, at: number, step: number, names: Set<string> | undefined): boolean {
-  if (names !== undefined) return names.add(parts.bufferAt(at).toString('latin1')).size > at / step;
-  for (let earlier = 0; earlier < at; earlier += step)
-    if (parts.areEqual(earlier, at)) return false;
-  return true;
+/**
+ * Returns a test for whether the name in a part occurs for the first time. Names are compared by a
+ * keyed 63-bit hash, which needs no copy of them. A dump of a million elements is wrongly refused
+ * once in 18 million attempts.
+ */
+function duplicateCheck(
+  { node, space }: Restoring,
+  parts: Parts,
+  count = Infinity,
+): (at: number) => boolean {
+  const { hash } = node.engine;
+  const { random } = node.runtime;
+  const secondHash = new KeyHash(random.uint32(), random.uint32());
+  const index = new HashIndex(space, count);
+  let second = 0;
+  const isSame = (value: number): boolean => value === second;
+  return (at) => {
+    const [start, length] = [parts.startOf(at), parts.lengthOf(at)];
+    const first = hash.of(parts.bytes, start, length);
+    second = secondHash.of(parts.bytes, start, length);
+    if (index.find(first, isSame) !== undefined) return false;
+    index.add(first, second);
+    return true;
+  };
 }
 
 /** False if its score or deadline is invalid. */

@@ -1,11 +1,13 @@
 /** Set intersection, union and difference. */
 import { FieldTable, TYPE, type SortedSet } from '../../../engine/index.ts';
 import { writeInteger, writeSetHeader, type RespVersion } from '../../../base/resp/index.ts';
-import { latin1, type Call } from '../../exec/call.ts';
+import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
+import { HashIndex, INDEXED_BYTES } from '../../exec/hash-index.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import type { Maker } from '../../exec/maker.ts';
 import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
+import type { Workspace } from '../../exec/working-memory.ts';
 import { combinedSize } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { open } from './access.ts';
@@ -34,7 +36,12 @@ function openAll(call: Call, first: number, end: number): Array<FieldTable | und
 }
 
 /** Visits each member of the result once, until `visit` returns false. */
-function* combine(operation: Operation, sets: Sets, visit: (set: FieldTable) => boolean): Work {
+function* combine(
+  operation: Operation,
+  sets: Sets,
+  space: Workspace,
+  visit: (set: FieldTable) => boolean,
+): Work {
   const there = thereIn(sets);
   if (operation === 'inter' && sets.includes(undefined)) return;
   if (operation === 'diff' && sets[0] === undefined) return;
@@ -45,8 +52,8 @@ function* combine(operation: Operation, sets: Sets, visit: (set: FieldTable) => 
     operation === 'inter'
       ? (set) => isInAll(others, set)
       : operation === 'diff'
-        ? yield* isInNone(there[0], others)
-        : isNew(there);
+        ? yield* isInNone(there[0], others, space)
+        : isNew(there, space);
   let isEnough = false;
   for (const set of operation === 'union' ? there : there.slice(0, 1)) {
     const visitWanted = (): boolean => {
@@ -94,12 +101,19 @@ export function isInAny(
   return false;
 }
 
-function nameOf({ octets, nameStart, nameLength }: FieldTable | SortedSet): string {
-  return latin1(octets, nameStart, nameStart + nameLength);
+type Counted = ReadonlyArray<{ readonly count: number } | undefined>;
+
+export const countOf = (sets: Counted): number =>
+  sets.reduce((sum, set) => sum + (set?.count ?? 0), 0);
+
+/** The most working memory for the index that an operation on many sets uses. */
+export function indexBytesOf(operation: Operation, sets: Counted): number {
+  if (sets.length <= SETS_SEARCHED || operation === 'inter') return 0;
+  return countOf(operation === 'diff' ? sets.slice(0, 1) : thereIn(sets)) * INDEXED_BYTES;
 }
 
 /** For walking the sets in order: tests that no earlier set has the member. */
-function isNew(sets: readonly FieldTable[]): Test {
+function isNew(sets: readonly FieldTable[], space: Workspace): Test {
   if (sets.length <= SETS_SEARCHED) {
     return (set) => {
       for (const other of sets) {
@@ -109,33 +123,52 @@ function isNew(sets: readonly FieldTable[]): Test {
       return true;
     };
   }
-  const seen = new Set<string>();
-  return (set) => seen.size !== seen.add(nameOf(set)).size;
+  const seen = new HashIndex(space, countOf(sets));
+  let walked = 0;
+  const hasMember = (place: number): boolean =>
+    place !== walked && hasMemberOf(sets[place], sets[walked]);
+  return (set) => {
+    while (sets[walked] !== set) walked++;
+    const hash = seen.hashOf(set);
+    if (seen.find(hash, hasMember) !== undefined) return false;
+    seen.add(hash, walked);
+    return true;
+  };
 }
 
 /** Tests that none of `others` has a member of `first`. The cost is bounded by their total size. */
 export function* isInNone(
   first: FieldTable | SortedSet,
   others: ReadonlyArray<FieldTable | SortedSet>,
+  space: Workspace,
 ): Generator<undefined, Test> {
   const total = others.reduce((sum, { bytes }) => sum + bytes, 0);
   if (others.length <= SETS_SEARCHED || first.bytes * others.length <= total) {
     return (set) => !isInAny(others, set);
   }
-  const common = new Set<string>();
-  for (const other of others) {
+  // For each member of `first` that another set has, the place of that set.
+  const common = new HashIndex(space, first.count);
+  for (const [place, other] of others.entries()) {
+    const hasMember = (earlier: number): boolean =>
+      earlier !== place && hasMemberOf(others[earlier], other);
     yield* eachOf(other, () => {
-      if (hasMemberOf(first, other)) common.add(nameOf(other));
+      if (!hasMemberOf(first, other)) return;
+      const hash = common.hashOf(other);
+      if (common.find(hash, hasMember) === undefined) common.add(hash, place);
     });
     yield;
   }
-  return (set) => !common.has(nameOf(set));
+  const hasFirst = (place: number): boolean => hasMemberOf(others[place], first);
+  return () => common.find(common.hashOf(first), hasFirst) === undefined;
 }
 
 function reply(call: Call, node: NodeParts, operation: Operation): void {
   const { version } = call;
   const sets = openAll(call, 1, call.count);
-  const work = new WorkInSteps(node, thereIn(sets), (to) => writeAll(to, operation, sets, version));
+  const work = new WorkInSteps(node, thereIn(sets), (to, { space }) =>
+    writeAll(to, operation, sets, space, version),
+  );
+  work.space.expect(indexBytesOf(operation, sets));
   node.longCommands.start(call, work);
 }
 
@@ -143,10 +176,11 @@ function* writeAll(
   { head, out }: LongReply,
   operation: Operation,
   sets: Sets,
+  space: Workspace,
   version: RespVersion,
 ): Work {
   let count = 0;
-  yield* combine(operation, sets, (set) => {
+  yield* combine(operation, sets, space, (set) => {
     writeName(out, set);
     count++;
     return true;
@@ -168,12 +202,13 @@ function store(call: Call, node: NodeParts, operation: Operation): void {
     type: TYPE.set,
     reads: thereIn(sets),
     event: `s${operation}store`,
-    make: (maker) => putAll(maker, operation, sets),
+    workingBytes: indexBytesOf(operation, sets),
+    make: (maker, space) => putAll(maker, operation, sets, space),
   });
 }
 
-function* putAll(maker: Maker, operation: Operation, sets: Sets): Work {
-  yield* combine(operation, sets, ({ octets, nameStart, nameLength }) => {
+function* putAll(maker: Maker, operation: Operation, sets: Sets, space: Workspace): Work {
+  yield* combine(operation, sets, space, ({ octets, nameStart, nameLength }) => {
     maker.put(octets, nameStart, nameLength);
     return true;
   });
@@ -199,13 +234,15 @@ function sintercard(call: Call, node: NodeParts): void {
     }
   }
   const sets = openAll(call, 2, after);
-  const work = new WorkInSteps(node, thereIn(sets), (to) => writeCount(to, sets, limit));
+  const work = new WorkInSteps(node, thereIn(sets), (to, { space }) =>
+    writeCount(to, sets, space, limit),
+  );
   node.longCommands.start(call, work);
 }
 
-function* writeCount({ out }: LongReply, sets: Sets, limit: number): Work {
+function* writeCount({ out }: LongReply, sets: Sets, space: Workspace, limit: number): Work {
   let count = 0;
-  yield* combine('inter', sets, () => ++count !== limit);
+  yield* combine('inter', sets, space, () => ++count !== limit);
   writeInteger(out, count);
 }
 

@@ -7,20 +7,20 @@ import {
   writeNull,
   type RespVersion,
 } from '../../../base/resp/index.ts';
-import { compareBytes, copyBytes } from '../../../base/runtime/index.ts';
+import { copyBytes } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import type { Maker } from '../../exec/maker.ts';
-import { placesInOrder } from '../../exec/sort-in-steps.ts';
 import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
+import type { Workspace } from '../../exec/working-memory.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { destinationOfSort } from '../options/key-options.ts';
 import { sizeAt } from '../../exec/growth.ts';
-import type { Arguments } from '../../exec/request.ts';
+import { latin1, type Arguments } from '../../exec/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import { FirstMembers, type MemberOrder } from './first-members.ts';
 import { doubleOf, parseDouble } from './scores.ts';
-import { eachOf } from './walks.ts';
 import { storeWhole } from './whole.ts';
 
 interface Options {
@@ -125,12 +125,6 @@ function copyOf(bytes: Uint8Array, start: number, length: number): Buffer {
   return copy;
 }
 
-/** The native comparison takes longer to call than short values take to compare. */
-function compare(one: Buffer, other: Buffer): number {
-  if (one.length > SHORT_VALUE_BYTES) return Buffer.compare(one, other);
-  return compareBytes(one, 0, one.length, other, 0, other.length);
-}
-
 /** Opens the list, set or sorted set at key 1. */
 function openElements(call: Call): Collection | undefined {
   const ref = call.read(1);
@@ -141,16 +135,6 @@ function openElements(call: Call): Collection | undefined {
   const collection = collections.of(type);
   collection.open(ref);
   return collection;
-}
-
-/** Copies the elements in storage order. */
-function* elementsOf(collection: Collection): Generator<undefined, Buffer[]> {
-  const elements: Buffer[] = [];
-  yield* eachOf(collection, () => {
-    const { octets, nameStart, nameLength } = collection;
-    elements.push(copyOf(octets, nameStart, nameLength));
-  });
-  return elements;
 }
 
 /** Says when to pause: after `TOGETHER` short values, or fewer long ones. */
@@ -165,128 +149,189 @@ class Pace {
   }
 }
 
-interface Weighed {
-  readonly element: Buffer;
-  readonly number: number;
-  readonly text: Buffer;
-}
-
-/** Returns undefined if a numeric sort meets a weight that is not a number. */
-function weigh(
-  keys: Keys,
-  element: Buffer,
-  by: Buffer | undefined,
-  isByText: boolean,
-): Weighed | undefined {
-  const weight = by === undefined ? element : lookUp(keys, by, element);
-  if (isByText) return { element, number: 0, text: weight ?? EMPTY };
-  const number = weight === undefined || weight.length === 0 ? 0 : numberIn(weight);
-  return Number.isNaN(number) ? undefined : { element, number, text: EMPTY };
-}
-
-function numberIn(weight: Buffer): number {
-  const number = doubleOf(weight, 0, weight.length);
-  return Number.isNaN(number) ? parseDouble(weight.toString('latin1').trimStart()) : number;
-}
-
-/** Returns undefined if a weight is not a number. */
-function* sortedElements(
-  keys: Keys,
-  collection: Collection | undefined,
-  options: Options,
-  isScript: boolean,
-  onWeighed: () => void,
-): Generator<undefined, Buffer[] | undefined> {
-  if (collection === undefined) return [];
-  const elements = yield* elementsOf(collection);
-  const isSet = collection.type === TYPE.set;
-  const { isDescending, storeAt, offset, limit } = options;
-  let { by, isByText } = options;
-  let isUnsorted = by !== undefined && !by.includes(STAR);
-  // A set's storage order differs between nodes, so sort it for `STORE` and for scripts.
-  if (isUnsorted && isSet && (storeAt !== undefined || isScript)) {
-    isUnsorted = false;
-    isByText = true;
-    by = undefined;
-  }
-  if (isUnsorted) return isDescending && !isSet ? elements.toReversed() : elements;
-  const weighed: Weighed[] = [];
-  const pace = new Pace();
-  for (const element of elements) {
-    const one = weigh(keys, element, by, isByText);
-    if (one === undefined) return undefined;
-    weighed.push(one);
-    if (pace.isDue(one.text.length)) yield;
-  }
-  onWeighed();
-  const sign = isDescending ? -1 : 1;
-  const compareAt = (at: number, otherAt: number): number => {
-    const one = weighed[at];
-    const other = weighed[otherAt];
-    return (
-      sign *
-      (one.number - other.number ||
-        compare(one.text, other.text) ||
-        compare(one.element, other.element))
-    );
-  };
-  const wanted = limit < 0 ? undefined : Math.max(0, offset) + limit;
-  const places = yield* placesInOrder(weighed.length, compareAt, wanted);
-  elements.length = places.length;
-  for (let at = 0; at < places.length; at++) {
-    elements[at] = weighed[places[at]].element;
-    if (at % TOGETHER === TOGETHER - 1) yield;
-  }
-  return elements;
+/** NaN if it is not a number. */
+function numberIn(bytes: Uint8Array, start: number, length: number): number {
+  if (length === 0) return 0;
+  const number = doubleOf(bytes, start, start + length);
+  if (!Number.isNaN(number)) return number;
+  return parseDouble(latin1(bytes, start, start + length).trimStart());
 }
 
 interface Sorting {
   readonly keys: Keys;
   readonly options: Options;
   readonly collection: Collection | undefined;
-  readonly isScript: boolean;
+  /** `storage`: not sorted. */
+  readonly order: 'storage' | 'number' | 'text';
+  /** The pattern that gives the weights; undefined if the elements are their own. */
+  readonly by: Buffer | undefined;
+  /** The range of the result. */
+  readonly from: number;
+  readonly end: number;
 }
 
-/** Visits each result, undefined for a missing value. False if a weight is not a number. */
-function* eachResult(
-  { keys, options, collection, isScript }: Sorting,
-  onWeighed: () => void,
-  visit: (result: Buffer | undefined) => void,
-): Generator<undefined, boolean> {
-  const all = yield* sortedElements(keys, collection, options, isScript, onWeighed);
-  if (all === undefined) return false;
-  const { gets, limit, offset } = options;
-  const patterns = gets.length === 0 ? [SELF] : gets;
+function sortingOf(call: Call, node: NodeParts, options: Options): Sorting {
+  const { engine, domain } = call;
+  const collection = openElements(call);
+  const { by, isByText, storeAt, offset, limit } = options;
+  const count = collection?.count ?? 0;
+  const from = Math.min(count, Math.max(0, offset));
+  const end = limit < 0 ? count : Math.min(count, from + limit);
+  const range = {
+    keys: { engine, domain },
+    options,
+    collection,
+    from,
+    end: end > from ? end : from,
+  };
+  if (by === undefined || by.includes(STAR)) {
+    return { ...range, by, order: isByText ? 'text' : 'number' };
+  }
+  // A set's storage order differs between nodes, so sort it for `STORE` and for scripts.
+  const mustAgree = storeAt !== undefined || node.scripts.isRunning;
+  const order = collection?.type === TYPE.set && mustAgree ? 'text' : 'storage';
+  return { ...range, by: undefined, order };
+}
+
+/** Whether each member is a text weight followed by the element. Its score is the weight's length. */
+const hasPrefixes = ({ order, by }: Sorting): boolean => order === 'text' && by !== undefined;
+
+const byScore: MemberOrder = (members, one, other) => members.compare(one, other);
+
+const byPrefix: MemberOrder = (members, one, other) => {
+  const split = members.scoreAt(one);
+  const otherSplit = members.scoreAt(other);
+  return (
+    members.compareNames(one, 0, split, other, 0, otherSplit) ||
+    members.compareNames(
+      one,
+      split,
+      members.lengthAt(one),
+      other,
+      otherSplit,
+      members.lengthAt(other),
+    )
+  );
+};
+
+/** Adds the current element. Returns the bytes that were read, or NaN if its weight is invalid. */
+function weigh({ keys, by, order }: Sorting, collection: Collection, first: FirstMembers): number {
+  const { octets, nameStart, nameLength } = collection;
+  let weight: Buffer | undefined;
+  if (by !== undefined) weight = lookUp(keys, by, copyOf(octets, nameStart, nameLength)) ?? EMPTY;
+  if (order === 'text') {
+    first.members.addName(octets, nameStart, nameLength, weight?.length ?? 0, weight);
+  } else {
+    const number = weight
+      ? numberIn(weight, 0, weight.length)
+      : numberIn(octets, nameStart, nameLength);
+    if (Number.isNaN(number)) return NaN;
+    first.members.add(collection, number);
+  }
+  first.added();
+  return nameLength + (weight?.length ?? 0);
+}
+
+/** The number of elements that are kept. */
+const keptOf = ({ order, from, end }: Sorting): number =>
+  order === 'storage' || from === end ? end - from : end;
+
+function workingBytesOf(sorting: Sorting): number {
+  const { collection } = sorting;
+  if (collection === undefined) return 0;
+  return FirstMembers.bytesFor(
+    keptOf(sorting),
+    collection.count,
+    collection.bytes / collection.count,
+  );
+}
+
+/** Collects the candidates for the result. Returns undefined if a weight is not a number. */
+function* collect(
+  sorting: Sorting,
+  collection: Collection,
+  space: Workspace,
+): Generator<undefined, FirstMembers | undefined> {
+  const { options, from, end } = sorting;
+  const { count } = collection;
+  const isUnsorted = sorting.order === 'storage';
+  const isReversed = options.isDescending && !(isUnsorted && collection.type === TYPE.set);
+  const ascending = hasPrefixes(sorting) ? byPrefix : byScore;
+  const order: MemberOrder = isReversed
+    ? (members, one, other) => ascending(members, other, one)
+    : ascending;
+  const first = new FirstMembers(space, order, keptOf(sorting), isUnsorted ? 0 : count);
   const pace = new Pace();
-  const from = Math.max(0, offset);
-  for (const element of all.slice(from, limit < 0 ? undefined : from + limit)) {
-    for (const pattern of patterns) {
+  collection.begin();
+  for (let rank = 0; collection.next(); rank++) {
+    const place = isReversed ? count - 1 - rank : rank;
+    if (isUnsorted && place >= from && place < end) first.members.add(collection, rank);
+    const bytes = isUnsorted ? collection.nameLength : weigh(sorting, collection, first);
+    if (Number.isNaN(bytes)) return undefined;
+    if (first.needsTrim) yield* first.trim();
+    else if (pace.isDue(bytes)) yield;
+    else continue;
+    collection.resume();
+  }
+  return first;
+}
+
+/** Visits each result, with undefined for a missing value. False if a weight is not a number. */
+function* eachResult(
+  sorting: Sorting,
+  space: Workspace,
+  onWeighed: () => void,
+  visit: (bytes: Uint8Array | undefined, start: number, length: number) => void,
+): Generator<undefined, boolean> {
+  const { keys, options, collection, from, order } = sorting;
+  if (collection === undefined) return true;
+  const first = yield* collect(sorting, collection, space);
+  if (first === undefined) return false;
+  onWeighed();
+  const places = yield* first.inOrder();
+  const { members } = first;
+  const pace = new Pace();
+  for (let at = order === 'storage' ? 0 : from; at < places.length; at++) {
+    const place = places[at];
+    const skipped = hasPrefixes(sorting) ? members.scoreAt(place) : 0;
+    const [page, start] = [members.pageAt(place), members.startAt(place) + skipped];
+    const length = members.lengthAt(place) - skipped;
+    if (options.gets.length === 0) {
+      visit(page, start, length);
+      if (pace.isDue(length)) yield;
+      continue;
+    }
+    const element = copyOf(page, start, length);
+    for (const pattern of options.gets) {
       const result = lookUp(keys, pattern, element);
-      visit(result);
+      visit(result, 0, result?.length ?? 0);
       if (pace.isDue(result?.length)) yield;
     }
   }
   return true;
 }
 
-function* putResults(maker: Maker, sorting: Sorting): Work {
+function* putResults(maker: Maker, sorting: Sorting, space: Workspace): Work {
   // A missing value is stored as an empty string.
-  const put = (result: Buffer = EMPTY): void => maker.put(result, 0, result.length);
-  if (yield* eachResult(sorting, () => {}, put)) writeInteger(maker.reply.out, maker.elements);
+  const put = (bytes: Uint8Array | undefined, start: number, length: number): void =>
+    maker.put(bytes ?? EMPTY, start, length);
+  if (yield* eachResult(sorting, space, () => {}, put))
+    writeInteger(maker.reply.out, maker.elements);
   else maker.reply.failure = NO_NUMBER;
 }
 
 function* writeResults(
   reply: LongReply,
   sorting: Sorting,
+  space: Workspace,
   version: RespVersion,
   onWeighed: () => void,
 ): Work {
   let count = 0;
-  const isSorted = yield* eachResult(sorting, onWeighed, (result) => {
+  const isSorted = yield* eachResult(sorting, space, onWeighed, (result, start, length) => {
     count++;
     if (result === undefined) writeNull(reply.out, version);
-    else writeBulk(reply.out, result);
+    else writeBulk(reply.out, result, start, start + length);
   });
   if (isSorted) writeArrayHeader(reply.head, count);
   else reply.failure = NO_NUMBER;
@@ -296,14 +341,9 @@ function sort(call: Call, node: NodeParts, mayStore: boolean): void {
   const options = parseOptions(call, node, mayStore);
   if (options === undefined) return;
   const { by, gets, storeAt } = options;
-  const { engine, domain, version } = call;
-  const collection = openElements(call);
-  const sorting = {
-    keys: { engine, domain },
-    options,
-    collection,
-    isScript: node.scripts.isRunning,
-  };
+  const { version } = call;
+  const sorting = sortingOf(call, node, options);
+  const { collection } = sorting;
   // Patterns must see other keys at a single point in time.
   const getsOthers = gets.some((pattern) => pattern.includes(STAR));
   const isAtOnce = by?.includes(STAR) === true || getsOthers;
@@ -315,16 +355,18 @@ function sort(call: Call, node: NodeParts, mayStore: boolean): void {
       reads,
       event: 'sortstore',
       isAtOnce,
-      make: (maker) => putResults(maker, sorting),
+      workingBytes: workingBytesOf(sorting),
+      make: (maker, space) => putResults(maker, sorting, space),
     });
     return;
   }
   const work = new WorkInSteps(node, reads, (reply, self) =>
-    writeResults(reply, sorting, version, () => {
+    writeResults(reply, sorting, self.space, version, () => {
       self.isAtOnce = getsOthers;
     }),
   );
   work.isAtOnce = isAtOnce;
+  work.space.expect(workingBytesOf(sorting));
   node.longCommands.start(call, work);
 }
 

@@ -6,18 +6,22 @@ import {
   writeInteger,
   type RespVersion,
 } from '../../../base/resp/index.ts';
-import { latin1, type Call } from '../../exec/call.ts';
+import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
+import { HashIndex } from '../../exec/hash-index.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import type { Maker } from '../../exec/maker.ts';
 import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
+import type { Workspace } from '../../exec/working-memory.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
-import { combinedSize, numberAt } from '../../exec/growth.ts';
+import { COMBINE, combinedSize, numberAt } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { countedKeys } from './counted-keys.ts';
-import { ScoredMembers } from './scored-members.ts';
+import { MEMBER_BYTES, ScoredMembers } from './scored-members.ts';
 import {
+  countOf,
   hasMemberOf,
+  indexBytesOf,
   isInAll,
   isInAny,
   isInNone,
@@ -34,8 +38,6 @@ type Source = SortedSet | FieldTable;
 
 /** The score of a plain set's members. */
 const SCORE_OF_SET = 1;
-/** Members written between two yields. */
-const WRITTEN_TOGETHER = 256;
 
 /** Opens a cursor on the set or sorted set at a key; undefined if the key is missing. */
 function openSource(call: Call, index: number, sources: Sources<Source>): Source | undefined {
@@ -103,15 +105,15 @@ function aggregated(one: number, other: number, { aggregate }: Options): number 
 }
 
 function* combine(
-  operation: Operation,
-  sources: ReadonlyArray<Source | undefined>,
-  options: Options,
+  { operation, sources, options }: Combined,
+  space: Workspace,
 ): Generator<undefined, ScoredMembers> {
-  const members = new ScoredMembers();
+  const members = new ScoredMembers(space);
   const weighted = sources.map((source, at) => ({ source, weight: options.weights[at] }));
   if (operation === 'union') {
     const there = weighted.filter((each): each is Weighted => each.source !== undefined);
-    yield* unite(members, there, options);
+    if (there.length > SETS_SEARCHED) yield* uniteMany(members, there, options, space);
+    else yield* unite(members, there, options);
     return members;
   }
   if (operation === 'inter') {
@@ -122,7 +124,7 @@ function* combine(
   if (first === undefined) return members;
   const there = thereIn(others.map(({ source }) => source));
   if (operation === 'diff') {
-    const isWanted = yield* isInNone(first, there);
+    const isWanted = yield* isInNone(first, there, space);
     const addWanted = (): void => {
       if (isWanted(first)) members.add(first, scoreOf(first));
     };
@@ -147,10 +149,6 @@ interface Weighted {
 }
 
 function* unite(members: ScoredMembers, sources: readonly Weighted[], options: Options): Work {
-  if (sources.length > SETS_SEARCHED) {
-    yield* uniteMany(members, sources, options);
-    return;
-  }
   const before: Source[] = [];
   for (const { source, weight } of sources) {
     const after = sources.slice(before.length + 1);
@@ -167,17 +165,22 @@ function* unite(members: ScoredMembers, sources: readonly Weighted[], options: O
   }
 }
 
-/** Tracks members in a map instead of looking each up in every set. */
-function* uniteMany(members: ScoredMembers, sources: readonly Weighted[], options: Options): Work {
-  const places = new Map<string, number>();
+/** Tracks members in an index instead of looking each up in every set. */
+function* uniteMany(
+  members: ScoredMembers,
+  sources: readonly Weighted[],
+  options: Options,
+  space: Workspace,
+): Work {
+  const places = new HashIndex(space, countOf(sources.map(({ source }) => source)));
   for (const { source, weight } of sources) {
+    const isSame = (place: number): boolean => members.isNamedLike(place, source);
     yield* eachOf(source, () => {
-      const { octets, nameStart, nameLength } = source;
-      const name = latin1(octets, nameStart, nameStart + nameLength);
+      const hash = places.hashOf(source);
       const score = finite(weight * scoreOf(source));
-      const place = places.get(name);
+      const place = places.find(hash, isSame);
       if (place === undefined) {
-        places.set(name, members.count);
+        places.add(hash, members.count);
         members.add(source, score);
       } else {
         members.setScoreAt(place, aggregated(members.scoreAt(place), score, options));
@@ -190,7 +193,15 @@ function* uniteMany(members: ScoredMembers, sources: readonly Weighted[], option
 interface Combined {
   readonly sources: ReadonlyArray<Source | undefined>;
   readonly options: Options;
-  readonly members: Generator<undefined, ScoredMembers>;
+  readonly operation: Operation;
+}
+
+function workingBytesOf({ operation, sources }: Combined): number {
+  const [first = 0, ...others] = thereIn(sources).map(
+    ({ bytes, count }) => bytes + count * MEMBER_BYTES,
+  );
+  const membersBytes = others.reduce(COMBINE[operation], first);
+  return membersBytes + indexBytesOf(operation, sources);
 }
 
 /** Parses `numkeys` at argument `at`, then the keys and options. */
@@ -199,7 +210,7 @@ function combined(call: Call, operation: Operation, at: number): Combined | unde
   if (keys === 0) return undefined;
   const sources = openSources(call, at, keys);
   const options = parseOptions(call, at + keys + 1, keys, operation, at > 1);
-  return options && { sources, options, members: combine(operation, sources, options) };
+  return options && { sources, options, operation };
 }
 
 function keysFrom(call: Call, at: number): number {
@@ -221,24 +232,29 @@ function reply(call: Call, node: NodeParts, operation: Operation): void {
   const found = combined(call, operation, 1);
   if (found === undefined) return;
   const { version } = call;
-  const work = new WorkInSteps(node, thereIn(found.sources), (to) => writeAll(to, found, version));
+  const work = new WorkInSteps(node, thereIn(found.sources), (to, { space }) =>
+    writeAll(to, found, space, version),
+  );
+  work.space.expect(workingBytesOf(found));
   node.longCommands.start(call, work);
 }
 
-function* writeAll({ out }: LongReply, found: Combined, version: RespVersion): Work {
+function* writeAll(
+  { out }: LongReply,
+  found: Combined,
+  space: Workspace,
+  version: RespVersion,
+): Work {
   const { hasScores } = found.options;
   const isNested = hasScores && version === 3;
-  const members = yield* found.members;
+  const members = yield* combine(found, space);
   const places = yield* members.inOrder();
   writeArrayHeader(out, members.count * (hasScores && !isNested ? 2 : 1));
-  for (let at = 0; at < places.length; at++) {
-    if (at % WRITTEN_TOGETHER === WRITTEN_TOGETHER - 1) yield;
-    const place = places[at];
+  yield* members.each(places, (place) => {
     if (isNested) writeArrayHeader(out, 2);
     members.writeName(out, place);
     if (hasScores) writeDouble(out, members.scoreAt(place), version);
-  }
-  members.end();
+  });
 }
 
 function store(call: Call, node: NodeParts, operation: Operation): void {
@@ -249,15 +265,15 @@ function store(call: Call, node: NodeParts, operation: Operation): void {
     type: TYPE.sortedSet,
     reads: thereIn(found.sources),
     event: `z${operation}store`,
-    make: (maker) => putAll(maker, found),
+    workingBytes: workingBytesOf(found),
+    make: (maker, space) => putAll(maker, found, space),
   });
 }
 
-function* putAll(maker: Maker, found: Combined): Work {
-  const members = yield* found.members;
+function* putAll(maker: Maker, found: Combined, space: Workspace): Work {
+  const members = yield* combine(found, space);
   writeInteger(maker.reply.out, members.count);
   yield* members.giveTo(maker);
-  members.end();
 }
 
 function zintercard(call: Call, node: NodeParts): void {

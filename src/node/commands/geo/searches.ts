@@ -1,13 +1,14 @@
 /** Searches for the members in an area. A large search runs in steps. */
 import { TYPE, type SortedSet } from '../../../engine/index.ts';
 import { writeArrayHeader, writeInteger, type RespVersion } from '../../../base/resp/index.ts';
-import type { OutputBuffer } from '../../../base/runtime/index.ts';
+import { viewOf, withView, type OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
-import { placesInOrder } from '../../exec/sort-in-steps.ts';
 import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
+import type { Workspace } from '../../exec/working-memory.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { open } from '../collections/access.ts';
+import { FirstMembers, type MemberOrder } from '../collections/first-members.ts';
 import type { Ranks } from '../collections/ranks.ts';
 import { writeName } from '../collections/replies.ts';
 import { putScored } from '../collections/scored-members.ts';
@@ -21,6 +22,8 @@ import { readQuery, sourceOf, type Query, type QueryForm } from './queries.ts';
 /** Results between two pauses, by their size; each counts for some bytes more than its name. */
 const PIECE_BYTES = 32 * 1024;
 const RESULT_BYTES = 512;
+/** A match is kept as its distance, with its rank in place of a name. */
+const RANK = withView(new Uint8Array(4));
 
 /** The members of the cells that cover the area. */
 function candidatesOf(set: SortedSet, { center, shape }: Query): Ranks[] {
@@ -31,49 +34,67 @@ function candidatesOf(set: SortedSet, { center, shape }: Query): Ranks[] {
   }));
 }
 
+const sizeOf = (candidates: readonly Ranks[]): number =>
+  candidates.reduce((sum, { first, end }) => sum + end - first, 0);
+
+/** The most matches that a search looks at. */
+const offeredBy = (candidates: readonly Ranks[], { flags, count }: Query): number =>
+  Math.min(sizeOf(candidates), flags.has('any') ? count : Infinity);
+
 /**
- * Finds the results, in order.
+ * Finds the results, in order. Only an ordered search keeps any, and no more than its count needs.
  *
- * @param begin receives their number
+ * @param conclude receives their number
  * @param visit called with the set positioned on each, and its distance in the query's unit
  */
 function* search(
+  space: Workspace,
   set: SortedSet,
   candidates: readonly Ranks[],
-  { center, shape, flags, count, order }: Query,
-  begin: (results: number) => void,
+  query: Query,
+  conclude: (results: number) => void,
   visit: (distance: number) => void,
 ): Work {
+  const { center, shape, count, order } = query;
   if (center === undefined || shape === undefined) {
-    begin(0);
+    conclude(0);
     return;
   }
-  const ranks: number[] = [];
-  const distances: number[] = [];
-  const wanted = flags.has('any') ? count : Infinity;
+  const offered = offeredBy(candidates, query);
+  const byDistance: MemberOrder = (members, one, other) =>
+    order * (members.scoreAt(one) - members.scoreAt(other));
+  const nearest = new FirstMembers(space, byDistance, count, offered);
+  let matches = 0;
   for (const { first, end } of candidates) {
     if (first === end) continue;
-    let rank = first;
+    let rank = first - 1;
     const walk = eachFrom(set, first, end - first, 1, () => {
-      const meters = metersWithin(center, shape, positionOf(set.score));
-      if (!Number.isNaN(meters) && ranks.length < wanted) {
-        ranks.push(rank);
-        distances.push(meters);
-      }
       rank++;
+      const meters = metersWithin(center, shape, positionOf(set.score));
+      if (Number.isNaN(meters) || matches === offered) return;
+      matches++;
+      if (order === 0) {
+        visit(meters / shape.unitMeters);
+        return;
+      }
+      viewOf(RANK).setUint32(0, rank);
+      nearest.members.addName(RANK, 0, RANK.length, meters);
+      nearest.added();
     });
-    while (ranks.length < wanted && walk.next().done !== true) yield;
+    while (matches < offered && walk.next().done !== true) {
+      if (nearest.needsTrim) yield* nearest.trim();
+      yield;
+    }
   }
-  const compare = (one: number, other: number): number =>
-    order * (distances[one] - distances[other]);
-  const places = order === 0 ? undefined : yield* placesInOrder(ranks.length, compare, count);
-  const results = Math.min(count, ranks.length);
-  begin(results);
-  for (let result = 0, bytes = 0; result < results; result++) {
-    const place = places?.[result] ?? result;
-    set.seek(ranks[place]);
+  conclude(Math.min(count, matches));
+  if (order === 0) return;
+  const places = yield* nearest.inOrder();
+  const { members } = nearest;
+  for (let at = 0, bytes = 0; at < places.length; at++) {
+    const place = places[at];
+    set.seek(viewOf(members.pageAt(place)).getUint32(members.startAt(place)));
     bytes += set.nameLength + RESULT_BYTES;
-    visit(distances[place] / shape.unitMeters);
+    visit(members.scoreAt(place) / shape.unitMeters);
     if (bytes < PIECE_BYTES) continue;
     bytes = 0;
     yield;
@@ -104,9 +125,13 @@ export function runSearch(call: Call, node: NodeParts, form: QueryForm): void {
   const candidates = isThere ? candidatesOf(set, query) : [];
   const reads = isThere ? [set] : [];
   const { version } = call;
+  const offered = offeredBy(candidates, query);
+  const workingBytes =
+    query.order === 0 ? 0 : FirstMembers.bytesFor(query.count, offered, RANK.length);
   if (query.destination === 0) {
-    const work = new WorkInSteps(node, reads, (reply) =>
+    const work = new WorkInSteps(node, reads, (reply, { space }) =>
       search(
+        space,
         set,
         candidates,
         query,
@@ -114,6 +139,7 @@ export function runSearch(call: Call, node: NodeParts, form: QueryForm): void {
         (distance) => writeResult(reply.out, set, query, distance, version),
       ),
     );
+    work.space.expect(workingBytes);
     node.longCommands.start(call, work);
     return;
   }
@@ -122,8 +148,10 @@ export function runSearch(call: Call, node: NodeParts, form: QueryForm): void {
     type: TYPE.sortedSet,
     reads,
     event: form.center === 'option' ? 'geosearchstore' : 'georadiusstore',
-    make: (maker) =>
+    workingBytes,
+    make: (maker, space) =>
       search(
+        space,
         set,
         candidates,
         query,
@@ -141,5 +169,5 @@ export function sizeOfSearch(call: Call, form: QueryForm): number {
   const { sortedSet: set } = call.engine.collections;
   const query = openToMeasure(call, sourceOf(form), set) ? readQuery(call, form, set) : undefined;
   if (query === undefined) return 0;
-  return candidatesOf(set, query).reduce((sum, { first, end }) => sum + end - first, 0);
+  return sizeOf(candidatesOf(set, query));
 }

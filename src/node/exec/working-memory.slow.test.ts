@@ -1,0 +1,171 @@
+/** Commands under the budget for working memory. */
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { compressedDumps } from '../../../test/harness/dumps.ts';
+import { runs } from '../../../test/harness/effort.ts';
+import type { Request, SimClient } from '../../../test/harness/simulated/client.ts';
+import { TenantWorld } from '../../../test/harness/simulated/tenants.ts';
+import { Workspace } from './working-memory.ts';
+
+const KB = 1024;
+const MB = 1024 * KB;
+const range = <Item>(length: number, itemOf: (at: number) => Item): Item[] =>
+  Array.from({ length }, (_, at) => itemOf(at));
+
+class World extends TenantWorld {
+  readonly memory = this.cacheNode.longCommands.memory;
+  readonly shopClient = this.client('shop');
+
+  /** Waits for the reply to each client's request. */
+  replies(clients: readonly SimClient[], request: Request): string[] {
+    for (const client of clients) client.send(request);
+    for (let ms = 0; ms < 5000 && clients.some((it) => it.replies.length === 0); ms++) this.run(1);
+    return clients.map((client) => client.replies.splice(0).join());
+  }
+
+  reply(...request: Request): string {
+    this.shopClient.replies.length = this.shopClient.received.length = this.memory.bytesPeak = 0;
+    return this.replies([this.shopClient], request)[0];
+  }
+
+  /** Reserves all but this much of the budget. */
+  leave(bytes: number): Workspace {
+    const space = new Workspace(this.memory);
+    space.reserve(this.memory.bytesMax - bytes);
+    return space;
+  }
+}
+
+describe('RESTORE', () => {
+  const dumps = Object.entries(compressedDumps(12, 256 * KB));
+
+  test.each(dumps)('of a compressed %s is refused unexpanded if it cannot fit', (_type, dump) => {
+    const world = new World();
+    world.setShop({ maxMemoryBytes: 2 * MB });
+    world.setShare({ tenant: 'shop', memoryBytes: 2 * MB });
+    world.reply('MSET', '{a}key', 'old', '{a}other', 'old');
+    expect(world.reply('RESTORE', '{a}key', '0', dump, 'REPLACE')).toMatch(/^OOM command not/);
+    expect(world.memory.bytesPeak).toBe(0);
+    expect(world.reply('MGET', '{a}key', '{a}other')).toBe('old,old');
+  });
+
+  test.each(dumps)('of a compressed %s obeys max-value-size', (type, dump) => {
+    const world = new World();
+    const longest = type === 'string' ? 12 * 256 * KB : 256 * KB;
+    world.setGuardrails({ 'max-value-size': `${longest - 1}` });
+    expect(world.reply('RESTORE', 'key', '0', dump)).toContain(`a value of ${longest} bytes`);
+    expect(world.reply('EXISTS', 'key')).toBe('0');
+    world.setGuardrails({ 'max-value-size': `${longest}` });
+    expect(world.reply('RESTORE', 'key', '0', dump)).toBe('OK');
+    expect(world.memory.bytesPeak).toBeLessThan(2 * MB);
+    expect(Number(world.reply('MEMORY', 'USAGE', 'key'))).toBeGreaterThan(3 * MB);
+    expect(world.reply('RESTORE', 'key', '1', dump, 'ABSTTL', 'REPLACE')).toBe('OK');
+    expect(world.reply('EXISTS', 'key')).toBe('0');
+  });
+
+  test('is refused if one element exceeds the working memory', () => {
+    const world = new World();
+    world.leave(MB);
+    for (const dump of Object.values(compressedDumps(1, 2 * MB))) {
+      expect(world.reply('RESTORE', 'key', '0', dump)).toContain('working memory');
+    }
+    expect(world.reply('DBSIZE')).toBe('0');
+  });
+});
+
+describe('on 3,000 members', () => {
+  const world = new World();
+  const names = range(3000, (at) => `${(at * 7919) % 3001}`);
+  // Few distinct weights and positions, so that ties matter.
+  const weightOf = (name: string): number => Number(name) % 37;
+  world.reply('RPUSH', 'list', ...names);
+  world.reply('GEOADD', 'geo', ...names.flatMap((it) => [`${weightOf(it) / 100}`, '1', it]));
+  const offset = fc.oneof(fc.nat(20), fc.nat(3100));
+
+  test('SORT with LIMIT returns that part of the whole order', () => {
+    const orders = {
+      '': names.toSorted((one, other) => Number(one) - Number(other)),
+      ALPHA: names.toSorted(),
+      'BY nosort': names,
+    };
+    const order = fc.constantFrom(...Object.entries(orders));
+    fc.assert(
+      fc.property(order, fc.boolean(), offset, offset, ([how, all], isDown, from, count) => {
+        const options = `LIMIT ${from} ${count} ${isDown ? 'DESC' : 'ASC'} ${how}`.trim();
+        const expected = (isDown ? all.toReversed() : all).slice(from, from + count);
+        expect(world.reply('SORT', 'list', ...options.split(' '))).toBe(expected.join());
+      }),
+      { numRuns: runs(100) },
+    );
+  });
+
+  test('GEOSEARCH with COUNT returns the beginning of the whole order', () => {
+    const search = 'GEOSEARCH geo FROMLONLAT 0.2 1 BYRADIUS 500 km'.split(' ');
+    for (const order of ['ASC', 'DESC']) {
+      const all = world.reply('GEOSEARCH', ...search.slice(1), order).split(',');
+      expect(all.toSorted()).toEqual(names.toSorted());
+      for (const count of [1, 10, 300, 999, 1000, 3001]) {
+        const reply = world.reply('GEOSEARCH', ...search.slice(1), order, 'COUNT', `${count}`);
+        expect(reply).toBe(all.slice(0, count).join());
+      }
+    }
+  });
+
+  test('operations on many sets agree with a model', () => {
+    const sets = [1, 2, 3, 5, 7, 11, 13].map((step) => names.filter((it) => +it % step === 0));
+    const keys = sets.map((_, at) => `{a}${at}`);
+    for (const [at, set] of sets.entries()) world.reply('SADD', keys[at], ...set);
+    const sorted = (...request: Request): string[] =>
+      world
+        .reply(...request)
+        .split(',')
+        .toSorted();
+    const others = new Set(sets.slice(1).flat());
+    const rest = names.filter((it) => !others.has(it)).toSorted();
+    expect(sorted('SUNION', ...keys.slice(1), keys[2])).toEqual([...others].toSorted());
+    expect(sorted('SDIFF', ...keys)).toEqual(rest);
+    expect(sorted('ZDIFF', '7', ...keys)).toEqual(rest);
+    const counts = names.map((it) => [it, sets.filter((set) => set.includes(it)).length] as const);
+    const union = counts.toSorted(([a, one], [b, other]) => one - other || (a < b ? -1 : 1));
+    expect(world.reply('ZUNION', '7', ...keys, 'WITHSCORES')).toBe(union.join());
+  });
+});
+
+describe('on a list of 3 MB', () => {
+  const world = new World();
+  const elements = range(300, (at) => `${at}`.padEnd(10 * KB, '.'));
+  world.reply('RPUSH', '{a}list', ...elements);
+  const store: Request = ['SORT', '{a}list', 'ALPHA', 'STORE', '{a}to'];
+
+  test('past the budget, SORT is refused and changes nothing, but a LIMIT works', () => {
+    world.reply('SET', '{a}to', 'old');
+    const space = world.leave(2 * MB);
+    expect(world.reply(...store)).toMatch(/^OOM the command needs \d+ bytes of working memory/);
+    expect(world.reply('GET', '{a}to')).toBe('old');
+    const first = world.reply('SORT', '{a}list', 'ALPHA', 'LIMIT', '0', '2');
+    expect(first).toBe(elements.toSorted().slice(0, 2).join());
+    space.end();
+    expect(world.reply(...store)).toBe('300');
+    expect(world.memory.bytesUsed).toBe(0);
+  });
+
+  test('commands wait for claimed memory, and small ones pass them', () => {
+    const holder = new Workspace(world.memory);
+    holder.expect(world.memory.bytesMax);
+    expect(holder.isReady(true)).toBe(true);
+    const clients = range(6, () => world.client('shop'));
+    for (const [at, client] of clients.entries()) {
+      client.replies.length = 0;
+      client.send(['SORT', '{a}list', 'ALPHA', 'STORE', `{a}to${at}`]);
+    }
+    world.run(5);
+    expect(world.reply('SORT_RO', '{a}list', 'ALPHA', 'LIMIT', '0', '1')).toBe(elements[0]);
+    expect(clients.flatMap((it) => it.replies)).toEqual([]);
+    clients.shift()?.use((connection) => connection.reset());
+    world.run(5);
+    holder.end();
+    world.run(1000);
+    expect(clients.map((it) => it.replies.join())).toEqual(range(5, () => '300'));
+    expect(world.memory.bytesUsed).toBe(0);
+  });
+});
