@@ -1,0 +1,99 @@
+/**
+ * What each command of the table costs on large values: the elements that it visits in one event
+ * loop turn, during which other tenants wait, and the working memory that it reserves.
+ */
+import { expect, onTestFinished, test } from 'vitest';
+import {
+  COST_WAYS,
+  costCases,
+  loadRequests,
+  resetRequests,
+  type Words,
+} from '../../../test/conformance/costs.ts';
+import { IS_ALL } from '../../../test/harness/effort.ts';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
+
+const SIZE = 6000;
+const VISITS_A_TURN_MAX = SIZE / 2;
+const LIMITED_BYTES_MAX = 320 * 1024;
+/** With this cost for reading the clock, a step ends after two pieces of work. */
+const LOOK_US = 250;
+
+/** Commands that visit a whole value in one turn. `RENAME` does so only up to 64 KiB. */
+const AT_ONCE = /^(linsert|lpos|lrem|move|rename|xreadgroup),/;
+
+class CostWorld extends NodeWorld {
+  visitsMax = 0;
+  readonly memory = this.cacheNode.longCommands.memory;
+  #visits = 0;
+
+  constructor() {
+    super({ lookUs: LOOK_US });
+    const node = this.cacheNode;
+    const beginBatch = node.beginBatch.bind(node);
+    node.beginBatch = () => {
+      this.#visits = 0;
+      beginBatch();
+    };
+    const { hash, set, sortedSet, list, stream } = node.engine.collections;
+    for (const cursor of [hash, set, sortedSet, list, stream]) this.#countVisits(cursor);
+  }
+
+  /** Returns the last reply. */
+  execute(requests: readonly Words[]): string {
+    const { replies, received } = this.mainClient;
+    this.visitsMax = this.memory.bytesPeak = replies.length = received.length = 0;
+    this.send(...requests);
+    for (let ms = 0; ms < 20_000 && replies.length < requests.length; ms += 2) this.run(2);
+    return replies.length < requests.length ? 'no reply' : (replies.at(-1) ?? '');
+  }
+
+  /** Patches the class, because commands in steps get new cursors. */
+  #countVisits(cursor: object): void {
+    const prototype = Object.getPrototypeOf(cursor) as { read(at: number): void };
+    const own = Object.getOwnPropertyDescriptor(prototype, 'read');
+    const read = Reflect.get(prototype, 'read');
+    const count = (): void => void (this.visitsMax = Math.max(this.visitsMax, ++this.#visits));
+    prototype.read = function (at) {
+      count();
+      read.call(this, at);
+    };
+    onTestFinished(() => {
+      if (own === undefined) Reflect.deleteProperty(prototype, 'read');
+      else Object.defineProperty(prototype, 'read', own);
+    });
+  }
+}
+
+test.each([...costCases(SIZE)])(
+  'the costs of commands on a large %s are bounded',
+  (type, cases) => {
+    const world = new CostWorld();
+    world.execute([...loadRequests(type, SIZE)]);
+    const excesses: string[] = [];
+    let isChanged = true;
+    let keysReset = 0;
+    for (const [index, each] of cases.entries()) {
+      for (const [way, requestsOf] of Object.entries(COST_WAYS)) {
+        const isDirect = way === 'directly';
+        if (!isDirect && !IS_ALL && index % 8 !== 0) continue;
+        if (isChanged || each.keys.length > keysReset) {
+          world.execute(resetRequests(each));
+          keysReset = each.keys.length;
+        }
+        isChanged = each.isWrite;
+        const reply = world.execute(requestsOf(each.words(), each.keys));
+        const { visitsMax, memory } = world;
+        const report = (what: string): void => void excesses.push(`${each.title}, ${way}: ${what}`);
+        if (/no reply|^OOM|failed in the server|wrong number|syntax/.test(reply.slice(0, 80)))
+          report(reply);
+        if (memory.bytesUsed !== 0) report(`${memory.bytesUsed} bytes are still reserved`);
+        if (each.shape === 'limited' && memory.bytesPeak > LIMITED_BYTES_MAX)
+          report(`${memory.bytesPeak} bytes`);
+        const mayStall = !isDirect || each.shape === 'many arguments' || AT_ONCE.test(each.title);
+        if (!mayStall && visitsMax > VISITS_A_TURN_MAX) report(`${visitsMax} visits in one turn`);
+      }
+    }
+    expect(excesses).toEqual([]);
+  },
+);

@@ -1,0 +1,150 @@
+/**
+ * Expensive requests for each command that has keys, generated from its declared syntax. The cost
+ * test counts their work and reserved memory; `npm run bench -- costs` measures stalls and RSS.
+ */
+import { compressedDumps, packedListDump } from '../harness/dumps.ts';
+import { EXAMPLES, keyOf, type Example } from './examples.ts';
+import { TAG } from './shapes.ts';
+
+export type Words = ReadonlyArray<string | Uint8Array>;
+
+export interface CostCase {
+  /** The command's name, and what makes the request expensive. */
+  readonly title: string;
+  readonly shape: 'large value' | 'limited' | 'many arguments' | 'compressed';
+  /** The type of its keys. */
+  readonly type: string;
+  readonly isWrite: boolean;
+  readonly keys: readonly string[];
+  readonly words: () => Words;
+}
+
+const LOADED_TOGETHER = 1000;
+/** Lua cannot unpack more. */
+const SCRIPT_ARGUMENTS_MAX = 7000;
+const COMPRESSED_VALUE_BYTES = 1000;
+const REPEATED = /\[([a-z][a-z ]*) \.\.\.\]/g;
+const TYPES_OF_ANY_KEY = ['string', 'hash', 'set', 'sorted-set', 'list', 'stream'];
+
+const range = <Item>(length: number, itemOf: (at: number) => Item): Item[] =>
+  Array.from({ length }, (_, at) => itemOf(at));
+/** In no order. As positions, all are within 1,000 km of the examples' center. */
+const scoreOf = (at: number): string => `${((at * 7919) % 1_000_003) + 1}`;
+const keptKeyOf = (type: string): string => `${TAG}:kept:${type}`;
+
+const ADDITIONS: Readonly<Record<string, readonly [string, (at: number) => string[]]>> = {
+  hash: ['HSET', (at) => [`element:${at}`, '1']],
+  set: ['SADD', (at) => [`element:${at}`]],
+  'sorted-set': ['ZADD', (at) => [scoreOf(at), `element:${at}`]],
+  list: ['RPUSH', (at) => [`element:${at}`]],
+  hyperloglog: ['PFADD', (at) => [`element:${at}`]],
+};
+
+/** Requests that replace all data with a value of `size` elements, or bytes for a string. */
+export function* loadRequests(type: string, size: number): Generator<Words> {
+  const key = keptKeyOf(type);
+  yield ['FLUSHALL'];
+  if (type === 'string') yield ['SET', key, '1'.repeat(size)];
+  if (type === 'stream') {
+    for (let at = 1; at <= size; at++) yield ['XADD', key, `1-${at}`, 'a', '1'];
+    yield ['XGROUP', 'CREATE', key, 'group', '0'];
+    yield ['XREADGROUP', 'GROUP', 'group', 'consumer', 'COUNT', '1', 'STREAMS', key, '>'];
+  }
+  if (!(type in ADDITIONS)) return;
+  const [name, argumentsOf] = ADDITIONS[type];
+  for (let from = 0; from < size; from += LOADED_TOGETHER) {
+    yield [name, key, ...range(LOADED_TOGETHER, (at) => argumentsOf(from + at)).flat()];
+  }
+}
+
+/** Requests that put the loaded value at a case's keys. */
+export const resetRequests = ({ type, keys }: CostCase): Words[] =>
+  keys.map((key) => ['COPY', keptKeyOf(type), key, 'REPLACE']);
+
+/** The ways to send a case; the reply to the last request ends it. */
+export const COST_WAYS = {
+  directly: (words: Words): Words[] => [words],
+  'in a transaction': (words: Words): Words[] => [['MULTI'], words, ['EXEC']],
+  'in a script': (words: Words, keys: readonly string[]): Words[] => {
+    const few = words.length > SCRIPT_ARGUMENTS_MAX ? undefined : words;
+    const script = 'redis.call(unpack(ARGV)) return 1';
+    return few === undefined ? [] : [['EVAL', script, `${keys.length}`, ...keys, ...few]];
+  },
+} as const;
+
+/** Repeats the group of arguments that the example ends with, if the syntax allows it. */
+function repeating({ command, words }: Example, count: number): (() => Words) | undefined {
+  const { syntax } = command.spec;
+  const match = [...syntax.matchAll(REPEATED)].at(-1);
+  if (match === undefined || !syntax.endsWith(match[0])) return undefined;
+  const group = match[1].split(' ');
+  const start = words.length - group.length;
+  const isCounted = /num(keys|fields) \S+( \S+)? $/.test(syntax.slice(0, match.index));
+  const wordAt = (name: string, given: string, at: number): string => {
+    if (name === 'score') return scoreOf(at);
+    if (name === 'id') return `1-${at + 1}`;
+    if (name === 'longitude') return `${(Number(scoreOf(at)) % 36_000) / 100 - 180}`;
+    if (/^(member|field|element)$/.test(name)) return `element:${2 * at}`;
+    return given.startsWith(TAG) ? `${given}:${at}` : given;
+  };
+  return () => [
+    ...words.slice(0, isCounted ? start - 1 : start),
+    ...(isCounted ? [`${count}`] : []),
+    ...range(count, (at) => group.map((name, i) => wordAt(name, words[start + i], at))).flat(),
+  ];
+}
+
+function casesOf(example: Example, size: number): CostCase[] {
+  const { command, words, keys } = example;
+  const { syntax, group } = command.spec;
+  const [, , ownType] = /^(.*):([a-z-]+):\d+$/.exec(words[keys[0]]) ?? [];
+  const caseOf = (shape: CostCase['shape'], type: string, make: () => Words): CostCase => ({
+    title: `${command.fullName}, ${type}, ${shape}`,
+    ...{ shape, type, isWrite: command.isWrite, words: make },
+    keys: keys.map((_, index) => keyOf(type, index)),
+  });
+  const on = (type: string): string[] =>
+    words.map((word, at) => (keys.includes(at) ? keyOf(type, keys.indexOf(at)) : word));
+  const isForAnyType = group === 'generic' && ownType === 'string';
+  const cases = (isForAnyType ? TYPES_OF_ANY_KEY : [ownType]).map((type) =>
+    caseOf('large value', type, () => on(type)),
+  );
+  const limit =
+    syntax.includes('[LIMIT offset count]') && command.spec.group === 'generic'
+      ? ['LIMIT', '0', '10']
+      : syntax.includes('[COUNT count [ANY]]')
+        ? ['COUNT', '10']
+        : undefined;
+  if (limit !== undefined) cases.push(caseOf('limited', ownType, () => [...words, ...limit]));
+  const many = repeating(example, Math.ceil(size * 0.3));
+  if (many !== undefined) cases.push(caseOf('many arguments', ownType, many));
+  if (syntax.includes('serialized-value')) {
+    const at = syntax.split(' ').indexOf('serialized-value') + 1;
+    const dumps = {
+      ...compressedDumps(Math.ceil(size / 20), COMPRESSED_VALUE_BYTES),
+      'list of zeros': packedListDump(
+        range(size, () => 0),
+        1,
+      ),
+    };
+    for (const [type, dump] of Object.entries(dumps)) {
+      const made = caseOf('compressed', 'string', () =>
+        words.map((it, i) => (i === at ? dump : it)),
+      );
+      cases.push({ ...made, title: `${command.fullName}, ${type}, compressed` });
+    }
+  }
+  return cases;
+}
+
+/** The cases by type of data, for values of `size` elements. */
+export function costCases(size: number): Map<string, CostCase[]> {
+  const examples = EXAMPLES.filter(
+    ({ command, keys }) =>
+      keys.length > 0 && !command.isScript && command.spec.group !== 'transactions',
+  );
+  return Map.groupBy(
+    examples.flatMap((it) => casesOf(it, size)),
+    ({ type }) => type,
+  );
+}
