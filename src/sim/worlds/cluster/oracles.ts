@@ -11,6 +11,7 @@ export const CLUSTER_ORACLES = [
     promise:
       'acknowledged writes are lost only in a failover, and no more than its receipt reports; overwritten values never return',
   },
+  { name: 'staleness', promise: 'a replica is never further behind than it reports' },
   {
     name: 'true-receipts',
     promise:
