@@ -199,7 +199,7 @@ export class QuotaDivision<Id> {
 
   #grant(node: Id): Grant {
     const grant = this.#grants.get(node);
-    if (grant === undefined) throw new RangeError('a node that is divided among has a grant');
+    if (grant === undefined) throw new RangeError('the node has no grant');
     return grant;
   }
 }

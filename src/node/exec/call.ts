@@ -344,6 +344,7 @@ export class Call extends Arguments {
   integerWithin(index: number, min: number, max: number): number {
     const value = this.integer(index);
     if (Number.isNaN(value) || (value >= min && value <= max)) return value;
+    // Redis' text, including its grammar.
     this.fail(`ERR value is out of range, value must between ${min} and ${max}`);
     return NaN;
   }

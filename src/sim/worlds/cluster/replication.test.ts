@@ -322,7 +322,7 @@ describe('copies of a shard', () => {
     const [sealed] = replica.replication?.seal([id], asEpoch(2)) ?? [];
     world.run(1000);
     expect(world.read(replica, 'key:1')).toBe(value);
-    // Who leads the shard next is chosen by where the seal found it.
+    // The next primary is chosen by its fenced position.
     const isAcked = held.followers.get(replicas[0])?.ackedOffset === held.backlog.end;
     expect(isAcked).toBe(value !== 'before');
     expect(sealed.offset).toBeLessThan(held.backlog.end);
