@@ -37,7 +37,7 @@ export class Replay {
       return ['npx', 'vitest', 'run', relative('', file), ...filter];
     }
     const [, script, ...args] = process.argv;
-    const node = isOnPath() ? 'node' : process.execPath;
+    const node = isOnPath() ? 'node' : shortPath(process.execPath);
     // A file of `node:test` runs its tests when it is started directly.
     const flags = process.execArgv.filter((flag) => isLoaderFlag(flag));
     return [node, ...flags, ...(script === undefined ? [] : [relative('', script)]), ...args];
@@ -48,9 +48,21 @@ export class Replay {
 const isLoaderFlag = (flag: string): boolean =>
   !flag.startsWith('--') || /^--(?:import|require|loader|conditions|env-file)(?:=|$)/.test(flag);
 
-/** Whether `node` in a shell is the Node.js that is running. */
+/** Relative for a program inside the project, so that the command works in another checkout. */
+function shortPath(path: string): string {
+  const inside = relative('', path);
+  return inside.startsWith('node_modules') ? inside : path;
+}
+
+/**
+ * Whether `node` in the user's shell is the Node.js that is running. npm scripts add
+ * `node_modules/.bin` to `PATH`, where this package installs its own Node.js; a shell lacks it.
+ */
 function isOnPath(): boolean {
-  const paths = (process.env['PATH'] ?? '').split(delimiter).map((folder) => join(folder, 'node'));
+  const paths = (process.env['PATH'] ?? '')
+    .split(delimiter)
+    .filter((folder) => !folder.endsWith(join('node_modules', '.bin')))
+    .map((folder) => join(folder, 'node'));
   const first = paths.find((path) => existsSync(path));
   return first !== undefined && realpathSync(first) === realpathSync(process.execPath);
 }

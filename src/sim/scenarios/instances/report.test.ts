@@ -1,5 +1,9 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Cluster, Redis } from 'ioredis';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Source } from '../scenario-source.ts';
 import { scenario, simulate } from '../service/simulate.ts';
 import { drawFaults } from './random-faults.ts';
@@ -71,6 +75,73 @@ test('the story has transactions, messages and the origin, and no secret', async
     "i1 > origin set user:1 { name: 'ada' } OK",
   ]);
   expect(message).not.toContain('hunter2');
+});
+
+test.for([
+  ['alice got 6 guesses', 'Commands on login:alice:'],
+  ['order 17 was paid twice', 'Commands on order:17:'],
+  ['bob is locked out', 'Commands on {bob}.lock:'],
+  ['17 is too many', 'Commands on login:dave, the key that was used last (pass `key`'],
+  ['mail i3-9 was lost', 'id=i3-9'],
+])('the story of "%s" is about what the message names', async ([sentence, expected]) => {
+  const { message } = await failureOf(async ({ seeds, invariant }) => {
+    const redis = new Redis(seeds[0]);
+    await redis.rpush('jobs', `${'-'.repeat(90)} id=i3-9 ${'-'.repeat(60)}`);
+    for (const key of ['login:alice', 'order:17', 'order:170', '{bob}.lock', 'login:dave']) {
+      await redis.incr(key);
+    }
+    invariant(false, sentence);
+  });
+  expect(message).toContain(expected);
+});
+
+test('the story of a thrown reply has its command and the whole error', async () => {
+  const { message } = await failureOf(async ({ seeds }) => {
+    const redis = new Redis(seeds[0]);
+    await redis.set('name', 'ada');
+    await Promise.all([redis.lpush('name', 'x'), redis.get('other')]);
+  });
+  expect(message).toMatch(/LPUSH name x +\(error\) WRONGTYPE .* wrong kind of value\n/);
+});
+
+test('a non-cluster client on a node is pointed to the proxies', async () => {
+  const { sentence } = await failureOf(
+    ({ seeds }) => Promise.all(seeds.map((seed) => new Redis(seed).get('key'))),
+    {},
+    { cluster: { peers: 1, nodes: 2, replicas: 0, shards: 2 } },
+  );
+  expect(sentence).toMatch(/MOVED .* connect to `proxies\[0\]`/);
+});
+
+test('under npm, reruns print nothing, and the replay command does not rely on its PATH', () => {
+  const project = mkdtempSync(join(tmpdir(), 'cachectl-'));
+  onTestFinished(() => rmSync(project, { recursive: true }));
+  const bin = join(project, 'node_modules', '.bin');
+  mkdirSync(bin, { recursive: true });
+  symlinkSync(process.execPath, join(bin, 'node'));
+  const script = `
+    import { failureOf } from ${JSON.stringify(new URL('test-support.ts', import.meta.url))};
+    const service = ({ invariant }) => {
+      console.log('logged');
+      process.stdout.write('written\\n');
+      invariant(false);
+    };
+    console.log((await failureOf(service, { shrink: true })).replay);`;
+  const output = execFileSync(process.execPath, ['--input-type=module', '--eval', script], {
+    cwd: project,
+    env: { PATH: bin },
+    encoding: 'utf8',
+    timeout: 240_000,
+  });
+  expect(output).toMatch(/^logged\nwritten\nCACHECTL_SIM_REPLAY=1@\w+ '?\//);
+});
+
+test('a spy on the console sees the reruns too', async () => {
+  using warn = vi.spyOn(console, 'warn').mockImplementation(() => {
+    throw new Error('no warnings');
+  });
+  await failureOf(() => console.warn('careful'), { shrink: true });
+  expect(warn).toHaveBeenCalledTimes(2);
 });
 
 test('an invariant fails the run although the service catches it', async () => {

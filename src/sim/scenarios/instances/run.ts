@@ -45,7 +45,7 @@ export async function runService(
   seed: number,
   timeline: readonly TimelineStep[],
   steps = timeline,
-  slowdown = 1,
+  { isQuiet = false, slowdown = 1 } = {},
 ): Promise<ServiceRun> {
   const file = { ...read.service, timeline: timeline.map(({ parsed }) => parsed) };
   const plan = { file, options, state: options.state?.() ?? {} };
@@ -61,11 +61,12 @@ export async function runService(
   );
   if (built === undefined) throw new Error('the world was not built');
   const { subject, simulation } = built;
+  subject.loop.isQuiet = isQuiet;
   const { spinTimeoutMs = SPIN_TIMEOUT_MS, signal } = options;
   const result = await drive(run, subject.loop, { spinTimeoutMs, slowdown, signal });
   if (result === undefined && subject.loop.first === undefined) {
     if (slowdown >= SLOWDOWN_MAX) throw new Error('the simulation makes no progress');
-    return runService(read, options, seed, timeline, steps, slowdown * 2);
+    return runService(read, options, seed, timeline, steps, { isQuiet, slowdown: slowdown * 2 });
   }
   const { problem, atUs: timeUs = 0 } = subject.loop.first ?? {};
   const failure = problem && { oracle: problem.oracle, sentence: problem.message, timeUs };

@@ -72,9 +72,10 @@ export async function simulateService(
   for (let seed = first; ; seed += 1) {
     const drawn = randomFaults === undefined ? [] : drawFaults(read.service, randomFaults, seed);
     const timeline = timelineOf([...written, ...drawn]);
+    // Up to 25 reruns would each print the service's log again.
     const run = (steps: readonly TimelineStep[]): Promise<ServiceRun> =>
-      runService(read, options, seed, timeline, steps);
-    const original = await run(timeline);
+      runService(read, options, seed, timeline, steps, { isQuiet: true });
+    const original = await runService(read, options, seed, timeline);
     const { state, expectations, traceHash } = original;
     const result = { seed, state, expectations, traceHash };
     if (original.failure === undefined) {

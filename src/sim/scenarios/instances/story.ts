@@ -22,6 +22,8 @@ interface Row {
 }
 
 const ROWS_MAX = 12;
+/** A message that fits more keys than this is not about any of them. */
+const KEYS_MAX = 3;
 /** Rows that are shown of each instance that acts at the end. */
 const OWN_ROWS = 3;
 /** Rows before and after those that mention a value. */
@@ -29,6 +31,8 @@ const CONTEXT_ROWS = 2;
 const TIME_WIDTH = 9;
 const REQUEST_WIDTH_MAX = 72;
 const REPLY_WIDTH_MAX = 60;
+const ERROR_WIDTH_MAX = 160;
+const ERROR = '(error) ';
 /** A reply that took longer shows its own time. */
 const SLOW_US = 10_000;
 
@@ -39,13 +43,13 @@ export function storyOf(
   problem: Problem | undefined,
   beganUs: number,
 ): Story {
-  const { subject, rows } =
-    problem === undefined ? { subject: '', rows: [] } : select(exchanges, problem);
-  const width = Math.max(0, ...rows.map(({ exchange }) => requestOf(exchange).length));
+  const { subject, rows, values } =
+    problem === undefined ? { subject: '', rows: [], values: [] } : select(exchanges, problem);
+  const width = Math.max(0, ...rows.map(({ exchange }) => requestOf(exchange, values).length));
   const commands = rows.map((row): Event => ({
     atUs: row.exchange.atUs - beganUs,
     text:
-      textOf(row, width, beganUs) +
+      textOf(row, values, width, beganUs) +
       (row.omitted > 0 ? `\n${' '.repeat(TIME_WIDTH)}  … ${row.omitted} more` : ''),
   }));
   const lines = [...events.map(({ atUs, text }) => ({ atUs, text: `-- ${text}` })), ...commands]
@@ -62,10 +66,15 @@ interface Subject {
   /** Ids, such as `job-17`. */
   readonly values: readonly string[];
   readonly numbers: readonly string[];
+  /** Those of the message, each once. */
+  readonly words: readonly string[];
 }
 
 /** Takes the subject from the service if it has named one, and else from the message. */
-function subjectOf({ keys: given, message, oracle }: Problem, known: readonly string[]): Subject {
+function subjectOf(
+  { keys: given, message, oracle, instance }: Problem,
+  known: readonly string[],
+): Subject {
   const isOwnText = oracle === 'invariant' || oracle === 'no-exception';
   const words = isOwnText ? (message.match(/[^\s,;'"`()[\]]*[^\s,;'"`()[\].:]/g) ?? []) : [];
   const isId = (word: string): boolean => word.length > 3 && /\d/.test(word) && /[a-z]/i.test(word);
@@ -75,28 +84,69 @@ function subjectOf({ keys: given, message, oracle }: Problem, known: readonly st
   return {
     keys: [...keys],
     values: [...new Set([...given, ...words.filter(isId)])].filter((term) => !keys.has(term)),
-    numbers: words.filter((word) => /^\d+$/.test(word)),
+    numbers: words.filter(isNumber),
+    words: [...new Set(words)].filter((word) => oracle === 'invariant' || word !== instance),
   };
 }
 
-function select(all: readonly Exchange[], problem: Problem): { subject: string; rows: Row[] } {
+interface Selection {
+  readonly subject: string;
+  readonly rows: readonly Row[];
+  /** Ids that must stay visible in a long request. */
+  readonly values: readonly string[];
+}
+
+function select(all: readonly Exchange[], problem: Problem): Selection {
   const exchanges = all.filter(({ keys }) => keys.length > 0);
-  const subject = subjectOf(problem, [...new Set(exchanges.flatMap(({ keys }) => keys))]);
-  const onKeys = (keys: readonly string[]): Row[] =>
-    window(collapse(exchanges.filter((one) => keys.some((key) => concerns(one, key)))), subject);
-  if (subject.keys.length > 0) {
-    return { subject: `Commands on ${subject.keys.join(', ')}`, rows: onKeys(subject.keys) };
-  }
+  const known = [...new Set(exchanges.flatMap(({ keys }) => keys))];
+  const subject = subjectOf(problem, known);
+  const onKeys = (keys: readonly string[], reason = ''): Selection => ({
+    subject: `Commands on ${keys.join(', ')}${reason}`,
+    rows: window(
+      collapse(exchanges.filter((one) => keys.some((key) => concerns(one, key)))),
+      subject,
+    ),
+    values: subject.values,
+  });
+  if (subject.keys.length > 0) return onKeys(subject.keys);
+  const failed = exchanges.findLast((one) => isCauseOf(problem, one));
+  if (failed !== undefined) return onKeys(failed.keys.slice(0, 1), ', whose error was thrown');
   const values = subject.values.filter((value) => exchanges.some((one) => mentions(one, [value])));
   if (values.length > 0) {
     const rows = collapse(exchanges.filter((one) => mentions(one, values)));
-    return { subject: `Commands with ${values.join(', ')}`, rows: rows.slice(-ROWS_MAX) };
+    return { subject: `Commands with ${values.join(', ')}`, rows: rows.slice(-ROWS_MAX), values };
   }
+  const closest = closestKeys(known, subject.words);
+  if (closest.length > 0 && closest.length <= KEYS_MAX) return onKeys(closest);
   const last =
     exchanges.findLast(({ instance }) => instance === problem.instance) ?? exchanges.at(-1);
-  const keys = last?.keys.slice(0, 1) ?? [];
-  return { subject: `Commands on ${keys.join()}, the key that was used last`, rows: onKeys(keys) };
+  const hint = problem.oracle === 'invariant' ? ' (pass `key` to `invariant` for another)' : '';
+  return onKeys(last?.keys.slice(0, 1) ?? [], `, the key that was used last${hint}`);
 }
+
+/** Whether the problem is an exception that carries the error reply of this exchange. */
+function isCauseOf(problem: Problem, { instance, reply }: Exchange): boolean {
+  if (problem.oracle !== 'no-exception' || instance !== problem.instance) return false;
+  return (
+    reply?.text.startsWith(ERROR) === true &&
+    problem.message.includes(reply.text.slice(ERROR.length))
+  );
+}
+
+/**
+ * The keys that have the most parts among `words`: `login:alice` for "alice is locked out", and
+ * `order:17` for "order 17 was paid twice". A number alone is no evidence.
+ */
+function closestKeys(known: readonly string[], words: readonly string[]): string[] {
+  const byScore = Map.groupBy(known, (key) => {
+    const parts = words.filter((word) => contains(key, word));
+    return parts.some((part) => part.length > 1 && !isNumber(part)) ? parts.length : 0;
+  });
+  byScore.delete(0);
+  return byScore.get(Math.max(...byScore.keys())) ?? [];
+}
+
+const isNumber = (word: string): boolean => /^\d+$/.test(word);
 
 const mentions = ({ request, keys, reply }: Exchange, values: readonly string[]): boolean =>
   values.some((value) =>
@@ -179,10 +229,26 @@ function collapse(exchanges: readonly Exchange[]): Row[] {
 const clip = (text: string, width: number): string =>
   text.length > width ? `${text.slice(0, width - 1)}…` : text;
 
-const requestOf = ({ request }: Exchange): string =>
-  request === '' ? '(pushed)' : clip(request, REQUEST_WIDTH_MAX);
+/** A long request loses its end, or its middle if the end has one of `values`. */
+function requestOf({ request }: Exchange, values: readonly string[]): string {
+  if (request === '') return '(pushed)';
+  const start = clip(request, REQUEST_WIDTH_MAX);
+  const hidden = values.find((value) => contains(request, value) && !contains(start, value));
+  if (hidden === undefined) return start;
+  const half = REQUEST_WIDTH_MAX / 2;
+  const from = Math.max(half, request.lastIndexOf(hidden) - half / 4);
+  return clip(request, half) + clip(request.slice(from), Math.max(half, half / 2 + hidden.length));
+}
 
-function textOf({ exchange, repeats }: Row, width: number, beganUs: number): string {
+const replyOf = (text: string): string =>
+  clip(text, text.startsWith(ERROR) ? ERROR_WIDTH_MAX : REPLY_WIDTH_MAX);
+
+function textOf(
+  { exchange, repeats }: Row,
+  values: readonly string[],
+  width: number,
+  beganUs: number,
+): string {
   const { instance, server, reply, atUs } = exchange;
   const notes = [
     ...(reply !== undefined && reply.atUs - atUs > SLOW_US
@@ -190,7 +256,7 @@ function textOf({ exchange, repeats }: Row, width: number, beganUs: number): str
       : []),
     ...(repeats > 0 ? [`and ${repeats} more like it`] : []),
   ];
-  const answer = reply === undefined ? '(no reply)' : clip(reply.text, REPLY_WIDTH_MAX);
+  const answer = reply === undefined ? '(no reply)' : replyOf(reply.text);
   const route = `${instance} > ${server}`.padEnd(11);
-  return `${route}  ${requestOf(exchange).padEnd(width)}  ${answer}${notes.length > 0 ? `  (${notes.join(', ')})` : ''}`;
+  return `${route}  ${requestOf(exchange, values).padEnd(width)}  ${answer}${notes.length > 0 ? `  (${notes.join(', ')})` : ''}`;
 }

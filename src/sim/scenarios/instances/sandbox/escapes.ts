@@ -64,7 +64,13 @@ export function patchEscapes(patches: Patches): void {
     ...output,
     ...Object.keys(console).map((key) => [console, key] as const),
   ]) {
-    if (name !== 'Console') patches.intercept(owner, name, ({ real }) => outside(real));
+    if (name === 'Console') continue;
+    const isSpy = fieldOf(fieldOf(owner, name), 'mock') !== undefined;
+    patches.intercept(owner, name, ({ sandbox, args, real }) => {
+      const hasCallback = name === 'write' && typeof args.at(-1) === 'function';
+      // A test may depend on its spy, so only the real output is dropped.
+      return sandbox.loop.isQuiet && !hasCallback && !isSpy ? true : outside(real);
+    });
   }
 }
 

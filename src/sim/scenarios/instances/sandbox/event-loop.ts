@@ -42,6 +42,8 @@ export class EventLoop {
   isInTurn = false;
   /** No code of an instance runs once this is set. */
   isOver = false;
+  /** Drops the console output of the instances. */
+  isQuiet = false;
   readonly #nowUs: () => number;
   #problem: { readonly problem: Problem; readonly atUs: number } | undefined;
   readonly #immediates = new Map<NodeImmediate, QueuedImmediate>();

@@ -17,6 +17,8 @@ const FRAMES_SHOWN = 5;
 const NODE_FRAME = /[( ]node:|\(<anonymous>\)|evalmachine\./;
 const SIMULATOR = new URL('../../..', import.meta.url).pathname;
 const LIBRARY_FRAME = /[\\/]node_modules[\\/]/;
+const MOVED_HINT =
+  '. `seeds` need a cluster client; for any other, set `cluster.proxies` and connect to `proxies[0]`';
 
 export class Problem extends Error {
   override readonly name = 'SimulationError';
@@ -41,7 +43,8 @@ export class Problem extends Error {
     // Node.js marks the error of an 'error' event that has no listener.
     const marks = isError ? Object.getOwnPropertySymbols(error) : [];
     const isEvent = marks.some(({ description }) => description === 'kEnhanceStackBeforeInspector');
-    const hint = isEvent ? " (an 'error' event without a listener)" : '';
+    let hint = isEvent ? " (an 'error' event without a listener)" : '';
+    if (/\bMOVED \d+ /.test(text)) hint += MOVED_HINT;
     const problem = new Problem('no-exception', instance, `${instance} ${how}: ${text}${hint}`);
     problem.site = isError ? error : {};
     return problem;
