@@ -26,7 +26,7 @@ export interface RunOptions {
   readonly isFirstOnly?: boolean;
 }
 
-export const DEFAULT_SEEDS = 3;
+const DEFAULT_SEEDS = 3;
 
 export interface Run {
   readonly plan: Plan;
