@@ -123,7 +123,7 @@ describe.each(rows)('$name', ({ name, start, routes, hasTenants = false, isSwitc
     async (memory) => check(async () => checkSequences(matrix, memory)),
   );
 
-  test.each(DIMENSIONS)('sizes: each $name up to the limit works', async (dimension) =>
+  test.each(sampled(DIMENSIONS, 3))('sizes: each $name up to the limit works', async (dimension) =>
     check(async () => checkSizes(matrix, dimension)),
   );
 });

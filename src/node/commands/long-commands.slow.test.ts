@@ -100,33 +100,36 @@ const ARGUMENTS = [
   ['GROUP', 'g', 'c', 'STREAMS', ...KEYS, ...times(REPEATS, '0')],
 ];
 
-test.each(Object.keys(DATA))('commands on a %s are bounded however often they name it', (type) => {
-  const commands = COMMANDS.filter(
-    ({ group, arity, keys, flags }) =>
-      (GROUP_OF[group] ?? group) === type &&
-      arity < 0 &&
-      keys !== undefined &&
-      // They would wait for ever.
-      (!flags.includes('blocking') || group === 'stream'),
-  );
-  const world = new MeteredWorld();
-  const excesses: string[] = [];
-  for (const { name } of commands) {
-    for (const args of ARGUMENTS) {
-      for (const data of Object.values(DATA[type])) {
-        world.reply(['DEL', 'k'], ...data, ...(type === 'stream' ? OF_GROUP : []));
-        const reply = world.reply([name, ...args]);
-        const request = `${name} ${args.slice(0, 4).join(' ')}`;
-        if (world.accessesMax > 100 * REPEATS)
-          excesses.push(`${request}: ${world.accessesMax} accesses`);
-        if (world.bufferBytesMax > 2 * REPLY_BYTES_MAX) excesses.push(`${request}: buffer`);
-        if (reply.endsWith('closed')) throw new Error(`${request}: disconnected`);
+test.each(Object.keys(DATA))(
+  'commands on a %s are bounded however often they name it @all',
+  (type) => {
+    const commands = COMMANDS.filter(
+      ({ group, arity, keys, flags }) =>
+        (GROUP_OF[group] ?? group) === type &&
+        arity < 0 &&
+        keys !== undefined &&
+        // They would wait for ever.
+        (!flags.includes('blocking') || group === 'stream'),
+    );
+    const world = new MeteredWorld();
+    const excesses: string[] = [];
+    for (const { name } of commands) {
+      for (const args of ARGUMENTS) {
+        for (const data of Object.values(DATA[type])) {
+          world.reply(['DEL', 'k'], ...data, ...(type === 'stream' ? OF_GROUP : []));
+          const reply = world.reply([name, ...args]);
+          const request = `${name} ${args.slice(0, 4).join(' ')}`;
+          if (world.accessesMax > 100 * REPEATS)
+            excesses.push(`${request}: ${world.accessesMax} accesses`);
+          if (world.bufferBytesMax > 2 * REPLY_BYTES_MAX) excesses.push(`${request}: buffer`);
+          if (reply.endsWith('closed')) throw new Error(`${request}: disconnected`);
+        }
       }
     }
-  }
-  expect(commands.length).toBeGreaterThan(3);
-  expect(excesses).toEqual([]);
-});
+    expect(commands.length).toBeGreaterThan(3);
+    expect(excesses).toEqual([]);
+  },
+);
 
 test.each([
   ['RPUSH k', 'LPOP k 20', 'LLEN'],

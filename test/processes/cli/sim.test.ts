@@ -58,7 +58,7 @@ test('a failure that was mended is not found again, and the replay says so', asy
   expect(exit).toBe(1);
 });
 
-describe('a file that is not as it should be exits with 2, naming line and field', () => {
+describe('a file that is not as it should be exits with 2, naming line and field @all', () => {
   const text = readFileSync(regression, 'utf8');
 
   test.each([

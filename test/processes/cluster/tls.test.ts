@@ -137,7 +137,7 @@ it('status and doctor reach nodes whose client ports are plaintext @all', async 
   await expect.poll(async () => ask('status', '--nodes', nodes)).toContain('cache is serving');
 });
 
-it('certificates are renewed under load, and no call fails', async () => {
+it('certificates are renewed under load, and no call fails @all', async () => {
   const io = new Cluster([{ host, port }], { redisOptions: { tls: { ca } } });
   const node = createCluster({
     rootNodes: [{ url: `rediss://${host}:${port}` }],

@@ -383,7 +383,7 @@ it.concurrent.for(byParameter)('CONFIG SET %s has its effect', async ([parameter
   });
 });
 
-it.concurrent.for(byDocument)('%s has its effect in a cluster', async ([live, effect]) => {
+it.concurrent.for(byDocument)('%s has its effect in a cluster @all', async ([live, effect]) => {
   await check(effect, async ({ running: { node } }) => {
     Object.assign(node.settings, asPushed(live));
     node.settingsChanged();

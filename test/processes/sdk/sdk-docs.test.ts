@@ -30,7 +30,7 @@ afterAll(async () => {
 });
 
 test.each(SDK_PROGRAMS)(
-  'the program of %s runs, and says what the page says',
+  'the program of %s runs, and says what the page says @all',
   async (page, own) => {
     const program = own
       .replaceAll("'@cachectl/client'", `'${join(sdk, 'connect.ts')}'`)
