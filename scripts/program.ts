@@ -5,6 +5,9 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { deflateRawSync } from 'node:zlib';
+import type { Plugin } from 'vite';
+import { instrumentedLua } from '../src/base/lua/instrumented.ts';
 import { BUILD_FILE, buildOf } from '../src/cli/build.ts';
 import { buildConsole, consoleBundle } from './console.ts';
 
@@ -35,9 +38,8 @@ export async function buildProgram(folder: string): Promise<void> {
     root: sources,
     configFile: false,
     logLevel: 'warn',
-    plugins: [optimizeRequestPath(sources)],
-    // It reads its WebAssembly from a file at run time.
-    ssr: { noExternal: true, external: ['wasmoon-lua5.1'] },
+    plugins: [embedLua(), optimizeRequestPath(sources)],
+    ssr: { noExternal: true },
     build: {
       ssr: true,
       outDir: folder,
@@ -70,6 +72,21 @@ function checkWorkerPaths(folder: string): void {
   if (moved.length > 0) {
     throw new Error(`${moved.join(', ')} cannot find their workers: remove any top-level await`);
   }
+}
+
+/** Instruments Lua's interpreter now, so that a node does not stall for it at its first script. */
+function embedLua(): Plugin {
+  const path = join(sources, 'base', 'lua', 'instrumented.ts');
+  const packed = (): string => deflateRawSync(instrumentedLua()).toString('base64');
+  return {
+    name: 'embed-lua',
+    enforce: 'pre',
+    load: (id) =>
+      join(id) === path
+        ? `import { inflateRawSync } from 'node:zlib';
+           export const instrumentedLua = () => inflateRawSync(Buffer.from('${packed()}', 'base64'));`
+        : undefined,
+  };
 }
 
 /** Writes oclif's manifest by running the bundle, which also tests it before it ships. */

@@ -56,7 +56,16 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 
 Lua scripts return the same results and errors as in Redis, with the differences below. These also apply to [functions](functions.md).
 
-**Time.** Redis lets a slow script run and answers \`BUSY\` to other clients. cachectl has two limits, and \`lua-time-limit\` and \`busy-reply-threshold\` are read-only:
+**Other clients.** Redis answers \`BUSY\` to all clients during a slow script. In a cluster, cachectl suspends a script or transaction every 2 ms, and serves other namespaces in between. It stays atomic:
+
+- Requests for keys of its own namespace on that node wait until it ends. \`PING\`, \`INFO\` and subscriptions do not.
+- Keys neither expire nor are evicted by other clients while it runs. Its messages and keyspace events are sent when it ends, up to 16 MiB.
+- \`SCRIPT KILL\` and \`FUNCTION KILL\`, sent to the node, stop the tenant's scripts that have not written.
+- A node suspends two scripts or transactions of a tenant at a time, and 16 in all. Further ones wait.
+
+A standalone node and a read on a replica are not suspended, and block the node. So do compiling a script, loading a library, converting a script's result, and one call of \`cjson\`, \`cmsgpack\` or a command that does not run in steps.
+
+**Time.** Time that a script spends suspended does not count. cachectl has two limits, and \`lua-time-limit\` and \`busy-reply-threshold\` are read-only:
 
 | Limit | Applies | When exceeded |
 |---|---|---|

@@ -37,7 +37,7 @@ The meta leader divides each quota among the nodes and proxies by demand, and ra
 
 ## Isolation
 
-- **CPU.** When several tenants are active on a node, the one that has used the least CPU time goes next. More connections, deeper pipelines and expensive scripts do not increase a tenant's share. A running command is not preempted.
+- **CPU.** When several tenants are active on a node, the one that has used the least CPU time goes next. More connections, deeper pipelines and expensive scripts do not increase a tenant's share. Long scripts and transactions [run in slices](differences.md#scripts-and-transactions), which count toward it.
 - **Memory.** A full node evicts from the tenant that is furthest above its share. The share is its \`--max-memory\`, or else an equal part of the remainder. Each node allows all of a new quota until the leader has divided it, and later most of the unused part, so a burst of writes to several nodes can exceed the quota. An evicting policy removes the excess within seconds; with \`noeviction\` it stays, and writes fail until enough keys are deleted.
 
 The tenant \`default\` is [privileged](security.md#secrets); do not give it to applications in a shared cluster.

@@ -52,7 +52,7 @@ export const REAL_PROCESS: readonly string[] = [
   'src/tools/load/',
   'src/memory/memory-cache.ts',
   // Reads part of the program from disk, as an import does.
-  'src/base/lua/binary.ts',
+  'src/base/lua/instrumented.ts',
   'src/meta/http/',
   'src/observe/http/',
   'src/sim/kernel/globals.ts',

@@ -93,8 +93,12 @@ export class Allocator {
       if (this.#freeLeftovers() || sweep.reclaim(engine.nowMs, someBytes)) continue;
       // Awkward record sizes waste the ends of segments, so fewer records fit.
       const victim = this.#victimFor(domain, someBytes);
-      if (this.#evictBytes(victim, someBytes) || this.#evictForCopy()) continue;
-      const mayOpen = engine.isApplying ? budget.mayOverdraw(bytes) : this.mayUseHeadroom;
+      const borrows = this.#borrows(domain, victim, bytes);
+      const source = victim.isLocked && !borrows ? domain : victim;
+      if (this.#evictBytes(source, someBytes) || this.#evictForCopy()) continue;
+      const mayOpen = engine.isApplying
+        ? budget.mayOverdraw(bytes)
+        : this.mayUseHeadroom || borrows;
       return mayOpen && arena.openSegment(bytes, STREAM_WRITES);
     }
     return true;
@@ -172,10 +176,22 @@ export class Allocator {
       const mayFind = isNodeFull || sweeps++ < TURNS_A_WRITE;
       if (mayFind && sweep.reclaim(engine.nowMs, bytes)) continue;
       const victim = this.#victimFor(domain, bytes);
-      if (this.#evictOne(victim, isNodeFull) || this.#evictForCopy()) continue;
+      if (this.#borrows(domain, victim, bytes)) return true;
+      const source = victim.isLocked ? domain : victim;
+      if (this.#evictOne(source, isNodeFull) || this.#evictForCopy()) continue;
       return engine.isApplying && budget.mayOverdraw(bytes);
     }
     return true;
+  }
+
+  /**
+   * Whether a write takes headroom because its victim is locked. The victim pays later. The rest of
+   * the headroom is left to the work that holds the lock.
+   */
+  #borrows(domain: Domain, victim: Domain, bytes: number): boolean {
+    if (!victim.isLocked || victim.evictableBytes === 0 || this.#parts.engine.isApplying)
+      return false;
+    return bytes <= this.#headroomLeftBytes(domain, HEADROOM_TO_BEGIN);
   }
 
   /** An account at its limit evicts its own keys. A full node evicts from the heaviest tenant. */
@@ -211,7 +227,7 @@ export class Allocator {
   }
 
   #evictOne(domain: Domain, isNodeFull: boolean): boolean {
-    if (domain.policyName === 'noeviction') return false;
+    if (domain.policyName === 'noeviction' || domain.isLocked) return false;
     const { budget, engine, evict } = this.#parts;
     const victim = domain.policy.victim(engine.isApplying ? COPIES_SKIPPED_MAX : Infinity);
     if (victim === 0) return false;

@@ -27,6 +27,8 @@ export class Domain {
   readonly account: DomainAccount;
   /** The domain is being removed and must not be written to. */
   isLeaving = false;
+  /** While set, its records are neither evicted nor actively expired. They may still move. */
+  isLocked = false;
   bytes = 0;
   payloadBytes = 0;
   /** Records with a TTL. */
@@ -131,10 +133,11 @@ export class Domain {
   }
 }
 
-/** The domain with the most evictable bytes; undefined if none has any. */
+/** The unlocked domain with the most evictable bytes; undefined if none has any. */
 export function mostEvictable(domains: ReadonlyArray<Domain | undefined>): Domain | undefined {
   let most: Domain | undefined;
   for (const domain of domains) {
+    if (domain?.isLocked === true) continue;
     if ((domain?.evictableBytes ?? 0) > (most?.evictableBytes ?? 0)) most = domain;
   }
   return most;

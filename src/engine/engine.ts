@@ -95,7 +95,11 @@ export class Engine {
     this.prefetched = new PrefetchedKeys(this.arena, this.hash);
     this.#policies = new DomainPolicies(this, this.#domains, options);
     this.#cleaner = new Cleaner(this.arena, (ref) => this.#relocate(ref));
-    this.sweep = new ExpirySweep(this.arena, (ref) => this.#expire(this.#domainOf(ref), ref));
+    this.sweep = new ExpirySweep(this.arena, (ref) => {
+      const domain = this.#domainOf(ref);
+      if (!domain.isLocked) this.#expire(domain, ref);
+      return !domain.isLocked;
+    });
     const remove = (domain: Domain, ref: number): void => this.remove(domain, ref);
     this.#removal = new DomainRemoval(this.arena, this.#numbers, remove, (domain) =>
       this.#forgetDomain(domain),
@@ -442,10 +446,11 @@ export class Engine {
     return ref > 0 && this.#isLive(domain, ref, isToWrite) ? ref : 0;
   }
 
-  /** Whether the record is unexpired. Expires it lazily; a read does not while paused. */
+  /** Whether the record is unexpired. Expires it lazily; a read does not while paused or locked. */
   #isLive(domain: Domain, ref: number, isToWrite = false): boolean {
     if (!this.arena.isExpired(ref, this.nowMs)) return true;
-    if (isToWrite || !this.sweep.isPaused) this.#expire(domain, ref, isToWrite);
+    if (isToWrite || !(this.sweep.isPaused || domain.isLocked))
+      this.#expire(domain, ref, isToWrite);
     return false;
   }
 

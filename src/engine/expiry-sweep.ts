@@ -9,16 +9,18 @@ import { WORK_BYTES_PER_RECORD, type HousekeepingJob } from './housekeeping.ts';
 const WORK_BYTES_PER_SKIP = 8;
 /** Limit per write: a few tenths of a millisecond if all their TTLs have been extended. */
 const PAGES_A_WRITE = 64;
+/** When a page with an expired record of a locked domain is due again. */
+export const LOCKED_RETRY_MS = 100;
 
 export class ExpirySweep implements HousekeepingJob {
   nowMs = 0;
   /** While set, records are removed only to free memory for a write. */
   isPaused = false;
   readonly #arena: Arena;
-  readonly #expire: (ref: number) => void;
+  readonly #expire: (ref: number) => boolean;
 
-  /** @param expire removes one record */
-  constructor(arena: Arena, expire: (ref: number) => void) {
+  /** @param expire removes one record; false if its domain is locked */
+  constructor(arena: Arena, expire: (ref: number) => boolean) {
     this.#arena = arena;
     this.#expire = expire;
   }
@@ -72,7 +74,7 @@ export class ExpirySweep implements HousekeepingJob {
       if (deadline > nowMs) {
         if (deadline < earliestMs) earliestMs = deadline;
       } else if (deadline !== 0) {
-        this.#expire(ref);
+        if (!this.#expire(ref)) earliestMs = Math.min(earliestMs, nowMs + LOCKED_RETRY_MS);
         work += WORK_BYTES_PER_RECORD;
       }
       ref = next;

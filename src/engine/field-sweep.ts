@@ -6,7 +6,7 @@ import type { Arena } from './arena.ts';
 import type { Collections } from './collections/index.ts';
 import type { Domain } from './domain.ts';
 import type { EngineOptions } from './engine-options.ts';
-import type { ExpirySweep } from './expiry-sweep.ts';
+import { LOCKED_RETRY_MS, type ExpirySweep } from './expiry-sweep.ts';
 import { WORK_BYTES_PER_RECORD, type HousekeepingJob } from './housekeeping.ts';
 import { nextFieldMs } from './timed-root.ts';
 
@@ -49,7 +49,7 @@ export class FieldSweep implements HousekeepingJob {
 
   /** Expires fields of the page's first hash that is due, if any. Returns the work done. */
   #sweepPage(page: number, budgetBytes: number): number {
-    const { arena, sweep } = this.#parts;
+    const { arena, sweep, domainOf } = this.#parts;
     const { deadlines } = arena;
     let work = WORK_BYTES_PER_RECORD;
     let earliestMs = Infinity;
@@ -60,6 +60,8 @@ export class FieldSweep implements HousekeepingJob {
       if (arena.isDead(ref) || !arena.isCollection(ref)) continue;
       const nextMs = nextFieldMs(arena, ref);
       if (nextMs > sweep.nowMs) earliestMs = Math.min(earliestMs, nextMs);
+      else if (domainOf(ref).isLocked)
+        earliestMs = Math.min(earliestMs, sweep.nowMs + LOCKED_RETRY_MS);
       // A replica's hash is indexed again when this node becomes its primary; see `adopt`.
       else if (this.#isOwn(ref)) return work + this.#expire(ref, budgetBytes);
     }

@@ -10,11 +10,14 @@ export interface NodeRules {
   checksMemoryOnce(): boolean;
   /** Whether an ACL change also applies to subscribed and blocked clients. */
   reviewsRights(): boolean;
+  /** Whether a suspended transaction or script blocks the other clients of its namespace. */
+  locksNamespace(): boolean;
 }
 
 export const NODE_RULES: NodeRules = Object.freeze({
   checksMemoryOnce: () => true,
   reviewsRights: () => true,
+  locksNamespace: () => true,
 });
 
 /** Fixed for the life of the node. */

@@ -8,6 +8,7 @@ import type { CommandSpec } from './exec/command.ts';
 import type { Databases } from './exec/numbered-databases.ts';
 import type { LongCommands } from './exec/long-commands.ts';
 import type { AtomicExecution } from './exec/atomic-execution.ts';
+import type { Suspensions } from './exec/suspensions.ts';
 import type { NodeOptions } from './config.ts';
 import type { BlockedClients } from './connection/blocked-clients.ts';
 import type { ClientMemory } from './connection/client-memory.ts';
@@ -73,6 +74,7 @@ export interface NodeParts {
 
   readonly table: CommandTable;
   readonly atomic: AtomicExecution;
+  readonly suspensions: Suspensions;
   readonly longCommands: LongCommands;
   readonly scripts: Scripts;
   readonly functions: FunctionLibraries;

@@ -27,6 +27,7 @@ import {
   LongCommands,
   resolve,
   AtomicExecution,
+  Suspensions,
   type Command,
   type QueuedRequest,
   WrongTypeError,
@@ -112,7 +113,8 @@ export class CacheNode implements NodeParts {
   readonly fills: FillCoordinator;
   readonly waiting: WaitingClients;
   readonly longCommands = new LongCommands(this);
-  readonly atomic = new AtomicExecution(this);
+  atomic: AtomicExecution = new AtomicExecution(this);
+  readonly suspensions: Suspensions = new Suspensions(this);
   readonly watches = new Watches(this);
   readonly pubSub = new PubSub(this);
   readonly observers = new KeyObservers(this);
@@ -146,8 +148,8 @@ export class CacheNode implements NodeParts {
   readonly admission = new Admission(this);
 
   readonly turn: Turn;
-  /** Created for the first request, then reused. */
-  #call: Call | undefined;
+  /** Created for the first request, then reused until suspended work takes it. */
+  call: Call | undefined;
   readonly #ports: ClientPorts;
   readonly #housekeeping = new NodeHousekeeping(this, () => this.#eachRound());
   #timesAll = false;
@@ -317,6 +319,7 @@ export class CacheNode implements NodeParts {
 
   /** Releases all state held for a disconnected client. */
   forget(session: Session): void {
+    if (this.suspensions.isUsed && this.suspensions.keeps(session)) return;
     this.tracking.disable(session);
     this.pubSub.leave(session);
     this.traces.forget(session);
@@ -346,7 +349,7 @@ export class CacheNode implements NodeParts {
 
   /** Executes one request. */
   execute(session: Session, request: RequestArguments): void {
-    const call = (this.#call ??= new Call(this, session));
+    const call = (this.call ??= new Call(this, session));
     if (call.session !== session) call.session = session;
     call.domain = session.domain;
     call.version = session.version;
@@ -364,7 +367,8 @@ export class CacheNode implements NodeParts {
       session.timed?.replied(command);
     }
     // A deferred request has no reply yet, so it must not consume the reply mode.
-    if (session.replyMode !== 'on' && !session.isHeldBack) this.#muteReply(session, lengthBefore);
+    if (session.replyMode !== 'on' && !session.isHeldBack) session.muteReply(lengthBefore);
+    if (this.call !== call) return; // It was suspended.
     if (this.tracking.isUsed) this.tracking.commandDone(session);
     if (this.waiting.hasReady) this.waiting.serve(call);
   }
@@ -457,16 +461,6 @@ export class CacheNode implements NodeParts {
     return command !== undefined && this.admission.admit(call, command, way) ? command : undefined;
   }
 
-  /** Applies `CLIENT REPLY OFF` and `SKIP`. */
-  #muteReply(session: Session, lengthBefore: number): void {
-    if (session.replyMode === 'skip-next') {
-      session.replyMode = 'skip-this';
-    } else {
-      this.out.length = lengthBefore;
-      if (session.replyMode === 'skip-this') session.replyMode = 'on';
-    }
-  }
-
   countError(text: string): void {
     this.stats.countError(text);
   }
@@ -555,7 +549,7 @@ export class CacheNode implements NodeParts {
     this.fills.changed(domain, bytes, start, end);
     if (this.waiting.isUsed) this.waiting.changed(domain, bytes, start, end, ref !== 0);
     if (this.observers.isUsed) {
-      this.observers.changed(domain, bytes, start, end, ref, writer, this.#call);
+      this.observers.changed(domain, bytes, start, end, ref, writer, this.call);
     }
   }
 
@@ -574,6 +568,12 @@ export class CacheNode implements NodeParts {
     if (this.observers.isUsed) this.observers.changed(domain, bytes, start, end, 0);
   }
 
+  /** Serves the blocked clients whose keys have changed outside a request. */
+  serveWaiting(): void {
+    const [session] = this.sessions.values();
+    if (this.sessions.size > 0) this.waiting.serve((this.call ??= new Call(this, session)));
+  }
+
   #eachRound(): void {
     this.stats.sample(this.runtime.clock.monotonicUs(), this.sessions.size, this.engine.usedBytes);
     const { out } = this;
@@ -583,7 +583,7 @@ export class CacheNode implements NodeParts {
     this.fills.leases.sweep(this.fills.nowMs);
     if (this.waiting.isUsed) this.waiting.tick();
     // An expiry or eviction can unblock a client too.
-    if (this.waiting.hasReady && this.#call !== undefined) this.waiting.serve(this.#call);
+    if (this.waiting.hasReady) this.serveWaiting();
     this.hotKeys.tick();
     this.cluster?.tick();
   }

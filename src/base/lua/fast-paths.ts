@@ -2,7 +2,7 @@
  * Prologues that replace the interpreter's conversions between numbers and strings, which its C
  * library does slowly. Without them, a token bucket script takes 1.55 times the CPU time.
  *
- * The function indexes and the address are those of the build that `binary.ts` accepts.
+ * The function indexes and the address are those of the build that `instrumented.ts` accepts.
  */
 import { call, int, isEqual, local, returns, when, type Code } from './instructions.ts';
 

@@ -6,7 +6,7 @@
  * functions are *objects*, whose address is in the slot. Objects never move. A stack may move
  * whenever the interpreter allocates, and a table's slots whenever a key is added to it.
  *
- * The offsets are those of Lua 5.1.5 with 32-bit pointers; `binary.ts` refuses any other build.
+ * The offsets are those of Lua 5.1.5 with 32-bit pointers; `instrumented.ts` refuses other builds.
  */
 import { withView } from '../runtime/index.ts';
 import type { WasmMemory } from './web-assembly.ts';

@@ -2,7 +2,7 @@
  * Lua 5.1 for scripts that run inside a node: no clock, no files, bounded memory and time.
  *
  * The reference interpreter runs as WebAssembly. Its loops are instrumented at load time, so that a
- * script can be aborted at any point. The host reads values directly from the interpreter's memory,
+ * script can be aborted or suspended (`suspension/`) at any point. The host reads values directly from the interpreter's memory,
  * and `libraries/` implements Redis' additions (`cjson`, `cmsgpack`, `struct`, `bit`) in
  * TypeScript. Scripts see read-only globals, so they cannot affect each other.
  *

@@ -6,9 +6,9 @@
 
 export type Code = readonly number[];
 
-export const I32 = 0x7f;
+export const [I32, I64, F32, F64] = [0x7f, 0x7e, 0x7d, 0x7c];
 export const END = 0x0b;
-const NO_RESULT = 0x40;
+export const NO_RESULT = 0x40;
 
 /** Unsigned LEB128. */
 export function unsigned(value: number): Code {
@@ -33,6 +33,13 @@ export const double = (value: number): Code => [
   ...new Uint8Array(Float64Array.of(value).buffer),
 ];
 
+/** Zero of a value type; nothing for `NO_RESULT`. */
+export function zeroOf(type: number): Code {
+  if (type === NO_RESULT) return [];
+  const bytes = type === F64 ? 8 : type === F32 ? 4 : 1;
+  return [0x41 + I32 - type, ...new Uint8Array(bytes)];
+}
+
 /** A parameter or a local variable. */
 export const local = (index: number): Code => [0x20, index];
 export const setLocal = (index: number, value: Code): Code => [...value, 0x21, index];
@@ -46,6 +53,10 @@ export const load = loadBy(0x28);
 export const loadLong = loadBy(0x29);
 export const loadDouble = loadBy(0x2b);
 export const loadByte = loadBy(0x2d);
+export const store = (type: number, address: Code, value: Code): Code => [
+  ...[...address, ...value],
+  ...[0x36 + I32 - type, 0, 0],
+];
 
 const binary =
   (operation: number) =>
@@ -54,6 +65,8 @@ export const isEqual = binary(0x46);
 export const isUnequal = binary(0x47);
 /** Unsigned comparison. */
 export const isBelow = binary(0x49);
+/** Signed comparison. */
+export const isAtMost = binary(0x4c);
 export const isDoubleBelow = binary(0x63);
 export const add = binary(0x6a);
 export const subtract = binary(0x6b);

@@ -5,11 +5,13 @@
  * Lua raises errors with `longjmp`, which is implemented as an exception. Any other exception
  * unwinds the whole interpreter and leaves it unusable.
  */
-import { luaModule, TICK_IMPORT, MEMORY_IMPORT } from './binary.ts';
+import { INVOKE_IMPORT, TICK_IMPORT, MEMORY_IMPORT } from './binary.ts';
 import { READ_NUMBER_IMPORT, WRITE_NUMBER_IMPORT } from './fast-paths.ts';
 import type { LuaHeap } from './heap.ts';
+import { instrumentedLua } from './instrumented.ts';
 import { DecimalReader, LUA_DIGITS, putNumber } from './numbers.ts';
-import { Instance, Memory, Module, type WasmMemory } from './web-assembly.ts';
+import { LONG_JUMP, type CallStack } from './suspension/call-stack.ts';
+import { Instance, Memory, Module, type WasmMemory, type WasmModule } from './web-assembly.ts';
 
 /** The exports in use, under their names in Lua's C API. */
 export interface LuaExports {
@@ -20,6 +22,8 @@ export interface LuaExports {
     set(index: number, value: unknown): void;
     grow(by: number): number;
   };
+  /** Added by `suspension/suspendable.ts`. */
+  readonly resume: () => void;
   __wasm_call_ctors(): void;
   emscripten_stack_init(): void;
   stackSave(): number;
@@ -31,8 +35,7 @@ export interface LuaExports {
   luaL_loadbuffer(state: number, text: number, bytes: number, name: number): number;
   luaL_ref(state: number, table: number): number;
   luaL_unref(state: number, table: number, reference: number): void;
-  lua_call(state: number, args: number, results: number): void;
-  lua_gettable(state: number, index: number): void;
+  lua_gettable(state: number, index: number): number;
   lua_checkstack(state: number, slots: number): number;
   lua_createtable(state: number, items: number, fields: number): void;
   luaL_argerror(state: number, index: number, message: number): number;
@@ -76,9 +79,6 @@ const GROWTH_FACTOR = 1.5;
 /** `-ENOSYS` in the interpreter's C library. */
 const NO_SYSTEM = -52;
 
-/** Implements `longjmp`: a Lua error on its way to its handler. */
-const LONG_JUMP = new Error('an error of Lua');
-
 /** Functions per module: as many as a one-byte signed LEB128 can number. */
 const CALLABLES = 64;
 const EACH = Array.from({ length: CALLABLES }, (_, number) => number);
@@ -97,6 +97,9 @@ const CALLABLE = new Module(
   ]),
 );
 
+/** Compiled for the first interpreter. */
+let compiled: WasmModule | undefined;
+
 export interface InterpreterHost {
   memoryBytesMax(): number;
   /** The memory of a discarded interpreter, for reuse. */
@@ -108,7 +111,11 @@ export interface InterpreterHost {
 }
 
 /** @param heap is attached to the memory, and reattached whenever that grows */
-export function startInterpreter(host: InterpreterHost, heap: LuaHeap): LuaExports {
+export function startInterpreter(
+  host: InterpreterHost,
+  heap: LuaHeap,
+  calls: CallStack,
+): LuaExports {
   const memory = host.spareMemory ?? new Memory(MEMORY_PAGES);
   heap.attach(memory);
   if (host.spareMemory !== undefined) heap.bytes.fill(0);
@@ -120,10 +127,18 @@ export function startInterpreter(host: InterpreterHost, heap: LuaHeap): LuaExpor
     try {
       (invoked[pointer] ??= lua.__indirect_function_table.get(pointer))(one, other);
     } catch (error) {
-      lua.stackRestore(stack);
       if (error !== LONG_JUMP) throw error;
-      lua.setThrew(1, 0);
+      recover(stack);
     }
+    if (calls.isSuspended) saveCatcher(stack);
+    else calls.suspendIfDue();
+  };
+  const recover = (stack: number): void => {
+    lua.stackRestore(stack);
+    lua.setThrew(1, 0);
+  };
+  const saveCatcher = (stack: number): void => {
+    calls.saveHostFrame({ recover: () => recover(stack) });
   };
   const grow = (bytes: number): number => {
     const bytesMax = host.memoryBytesMax();
@@ -136,7 +151,7 @@ export function startInterpreter(host: InterpreterHost, heap: LuaHeap): LuaExpor
   };
   const decimal = new DecimalReader();
   const given: Readonly<Record<string, (...args: number[]) => unknown>> = {
-    invoke_vii: invoke,
+    [INVOKE_IMPORT]: invoke,
     _emscripten_throw_longjmp: () => {
       throw LONG_JUMP;
     },
@@ -161,11 +176,16 @@ export function startInterpreter(host: InterpreterHost, heap: LuaHeap): LuaExpor
       return end - text;
     },
     [TICK_IMPORT]: () => {
-      host.onSteps();
+      if (calls.isSuspended) {
+        calls.saveInterpreterFrame();
+      } else {
+        host.onSteps();
+        calls.suspendIfDue();
+      }
       return 0;
     },
   };
-  const module = luaModule();
+  const module = (compiled ??= new Module(instrumentedLua()));
   const imports: Record<string, Record<string, unknown>> = {};
   for (const { module: from, name } of Module.imports(module)) {
     (imports[from] ??= {})[name] = given[name] ?? (() => NO_SYSTEM);

@@ -3,15 +3,16 @@
  *
  * Strings are bytes on both sides. A program that runs too long is aborted by an exception that Lua
  * code cannot catch. After that, or after running out of memory, the machine is unusable: see
- * `isSpent`.
+ * `isSpent`. A program that was begun with `start` can also be suspended: see `calls`.
  */
 import { copyBytes, invariant } from '../runtime/index.ts';
 import { STEPS_BETWEEN } from './binary.ts';
 import { LUA_TYPE, LuaHeap, NO_SLOT, SLOT, SLOT_BYTES, STATE } from './heap.ts';
 import { LUA_DIGITS, NUMBER_BYTES_MAX, putNumber, toInt, toLong } from './numbers.ts';
 import { Callables, startInterpreter, type LuaExports } from './interpreter.ts';
-import { addShortcuts, ALWAYS, NEVER, type Condition } from './shortcuts.ts';
+import { HostCalls } from './suspension/host-calls.ts';
 import type { WasmMemory } from './web-assembly.ts';
+import { Wrappers } from './wrappers.ts';
 
 /** The stack limit of a host function. */
 export const STACK_SLOTS_MAX = 8000;
@@ -26,13 +27,6 @@ export interface LuaLimits {
   readonly spareMemory?: WasmMemory | undefined;
   /** Called about once per millisecond while Lua runs. Throwing aborts the program. */
   readonly onSteps: () => void;
-}
-
-interface Wrapped {
-  readonly original: number;
-  readonly wrapper: number;
-  readonly hooks: Array<(argumentCount: number) => void>;
-  readonly conditions: Condition[];
 }
 
 const REGISTRY = -10_000;
@@ -54,8 +48,8 @@ export class LuaMachine {
   isSpent = false;
   readonly heap = new LuaHeap();
   readonly #lua: LuaExports;
-  /** The `lua_State` of the running program or coroutine. */
-  #state = 0;
+  readonly calls = new HostCalls(this.heap);
+  readonly wrappers: Wrappers;
   readonly #limits: LuaLimits;
   /** A buffer in Lua's memory for passing strings, and its size. */
   #scratch = 0;
@@ -63,8 +57,6 @@ export class LuaMachine {
   readonly #names = new Map<string, number>();
   readonly #callables: Callables<LuaFunction>;
   readonly #callablePointers = new Map<LuaFunction, number>();
-  /** By the address of the function. */
-  readonly #wrapped = new Map<number, Wrapped>();
   /** Steps of host functions since the last `onSteps`. */
   #ownSteps = 0;
 
@@ -73,25 +65,23 @@ export class LuaMachine {
     const { spareMemory, onSteps } = limits;
     const memoryBytesMax = (): number => limits.memoryBytesMax;
     const onCopy = (bytes: number): void => this.step(bytes);
-    this.#lua = startInterpreter({ memoryBytesMax, spareMemory, onSteps, onCopy }, this.heap);
-    this.#callables = new Callables(this.#lua, (call, state) => this.#run(call, state));
+    const { heap, calls } = this;
+    this.#lua = startInterpreter({ memoryBytesMax, spareMemory, onSteps, onCopy }, heap, calls);
+    this.#callables = new Callables(this.#lua, (call, state) =>
+      calls.run(call, this.#topOf(state), state),
+    );
+    this.wrappers = new Wrappers({
+      ...{ exports: this.#lua, heap, callables: this.#callables },
+      closureOf: (name) => this.#closureOf(name),
+      callThen: (builtIn, next) => calls.callThen(builtIn, next),
+    });
     this.#scratchFor(SCRATCH_BYTES);
-    this.#state = this.#lua.luaL_newstate();
-    invariant(this.#state !== 0, 'out of memory for a Lua state');
+    this.calls.state = this.#lua.luaL_newstate();
+    invariant(this.calls.state !== 0, 'out of memory for a Lua state');
     const { luaopen_base, luaopen_debug, luaopen_math, luaopen_string, luaopen_table } = this.#lua;
     for (const open of [luaopen_base, luaopen_table, luaopen_string, luaopen_math, luaopen_debug]) {
-      this.pushFunction(() => open(this.#state));
-      this.#lua.lua_pcall(this.#state, 0, 0, 0);
-    }
-  }
-
-  #run(call: LuaFunction, state: number): number {
-    const outer = this.#state;
-    this.#state = state;
-    try {
-      return call(this.top);
-    } finally {
-      this.#state = outer;
+      this.pushFunction(() => open(this.calls.state));
+      this.#lua.lua_pcall(this.calls.state, 0, 0, 0);
     }
   }
 
@@ -106,23 +96,27 @@ export class LuaMachine {
     return this.#lua.memory;
   }
 
-  get top(): number {
+  #topOf(state: number): number {
     const { words } = this.heap;
-    return (words[(this.#state + STATE.top) >> 2] - words[(this.#state + STATE.base) >> 2]) >> 4;
+    return (words[(state + STATE.top) >> 2] - words[(state + STATE.base) >> 2]) >> 4;
+  }
+
+  get top(): number {
+    return this.#topOf(this.calls.state);
   }
 
   set top(index: number) {
     const removed = index < 0 ? -index - 1 : this.top - index;
-    if (removed < 0) this.#lua.lua_settop(this.#state, index);
-    else this.heap.words[(this.#state + STATE.top) >> 2] -= removed * SLOT_BYTES;
+    if (removed < 0) this.#lua.lua_settop(this.calls.state, index);
+    else this.heap.words[(this.calls.state + STATE.top) >> 2] -= removed * SLOT_BYTES;
   }
 
   /** A stack value's address, valid until the interpreter allocates. See `heap.ts`. */
   slotOf(index: number): number {
     const { words } = this.heap;
-    const top = words[(this.#state + STATE.top) >> 2];
+    const top = words[(this.calls.state + STATE.top) >> 2];
     if (index < 0) return top + index * SLOT_BYTES;
-    const slot = words[(this.#state + STATE.base) >> 2] + (index - 1) * SLOT_BYTES;
+    const slot = words[(this.calls.state + STATE.base) >> 2] + (index - 1) * SLOT_BYTES;
     return slot < top ? slot : NO_SLOT;
   }
 
@@ -138,14 +132,14 @@ export class LuaMachine {
 
   /** Also true for numeric strings. */
   isNumber(index: number): boolean {
-    return this.#lua.lua_isnumber(this.#state, index) === 1;
+    return this.#lua.lua_isnumber(this.calls.state, index) === 1;
   }
 
   number(index: number): number {
     const slot = this.slotOf(index);
     const type = this.heap.typeAt(slot);
     if (type === LUA_TYPE.number) return this.heap.numberAt(slot);
-    return type === LUA_TYPE.string ? this.#lua.lua_tonumber(this.#state, index) : 0;
+    return type === LUA_TYPE.string ? this.#lua.lua_tonumber(this.calls.state, index) : 0;
   }
 
   /** The address of a string, table or function. */
@@ -193,8 +187,8 @@ export class LuaMachine {
   /** Pushes a slot of this type. The caller writes its value. */
   #push(type: number): number {
     const { words } = this.heap;
-    const slot = words[(this.#state + STATE.top) >> 2];
-    words[(this.#state + STATE.top) >> 2] = slot + SLOT_BYTES;
+    const slot = words[(this.calls.state + STATE.top) >> 2];
+    words[(this.calls.state + STATE.top) >> 2] = slot + SLOT_BYTES;
     words[(slot + SLOT.type) >> 2] = type;
     return slot;
   }
@@ -231,7 +225,7 @@ export class LuaMachine {
   /** Pushes bytes of the machine's own memory, such as a part of a string that is on the stack. */
   pushPart(address: number, length: number): void {
     this.step(length);
-    this.#lua.lua_pushlstring(this.#state, address, length);
+    this.#lua.lua_pushlstring(this.calls.state, address, length);
   }
 
   /** @param text encoded as Latin-1 */
@@ -260,47 +254,12 @@ export class LuaMachine {
       this.#callablePointers.set(call, pointer);
     }
     if (upvalue !== undefined) this.pushNumber(upvalue);
-    this.#lua.lua_pushcclosure(this.#state, pointer, upvalue === undefined ? 0 : 1);
+    this.#lua.lua_pushcclosure(this.calls.state, pointer, upvalue === undefined ? 0 : 1);
   }
 
   /** The running host function's upvalue. */
   upvalue(): number {
-    return this.heap.numberAt(this.heap.upvalueOf(this.#state));
-  }
-
-  /**
-   * Wraps a built-in function of the table on top in a host function. Errors still name the
-   * original.
-   *
-   * @param needless the condition under which the wrapper is skipped; see `finishWrapping`
-   */
-  wrap(name: string, around: (original: () => number) => number, needless = NEVER): void {
-    const closure = this.#closureOf(name);
-    const original = this.heap.codeOf(closure);
-    const inner = this.#lua.__indirect_function_table.get(original);
-    const callOriginal = (): number => inner(this.#state);
-    const hooks: Wrapped['hooks'] = [];
-    const wrapper = this.#callables.add((count) => {
-      for (const hook of hooks) hook(count);
-      return around(callOriginal);
-    });
-    invariant(!this.#wrapped.has(closure), 'the function is already wrapped');
-    this.#wrapped.set(closure, { original, wrapper, hooks, conditions: [needless] });
-  }
-
-  /** Adds a hook that runs before the function, and may change its arguments. See `wrap`. */
-  prepend(name: string, before: (argumentCount: number) => void, needless = NEVER): void {
-    const closure = this.#closureOf(name);
-    if (!this.#wrapped.has(closure)) this.wrap(name, (original) => original(), ALWAYS);
-    this.#wrapped.get(closure)?.hooks.unshift(before);
-    this.#wrapped.get(closure)?.conditions.push(needless);
-  }
-
-  /** Puts all wrappers into effect, each behind a shortcut. */
-  finishWrapping(): void {
-    let entry = addShortcuts(this.#lua, [...this.#wrapped.values()]);
-    for (const closure of this.#wrapped.keys()) this.heap.setCode(closure, entry++);
-    this.#wrapped.clear();
+    return this.heap.numberAt(this.heap.upvalueOf(this.calls.state));
   }
 
   #closureOf(name: string): number {
@@ -317,15 +276,15 @@ export class LuaMachine {
 
   /** Moves the top value to `index`. */
   insert(index: number): void {
-    this.#lua.lua_insert(this.#state, index);
+    this.#lua.lua_insert(this.calls.state, index);
   }
 
   remove(index: number): void {
-    this.#lua.lua_remove(this.#state, index);
+    this.#lua.lua_remove(this.calls.state, index);
   }
 
   newTable(items = 0, fields = 0): void {
-    this.#lua.lua_createtable(this.#state, items, fields);
+    this.#lua.lua_createtable(this.calls.state, items, fields);
   }
 
   /** Interns a frequently used string permanently, and returns its address. */
@@ -344,15 +303,15 @@ export class LuaMachine {
   getField(index: number, name: string): void {
     const table = index < 0 && index > REGISTRY ? index - 1 : index;
     this.pushName(this.nameOf(name));
-    this.#lua.lua_rawget(this.#state, table);
+    this.#lua.lua_rawget(this.calls.state, table);
   }
 
   /** Pops a value, and sets `table[name]` to it. */
   setField(index: number, name: string): void {
     const table = index < 0 && index > REGISTRY ? index - 1 : index;
     this.pushName(this.nameOf(name));
-    this.#lua.lua_insert(this.#state, -2);
-    this.#lua.lua_rawset(this.#state, table);
+    this.#lua.lua_insert(this.calls.state, -2);
+    this.#lua.lua_rawset(this.calls.state, table);
   }
 
   /**
@@ -383,47 +342,55 @@ export class LuaMachine {
     this.step();
     if (at <= heap.itemCountOf(table) && heap.isUnvisited(table)) {
       heap.copy(this.slotOf(-1), heap.valueAt(table, at - 1));
-      heap.words[(this.#state + STATE.top) >> 2] -= SLOT_BYTES;
+      heap.words[(this.calls.state + STATE.top) >> 2] -= SLOT_BYTES;
     } else {
-      this.#lua.lua_rawseti(this.#state, index, at);
+      this.#lua.lua_rawseti(this.calls.state, index, at);
     }
   }
 
   /** Pops a value and a key, and sets `table[key]`. */
   setPair(index: number): void {
     this.step();
-    this.#lua.lua_rawset(this.#state, index);
+    this.#lua.lua_rawset(this.calls.state, index);
+  }
+
+  /** Like `setPair`, for a key that may be nil or NaN, which raises an error. */
+  setAnyPair(index: number): void {
+    const type = this.typeOf(-2);
+    const isNaN = type === LUA_TYPE.number && Number.isNaN(this.number(-2));
+    if (type !== LUA_TYPE.nil && !isNaN) this.setPair(index);
+    else this.calls.raise((state) => this.#lua.lua_rawset(state, index));
   }
 
   lengthOf(index: number): number {
-    return this.#lua.lua_objlen(this.#state, index);
+    return this.#lua.lua_objlen(this.calls.state, index);
   }
 
   /** Ensures stack space for `slots` more values; false if the stack would overflow. */
   checkStack(slots: number): boolean {
-    const isThere = this.slotOf(-1) + slots * SLOT_BYTES < this.heap.stackEndOf(this.#state);
+    const isThere = this.slotOf(-1) + slots * SLOT_BYTES < this.heap.stackEndOf(this.calls.state);
     if (isThere && this.top + slots <= STACK_SLOTS_MAX) return true;
-    return this.#lua.lua_checkstack(this.#state, slots) === 1;
+    return this.#lua.lua_checkstack(this.calls.state, slots) === 1;
   }
 
   /** Pops a table and makes it the metatable of the value at `index`. */
   setMetatable(index: number): void {
-    this.#lua.lua_setmetatable(this.#state, index);
+    this.#lua.lua_setmetatable(this.calls.state, index);
   }
 
   /** Pushes the metatable of a value; false: it has none. */
   getMetatable(index: number): boolean {
-    return this.#lua.lua_getmetatable(this.#state, index) === 1;
+    return this.#lua.lua_getmetatable(this.calls.state, index) === 1;
   }
 
   /** Pops a value and stores it at `index`. */
   replace(index: number): void {
-    this.#lua.lua_replace(this.#state, index);
+    this.#lua.lua_replace(this.calls.state, index);
   }
 
   /** Pops a table and makes it the globals table. */
   replaceGlobals(): void {
-    this.#lua.lua_replace(this.#state, GLOBALS);
+    this.#lua.lua_replace(this.calls.state, GLOBALS);
   }
 
   setGlobal(name: string): void {
@@ -441,6 +408,15 @@ export class LuaMachine {
    * @param name the chunk name in errors, after an `@`; encoded as Latin-1
    */
   load(program: Uint8Array, name: string): boolean {
+    return this.#loaded(this.#compiler(program, name)(this.calls.state));
+  }
+
+  /** Like `load`, in a host function. See `HostCalls.callThen`. */
+  loadThen(program: Uint8Array, name: string, next: (isLoaded: boolean) => number): number {
+    return this.calls.callThen(this.#compiler(program, name), (it) => next(this.#loaded(it)));
+  }
+
+  #compiler(program: Uint8Array, name: string): (state: number) => number {
     const space = program[0] === COMPILED ? ' ' : '';
     const [label] = name.split('\0', 1);
     // Anchor the name on the stack: the parser uses it, and the collector could free it.
@@ -451,9 +427,12 @@ export class LuaMachine {
     memory.set(Buffer.from(space), pointer);
     memory.set(program, pointer + space.length);
     memory.set(Buffer.from(`${label}\0`, 'latin1'), pointer + length);
-    const status = this.#lua.luaL_loadbuffer(this.#state, pointer, length, pointer + length);
+    return (state) => this.#lua.luaL_loadbuffer(state, pointer, length, pointer + length);
+  }
+
+  #loaded(status: number): boolean {
     this.remove(-2);
-    return this.#isFine(status);
+    return this.isFine(status);
   }
 
   /**
@@ -463,52 +442,82 @@ export class LuaMachine {
    */
   call(args: number, results: number, handler = 0): boolean {
     try {
-      return this.#isFine(this.#lua.lua_pcall(this.#state, args, results, handler));
+      return this.isFine(this.#lua.lua_pcall(this.calls.state, args, results, handler));
     } catch (error) {
       this.isSpent = true;
       throw error;
     }
   }
 
-  #isFine(status: number): boolean {
+  /**
+   * Like `call` with one result, but the program may be suspended. It then returns undefined, and
+   * the machine must not be used until `resume` has returned a boolean.
+   */
+  start(args: number, handler = 0): boolean | undefined {
+    const { calls } = this;
+    let status;
+    calls.opaqueFrames--;
+    try {
+      status = this.#lua.lua_pcall(this.calls.state, args, 1, handler);
+    } catch (error) {
+      this.isSpent = true;
+      throw error;
+    } finally {
+      calls.opaqueFrames++;
+    }
+    return calls.isSuspended ? undefined : this.isFine(status);
+  }
+
+  resume(): boolean | undefined {
+    const { isSpent, calls } = this;
+    // It stays spent if an exception unwinds the interpreter.
+    this.isSpent = true;
+    const status = calls.resume(this.#lua.resume);
+    this.isSpent = isSpent;
+    return calls.isSuspended ? undefined : this.isFine(status);
+  }
+
+  /** Interprets the status of a protected call. */
+  isFine(status: number): boolean {
     if (status === OUT_OF_MEMORY) this.isSpent = true;
     return status === 0;
   }
 
   /** Pops a value into the registry, and returns its reference for `pushKept`. */
   keep(): number {
-    return this.#lua.luaL_ref(this.#state, REGISTRY);
+    return this.#lua.luaL_ref(this.calls.state, REGISTRY);
   }
 
   pushKept(number: number): void {
     const { heap } = this;
-    heap.copy(heap.itemOf(heap.registryOf(this.#state), number), this.#push(LUA_TYPE.nil));
+    heap.copy(heap.itemOf(heap.registryOf(this.calls.state), number), this.#push(LUA_TYPE.nil));
   }
 
   /** The address of a table in the registry. */
   keptObject(number: number): number {
     const { heap } = this;
-    return heap.objectAt(heap.itemOf(heap.registryOf(this.#state), number));
+    return heap.objectAt(heap.itemOf(heap.registryOf(this.calls.state), number));
   }
 
   forget(number: number): void {
-    this.#lua.luaL_unref(this.#state, REGISTRY, number);
+    this.#lua.luaL_unref(this.calls.state, REGISTRY, number);
   }
 
   /** Restores the collector's default settings, which a program may have changed. */
   restoreCollector(): void {
-    for (const [what, value] of COLLECTOR) this.#lua.lua_gc(this.#state, what, value);
+    for (const [what, value] of COLLECTOR) this.#lua.lua_gc(this.calls.state, what, value);
   }
 
   /** Each cycle visits all libraries and scripts, which is too costly for one call's garbage. */
   delayCollection(): void {
-    this.heap.delayCollection(this.#state, GARBAGE_BYTES_MIN);
+    this.heap.delayCollection(this.calls.state, GARBAGE_BYTES_MIN);
   }
 
   /** The number in an argument, or an error. */
   checkNumber(index: number): number {
     if (this.typeOf(index) === LUA_TYPE.number) return this.heap.numberAt(this.slotOf(index));
-    return this.#lua.luaL_checknumber(this.#state, index);
+    if (this.isNumber(index)) return this.number(index);
+    return this.calls.raise((state) => this.#lua.luaL_checknumber(state, index));
   }
 
   /** The number in an argument as an `int` of C, or an error. */
@@ -524,7 +533,8 @@ export class LuaMachine {
 
   /** Raises an error unless the argument has this type. */
   checkType(index: number, type: number): void {
-    this.#lua.luaL_checktype(this.#state, index, type);
+    if (this.typeOf(index) === type) return;
+    this.calls.raise((state) => this.#lua.luaL_checktype(state, index, type));
   }
 
   /** A copy of the string in an argument, or an error. */
@@ -542,33 +552,33 @@ export class LuaMachine {
 
   /** The address of the string in an argument, or an error. A number becomes a string. */
   checkString(index: number): number {
-    if (this.typeOf(index) !== LUA_TYPE.string) this.#lua.luaL_checklstring(this.#state, index, 0);
+    if (this.typeOf(index) !== LUA_TYPE.string) this.#convertToString(index);
     return this.objectOf(index);
   }
 
-  /** Pops a key and pushes `table[key]`, honoring metamethods. */
-  lookUp(index: number): void {
-    this.#lua.lua_gettable(this.#state, index);
+  #convertToString(index: number): void {
+    const convert = (state: number): number => this.#lua.luaL_checklstring(state, index, 0);
+    if (this.typeOf(index) === LUA_TYPE.number) convert(this.calls.state);
+    else this.calls.raise(convert);
   }
 
-  /** Like `call` but unprotected, for host functions: errors propagate. */
-  callHere(args: number, results: number): void {
-    this.#lua.lua_call(this.#state, args, results);
+  /** Pops a key and pushes `table[key]`, honoring metamethods. See `HostCalls.callThen`. */
+  lookUpThen(index: number, next: () => number): number {
+    return this.calls.callThen((state) => this.#lua.lua_gettable(state, index), next);
   }
 
   badArgument(index: number, message: string): never {
     const label = Buffer.from(`${message}\0`, 'latin1');
     const pointer = this.#scratchFor(label.length);
     this.heap.bytes.set(label, pointer);
-    this.#lua.luaL_argerror(this.#state, index, pointer);
-    return unreachable();
+    return this.calls.raise((state) => this.#lua.luaL_argerror(state, index, pointer));
   }
 
   /** Raises an error prefixed with the source position, like Lua's built-in functions. */
   failHere(text: string): never {
-    this.#lua.luaL_where(this.#state, 1);
+    this.#lua.luaL_where(this.calls.state, 1);
     this.pushText(text);
-    this.#lua.lua_concat(this.#state, 2);
+    this.#lua.lua_concat(this.calls.state, 2);
     return this.raise();
   }
 
@@ -580,11 +590,6 @@ export class LuaMachine {
 
   /** Raises the top value as an error. */
   raise(): never {
-    this.#lua.lua_error(this.#state);
-    return unreachable();
+    return this.calls.raise((state) => this.#lua.lua_error(state));
   }
-}
-
-function unreachable(): never {
-  throw new Error('Lua leaves a function at an error');
 }

@@ -85,13 +85,14 @@ export class Sandbox {
     this.#handler = this.#makeHandler();
     lua.getGlobal('_G');
     setMembers(lua, chunkFunctions(lua));
-    lua.wrap('pcall', (original) => withoutPlace(lua, original()));
-    lua.prepend('tostring', () => nameNull(lua), isNot(1, LUA_TYPE.lightUserdata));
-    lua.prepend('collectgarbage', () => {
+    const afterCall = (results: number): number => withoutPlace(lua, results);
+    lua.wrappers.wrap('pcall', (original) => original(afterCall));
+    lua.wrappers.prepend('tostring', () => nameNull(lua), isNot(1, LUA_TYPE.lightUserdata));
+    lua.wrappers.prepend('collectgarbage', () => {
       this.#isCollectorChanged = true;
     });
     this.#globals = this.#shareTables(shared, [...firstNames.values(), 'cjson']);
-    lua.finishWrapping();
+    lua.wrappers.finish();
   }
 
   #makeHandler(): number {
@@ -240,11 +241,12 @@ function setMembers(lua: LuaMachine, library: LuaLibrary): void {
 function withoutPlace(lua: LuaMachine, results: number): number {
   if (lua.isTrue(1) || lua.typeOf(2) !== LUA_TYPE.table) return results;
   lua.pushText('err');
-  lua.lookUp(2);
-  const type = lua.typeOf(-1);
-  if (type === LUA_TYPE.string || type === LUA_TYPE.number) lua.replace(2);
-  lua.top = 2;
-  return 2;
+  return lua.lookUpThen(2, () => {
+    const type = lua.typeOf(-1);
+    if (type === LUA_TYPE.string || type === LUA_TYPE.number) lua.replace(2);
+    lua.top = 2;
+    return 2;
+  });
 }
 
 /** Prints `cjson.null` as Redis does, because some scripts compare that text. */

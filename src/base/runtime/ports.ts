@@ -418,6 +418,15 @@ export class OutputBuffer {
     this.#replace(next);
   }
 
+  /** Swaps the contents of two buffers without copying. Neither may be a borrowing one. */
+  exchange(other: OutputBuffer): void {
+    const { bytes, length } = this;
+    this.#replace(other.bytes);
+    this.length = other.length;
+    other.#replace(bytes);
+    other.length = length;
+  }
+
   #replace(bytes: Uint8Array<ArrayBuffer>): void {
     this.bytes = bytes;
     this.words = viewOf(bytes);

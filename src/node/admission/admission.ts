@@ -16,6 +16,7 @@ import type { Command } from '../exec/command.ts';
 import { replyTooLong } from '../exec/errors.ts';
 import type { AtomicExecution } from '../exec/atomic-execution.ts';
 import type { KeyLocks } from '../exec/key-locks.ts';
+import type { Suspensions } from '../exec/suspensions.ts';
 import type { Pause } from '../connection/pause.ts';
 import type { Front } from '../front.ts';
 import type { Tracking } from '../notifications/tracking.ts';
@@ -27,6 +28,7 @@ export interface AdmissionHost {
   readonly longCommands: {
     readonly stores: { readonly locks: Pick<KeyLocks, 'isUsed' | 'blocks'> };
   };
+  readonly suspensions: Pick<Suspensions, 'isUsed' | 'blocks'>;
   readonly tracking: Pick<Tracking, 'remember'>;
   readonly atomic: Pick<AtomicExecution, 'exceeded' | 'memory'>;
   readonly clientMemory: { readonly replyBytesMax: number };
@@ -48,8 +50,9 @@ export class Admission {
     const { session } = call;
     const { cluster, front, atomic } = this.#node;
     if (!session.isFree) {
-      if (!isIdentified(call, command)) return false;
-      if (cluster?.auth.hasPlace(call, command) === false) return false;
+      // Suspended work goes on after its client has been logged out or disconnected.
+      if (!way.isAtomic && !isIdentified(call, command)) return false;
+      if (!way.isAtomic && cluster?.auth.hasPlace(call, command) === false) return false;
       if (!isPermitted(call, command, way)) return false;
       if (!fitsSubscriber(call, command, way)) return false;
     }
@@ -91,12 +94,14 @@ export class Admission {
     if (call.failed) countFailure(call, command);
   }
 
-  /** Blocks the client if `CLIENT PAUSE` or a key lock applies to the command. */
+  /** Blocks the client if `CLIENT PAUSE`, or a lock on a key or the namespace, applies to the command. */
   #isBlocked(call: Call, command: Command): boolean {
-    const { pause, longCommands } = this.#node;
+    const { pause, longCommands, suspensions } = this.#node;
     const { locks } = longCommands.stores;
     return (
-      (pause.isOn && pause.blocks(call, command)) || (locks.isUsed && locks.blocks(call, command))
+      (pause.isOn && pause.blocks(call, command)) ||
+      (suspensions.isUsed && suspensions.blocks(call, command)) ||
+      (locks.isUsed && locks.blocks(call, command))
     );
   }
 

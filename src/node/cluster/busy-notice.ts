@@ -1,9 +1,9 @@
 /**
  * Decides when a node tells the leader that it is busy and not dead: once its heartbeat is overdue
  * inside a script or transaction. The notice lasts until the next heartbeat, so one is enough.
- * Pure.
  */
 import { LEASE_TIMES } from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 
 const OVERDUE_US = 1.2 * LEASE_TIMES.heartbeatMs * 1000;
 
@@ -12,6 +12,17 @@ export class BusyNotice {
 
   heartbeatSent(nowUs: number): void {
     this.#dueAtUs = nowUs + OVERDUE_US;
+  }
+
+  /**
+   * Follows the heartbeat that is being written with a notice that delays no failover. While work is
+   * suspended, this makes proxies and forwarders keep waiting for its namespace's replies.
+   */
+  sendBrief(
+    { timers }: Pick<Runtime, 'timers'>,
+    link: { readonly reports: { tellBusy(forMs: number): void } } | undefined,
+  ): void {
+    timers.defer(() => link?.reports.tellBusy(0));
   }
 
   /** True at most once after each heartbeat. */

@@ -6,6 +6,7 @@ import type { Command } from '../exec/command.ts';
 import type { Interruptions } from '../exec/interruptions.ts';
 import type { BlockedClients } from '../connection/blocked-clients.ts';
 import type { Session } from '../connection/session.ts';
+import type { Suspensions } from '../exec/suspensions.ts';
 import type { Front } from '../front.ts';
 import type { ReportedHotKeys } from '../observability/reports/hot-key-reports.ts';
 import type { WorkloadSample } from '../observability/hot-keys/workload-sample.ts';
@@ -36,6 +37,10 @@ export interface AuthNode {
 export interface ReplicatingNode {
   readonly engine: Engine;
   readonly turn: { afterReplies(callback: () => void): void; readonly isPressed: boolean };
+  readonly suspensions: Pick<
+    Suspensions,
+    'isUsed' | 'isHalfWritten' | 'whenIdle' | 'finishOn' | 'abort' | 'stop'
+  >;
   beginBatch(): void;
   /** Called when replication has changed a key on this replica. */
   keyInvalidated(domain: Domain, bytes: Uint8Array, start: number, end: number): void;

@@ -43,6 +43,7 @@ import { Outage } from '../outage/index.ts';
 import { BusyNodes } from './busy-nodes.ts';
 import { BusyNotice } from './busy-notice.ts';
 import { Promises, Witness, WITNESS_RULES } from '../witness/index.ts';
+import { topologyFor } from './client-topology.ts';
 import type { ClusterHost } from './cluster-host.ts';
 import { factsAsTheyAre, type ClusterOptions } from './cluster-options.ts';
 import { Earshot, isAmong } from './earshot.ts';
@@ -59,10 +60,11 @@ import { Parting } from './parting.ts';
 import { Publications } from './publications.ts';
 import { PushedSettings } from './pushed-settings.ts';
 import { replicationOptionsOf } from './replication-options.ts';
-import { ReplicaEndpoint, replicaIdOf } from './replica-endpoint.ts';
+import { ReplicaEndpoint } from './replica-endpoint.ts';
 import { ownShareOf, ReplicatedShards } from './replicated-shards.ts';
 import { Router } from './router.ts';
 import { Routing } from './routing.ts';
+import { shardsLost } from './shards-lost.ts';
 import type { ShardSizes } from './shard-sizes.ts';
 import { isResuming, Stopping } from './stopping.ts';
 import type { Topology } from './topology.ts';
@@ -256,7 +258,7 @@ export class Cluster implements MetaLinkHandler {
   /** Hands its shards over first, and serves until then. */
   stop(done: () => void): void {
     if (this.link === undefined) this.#end(done);
-    else this.stopping.stop(() => this.#end(done));
+    else this.stopping.stop(() => this.#node.suspensions.stop(() => this.#end(done)));
   }
 
   #beginParting(): Parting | undefined {
@@ -301,14 +303,8 @@ export class Cluster implements MetaLinkHandler {
     return this.link?.clusterId ?? this.outage.clusterId;
   }
 
-  /** The topology for a client, which depends on the port that it connected to. */
-  topologyFor({ isToReplica, connection, domain }: Session): Topology {
-    const { routing } = this;
-    const isOpen = this.isOpen && this.stuckShards() === 0;
-    const { nodes, replicas } = routing.endpoints.for(connection.secured !== undefined);
-    const map = routing.mapOfSlot(domain.slot);
-    const self = isToReplica ? replicaIdOf(this.self) : this.self;
-    return { self, address: connection.local, isToReplica, map, nodes, replicas, isOpen };
+  topologyFor(session: Session): Topology {
+    return topologyFor(session, this.routing, this.isOpen && this.stuckShards() === 0);
   }
 
   /** Checks the lease for the next batch, so that an expiry during a pause is noticed. */
@@ -421,6 +417,7 @@ export class Cluster implements MetaLinkHandler {
 
   report(): NodeReport {
     this.#busyNotice.heartbeatSent(this.#node.runtime.clock.monotonicUs());
+    if (this.#node.suspensions.isUsed) this.#busyNotice.sendBrief(this.#runtime, this.link);
     const extras = { ...this.#node.functions.report, ...this.dataPath.report() };
     const report = { ...this.#report.next(this.featureVersion), ...extras };
     if (this.#node.warmRestart?.isLoading === true) return { ...report, isLoading: true };
@@ -446,6 +443,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onMap(push: Push<'map'>): void {
+    this.#node.suspensions.finishOn(shardsLost(this.routing.map, push.map, this.self));
     this.outage.note({ map: push });
     const { map, nodes, replicas, witnesses } = push;
     this.#hasWitnesses = (witnesses?.members.length ?? 0) > 0;
@@ -484,6 +482,7 @@ export class Cluster implements MetaLinkHandler {
   onTenants(push: Push<'tenants'>): void {
     this.outage.note({ tenants: push });
     const gone = this.tenants.apply(push, this.#runtime.clock.monotonicUs());
+    this.#node.suspensions.abort(gone);
     this.guardrails.tenantsChanged(this.clockUs());
     this.#node.settings.policy = this.tenants.default.tenant.record.policy;
     if (gone.length > 0) this.auth.endNamespaces(new Set(gone));
@@ -530,8 +529,7 @@ export class Cluster implements MetaLinkHandler {
   onConfig({ version, values }: Push<'config'>): void {
     this.outage.note({ config: { version, values } });
     const { settings, problems } = this.options.settingsOf(values);
-    const { log } = this.#runtime;
-    for (const problem of problems) log.write('warn', `config ${version}: ${problem}`);
+    for (const text of problems) this.#runtime.log.write('warn', `config ${version}: ${text}`);
     this.link?.passOver('config', problems);
     this.#pushedSettings.replace(this.#node.settings, settings);
     this.#node.settingsChanged();
@@ -547,11 +545,16 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onSeal(push: Push<'seal'>, answer: ReportPositions): void {
+    this.#node.suspensions.finishOn(push.shards.filter((it) => this.replication.isPrimary(it)));
     if (push.upTo !== undefined) this.#forwarders.expect(push.shards, this.clockUs());
     this.states.seal(push, answer);
   }
 
   onFreeze(push: Push<'freeze'>, answer: ReportPositions): void {
+    this.#node.suspensions.whenIdle(push.shard, () => this.#freeze(push, answer));
+  }
+
+  #freeze(push: Push<'freeze'>, answer: ReportPositions): void {
     if (!this.#freezes.freeze(push, this.routing.map, this.self)) {
       answer([], `this node cannot freeze shard ${push.shard} at epoch ${push.epoch}`);
       return;

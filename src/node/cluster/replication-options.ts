@@ -65,6 +65,7 @@ export function replicationOptionsOf(
     onBatch: () => node.beginBatch(),
     afterReplies: (callback) => node.turn.afterReplies(callback),
     isPressed: () => node.turn.isPressed,
+    isHalfWritten: (shard) => node.suspensions.isHalfWritten(shard),
     onApplied: (domain, bytes, start, end) => node.keyInvalidated(domain, bytes, start, end),
     ...(options.replicationRules === undefined ? {} : { rules: options.replicationRules }),
   };

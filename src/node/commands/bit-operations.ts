@@ -109,7 +109,7 @@ function bitop(call: Call, node: NodeParts): void {
   }
   const result = takeAtLeast(Math.max(length, POOLED_BYTES_MIN));
   const work = new WorkInSteps(node, [], () => combine(call, operation, sources, result, length));
-  work.isAtOnce = true;
+  work.isAtOnce = work.holdsRecords = true;
   node.longCommands.start(call, work);
   if (!call.failed) storeResult(call, result, length);
   giveBytes(result);

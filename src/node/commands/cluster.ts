@@ -308,6 +308,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     since: '3.0.0',
     complexity: 'O(N) with N keys in the node, without blocking other clients',
     needsAllKeys: false,
+    listsKeys: true,
     run: countKeysInSlot,
   }),
   sub({
@@ -319,6 +320,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     since: '3.0.0',
     complexity: 'O(N) with N keys in the node, without blocking other clients',
     needsAllKeys: false,
+    listsKeys: true,
     run: getKeysInSlot,
   }),
   sub({

@@ -283,10 +283,10 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     arity: 2,
     flags: ['noscript', 'allow_busy'],
     tips: ['request_policy:all_shards', 'response_policy:one_succeeded'],
-    summary: 'Always replies NOTBUSY: slow functions are stopped automatically.',
+    summary: "Stops the tenant's running functions that have not written.",
     complexity: 'O(1)',
     syntax: '',
-    run: (call) => call.fail('NOTBUSY No scripts in execution right now.'),
+    run: (call, node) => node.suspensions.kill(call, 'function'),
   }),
 ];
 

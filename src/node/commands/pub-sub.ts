@@ -24,6 +24,8 @@ function isShort(call: Call, node: NodeParts, index: number, kind: ChannelKind):
 
 function subscribe(call: Call, node: NodeParts, kind: ChannelKind): void {
   for (let index = 1; index < call.count; index++) if (!isShort(call, node, index, kind)) return;
+  // Earlier messages of the same transaction go to the earlier subscriptions.
+  node.atomic.messages.send();
   for (let index = 1; index < call.count; index++) {
     const name = call.text(index);
     node.pubSub.subscribe(call.session, kind, name);
@@ -33,6 +35,7 @@ function subscribe(call: Call, node: NodeParts, kind: ChannelKind): void {
 
 function unsubscribe(call: Call, node: NodeParts, kind: ChannelKind): void {
   const { session } = call;
+  node.atomic.messages.send();
   const names =
     call.count > 1
       ? Array.from({ length: call.count - 1 }, (_, index) => call.text(index + 1))

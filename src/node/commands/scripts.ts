@@ -144,11 +144,11 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     arity: 2,
     flags: ['noscript', 'allow_busy'],
     tips: ['request_policy:all_shards', 'response_policy:one_succeeded'],
-    summary: 'Always replies NOTBUSY: slow scripts are stopped automatically.',
+    summary: "Stops the tenant's running scripts that have not written.",
     since: '2.6.0',
     syntax: '',
     proxy: 'fan-out',
-    run: (call) => call.fail('NOTBUSY No scripts in execution right now.'),
+    run: (call, node) => node.suspensions.kill(call, 'script'),
   }),
 ];
 

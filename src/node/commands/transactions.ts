@@ -49,6 +49,7 @@ function exec(call: Call, node: NodeParts): void {
     writeNullArray(call.out, call.version);
   } else {
     node.atomic.execute(call, transaction);
+    return;
   }
   node.atomic.recycle(transaction);
 }

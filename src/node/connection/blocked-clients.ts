@@ -14,6 +14,8 @@ const ADMISSION_REASONS = [
   'pause',
   /** A command that runs in steps has locked one of its keys. */
   'key-lock',
+  /** A suspended transaction or script has locked its namespace. */
+  'namespace',
   /** Its shard is moving, or the node has no lease. */
   'shard',
   /** Other nodes have yet to answer earlier requests of the client. */
@@ -96,9 +98,14 @@ export class BlockedClients<Session extends Client> {
 
   /** Resumes the clients blocked for this reason, oldest first. They may block again. */
   resumeAll(reason: BlockReason, isDue: (session: Session) => boolean = () => true): void {
-    for (const session of [...(this.#queues.get(reason) ?? [])]) {
+    for (const session of this.of(reason)) {
       if (isDue(session)) session.resume(reason);
     }
+  }
+
+  /** The clients blocked for this reason, oldest first. */
+  of(reason: BlockReason): Session[] {
+    return [...(this.#queues.get(reason) ?? [])];
   }
 
   /** For `Session.block`. */

@@ -297,7 +297,8 @@ export abstract class SessionOutput {
 
   /** Begins a reply that is sent in parts. Pushes are queued until `endReply`. */
   beginReply(): void {
-    this.#betweenParts = new OutputBuffer(PUSHES_BYTES);
+    this.#betweenParts = this.#ownPushes ?? new OutputBuffer(PUSHES_BYTES);
+    this.#ownPushes = undefined;
   }
 
   endReply(): void {

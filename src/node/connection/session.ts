@@ -193,6 +193,16 @@ export class Session extends SessionOutput implements ConnectionHandler {
     this.setAuthenticated(!node.needsSecret());
   }
 
+  /** Applies `CLIENT REPLY OFF` and `SKIP` to the reply that begins at this offset. */
+  muteReply(replyStart: number): void {
+    if (this.replyMode === 'skip-next') {
+      this.replyMode = 'skip-this';
+    } else {
+      this.#node.out.length = replyStart;
+      if (this.replyMode === 'skip-this') this.replyMode = 'on';
+    }
+  }
+
   /** Discards the queued commands and the watched keys. */
   endTransaction(): void {
     this.transaction = undefined;
@@ -270,7 +280,9 @@ export class Session extends SessionOutput implements ConnectionHandler {
     if (this.blocked?.reason === 'key') this.leave();
     else this.whenEnded?.();
     if (this.closed) return;
-    this.hasEnded = this.#hasYielded || this.hasKept();
+    const reason = this.blocked?.reason;
+    const willContinue = this.#hasYielded || reason === 'steps' || reason === 'namespace';
+    this.hasEnded = willContinue || this.hasKept();
     if (this.hasEnded) return;
     // A half-closed client still gets its pending replies, and nothing more.
     this.sendParked();

@@ -40,6 +40,8 @@ const PRESSED_US = 20_000;
 /** The owner of clients without a tenant, as on a standalone node. */
 const NO_TENANT: Owner = { priority: 'normal', weight: 1, busyUs: 0, isShed: false };
 
+type Task = Pick<Session, 'takeTurn'>;
+
 export class Turn implements RequestScout {
   readonly #engine: Engine;
   readonly #timers: Runtime['timers'];
@@ -77,7 +79,9 @@ export class Turn implements RequestScout {
   #owner: Owner | undefined;
   /** For how many more turns the node counts as shared. */
   #sharedTurns = 0;
-  readonly #tenantTurns = new TenantTurns<Session>();
+  readonly #tenantTurns = new TenantTurns<Task>();
+  /** Queued tasks other than clients. They are no sign of overload. */
+  #scheduled = 0;
   /** Since when every turn has deferred some client; undefined if the last one did not. */
   #behindSinceUs: number | undefined;
 
@@ -98,7 +102,7 @@ export class Turn implements RequestScout {
   }
 
   /** Tenants whose clients wait for their turn, and since when, by the monotonic clock. */
-  waitingTenants(): ReturnType<TenantTurns<Session>['waiting']> {
+  waitingTenants(): ReturnType<TenantTurns<Task>['waiting']> {
     return this.#tenantTurns.waiting();
   }
 
@@ -240,6 +244,18 @@ export class Turn implements RequestScout {
     this.#endSoon();
   }
 
+  /** Runs `task` in a later turn of the namespace's tenant, and charges it with the time. */
+  schedule({ tenant }: { readonly tenant: Owner }, task: () => void): void {
+    const takeTurn = (): void => {
+      this.#scheduled--;
+      task();
+    };
+    this.#scheduled++;
+    this.#sharedTurns = SHARED_TURNS;
+    this.#tenantTurns.add(tenant, { takeTurn }, true, this.#clock.monotonicUs());
+    this.#endSoon();
+  }
+
   #begin(): void {
     this.#sinceUs = undefined;
     this.isOver = this.isSkipped;
@@ -274,7 +290,7 @@ export class Turn implements RequestScout {
     this.#isEnding = false;
     this.#begin();
     const waiting = this.#unserved.length + this.#served.length + this.#tenantTurns.length;
-    if (waiting === 0) this.#behindSinceUs = undefined;
+    if (waiting === this.#scheduled) this.#behindSinceUs = undefined;
     else this.#behindSinceUs ??= this.#clock.monotonicUs();
     if (waiting + this.#parked.length + this.#afterwards.length + this.#filled > 0) this.#endSoon();
   };

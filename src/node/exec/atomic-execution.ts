@@ -1,6 +1,7 @@
 /**
- * Atomic execution of a transaction's commands or a script's calls. No other client is served in
- * between, and their changes are replicated together.
+ * Atomic execution of a transaction's commands or a script's calls. No other client uses their
+ * keyspace in between, and their changes are replicated together. Long work is suspended, and keeps
+ * its instance of this class: see `suspensions.ts`.
  *
  * Once it has written, it runs to its end. Memory (`memory-check.ts`) and time (`time-budget.ts`)
  * can refuse it before that; later only a hard limit or a guardrail stops it, which is reported
@@ -12,9 +13,13 @@ import type { Runtime } from '../../base/runtime/index.ts';
 import type { Call } from './call.ts';
 import type { Session } from '../connection/session.ts';
 import { isRefusal } from '../admission/guardrails/request-rules.ts';
+import type { Command } from './command.ts';
+import { Continuations } from './continuations.ts';
 import { abortedBy, ERRORS, replyTooLong } from './errors.ts';
+import { HeldMessages } from './held-messages.ts';
 import { Interruptions } from './interruptions.ts';
 import { MemoryCheck, type MemoryCheckHost } from './memory-check.ts';
+import { SavedRequest } from './saved-request.ts';
 import { TimeBudget, type TimeBudgetHost } from './time-budget.ts';
 import { Transaction, type QueuedRequest } from './transaction.ts';
 
@@ -23,10 +28,15 @@ export type AtomicExecutionHost = MemoryCheckHost &
     readonly runtime: Pick<Runtime, 'log'>;
     readonly clientMemory: { readonly replyBytesMax: number };
     readonly clients: { endSlow(session: Session): void };
+    readonly admission: { complete(call: Call, command: Command, replyStart: number): void };
+    readonly suspensions: {
+      allows(session: Session, slot: number | undefined): boolean;
+      add(call: Call, replyStart: number): void;
+    };
     /** Undefined: the node is standalone. */
     readonly cluster:
       | {
-          readonly replication: { readonly writer: { beginAtomic(): void } };
+          readonly replication: { readonly writer: { beginAtomic(): void; discardAtomic(): void } };
           endAtomic(writer: Session): void;
         }
       | undefined;
@@ -37,28 +47,88 @@ export type AtomicExecutionHost = MemoryCheckHost &
 /** `refusal`: nothing was written, and the transaction is discarded with this error. */
 type Outcome = 'answered' | 'too long' | { readonly refusal: string };
 
+/** How far a transaction has come. */
+interface Progress {
+  readonly transaction: Transaction;
+  readonly replyStart: number;
+  /** After the array's header. */
+  readonly repliesStart: number;
+  index: number;
+  outcome: Outcome;
+  overrun: string | undefined;
+  /** False after a command such as SELECT or SUBSCRIBE, whose reply the client must get. */
+  isDiscardable: boolean;
+}
+
 const SPARE_MAX = 64;
 const SPARE_BYTES_MAX = 16 * 1024;
 
 export class AtomicExecution {
   readonly #node: AtomicExecutionHost;
-  /** Whether a transaction or script is running. Its commands can neither block nor yield. */
+  /** Whether a transaction or script is running. Its commands cannot block. */
   isRunning = false;
+  /** The kind of Lua code that it is in, also while it is suspended. */
+  running: 'script' | 'function' | undefined;
+  /** In a cluster, the slot of its keys; undefined: it may use any. */
+  slot: number | undefined;
+  /** False while it cannot be suspended. */
+  mayPause = true;
+  /** Whether it is storing a large result under a hidden key. */
+  isStoring = false;
+  /** Set from outside while it is suspended: it stops with this error. */
+  abortedWith: string | undefined;
+  /** Whether a guardrail refused its last command. */
+  wasRefused = false;
+  readonly rest = new Continuations();
+  readonly messages = new HeldMessages();
   readonly memory: MemoryCheck;
   readonly budget: TimeBudget;
-  readonly interruptions = new Interruptions();
+  readonly interruptions: Interruptions;
   /** The error of a limit that one of its commands has exceeded, such as the reply limit. */
   exceeded: string | undefined;
   #headroomFailures = 0;
   #isInterrupted = false;
   /** Whether a guardrail has prevented some of its changes. */
   #isCutShort = false;
+  #wasSuspended = false;
+  #isDiscarded = false;
   readonly #spare: Transaction[] = [];
+  readonly #exec = new SavedRequest();
 
-  constructor(node: AtomicExecutionHost) {
+  constructor(node: AtomicExecutionHost, interruptions = new Interruptions()) {
     this.#node = node;
+    this.interruptions = interruptions;
     this.memory = new MemoryCheck(node);
     this.budget = new TimeBudget(node);
+  }
+
+  /** An idle instance, which replaces this one on the node. */
+  another(): AtomicExecution {
+    return new AtomicExecution(this.#node, this.interruptions);
+  }
+
+  /** Whether to suspend now. Call it after a check of the budget, which reads the clock. */
+  isPauseDue({ session }: Call): boolean {
+    if (!this.budget.isSliceOver || !this.mayPause) return false;
+    return this.#wasSuspended || this.#node.suspensions.allows(session, this.slot);
+  }
+
+  /** What the node does until `resume` counts neither as its time nor as its writes. */
+  pause(): void {
+    this.#wasSuspended = true;
+    this.budget.pause();
+    this.#headroomFailures -= this.#node.engine.allocator.headroomFailures;
+  }
+
+  resume(): void {
+    this.budget.resume();
+    this.#headroomFailures += this.#node.engine.allocator.headroomFailures;
+  }
+
+  /** Aborts suspended work whose keyspace is gone. It replicates and publishes nothing. */
+  discard(error: string): void {
+    this.abortedWith = error;
+    this.#isDiscarded = this.#isInterrupted = true;
   }
 
   /** The limits of a transaction or a script count from here. */
@@ -80,16 +150,33 @@ export class AtomicExecution {
     if (this.#isCutShort) this.stopped(call, 'guardrail');
     this.isRunning = false;
     this.memory.end();
-    this.#node.cluster?.endAtomic(call.session);
+    const { cluster } = this.#node;
+    if (this.#isDiscarded) {
+      cluster?.replication.writer.discardAtomic();
+      this.messages.discard();
+    }
+    cluster?.endAtomic(call.session);
+    this.messages.send();
   }
 
-  /** Executes one of its commands, and returns whether a guardrail refused it. */
-  perform(call: Call, request: QueuedRequest): boolean {
+  /** Executes one of its commands. The caller must check `rest.isSuspended`. */
+  perform(call: Call, request: QueuedRequest): void {
     const start = call.out.length;
     this.#node.perform(call, request);
-    if (!call.failed || !isRefusal(call.out.bytes, start)) return false;
-    if (request.command.isWrite) this.cutShort();
-    return true;
+    if (this.rest.isSuspended) this.#completeLater(call, request.command, start);
+    else this.#checkRefusal(call, request.command, start);
+  }
+
+  #completeLater(call: Call, command: Command, replyStart: number): void {
+    this.rest.add(() => {
+      this.#node.admission.complete(call, command, replyStart);
+      this.#checkRefusal(call, command, replyStart);
+    });
+  }
+
+  #checkRefusal(call: Call, command: Command, replyStart: number): void {
+    this.wasRefused = call.failed && isRefusal(call.out.bytes, replyStart);
+    if (this.wasRefused && command.isWrite) this.cutShort();
   }
 
   /** Records that a guardrail has refused a write, or made a script fail. */
@@ -111,83 +198,120 @@ export class AtomicExecution {
   }
 
   /**
-   * Executes a transaction and replies. If its replies exceed the client's output limit after it
+   * Executes a transaction, replies and recycles it. If its replies exceed the client's output limit after it
    * has written, it still runs to its end, and the client is disconnected.
    */
   execute(call: Call, transaction: Transaction): void {
     if (!this.memory.admitsTransaction(call, transaction)) {
       call.refusedForMemory();
       call.fail(abortedBy(ERRORS.noRoom));
+      this.recycle(transaction);
       return;
     }
-    const { command, bytes, starts, ends, count, slot, out } = call;
-    const start = out.length;
-    let outcome: Outcome;
-    writeArrayHeader(out, transaction.count);
+    const replyStart = call.out.length;
+    writeArrayHeader(call.out, transaction.count);
+    this.#exec.save(call);
+    this.slot = transaction.onlySlot;
     this.beginBudget();
     this.begin();
     this.memory.beginTransaction(call, transaction);
+    this.#continue(call, false, {
+      transaction,
+      replyStart,
+      repliesStart: call.out.length,
+      index: 0,
+      outcome: 'answered',
+      overrun: undefined,
+      isDiscardable: true,
+    });
+    if (this.rest.isSuspended) this.#node.suspensions.add(call, replyStart);
+  }
+
+  /** @param hasRun whether the current command has just ended, after a suspension */
+  #continue(call: Call, hasRun: boolean, progress: Progress): void {
     try {
-      outcome = this.#runAll(call, transaction);
+      if (!hasRun || this.#advance(call, progress, true)) this.#runAll(call, progress);
       if (this.isOutOfMemory) this.stopped(call, 'memory');
-    } finally {
+    } catch (error) {
       this.end(call);
+      throw error;
     }
-    // Restore the `EXEC` request for the slow log.
-    call.command = command;
-    call.bytes = bytes;
-    call.starts = starts;
-    call.ends = ends;
-    call.count = count;
-    call.slot = slot;
-    call.failed = false;
+    // The slow log shows the `EXEC` request.
+    this.#exec.release(call);
+    if (this.rest.isSuspended) return;
+    this.end(call);
+    const { transaction, outcome, replyStart } = progress;
+    this.recycle(transaction);
     if (outcome === 'answered') return;
-    out.length = start;
+    call.out.length = replyStart;
     if (outcome === 'too long') this.#node.clients.endSlow(call.session);
     else call.fail(abortedBy(outcome.refusal));
   }
 
-  #runAll(call: Call, transaction: Transaction): Outcome {
-    const { budget } = this;
-    const { out } = call;
-    const { replyBytesMax } = this.#node.clientMemory;
-    const start = out.length;
-    let outcome: Outcome = 'answered';
-    let overrun: string | undefined;
-    // False after a command such as SELECT or SUBSCRIBE, whose reply the client must get.
-    let isDiscardable = true;
-    for (let index = 0; index < transaction.count; index++) {
-      if (index > 0) overrun ??= this.#overrun();
-      const refusal = overrun ?? this.exceeded ?? (this.isOutOfMemory ? ERRORS.noRoom : undefined);
-      if (refusal !== undefined && !budget.hasWritten) {
-        if (isDiscardable) return { refusal };
-        overrun = refusal;
+  #continueLater(call: Call, hasRun: boolean, progress: Progress): void {
+    this.rest.add(() => this.#continue(call, hasRun, progress));
+  }
+
+  #runAll(call: Call, progress: Progress): void {
+    const { transaction } = progress;
+    const first = progress.index;
+    while (progress.index < transaction.count) {
+      if (progress.index > 0) progress.overrun ??= this.#overrun();
+      if (progress.index > first && this.isPauseDue(call)) {
+        this.#continueLater(call, false, progress);
+        return;
       }
-      if (overrun === undefined) {
-        transaction.seek(index);
+      const refusal =
+        progress.overrun ?? this.exceeded ?? (this.isOutOfMemory ? ERRORS.noRoom : undefined);
+      if (refusal !== undefined && !this.budget.hasWritten) {
+        if (progress.isDiscardable) {
+          progress.outcome = { refusal };
+          return;
+        }
+        progress.overrun = refusal;
+      }
+      if (progress.overrun === undefined) {
+        transaction.seek(progress.index);
         this.perform(call, transaction);
-        const { writesOrPublishes, isWrite, isOperation, isStateless, spec } = transaction.command;
-        if (call.failed) this.memory.partFailed();
-        else if (writesOrPublishes && !isWrite) budget.noteEffect();
-        isDiscardable &&= (isOperation || isStateless) && spec.group !== 'pubsub';
+        if (this.rest.isSuspended) {
+          this.#continueLater(call, true, progress);
+          return;
+        }
       } else {
         this.stopped(call, 'time');
-        call.fail(overrun);
+        call.fail(progress.overrun);
       }
-      const replyBytes = out.length - start;
-      if (replyBytes <= replyBytesMax) continue;
-      if (isDiscardable && !budget.hasWritten) {
-        return { refusal: replyTooLong(replyBytes, replyBytesMax, false) };
-      }
-      out.length = start;
-      outcome = 'too long';
+      if (!this.#advance(call, progress, progress.overrun === undefined)) return;
     }
-    return outcome;
+  }
+
+  /** Accounts for the current command's reply. False if the transaction is discarded. */
+  #advance({ out, failed }: Call, progress: Progress, hasRun: boolean): boolean {
+    const { budget } = this;
+    progress.index++;
+    if (hasRun) {
+      const { command } = progress.transaction;
+      const { writesOrPublishes, isWrite, isOperation, isStateless, spec } = command;
+      if (failed) this.memory.partFailed();
+      else if (writesOrPublishes && !isWrite) budget.noteEffect();
+      progress.isDiscardable &&= (isOperation || isStateless) && spec.group !== 'pubsub';
+    }
+    const { replyBytesMax } = this.#node.clientMemory;
+    const replyBytes = out.length - progress.repliesStart;
+    if (replyBytes <= replyBytesMax) return true;
+    if (progress.isDiscardable && !budget.hasWritten) {
+      progress.outcome = { refusal: replyTooLong(replyBytes, replyBytesMax, false) };
+      return false;
+    }
+    out.length = progress.repliesStart;
+    progress.outcome = 'too long';
+    return true;
   }
 
   #overrun(): string | undefined {
     const limit = this.budget.exceeded();
-    return limit && `ERR the transaction took longer than ${limit} and was stopped`;
+    const overrun = limit && `ERR the transaction took longer than ${limit} and was stopped`;
+    return this.abortedWith ?? overrun;
   }
 
   /** Returns an empty transaction. */

@@ -63,6 +63,8 @@ export class Command {
   readonly notInTransaction: string | undefined;
   readonly isStateless: boolean;
   readonly isExec: boolean;
+  /** Whether it may read or change keys. */
+  readonly usesKeyspace: boolean;
   readonly proxy: ProxyHandling;
   readonly writesOtherDatabase: boolean;
   readonly extraBytesOf: CommandSpec['extraBytesOf'];
@@ -117,6 +119,8 @@ export class Command {
     this.writesOrPublishes = this.isWrite || isPublishing;
     this.isOperation = spec.isOperation ?? (touchesData || isPublishing);
     this.isExec = spec.proxy === 'exec';
+    const hasDataKeys = this.hasKeys && !this.isOfChannels;
+    this.usesKeyspace = hasDataKeys || touchesData || this.isExec || spec.listsKeys === true;
     this.proxy = spec.proxy ?? (this.hasOneKey ? 'key' : 'slot');
     this.writesOtherDatabase = spec.writesOtherDatabase ?? false;
     this.extraBytesOf = spec.extraBytesOf;

@@ -6,8 +6,8 @@
  * node's single reused `Call`, through which it reads keys, reports changes and replies.
  *
  * Most commands finish in one event loop turn. Transactions and scripts run atomically, within
- * memory and time limits. Commands on large collections do the opposite: they run incrementally on
- * a snapshot, and other clients are served between their steps.
+ * memory and time limits; long ones lock their namespace and run in slices. Commands on large
+ * collections run incrementally on a snapshot, and other clients are served between their steps.
  *
  * Start with `command.ts` and `call.ts`; then `atomic-execution.ts` for atomic execution.
  */
@@ -21,5 +21,6 @@ export { LongCommands } from './long-commands.ts';
 export { resolve } from './refusal.ts';
 export type { RequestArguments } from './request.ts';
 export { AtomicExecution } from './atomic-execution.ts';
+export { Suspensions } from './suspensions.ts';
 export { WrongTypeError } from './wrong-type.ts';
 export type { QueuedRequest } from './transaction.ts';

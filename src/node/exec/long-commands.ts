@@ -16,6 +16,7 @@ import type { NodeParts } from '../node-parts.ts';
 import type { Command } from './command.ts';
 import { failureOf } from './failure.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
+import { SavedRequest } from './saved-request.ts';
 import { StoresInSteps } from './store-in-steps.ts';
 import { WorkingMemory } from './working-memory.ts';
 import type { Session } from '../connection/session.ts';
@@ -27,6 +28,10 @@ export interface LongCommand {
   step(): boolean;
   /** The error reply, if any, after the last step. */
   failure?: string | undefined;
+  /** Whether it refers to records between steps, so that nothing else may run there. */
+  readonly holdsRecords?: boolean;
+  /** Called before other clients run, while it is part of a transaction or script. */
+  pause?(): void;
   /** Frees its resources if the command is abandoned. */
   end?(): void;
   /** Whether its last step did nothing, because it waits for working memory. */
@@ -40,8 +45,9 @@ export interface LongCommand {
 /** What long commands need of the node. */
 export interface LongCommandsHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'log'>;
-  readonly atomic: Pick<AtomicExecution, 'budget' | 'exceeded' | 'isRunning' | 'stopped'>;
   readonly turn: { readonly isPressed: boolean; readonly isShared: boolean };
+  readonly atomic: AtomicExecution;
+  readonly suspensions: { readonly isUsed: boolean; locks(session: Session): boolean };
   beginBatch(): void;
   countError(text: string): void;
   /** Accounts for the time that a command has taken. */
@@ -80,6 +86,8 @@ export class LongCommands {
   #running: Running[] = [];
   /** Finished commands whose client is not reading the reply. */
   readonly #waiting = new Map<Session, Running>();
+  /** Commands whose namespace is locked. */
+  readonly #paused: Running[] = [];
   #turn = 0;
   /** Whether the next step is scheduled. */
   #isScheduled = false;
@@ -93,29 +101,17 @@ export class LongCommands {
 
   /**
    * Runs `work` as the call's command: inline if it takes one step, or in a transaction or script.
+   * That may be suspended: a caller with more to do must check `atomic.rest.isSuspended`.
    */
   start(call: Call, work: LongCommand): void {
     const { clock } = this.#node.runtime;
     const startUs = clock.monotonicUs();
-    const { atomic } = this.#node;
-    let isWorkDone = work.step();
-    while (!isWorkDone && atomic.isRunning) {
-      const limit = atomic.budget.exceeded(call.command?.isWrite);
-      if (limit !== undefined) {
-        work.end?.();
-        atomic.stopped(call, 'time');
-        atomic.exceeded = work.failure = `ERR the command was stopped after ${limit}`;
-      }
-      isWorkDone = limit !== undefined || work.step();
+    if (work.step()) {
+      replyAtOnce(call, work);
+      return;
     }
-    if (isWorkDone) {
-      if (work.failure !== undefined) {
-        call.fail(work.failure);
-        return;
-      }
-      work.reply(call.out);
-      let isDone = work.replyMore === undefined;
-      while (!isDone) isDone = work.replyMore?.(call.out) ?? true;
+    if (this.#node.atomic.isRunning) {
+      this.#runAtomically(call, work);
       return;
     }
     const { session, command } = call;
@@ -136,6 +132,46 @@ export class LongCommands {
     });
   }
 
+  #runAtomically(call: Call, work: LongCommand): void {
+    const { atomic } = this.#node;
+    do {
+      const limit = atomic.budget.exceeded(call.command?.isWrite);
+      const failure = atomic.abortedWith ?? (limit && `ERR the command was stopped after ${limit}`);
+      if (failure !== undefined) {
+        work.end?.();
+        atomic.stopped(call, 'time');
+        atomic.exceeded = work.failure = failure;
+        break;
+      }
+      if (work.holdsRecords !== true && atomic.isPauseDue(call)) {
+        this.#suspend(call, work);
+        return;
+      }
+    } while (!work.step());
+    replyAtOnce(call, work);
+  }
+
+  #suspend(call: Call, work: LongCommand): void {
+    const request = new SavedRequest();
+    const replyStart = call.out.length;
+    request.save(call);
+    work.pause?.();
+    this.#node.atomic.rest.add(() => {
+      request.restore(call);
+      try {
+        this.#runAtomically(call, work);
+      } catch (error) {
+        call.out.length = replyStart;
+        call.fail((work.failure = failureOf(error, call.command, this.#node.runtime.log)));
+      }
+    });
+  }
+
+  /** Call when a namespace is no longer locked. */
+  unlocked(): void {
+    for (const running of this.#paused.splice(0)) this.#add(running);
+  }
+
   /** Call when the client's output has drained. */
   drained(session: Session): void {
     const waiting = this.#waiting.get(session);
@@ -154,7 +190,9 @@ export class LongCommands {
     this.#waiting.get(session)?.work.end?.();
     this.#waiting.delete(session);
     this.stores.forget(session);
-    for (const running of this.#running) if (running.session === session) running.work.end?.();
+    for (const running of [...this.#running, ...this.#paused]) {
+      if (running.session === session) running.work.end?.();
+    }
   }
 
   #add(running: Running): void {
@@ -197,6 +235,11 @@ export class LongCommands {
 
   #runNext(): void {
     this.#running = this.#running.filter(({ session }) => !session.closed);
+    const { suspensions } = this.#node;
+    if (suspensions.isUsed) {
+      this.#paused.push(...this.#running.filter(({ session }) => suspensions.locks(session)));
+      this.#running = this.#running.filter(({ session }) => !suspensions.locks(session));
+    }
     if (this.#running.length === 0) return;
     this.#turn = (this.#turn + 1) % Math.min(CONCURRENT_MAX, this.#running.length);
     const running = this.#running[this.#turn];
@@ -259,4 +302,14 @@ export class LongCommands {
     });
     return isDone;
   }
+}
+
+function replyAtOnce(call: Call, work: LongCommand): void {
+  if (work.failure !== undefined) {
+    call.fail(work.failure);
+    return;
+  }
+  work.reply(call.out);
+  let isDone = work.replyMore === undefined;
+  while (!isDone) isDone = work.replyMore?.(call.out) ?? true;
 }

@@ -22,6 +22,7 @@ import type { Watcher } from '../notifications/watched.ts';
 import type { Call } from './call.ts';
 import { ERRORS } from './errors.ts';
 import { KeyLocks } from './key-locks.ts';
+import type { LongCommand } from './long-commands.ts';
 import type { LongReply } from './long-reply.ts';
 import { Maker } from './maker.ts';
 import type { RequestArguments } from './request.ts';
@@ -30,6 +31,8 @@ import type { Workspace } from './working-memory.ts';
 
 /** The most that is stored in the command's own turn. */
 const AT_ONCE_BYTES = 32 * 1024;
+/** The same in a transaction or script. */
+const ATOMIC_AT_ONCE_BYTES = 256 * 1024;
 /** For a collection's record, and for parts that are split. */
 const OVERHEAD_BYTES = 4096;
 const SHARE_OF_PARTS = 3;
@@ -61,14 +64,20 @@ export interface Plan {
 }
 
 /** A result collection being built. */
-interface Making {
+interface Hidden {
   readonly domain: Domain;
   /** Its hidden key. */
   readonly key: Uint8Array;
   readonly slot: number;
-  readonly watcher: Watcher;
   readonly maker: Maker;
+  /** If present, the pieces are collected here instead of being replicated one by one. */
+  readonly edits?: OutputBuffer;
   isBegun: boolean;
+}
+
+/** One that a blocked client waits for. */
+interface Making extends Hidden {
+  readonly watcher: Watcher;
   /** Whether all elements are stored. */
   isWhole: boolean;
   /** Whether the work has ended, so that the request runs again. */
@@ -116,13 +125,55 @@ export class StoresInSteps {
       this.#begin(call, plan, maker, this.#hiddenKey(call, plan.key));
       return;
     }
-    if (work.failure === undefined && storeAtOnce(maker)) writeReply(call, maker);
-    if (work.isLong) {
+    const { atomic, cluster } = this.#node;
+    const conclude = (): void => {
+      const isLarge = canHide && cluster !== undefined && maker.bytes > ATOMIC_AT_ONCE_BYTES;
+      if (work.failure === undefined && atomic.isRunning && isLarge) {
+        this.#storeAtomically(call, plan, maker);
+        return;
+      }
+      if (work.failure === undefined && storeAtOnce(maker)) writeReply(call, maker);
+      if (work.isLong) {
+        maker.end();
+        return;
+      }
+      maker.reset();
+      this.#spareMaker = maker;
+    };
+    if (atomic.rest.isSuspended) atomic.rest.add(conclude);
+    else conclude();
+  }
+
+  /**
+   * Stores a complete result within a transaction or script, which may be suspended between the
+   * pieces. Followers get it whole, under its final key.
+   */
+  #storeAtomically(call: Call, plan: Plan, maker: Maker): void {
+    const { atomic, longCommands } = this.#node;
+    const { domain, slot } = call;
+    const key = this.#hiddenKey(call, plan.key);
+    const edits = new OutputBuffer(maker.bytes + OVERHEAD_BYTES);
+    const hidden: Hidden = { domain, key, slot, maker, edits, isBegun: false };
+    const work: LongCommand = {
+      step: () => {
+        const outcome = this.#storePiece(hidden, plan.type);
+        this.#scratch.clear();
+        if (outcome !== 'stored') work.failure = ERRORS.noRoom;
+        return outcome !== 'stored' || !maker.hasPieces;
+      },
+      reply: () => {
+        if (!this.#finish(call, plan, hidden) && !call.failed) call.fail(ERRORS.noRoom);
+      },
+    };
+    const cleanUp = (): void => {
+      this.#remove(hidden);
       maker.end();
-      return;
-    }
-    maker.reset();
-    this.#spareMaker = maker;
+      atomic.isStoring = false;
+    };
+    atomic.isStoring = true;
+    longCommands.start(call, work);
+    if (atomic.rest.isSuspended) atomic.rest.add(cleanUp);
+    else cleanUp();
   }
 
   /** Whether the client's command has begun to store in an earlier turn. */
@@ -226,7 +277,7 @@ export class StoresInSteps {
    * Adds elements to the hidden collection, as a follower would. It may be gone: a newly promoted
    * node removes hidden collections as leftovers of the previous primary.
    */
-  #storePiece(making: Making, type: CollectionType): 'stored' | 'oom' | 'gone' {
+  #storePiece(making: Hidden, type: CollectionType): 'stored' | 'oom' | 'gone' {
     const { engine, cluster } = this.#node;
     const { collections } = engine;
     const { domain, key, slot } = making;
@@ -237,7 +288,7 @@ export class StoresInSteps {
     if (!making.isBegun) keyAndEdits.append(Uint8Array.of(EDIT.begin, type, 0));
     making.maker.takePiece(keyAndEdits);
     const { bytes, length: end } = keyAndEdits;
-    engine.allocator.mayUseHeadroom = false;
+    if (making.edits === undefined) engine.allocator.mayUseHeadroom = false;
     const partsBytes = (end - length) * SHARE_OF_PARTS + OVERHEAD_BYTES;
     const hasRoom =
       engine.reserveParts(domain, partsBytes) && engine.reserve(domain, length, OVERHEAD_BYTES);
@@ -250,7 +301,8 @@ export class StoresInSteps {
     if (ref !== 0) engine.setDeadline(domain, ref, LONG_AGO);
     engine.isApplying = false;
     if (ref === 0) return 'oom';
-    if (cluster === undefined) return 'stored';
+    making.edits?.append(bytes, length, end);
+    if (cluster === undefined || making.edits !== undefined) return 'stored';
     const { out } = collections.store.journal;
     out.length = 0;
     out.append(bytes, length, end);
@@ -260,7 +312,7 @@ export class StoresInSteps {
   }
 
   /** Renames the result to its key, and replies; false after an error reply, or if it is gone. */
-  #finish(call: Call, plan: Plan, making: Making): boolean {
+  #finish(call: Call, plan: Plan, making: Hidden): boolean {
     const { engine, domain, bytes, starts } = call;
     const { arena, collections } = engine;
     const { maker, key } = making;
@@ -277,7 +329,13 @@ export class StoresInSteps {
     if (!hasRoom || made === 0) return false;
     const to = collections.rename(domain, made, bytes, starts[index], call.length(index));
     if (arena.deadline(to) !== deadlineMs) engine.setDeadline(domain, to, deadlineMs);
-    collections.store.journal.becomes(EDIT.take, key, 0, key.length);
+    const { journal } = collections.store;
+    if (making.edits === undefined) {
+      journal.becomes(EDIT.take, key, 0, key.length);
+    } else {
+      journal.out.length = 0;
+      journal.out.append(making.edits.bytes, 0, making.edits.length);
+    }
     if (event === undefined) call.changed(index, to);
     else call.changedBy(index, to, event);
     writeReply(call, maker);
@@ -288,13 +346,13 @@ export class StoresInSteps {
    * A shard that is frozen for a move must not advance its stream. Its next primary then removes
    * the hidden collection, which counts as expired.
    */
-  #remove({ domain, key, slot }: Making): void {
+  #remove({ domain, key, slot, edits }: Hidden): void {
     const { engine, cluster } = this.#node;
     if (cluster?.replication.ofSlot(slot)?.isFrozen === true) return;
     const ref = engine.findCopy(domain, key, 0, key.length);
     if (ref === 0) return;
     engine.remove(domain, ref);
-    cluster?.replication.changed(domain, key, 0, key.length, slot, 0);
+    if (edits === undefined) cluster?.replication.changed(domain, key, 0, key.length, slot, 0);
   }
 
   /** Blocks the client and locks the keys, so that the command can continue in later turns. */

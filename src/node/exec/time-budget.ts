@@ -13,6 +13,8 @@ import type { NodeSettings } from '../settings.ts';
 
 const READ_AGAIN_US = 1000;
 const US_PER_MS = 1000;
+/** How long work runs before it is suspended. */
+const SLICE_US = 2000;
 
 export interface TimeBudgetHost {
   readonly runtime: Pick<Runtime, 'clock' | 'processor'>;
@@ -32,6 +34,7 @@ export class TimeBudget {
   #readAtUs = -Infinity;
   /** The CPU time at the start, or a little more. */
   #startUsedUs = 0;
+  #sliceStartUs = 0;
   #changesAtStart = 0;
   #hasOtherEffects = false;
 
@@ -45,6 +48,30 @@ export class TimeBudget {
     this.#startUsedUs = this.#usedUs + (nowUs - this.#readAtUs);
     this.#changesAtStart = this.#node.changes;
     this.#hasOtherEffects = false;
+    this.#sliceStartUs = this.checkedAtUs = nowUs;
+  }
+
+  /** The duration of the current slice, as of the last check. */
+  get sliceUs(): number {
+    return this.checkedAtUs - this.#sliceStartUs;
+  }
+
+  get isSliceOver(): boolean {
+    return this.checkedAtUs - this.#sliceStartUs >= SLICE_US;
+  }
+
+  /** Until `resume`, the starting points are relative to the counters. */
+  pause(): void {
+    this.#read(this.#node.runtime.clock.monotonicUs());
+    this.#startUsedUs -= this.#usedUs;
+    this.#changesAtStart -= this.#node.changes;
+  }
+
+  resume(): void {
+    this.#sliceStartUs = this.checkedAtUs = this.#node.runtime.clock.monotonicUs();
+    this.#read(this.checkedAtUs);
+    this.#startUsedUs += this.#usedUs;
+    this.#changesAtStart += this.#node.changes;
   }
 
   get hasWritten(): boolean {

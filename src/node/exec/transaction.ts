@@ -69,6 +69,7 @@ export class Transaction implements QueuedRequest {
   #arguments = 0;
   #at: Queued | undefined;
   #lastWrite = -1;
+  #hasKeylessScript = false;
   readonly #isInCluster: boolean;
   readonly #growthOf: GrowthOf;
 
@@ -81,6 +82,11 @@ export class Transaction implements QueuedRequest {
   get bytes(): number {
     const own = this.#requests.length * REQUEST_BYTES + this.#arguments * ARGUMENT_BYTES;
     return own + this.#out.bytes.length;
+  }
+
+  /** A slot of the only shard that it can use; undefined if it may use any. */
+  get onlySlot(): number | undefined {
+    return this.#hasKeylessScript || this.commonSlot === NO_SLOT ? undefined : this.commonSlot;
   }
 
   get count(): number {
@@ -154,6 +160,7 @@ export class Transaction implements QueuedRequest {
     this.hasOperations ||= command.isOperation;
     this.writesOrPublishes ||= command.writesOrPublishes;
     this.deniesOom ||= command.deniesOom;
+    this.#hasKeylessScript ||= command.isScript && slot === NO_SLOT;
     this.isStateless &&= command.isStateless;
     this.isOnKeys &&= command.isStateless || command.spec.flags.includes('blocking');
     if (slot !== NO_SLOT) {
@@ -185,7 +192,7 @@ export class Transaction implements QueuedRequest {
   /** Resets it, but keeps its buffers. */
   clear(): void {
     this.isBroken = this.isAcrossSlots = this.writesOrPublishes = this.deniesOom = false;
-    this.hasOperations = false;
+    this.hasOperations = this.#hasKeylessScript = false;
     this.growthBytes = this.growthBytesMax = 0;
     this.isStateless = true;
     this.isOnKeys = true;

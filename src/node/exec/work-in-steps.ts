@@ -29,9 +29,11 @@ export class WorkInSteps implements LongCommand {
   failure: string | undefined;
   /**
    * While set, other clients get no turn, because the work reads more than its collections. It must
-   * not have written anything: it is refused if it takes too long.
+   * not have written anything: it is refused if it takes too long. A transaction or script locks its
+   * keyspace, and so may be suspended anyway.
    */
   isAtOnce = false;
+  holdsRecords = false;
   readonly #node: NodeParts;
   readonly #collections: readonly Collection[];
   readonly #reply = spareReply ?? new LongReply();
@@ -65,8 +67,7 @@ export class WorkInSteps implements LongCommand {
 
   step(): boolean {
     const { engine, atomic } = this.#node;
-    const { collections } = engine;
-    const { snapshots } = collections.store;
+    const { snapshots } = engine.collections.store;
     if (this.#snapshot !== undefined) snapshots.enter(this.#snapshot);
     let isDone = true;
     try {
@@ -78,10 +79,16 @@ export class WorkInSteps implements LongCommand {
     if (this.failure !== undefined) this.end();
     if (!isDone && !atomic.isRunning && this.#snapshot === undefined) {
       this.isLong = true;
-      this.#snapshot = snapshots.take(this.#collections.map(({ ref }) => ref));
-      collections.giveAway(this.#collections);
+      this.pause();
     }
     return isDone;
+  }
+
+  pause(): void {
+    if (this.#snapshot !== undefined) return;
+    const { collections } = this.#node.engine;
+    this.#snapshot = collections.store.snapshots.take(this.#collections.map(({ ref }) => ref));
+    collections.giveAway(this.#collections);
   }
 
   /** Ends the current step at the next yield. */

@@ -35,7 +35,7 @@ export interface KeyspaceEventsHost {
   readonly engine: Pick<Engine, 'arena'>;
   readonly settings: Pick<NodeSettings, 'keyspaceEvents'>;
   readonly databases: Pick<Databases, 'numberOf' | 'namespaceOf'>;
-  readonly pubSub: Pick<PubSub, 'tell'>;
+  readonly pubSub: Pick<PubSub, 'notify'>;
   /** Undefined: the node is standalone. */
   readonly cluster: { readonly routing: { isPrimaryOf(slot: number): boolean } } | undefined;
 }
@@ -90,11 +90,11 @@ export class KeyspaceEvents {
     const name = Buffer.from(event);
     if (classes.includes('K')) {
       const channel = Buffer.concat([Buffer.from(`__keyspace@${database}__:`), key]);
-      pubSub.tell(tenant, 'channel', channel, name, key);
+      pubSub.notify(tenant, channel, name, key);
     }
     if (classes.includes('E')) {
       const channel = Buffer.from(`__keyevent@${database}__:${event}`);
-      pubSub.tell(tenant, 'channel', channel, key, key);
+      pubSub.notify(tenant, channel, key, key);
     }
   }
 }

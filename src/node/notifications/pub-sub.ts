@@ -17,6 +17,7 @@ import { OutputBuffer } from '../../base/runtime/index.ts';
 import { latin1 } from '../exec/call.ts';
 import type { Publication } from '../cluster/publications.ts';
 import { globMatcher } from '../exec/glob.ts';
+import type { HeldMessages } from '../exec/held-messages.ts';
 import type { Session } from '../connection/session.ts';
 import type { Audience, ChannelKind, Names } from './subscriptions.ts';
 
@@ -30,6 +31,7 @@ const WORDS: Readonly<Record<ChannelKind, readonly [begun: string, ended: string
 };
 
 export interface PubSubHost {
+  readonly atomic: { readonly isRunning: boolean; readonly messages: HeldMessages };
   /** Undefined: the node is standalone. */
   readonly cluster:
     | { readonly publications: { spread(publication: Publication): void } }
@@ -168,8 +170,30 @@ export class PubSub {
   /** Publishes to all nodes, or to those of the shard; returns the number of local deliveries. */
   publish(session: Session, kind: ChannelKind, channel: Uint8Array, message: Uint8Array): number {
     const tenant = tenantOf(session);
-    this.#node.cluster?.publications.spread({ tenant, kind, channel, message });
-    return this.tell(tenant, kind, channel, message);
+    const publish = (): number => {
+      this.#node.cluster?.publications.spread({ tenant, kind, channel, message });
+      return this.tell(tenant, kind, channel, message);
+    };
+    if (!this.#isHolding()) return publish();
+    this.#node.atomic.messages.add(channel.length + message.length, publish);
+    return this.listeners(session, kind, channel);
+  }
+
+  /** Delivers a keyspace event about `key` to the subscribers on this node. */
+  notify(tenant: number, channel: Uint8Array, message: Uint8Array, key: Uint8Array): void {
+    if (!this.#isHolding()) {
+      this.tell(tenant, 'channel', channel, message, key);
+      return;
+    }
+    const [ownMessage, ownKey] = [Uint8Array.from(message), Uint8Array.from(key)];
+    this.#node.atomic.messages.add(channel.length + message.length + key.length, () =>
+      this.tell(tenant, 'channel', channel, ownMessage, ownKey),
+    );
+  }
+
+  /** Whether work is running that may be suspended. */
+  #isHolding(): boolean {
+    return this.#node.atomic.isRunning && this.#node.cluster !== undefined;
   }
 
   #audienceIn(tenant: number): Audience<Session> {

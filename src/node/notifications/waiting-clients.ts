@@ -55,6 +55,7 @@ export interface WaitingClientsHost {
     complete(call: Call, command: Command, replyStart: number): void;
   };
   readonly turn: Pick<Turn, 'afterReplies'>;
+  readonly suspensions: { readonly isUsed: boolean; locks(session: Session): boolean };
   /** Undefined: the node is standalone. */
   readonly cluster: { readonly routing: { isPrimaryOf(slot: number): boolean } } | undefined;
 }
@@ -67,6 +68,8 @@ export class WaitingClients {
   readonly #byKey = new Map<string, Set<Waiting>>();
   readonly #bySession = new Map<Session, Waiting>();
   readonly #ready = new Set<string>();
+  /** Ready keys whose namespace is locked. */
+  readonly #locked = new Set<string>();
   /** Whether blocked clients are being served, as opposed to a client's own request. */
   isServing = false;
   /** How many blocked clients are woken by deletions. */
@@ -176,6 +179,10 @@ export class WaitingClients {
     // Serving one client may make another key ready.
     for (const name of this.#ready) {
       this.#ready.delete(name);
+      if (this.#isLocked(name)) {
+        this.#locked.add(name);
+        continue;
+      }
       const emptied = new Set<Collection>();
       for (const waiting of this.#byKey.get(name) ?? []) {
         const { from } = waiting;
@@ -183,6 +190,20 @@ export class WaitingClients {
         if (!this.#serveOne(call, waiting) && from !== undefined) emptied.add(from);
       }
     }
+  }
+
+  #isLocked(name: string): boolean {
+    const { suspensions } = this.#node;
+    if (!suspensions.isUsed) return false;
+    const first = this.#byKey.get(name)?.values().next().value;
+    return first !== undefined && suspensions.locks(first.session);
+  }
+
+  /** Call when a namespace is no longer locked, before `serve`. */
+  unlocked(): void {
+    for (const name of this.#locked) this.#ready.add(name);
+    this.#locked.clear();
+    this.hasReady = this.#ready.size > 0;
   }
 
   /** Redirects the clients whose keys have moved to another node. */

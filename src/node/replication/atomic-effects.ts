@@ -32,6 +32,7 @@ interface ChangedShard {
   /** In the order of their first changes. */
   readonly keys: ChangedKey[];
   readonly byHash: Map<number, ChangedKey>;
+  readonly domains: Domain[];
   /** Effects that come before those of `keys`. */
   readonly effects: OutputBuffer;
 }
@@ -58,8 +59,9 @@ export class AtomicEffects {
     this.#spaces = spaces;
   }
 
-  hasChanged(held: HeldShard): boolean {
-    return this.#changed.has(held);
+  /** Whether it has a key of this domain in this shard. */
+  hasChanged(held: HeldShard, domain: Domain): boolean {
+    return this.#changed.get(held)?.domains.includes(domain) === true;
   }
 
   /**
@@ -126,15 +128,20 @@ export class AtomicEffects {
         write(held, effects.length > BLOCK_BYTES_MAX ? undefined : effects);
       }
     } finally {
-      for (const shard of this.#changed.values()) this.#recycle(shard);
-      this.#changed.clear();
+      this.clear();
     }
+  }
+
+  clear(): void {
+    for (const shard of this.#changed.values()) this.#recycle(shard);
+    this.#changed.clear();
   }
 
   #addShard(held: HeldShard): ChangedShard {
     const shard = this.#spareShards.pop() ?? {
       keys: [],
       byHash: new Map(),
+      domains: [],
       effects: new OutputBuffer(EFFECTS_BYTES, EFFECTS_BYTES_KEPT),
     };
     this.#changed.set(held, shard);
@@ -158,7 +165,7 @@ export class AtomicEffects {
   }
 
   #addKey(
-    { keys, byHash }: ChangedShard,
+    { keys, byHash, domains }: ChangedShard,
     domain: Domain,
     bytes: Uint8Array,
     start: number,
@@ -178,6 +185,7 @@ export class AtomicEffects {
     changed.alike = byHash.get(hash);
     byHash.set(hash, changed);
     keys.push(changed);
+    if (!domains.includes(domain)) domains.push(domain);
     return changed;
   }
 
@@ -189,7 +197,7 @@ export class AtomicEffects {
       changed.ranges = changed.alike = undefined;
       this.#spareKeys.push(changed);
     }
-    shard.keys.length = 0;
+    shard.keys.length = shard.domains.length = 0;
     shard.byHash.clear();
     shard.effects.clear();
     if (this.#spareShards.length < SPARE_SHARDS_MAX) this.#spareShards.push(shard);

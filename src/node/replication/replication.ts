@@ -84,6 +84,8 @@ export interface ReplicationOptions extends ApplierOptions {
   readonly afterReplies: (callback: () => void) => void;
   /** Whether the node is overloaded, so that full syncs and background work must yield. */
   readonly isPressed: () => boolean;
+  /** See `SourceHost`. Absent: no work is ever suspended. */
+  readonly isHalfWritten?: SourceHost['isHalfWritten'];
   readonly rules?: Partial<ReplicationRules>;
 }
 
@@ -148,7 +150,7 @@ export class Replication {
     const { runtime, spaces, clusterId, nodeId, bytesOf } = options;
     const walkBuckets = options.walkBuckets ?? WALK_BUCKETS;
     const data = new ShardData(options, {
-      isPrimary: (shard) => this.#held.get(shard)?.role === 'primary',
+      isPrimary: (shard) => this.isPrimary(shard),
       onCleared: (held) => this.onCleared?.(held),
       buffersSync: () => this.#rules.buffersSync(),
     });
@@ -175,6 +177,8 @@ export class Replication {
         return isOver ? undefined : throttle.bytesPerSecond;
       },
       isPressed: options.isPressed,
+      isHalfWritten: (shard) =>
+        options.isHalfWritten?.(shard) === true && this.#rules.awaitsSuspended(),
       promise: options.promise ?? (() => false),
       standIn: options.standIn ?? (() => undefined),
       leadsAlone: () => options.hasLease() && !this.#isHandingOver(),
@@ -243,6 +247,10 @@ export class Replication {
 
   held(shard: ShardId): HeldShard | undefined {
     return this.#held.get(shard);
+  }
+
+  isPrimary(shard: ShardId): boolean {
+    return this.#held.get(shard)?.role === 'primary';
   }
 
   get shards(): Iterable<HeldShard> {

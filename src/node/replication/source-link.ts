@@ -435,7 +435,7 @@ export class SourceLink {
       return !this.#isPreparing() && followings.some((of) => this.#mayBegin(of));
     }
     const walking = followings.filter(({ walk }) => walk === 'walking');
-    return walking.every((of) => this.#isPaused(of) || this.#hasCredit(of));
+    return walking.every((of) => this.#isPaused(of) || this.#mayStep(of));
   }
 
   #isCopying(): boolean {
@@ -451,15 +451,16 @@ export class SourceLink {
   }
 
   #mayBegin(following: Following): boolean {
-    return following.walk === 'waiting' && this.#hasCredit(following);
+    return following.walk === 'waiting' && this.#mayStep(following);
   }
 
   #isPaused({ held }: Following): boolean {
     return this.#host.throttleOf(held.id) === 0;
   }
 
-  #hasCredit({ held, credit }: Following): boolean {
-    const { throttleOf, runtime } = this.#host;
+  #mayStep({ held, credit }: Following): boolean {
+    const { throttleOf, isHalfWritten, runtime } = this.#host;
+    if (isHalfWritten(held.id)) return false;
     return credit.left(throttleOf(held.id), runtime.clock.monotonicUs()) > 0;
   }
 
@@ -487,7 +488,7 @@ export class SourceLink {
       this.#items.drop(following.held.id);
     }
     const walking = followings.filter(({ walk }) => walk === 'walking');
-    if (!walking.every((following) => this.#hasCredit(following))) return;
+    if (!walking.every((following) => this.#mayStep(following))) return;
     // An edit must not arrive after a collection's state that already includes it.
     if (!walking.every(({ cursor, held }) => cursor === held.backlog.end)) return;
     const { clock } = this.#host.runtime;

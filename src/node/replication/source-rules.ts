@@ -10,12 +10,15 @@ import type { SourceLink } from './source-link.ts';
 export interface SourceRules {
   /** Whether a follower at this position can resume without a full sync. */
   mayResume(held: HeldShard, epoch: number, offset: number): boolean;
+  /** Whether a full sync waits for suspended work. */
+  awaitsSuspended(): boolean;
 }
 
 export const SOURCE_RULES: SourceRules = Object.freeze({
   mayResume: (held: HeldShard, epoch: number, offset: number) =>
     held.history.includes({ epoch: asEpoch(epoch), offset }, held.backlog.end) &&
     held.backlog.holds(offset),
+  awaitsSuspended: () => true,
 });
 
 export interface SourceHost extends GreetingHost {
@@ -36,6 +39,8 @@ export interface SourceHost extends GreetingHost {
   throttleOf(shard: ShardId): number | undefined;
   /** Whether the node is overloaded; see `Turn.isPressed`. */
   isPressed(): boolean;
+  /** Whether suspended work may have changed records of the shard. A full sync must then wait. */
+  isHalfWritten(shard: ShardId): boolean;
   /** Whether no other node can be writing to the shards that this node leads. */
   leadsAlone(): boolean;
   /** Called when a follower acknowledges. */

@@ -36,7 +36,7 @@ export class StreamWriter {
   #willHurry = false;
   /** Effects of the running transaction or script. */
   #block: AtomicEffects | undefined;
-  readonly #atomicEffects: AtomicEffects;
+  #atomicEffects: AtomicEffects;
 
   constructor(
     options: ReplicationOptions,
@@ -53,6 +53,21 @@ export class StreamWriter {
   beginAtomic(): void {
     invariant(this.#block === undefined, 'transactions or scripts are nested');
     this.#block = this.#atomicEffects;
+  }
+
+  /** Replaces the block that collects changes, while its work is suspended or resumed. */
+  exchangeBlock(block: AtomicEffects | undefined): AtomicEffects | undefined {
+    const previous = this.#block;
+    if (previous === this.#atomicEffects) {
+      this.#atomicEffects = new AtomicEffects(this.#options.spaces);
+    }
+    this.#block = block;
+    return previous;
+  }
+
+  /** Forgets the changes collected so far. */
+  discardAtomic(): void {
+    this.#block?.clear();
   }
 
   /** @returns the shards whose streams now end after the block */
@@ -103,8 +118,9 @@ export class StreamWriter {
 
   removed(held: HeldShard, domain: Domain, bytes: Uint8Array, start: number, length: number): void {
     if (!this.#rules.streamsRemoval(held)) return;
-    // An eviction must not overtake the earlier changes of a transaction or script.
-    if (this.#block?.hasChanged(held) === true) {
+    // An eviction must not overtake the earlier changes of a transaction or script. One in another
+    // keyspace must not wait for its end, because that keyspace's own writes do not.
+    if (this.#block?.hasChanged(held, domain) === true) {
       this.#block.note(held, domain, bytes, start, start + length, undefined);
       return;
     }
@@ -204,13 +220,14 @@ export class StreamWriter {
     this.#gatheredBytes += bytes;
     if (this.#gatheredBytes >= GATHER_BYTES) {
       this.#gatheredBytes = 0;
-      this.#options.afterReplies(() => this.#pump());
+      this.#options.afterReplies(() => this.pump());
     } else {
-      this.#pumpTimer ??= this.#options.runtime.timers.after(GATHER_MS, () => this.#pump());
+      this.#pumpTimer ??= this.#options.runtime.timers.after(GATHER_MS, () => this.pump());
     }
   }
 
-  #pump(): void {
+  /** Sends pending effects, and continues full syncs. */
+  pump(): void {
     this.#gatheredBytes = 0;
     this.#pumpTimer?.cancel();
     this.#pumpTimer = undefined;

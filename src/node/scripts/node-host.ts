@@ -1,6 +1,7 @@
 /** Gives a running script or function access to the node's commands, and enforces its limits. */
+import type { Domain } from '../../engine/index.ts';
 import type { LuaMachine } from '../../base/lua/index.ts';
-import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
+import { invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { DUTY, type Routing } from '../cluster/routing.ts';
 import type { Call } from '../exec/call.ts';
 import type { CommandTable } from '../exec/command-table.ts';
@@ -9,6 +10,7 @@ import { ERRORS } from '../exec/errors.ts';
 import type { Databases } from '../exec/numbered-databases.ts';
 import { shownText, subcommandOf } from '../exec/refusal.ts';
 import type { AtomicExecution } from '../exec/atomic-execution.ts';
+import { SavedRequest } from '../exec/saved-request.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { FoundFunction } from './function-libraries.ts';
 import type { ScriptHost } from './redis-library.ts';
@@ -44,6 +46,7 @@ export interface ScriptsHost {
   readonly table: Pick<CommandTable, 'byName' | 'find'>;
   readonly scripts: { isRunning: boolean };
   readonly atomic: AtomicExecution;
+  readonly suspensions: { add(call: Call, replyStart: number): void };
   readonly databases: Pick<Databases, 'of'>;
   /** Undefined: the node is standalone. */
   readonly cluster:
@@ -54,6 +57,8 @@ export interface ScriptsHost {
     | undefined;
 }
 
+export type Outcome = 'returned' | 'failed' | 'refused' | 'suspended';
+
 /** The node's side of one Lua machine. */
 export class NodeHost implements ScriptHost {
   respVersion: 2 | 3 = 2;
@@ -61,6 +66,13 @@ export class NodeHost implements ScriptHost {
   readonly #node: ScriptsHost;
   readonly #out = new OutputBuffer();
   #call: Call | undefined;
+  #lua: LuaMachine | undefined;
+  /** The request that runs the script, and its client's database. */
+  readonly #outer = new SavedRequest();
+  #domain: Domain | undefined;
+  #database = 0;
+  /** Whether the script is a part of a transaction. */
+  #isPart = false;
   /** The command that runs the script. */
   #commandName = '';
   #mayWrite = false;
@@ -98,58 +110,84 @@ export class NodeHost implements ScriptHost {
   }
 
   /** Atomically calls the function on the stack, between the error handler and its arguments. */
-  run(
-    call: Call,
-    { script, mayWrite, slot }: ScriptCall,
-    lua: LuaMachine,
-  ): 'returned' | 'failed' | 'refused' {
+  run(call: Call, { script, mayWrite, slot }: ScriptCall, lua: LuaMachine): Outcome {
     const { atomic } = this.#node;
     const { memory } = atomic;
     const { onFull } = script.heading;
-    const { command, bytes, starts, ends, count, slot: slotBefore, session } = call;
-    const { out, version } = call;
-    const { domain, database } = session;
+    this.#outer.save(call);
+    this.#domain = call.session.domain;
+    this.#database = call.session.database;
     this.#call = call;
+    this.#lua = lua;
     this.#commandName = call.commandName;
     this.#mayWrite = mayWrite && script.heading.mayWrite;
     this.#slot = slot;
     this.#wasRefused = false;
     this.respVersion = 2;
-    const isPart = atomic.isRunning;
-    if (!isPart) {
+    this.#isPart = atomic.isRunning;
+    if (!this.#isPart) {
+      atomic.slot = slot;
       atomic.begin();
       memory.beginScript(call);
     }
     memory.allowsOom = onFull === 'allow';
+    atomic.running = 'sha' in script ? 'script' : 'function';
+    lua.calls.isSuspensionDue = false;
     this.#node.scripts.isRunning = true;
+    let outcome: Outcome = 'failed';
     try {
       const needsMemory =
         mayWrite && onFull === 'refuse' && (slot !== undefined || this.#ownsKeys());
-      if (needsMemory && !memory.admitsDeclaredScript(call)) return 'refused';
-      if (lua.call(lua.top - 2, 1, 1)) return 'returned';
-      if (this.#wasRefused) atomic.cutShort();
-      return 'failed';
+      const isRefused = needsMemory && !memory.admitsDeclaredScript(call);
+      outcome = isRefused ? 'refused' : this.#outcomeOf(lua.start(lua.top - 2, 1));
     } finally {
-      memory.allowsOom = false;
-      if (atomic.isOutOfMemory) atomic.stopped(call, 'memory');
-      this.#node.scripts.isRunning = false;
-      if (!isPart) atomic.end(call);
-      this.#call = undefined;
-      this.#out.clear();
-      this.request.clear();
-      // A script's `SELECT` does not outlast it. `SWAPDB` may have changed the domain.
-      session.domain = call.domain = this.#node.databases.of(session).get(database) ?? domain;
-      session.database = database;
-      call.out = out;
-      call.version = version;
-      call.command = command;
-      call.bytes = bytes;
-      call.starts = starts;
-      call.ends = ends;
-      call.count = count;
-      call.slot = slotBefore;
-      call.failed = false;
+      this.#leave(call, outcome);
     }
+    return outcome;
+  }
+
+  /** Continues a suspended script. */
+  resume(call: Call, lua: LuaMachine): Outcome {
+    this.#node.scripts.isRunning = true;
+    this.#outer.restore(call);
+    let outcome: Outcome = 'failed';
+    try {
+      const { abortedWith } = this.#node.atomic;
+      if (abortedWith !== undefined) throw new ScriptEnded(abortedWith);
+      outcome = this.#outcomeOf(lua.resume());
+    } finally {
+      this.#leave(call, outcome);
+    }
+    return outcome;
+  }
+
+  #outcomeOf(hasReturned: boolean | undefined): Outcome {
+    if (hasReturned === undefined) return 'suspended';
+    if (hasReturned) return 'returned';
+    if (this.#wasRefused) this.#node.atomic.cutShort();
+    return 'failed';
+  }
+
+  #leave(call: Call, outcome: Outcome): void {
+    const { atomic, scripts, databases } = this.#node;
+    const { session } = call;
+    scripts.isRunning = false;
+    if (outcome === 'suspended') {
+      this.#outer.restore(call);
+      return;
+    }
+    this.#outer.release(call);
+    atomic.running = undefined;
+    atomic.memory.allowsOom = false;
+    if (atomic.isOutOfMemory) atomic.stopped(call, 'memory');
+    if (!this.#isPart) atomic.end(call);
+    this.#call = undefined;
+    this.#out.clear();
+    this.request.clear();
+    // A script's `SELECT` does not outlast it. `SWAPDB` may have changed the domain.
+    const domain = databases.of(session).get(this.#database) ?? this.#domain ?? session.domain;
+    session.domain = call.domain = domain;
+    session.database = this.#database;
   }
 
   /** A node without primaries has no share of a memory quota, and nothing to write to. */
@@ -157,16 +195,27 @@ export class NodeHost implements ScriptHost {
     return this.#node.cluster?.routing.duties.includes(DUTY.primary) ?? true;
   }
 
-  /** Aborts a script that has exceeded its time limit, or that loops while the clock is frozen. */
+  /**
+   * Aborts a script that has exceeded its time limit, or that loops while the clock is frozen.
+   * Suspends one whose slice is over.
+   */
   checkTime(): void {
     if (!this.#isTimed) return;
     const { budget } = this.#node.atomic;
     const { checkedAtUs } = budget;
     const limit = budget.exceeded();
     this.#frozenChecks = budget.checkedAtUs === checkedAtUs ? this.#frozenChecks + 1 : 0;
-    if (limit === undefined && this.#frozenChecks <= FROZEN_CHECKS_MAX) return;
+    if (limit === undefined && this.#frozenChecks <= FROZEN_CHECKS_MAX) {
+      if (budget.isSliceOver) this.#suspendSoon();
+      return;
+    }
     const shown = limit ?? `${this.#node.settings.scriptMsMax} ms (script-timeout)`;
     throw new ScriptEnded(`ERR the script took longer than ${shown} and was stopped`);
+  }
+
+  #suspendSoon(): void {
+    if (this.#call === undefined || this.#lua === undefined) return;
+    this.#lua.calls.isSuspensionDue = this.#node.atomic.isPauseDue(this.#call);
   }
 
   clockSeconds(): number {
@@ -191,23 +240,39 @@ export class NodeHost implements ScriptHost {
     this.#node.runtime.log.write(LOG_LEVELS[level], message);
   }
 
-  command(): Uint8Array {
+  command(): Uint8Array | undefined {
     const call = this.#call;
-    if (call === undefined) throw new Error('a script asks while it runs');
+    invariant(call !== undefined, 'a command is called outside a script');
+    const { atomic } = this.#node;
     const { out, version } = call;
     const scratch = this.#out;
     scratch.length = 0;
     call.out = scratch;
     call.version = this.respVersion;
     const refusal = this.#admit(call, this.request);
-    if (refusal === undefined) this.#wasRefused = this.#node.atomic.perform(call, this.request);
+    if (refusal === undefined) this.#perform(call);
     else if (refusal === OTHER_SLOT) call.failCrossSlot(refusal, this.#commandName);
     else call.fail(refusal);
     call.out = out;
     call.version = version;
+    if (atomic.rest.isSuspended) return undefined;
     // A single command can be slow, such as one that scans all keys.
     this.checkTime();
     return scratch.bytes;
+  }
+
+  #perform(call: Call): void {
+    const { atomic } = this.#node;
+    const { mayPause } = atomic;
+    atomic.mayPause &&= this.#lua?.calls.canSuspend === true;
+    atomic.perform(call, this.request);
+    atomic.mayPause = mayPause;
+    this.#wasRefused = atomic.wasRefused;
+  }
+
+  lateReply(): Uint8Array {
+    this.#wasRefused = this.#node.atomic.wasRefused;
+    return this.#out.bytes;
   }
 
   /** Resolves the request's command and slot. Returns an error if it is rejected. */

@@ -9,8 +9,12 @@ import type { ScriptRequest } from './script-request.ts';
 export interface ScriptHost {
   /** The next request. Fill it in before calling `command`. */
   readonly request: ScriptRequest;
-  /** Executes `request`. The reply is valid until the next call. */
-  command(): Uint8Array;
+  /**
+   * Executes `request`. The reply is valid until the next call. Undefined: the command was suspended,
+   * and the script must be too. Once it is resumed, `lateReply` has the reply.
+   */
+  command(): Uint8Array | undefined;
+  lateReply(): Uint8Array;
   log(level: number, message: string): void;
   /** Whether the ACL allows `request`; undefined for an unknown command. */
   mayRun(): boolean | undefined;
@@ -59,12 +63,18 @@ export function redisLibrary(lua: LuaMachine, host: ScriptHost): LuaLibrary {
     return type === LUA_TYPE.string || type === LUA_TYPE.number;
   };
 
-  /** Runs the command in the arguments and pushes its reply. Returns true for an error. */
-  const run = (count: number): boolean => {
+  /** Runs the command in the arguments, pushes its reply, and calls `next` with true for an error. */
+  const run = (count: number, next: (isError: boolean) => number): number => {
     if (count === 0)
-      return refuse('ERR Please specify at least one argument for this redis lib call');
-    return request.take(lua, count) ? reply.push(host.command()) : refuse(NOT_TEXT);
+      return next(refuse('ERR Please specify at least one argument for this redis lib call'));
+    if (!request.take(lua, count)) return next(refuse(NOT_TEXT));
+    const bytes = host.command();
+    return bytes === undefined ? awaitReply(next) : reply.push(bytes, next);
   };
+  const awaitReply = (next: (isError: boolean) => number): number =>
+    lua.calls.suspendThen(() => reply.push(host.lateReply(), next));
+  const raiseError = (isError: boolean): number => (isError ? lua.raise() : 1);
+  const returnError = (): number => 1;
   const refuse = (text: string): true => {
     pushError(text);
     return true;
@@ -94,14 +104,8 @@ export function redisLibrary(lua: LuaMachine, host: ScriptHost): LuaLibrary {
     REPL_ALL,
     REDIS_VERSION,
     REDIS_VERSION_NUM: MAJOR * 65_536 + MINOR * 256 + PATCH,
-    call: (count) => {
-      if (run(count)) lua.raise();
-      return 1;
-    },
-    pcall: (count) => {
-      run(count);
-      return 1;
-    },
+    call: (count) => run(count, raiseError),
+    pcall: (count) => run(count, returnError),
     error_reply: singleField('err', (text) => {
       const [words] = text.replace(/^-/, '').split('\0', 1);
       return words.includes(' ') ? words : `ERR ${words}`;

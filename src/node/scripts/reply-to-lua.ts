@@ -18,12 +18,37 @@ export class ReplyToLua {
     this.#ok = lua.nameOf('ok');
   }
 
-  /** Pushes the reply at the start of `bytes`. Returns true for an error. */
-  push(bytes: Uint8Array): boolean {
+  /**
+   * Pushes the reply at the start of `bytes`, then calls `next` with true for an error. The script
+   * may be suspended in between, so the host function must return what this returns.
+   */
+  push(bytes: Uint8Array, next: (isError: boolean) => number): number {
     this.#bytes = bytes;
     this.#at = 0;
+    if (bytes[0] === ARRAY && bytes[1] !== MINUS) {
+      this.#at = 1;
+      const count = this.#number();
+      this.#lua.newTable(count);
+      return this.#pushItems(1, count, next);
+    }
     this.#pushNext();
-    return bytes[0] === 0x2d;
+    return next(bytes[0] === MINUS);
+  }
+
+  /** Fills the table of an array that is the whole reply. */
+  #pushItems(first: number, count: number, next: (isError: boolean) => number): number {
+    const lua = this.#lua;
+    const { calls } = lua;
+    for (let item = first; item <= count; item++) {
+      if (calls.isSuspensionDue && calls.canSuspend) return this.#pushLater(item, count, next);
+      this.#pushNext();
+      lua.setItem(-2, item);
+    }
+    return next(false);
+  }
+
+  #pushLater(first: number, count: number, next: (isError: boolean) => number): number {
+    return this.#lua.calls.suspendThen(() => this.#pushItems(first, count, next));
   }
 
   /** Parses the rest of the line as an integer. */

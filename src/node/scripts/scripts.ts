@@ -4,6 +4,7 @@
  * Each tenant has its own script cache and machine, so tenants cannot observe each other. Its
  * functions use a second machine, which loads a library on its first call. A machine is discarded
  * if it runs out of memory or its script is aborted; the scripts stay cached and are recompiled.
+ * A suspended script keeps its machine, which is replaced if the tenant needs it meanwhile.
  */
 import type { FunctionLibrary } from '../../model/index.ts';
 import { Sandbox, type LuaLibrary, type LuaMachine } from '../../base/lua/index.ts';
@@ -17,6 +18,7 @@ import {
   NodeHost,
   ScriptEnded,
   TOO_MUCH_MEMORY,
+  type Outcome,
   type ScriptCall,
   type ScriptsHost,
 } from './node-host.ts';
@@ -36,6 +38,8 @@ interface Machine {
   readonly functions: Map<Script, number>;
   readonly loader: LibraryLoader;
   readonly libraries: Map<FunctionLibrary, LoadedLibrary>;
+  /** Whether a suspended script is on its stack. */
+  isBusy: boolean;
 }
 
 /** The limit for all tenants' caches. Above it the largest is dropped, and its clients resend. */
@@ -101,7 +105,7 @@ export class Scripts {
   }
 
   #forgetFunction(tenant: number, script: Script): void {
-    const machine = this.#machines.get(tenant);
+    const machine = this.#idleMachine(tenant);
     const kept = machine?.functions.get(script);
     if (machine === undefined || kept === undefined) return;
     machine.sandbox.lua.forget(kept);
@@ -162,7 +166,7 @@ export class Scripts {
 
   /** A library was replaced or removed. */
   forgetLibrary(tenant: number, library: FunctionLibrary): void {
-    const machine = this.#machines.get(functionsKey(tenant));
+    const machine = this.#idleMachine(functionsKey(tenant));
     const loaded = machine?.libraries.get(library);
     if (machine === undefined || loaded === undefined) return;
     machine.loader.unload(loaded);
@@ -174,6 +178,9 @@ export class Scripts {
     const { script } = of;
     const isScript = 'sha' in script;
     const tenant = tenantOf(call.session);
+    const { atomic, suspensions } = this.#node;
+    const isPart = atomic.isRunning;
+    const replyStart = call.out.length;
     this.#use(call, isScript ? tenant : functionsKey(tenant), (machine) => {
       const { sandbox, host, names } = machine;
       const { lua } = sandbox;
@@ -188,14 +195,36 @@ export class Scripts {
       if (isScript) sandbox.setGlobal(names.keys);
       pushArguments(call, lua, of.keysEnd, call.count);
       if (isScript) sandbox.setGlobal(names.argv);
-      const outcome = host.run(call, of, lua);
-      if (outcome === 'refused') {
-        call.fail(ERRORS.noRoom);
-      } else if (outcome === 'returned') {
-        machine.reply.write(call, host.respVersion, this.#node.settings.scriptBytesMax);
-      } else {
-        if (lua.isSpent) host.outOfMemory(call);
-        writeFailure(call, problemOf(sandbox, isScript ? script.sha : script.name));
+      this.#conclude(call, machine, script, host.run(call, of, lua));
+    });
+    if (!isPart && atomic.rest.isSuspended) suspensions.add(call, replyStart);
+  }
+
+  #conclude(call: Call, machine: Machine, script: ScriptCall['script'], outcome: Outcome): void {
+    const { sandbox, host } = machine;
+    if (outcome === 'returned') {
+      machine.reply.write(call, host.respVersion, this.#node.settings.scriptBytesMax);
+    } else if (outcome === 'suspended') {
+      this.#continueLater(call, machine, script);
+    } else if (outcome === 'refused') {
+      call.fail(ERRORS.noRoom);
+    } else {
+      if (sandbox.lua.isSpent) host.outOfMemory(call);
+      writeFailure(call, problemOf(sandbox, 'sha' in script ? script.sha : script.name));
+    }
+  }
+
+  #continueLater(call: Call, machine: Machine, script: ScriptCall['script']): void {
+    const replyStart = call.out.length;
+    machine.isBusy = true;
+    this.#machineInUse = undefined;
+    this.#node.atomic.rest.add(() => {
+      machine.isBusy = false;
+      try {
+        this.#conclude(call, machine, script, machine.host.resume(call, machine.sandbox.lua));
+        this.#dropIfWorn(machine);
+      } catch (error) {
+        this.#fail(call, machine, replyStart, error);
       }
     });
   }
@@ -205,25 +234,33 @@ export class Scripts {
    * because its state is unknown.
    */
   #use<Result>(call: Call, key: number, work: (machine: Machine) => Result): Result | undefined {
-    const { out } = call;
-    const replyStart = out.length;
+    const replyStart = call.out.length;
     let machine: Machine | undefined;
     try {
       machine = this.#machineOf(key);
       machine.host.begin();
       machine.sandbox.begin();
       const result = work(machine);
-      const { lua } = machine.sandbox;
-      if (lua.isSpent || lua.memoryBytes > MACHINE_BYTES_KEPT) this.#drop(machine);
+      this.#dropIfWorn(machine);
       return result;
     } catch (error) {
-      if (machine !== undefined) this.#drop(machine);
-      if (error instanceof RangeError) machine?.host.outOfMemory(call);
-      if (error instanceof ScriptEnded) this.#node.atomic.stopped(call, 'time');
-      out.length = replyStart;
-      call.failAsScript(this.#messageOf(error));
+      this.#fail(call, machine, replyStart, error);
       return undefined;
     }
+  }
+
+  #dropIfWorn(machine: Machine): void {
+    const { lua } = machine.sandbox;
+    const isWorn = lua.isSpent || lua.memoryBytes > MACHINE_BYTES_KEPT;
+    if (isWorn && !machine.isBusy) this.#drop(machine);
+  }
+
+  #fail(call: Call, machine: Machine | undefined, replyStart: number, error: unknown): void {
+    if (machine !== undefined) this.#drop(machine);
+    if (error instanceof RangeError) machine?.host.outOfMemory(call);
+    if (error instanceof ScriptEnded) this.#node.atomic.stopped(call, 'time');
+    call.out.length = replyStart;
+    call.failAsScript(this.#messageOf(error));
   }
 
   #messageOf(error: unknown): string {
@@ -236,11 +273,17 @@ export class Scripts {
     return `ERR the script crashed the Lua interpreter: ${message}`;
   }
 
-  #drop({ key, sandbox }: Machine): void {
-    this.#machines.delete(key);
+  #drop(machine: Machine): void {
+    const { key, sandbox } = machine;
+    if (this.#machines.get(key) === machine) this.#machines.delete(key);
     this.#machineInUse = undefined;
     // Memory that has merely grown too large is not reused, or the next machine would be too.
     if (sandbox.lua.isSpent) this.#spare.keep(sandbox.lua.release(), this.#node.runtime.timers);
+  }
+
+  #idleMachine(key: number): Machine | undefined {
+    if (this.#machines.get(key)?.isBusy === true) this.#machines.delete(key);
+    return this.#machines.get(key);
   }
 
   #machineOf(key: number): Machine {
@@ -249,7 +292,7 @@ export class Scripts {
   }
 
   #findMachine(key: number): Machine {
-    let machine = this.#machines.get(key);
+    let machine = this.#idleMachine(key);
     if (machine === undefined) {
       machine = this.#newMachine(key);
       for (const oldest of this.#machines.keys()) {
@@ -282,7 +325,17 @@ export class Scripts {
     const { lua } = sandbox;
     const names = { keys: lua.nameOf('KEYS'), argv: lua.nameOf('ARGV') };
     const [reply, loader] = [new LuaToReply(lua), new LibraryLoader(sandbox, redis)];
-    return { key, sandbox, host, reply, names, functions: new Map(), loader, libraries: new Map() };
+    return {
+      key,
+      sandbox,
+      host,
+      reply,
+      names,
+      functions: new Map(),
+      loader,
+      libraries: new Map(),
+      isBusy: false,
+    };
   }
 
   /** Compiles the script if needed and returns its handle. Undefined after an error reply. */

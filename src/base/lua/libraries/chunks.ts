@@ -12,7 +12,7 @@ const nameOf = (bytes: Uint8Array): string =>
 
 export function chunkFunctions(lua: LuaMachine): Readonly<Record<string, LuaFunction>> {
   const compile = (program: Uint8Array, name: string): number =>
-    lua.load(program, name) ? 1 : problem();
+    lua.loadThen(program, name, (isLoaded) => (isLoaded ? 1 : problem()));
   /** Returns nil and the error on top of the stack. */
   const problem = (): number => {
     lua.pushNil();
@@ -31,12 +31,13 @@ export function chunkFunctions(lua: LuaMachine): Readonly<Record<string, LuaFunc
       const name = hasName(count) ? nameOf(lua.checkBytes(2)) : '=(load)';
       lua.checkType(1, LUA_TYPE.function);
       const program = new OutputBuffer(PIECES_BYTES);
-      for (;;) {
-        lua.pushCopy(1);
-        if (!lua.call(0, 1)) return problem();
+      /** Takes the reader's result. Returns undefined if more is to be read. */
+      const take = (isRead: boolean): number | undefined => {
+        if (!isRead) return problem();
         const type = lua.typeOf(-1);
         const piece = lua.bytes(-1);
-        if (type === LUA_TYPE.nil || (type === LUA_TYPE.string && piece.length === 0)) break;
+        const isEnd = type === LUA_TYPE.nil || (type === LUA_TYPE.string && piece.length === 0);
+        if (isEnd) return compile(program.view(), name);
         if (type !== LUA_TYPE.string && type !== LUA_TYPE.number) {
           lua.pushText('reader function must return a string');
           return problem();
@@ -45,8 +46,20 @@ export function chunkFunctions(lua: LuaMachine): Readonly<Record<string, LuaFunc
         lua.checkMemory(program.length + piece.length);
         program.append(piece);
         lua.top = -2;
-      }
-      return compile(program.view(), name);
+        return undefined;
+      };
+      const read = (): number => {
+        for (;;) {
+          lua.pushCopy(1);
+          const isRead = lua.start(0);
+          if (isRead === undefined) {
+            return lua.calls.continueWith((status) => take(lua.isFine(status)) ?? read());
+          }
+          const results = take(isRead);
+          if (results !== undefined) return results;
+        }
+      };
+      return read();
     },
   };
 }

@@ -61,7 +61,7 @@ export function widenIntegers(lua: LuaMachine): void {
   };
   // This hook runs after the arguments have been narrowed.
   lua.getGlobal('_G');
-  lua.prepend(
+  lua.wrappers.prepend(
     'unpack',
     () => {
       const isFine = [2, 3].every((at) => lua.isNumber(at) || lua.typeOf(at) <= LUA_TYPE.nil);
@@ -75,7 +75,7 @@ export function widenIntegers(lua: LuaMachine): void {
   lua.top = -2;
   for (const [row, [library, name, width, ...places]] of ARGUMENTS.entries()) {
     lua.getGlobal(library);
-    lua.prepend(
+    lua.wrappers.prepend(
       name,
       (count) => {
         for (const at of places) if (at <= count) narrow(at, width);
@@ -86,7 +86,7 @@ export function widenIntegers(lua: LuaMachine): void {
   }
   lua.getGlobal('table');
   // With two arguments, the second is the value and not a position.
-  lua.prepend(
+  lua.wrappers.prepend(
     'insert',
     (count) => {
       if (count > 2) narrow(2, 'int');
@@ -95,28 +95,28 @@ export function widenIntegers(lua: LuaMachine): void {
   );
   lua.top = -2;
   lua.getGlobal('math');
-  lua.wrap('frexp', (original) => {
-    const isFinite = Number.isFinite(lua.number(1));
-    const results = original();
-    if (isFinite) return results;
+  lua.wrappers.wrap('frexp', (original) => {
+    if (Number.isFinite(lua.number(1))) return original();
     // For these values the interpreter leaves the exponent uninitialized.
-    lua.top = -2;
-    lua.pushNumber(0);
-    return results;
+    return original((results) => {
+      lua.top = -2;
+      lua.pushNumber(0);
+      return results;
+    });
   });
   lua.top = -2;
   lua.getGlobal('string');
-  lua.prepend(
+  lua.wrappers.prepend(
     'char',
     (count) => {
       for (let at = 1; at <= count; at++) narrow(at, 'int');
     },
     IS_RIGHT.char,
   );
-  lua.prepend('format', (count) => formatIntegers(lua, count), IS_RIGHT.format);
+  lua.wrappers.prepend('format', (count) => formatIntegers(lua, count), IS_RIGHT.format);
   lua.top = -2;
   lua.getGlobal('_G');
-  lua.prepend('tonumber', (count) => readInteger(lua, count), IS_RIGHT.tonumber);
+  lua.wrappers.prepend('tonumber', (count) => readInteger(lua, count), IS_RIGHT.tonumber);
   lua.top = -2;
 }
 

@@ -123,7 +123,7 @@ class PackReader {
         lua.setItem(-2, at);
       } else {
         this.push();
-        lua.setPair(-3);
+        lua.setAnyPair(-3);
       }
     }
   }

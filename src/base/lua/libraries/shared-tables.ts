@@ -44,10 +44,11 @@ export class SharedTables {
   /** Wraps the functions that bypass metatables. The globals table must be on top. */
   guardFunctions(): void {
     const lua = this.#lua;
-    for (const name of ['next', 'rawget']) lua.prepend(name, () => this.unwrap(1), FIRST_IS_PLAIN);
+    for (const name of ['next', 'rawget'])
+      lua.wrappers.prepend(name, () => this.unwrap(1), FIRST_IS_PLAIN);
     lua.getField(-1, 'next');
     const next = lua.keep();
-    lua.wrap(
+    lua.wrappers.wrap(
       'pairs',
       (original) => {
         if (!this.#contents.has(lua.identity(1))) return original();
@@ -58,8 +59,8 @@ export class SharedTables {
       },
       FIRST_IS_PLAIN,
     );
-    lua.prepend('rawset', (count) => this.#protect(count >= 3), FIRST_IS_PLAIN);
-    lua.prepend(
+    lua.wrappers.prepend('rawset', (count) => this.#protect(count >= 3), FIRST_IS_PLAIN);
+    lua.wrappers.prepend(
       'setmetatable',
       () => {
         const type = lua.typeOf(2);
@@ -68,16 +69,18 @@ export class SharedTables {
       },
       BOTH_ARE_PLAIN,
     );
-    lua.wrap('getmetatable', (original) => {
-      this.unwrap(1);
-      const results = original();
+    const hideShared = (results: number): number => {
       const standIn = this.#standIns.get(lua.identity(-1));
       if (standIn !== undefined) lua.pushKept(standIn);
       return results;
+    };
+    lua.wrappers.wrap('getmetatable', (original) => {
+      this.unwrap(1);
+      return original(hideShared);
     });
     lua.getField(-1, 'table');
-    lua.prepend('foreach', () => this.unwrap(1));
-    lua.prepend(
+    lua.wrappers.prepend('foreach', () => this.unwrap(1));
+    lua.wrappers.prepend(
       'insert',
       (count) => {
         this.#protect(count === 2 || (count === 3 && lua.isNumber(2)));

@@ -123,7 +123,7 @@ function storeDraft(call: Call): boolean {
 function unite(call: Call, node: NodeParts, firstRef: number): Set<number> | undefined {
   const refs = new Set<number>();
   const work = new WorkInSteps(node, [], (reply) => mergeAll(call, firstRef, refs, reply));
-  work.isAtOnce = true;
+  work.isAtOnce = work.holdsRecords = true;
   node.longCommands.start(call, work);
   return work.failure === undefined ? refs : undefined;
 }

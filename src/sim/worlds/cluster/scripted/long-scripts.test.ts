@@ -1,7 +1,8 @@
-/** A node inside one long script or transaction is busy, not dead. */
+/** A long script or transaction causes no failover and no timeout, even if it blocks its node. */
 import { describe, expect, test } from 'vitest';
 import { heldMs, LEASE_TIMES } from '../../../../model/index.ts';
 import { OutputBuffer, type Connection, type Runtime } from '../../../../base/runtime/index.ts';
+import { SCRIPT_STEPS_A_MS } from '../../../kernel/script-time.ts';
 import { scriptOf, ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 
 const KEY = 'key';
@@ -9,6 +10,18 @@ const HARD_LIMIT_MS = 10_000;
 const LONG_MS = 9000;
 /** From a node's last sign of life until its replica has been promoted, at most. */
 const FAILOVER_MS = heldMs(LEASE_TIMES) + 100;
+
+const SPIN = "for _ = 1, tonumber(ARGV[1]) do end return 'done'";
+
+/** Connects to a node, and returns a function that blocks it: reads on a replica are not suspended. */
+function blockerOf(cluster: ScriptedCluster, name: string) {
+  const key = ['a', 'b', 'c'].find((it) => cluster.nodeOf(it, 'replica') === name) ?? '';
+  const client = cluster.connect(name);
+  client.send(['READONLY']);
+  cluster.until(() => client.replies.shift() === 'OK');
+  const scriptFor = (ms: number) => ['EVAL_RO', SPIN, '1', key, `${ms * SCRIPT_STEPS_A_MS}`];
+  return { client, block: (...lengths: number[]) => client.send(...lengths.map(scriptFor)) };
+}
 
 describe.each([
   ['a script', [scriptOf(KEY, LONG_MS)], ['done']],
@@ -85,7 +98,7 @@ describe('a node that has said that it is busy', () => {
   function busyFor(ms: number) {
     const cluster = new ScriptedCluster();
     const name = cluster.nodeOf(KEY);
-    cluster.connect(name).send(scriptOf(KEY, ms));
+    blockerOf(cluster, name).block(ms);
     cluster.run(2000);
     return { cluster, process: cluster.process(name) };
   }
@@ -164,12 +177,12 @@ function withOneTlsWritePerTurn(runtime: Runtime): Runtime {
 test.each([0, 1, 2, 3])('over TLS the notice is sent right after a heartbeat too (%i)', (count) => {
   const cluster = new ScriptedCluster({ isSecure: true, nodeRuntime: withOneTlsWritePerTurn });
   const { epoch } = cluster.shardOf(KEY);
-  const client = cluster.connect(cluster.nodeOf(KEY));
+  const { client, block } = blockerOf(cluster, cluster.nodeOf(KEY));
   // A heartbeat becomes due during the first script, and each short one takes a turn.
   const scripts = [2000, ...Array.from({ length: count }, () => 20), 4000];
   const overdue = [260, ...scripts.slice(1)];
   for (const lengths of [overdue, scripts]) {
-    client.send(...lengths.map((ms) => scriptOf(KEY, ms)));
+    block(...lengths);
     cluster.run(7000);
   }
   expect(client.replies).toEqual([...overdue, ...scripts].map(() => 'done'));

@@ -1,0 +1,104 @@
+import { describe, expect, test } from 'vitest';
+import { LUA_TYPE } from '../heap.ts';
+import { Sandbox } from '../sandbox.ts';
+
+const MIB = 1024 * 1024;
+
+interface Outcome {
+  readonly result: string;
+  readonly checks: number;
+  readonly suspensions: number;
+  /** The most checks that passed before the program was suspended as requested. */
+  readonly checksLateMax: number;
+}
+
+/** Runs a program, and requests a suspension at each time check if `isSuspended`. */
+function run(program: string, isSuspended: boolean): Outcome {
+  let [checks, suspensions, checksLate, checksLateMax] = [0, 0, 0, 0];
+  let isRunning = false;
+  const onSteps = (): void => {
+    if (!isRunning) return;
+    checks++;
+    checksLateMax = Math.max(checksLateMax, checksLate++);
+    lua.calls.isSuspensionDue = isSuspended;
+  };
+  const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onSteps }, () => ({}));
+  expect(lua.load(Buffer.from(`${PRELUDE} ${program}`), '@test'), lua.text(-1)).toBe(true);
+  isRunning = true;
+  let isFine = lua.start(0);
+  for (; isFine === undefined; isFine = lua.resume()) {
+    suspensions++;
+    checksLate = 0;
+  }
+  const value = lua.typeOf(-1) === LUA_TYPE.boolean ? `${lua.isTrue(-1)}` : lua.text(-1);
+  return { result: `${isFine} ${value}`, checks, suspensions, checksLateMax };
+}
+
+const PRELUDE = `
+local function spin() local sum = 0.5 for i = 1, 60000 do sum = sum + i % 7 end return sum end
+local function list(n) local t = {} for i = 1, n do t[i] = i * 7919 % 10007 end return t end
+local function with(name) return setmetatable({}, {[name] = spin}) end
+local function handled(...)
+  local args = {...}
+  return select(2, xpcall(function() args[1](unpack(args, 2)) end, function(e) return spin() .. tostring(e) end))
+end`;
+
+/** Each way in which Lua code or the interpreter can run for long. */
+const PLACES = {
+  'a loop': 'return spin()',
+  recursion: 'local function f(n) return n < 2 and n or f(n - 1) + f(n - 2) end return f(21)',
+  pcall: 'return select(2, pcall(spin))',
+  'pcall, with an error after the suspension': `local ok, e = pcall(function() error(spin()) end)
+    return tostring(ok) .. e .. spin()`,
+  'nested pcall': `local function f(n) if n == 0 then spin() error({err = 'deep'}) end
+    local _, e = pcall(f, n - 1) error(e .. n, 0) end return select(2, pcall(f, 40))`,
+  'an uncaught error': 'error(spin())',
+  'an error handler': 'return handled(error, "x")',
+  'the handler of an error that a host function raises': 'return handled(cjson.decode, "{")',
+  'the handler of a wrong number': 'return handled(bit.band, {})',
+  'the handler of a wrong string': 'return handled(loadstring, {})',
+  'the handler of a wrong type': 'return handled(load, 1)',
+  'the handler of a nil key': 'return handled(cmsgpack.unpack, "\\129\\192\\1")',
+  'the handler of a wrapped function': 'return handled(math.frexp, {})',
+  "an error's __index": 'return select(2, pcall(error, with("__index")))',
+  __index: 'return with("__index").x',
+  __add: 'return with("__add") + 1',
+  __concat: 'return "a" .. "b" .. with("__concat")',
+  __call: 'return with("__call")()',
+  __tostring: 'return tostring(with("__tostring"))',
+  'an iterator': 'for x in spin do return x end',
+  'a coroutine': `local next = coroutine.wrap(function() coroutine.yield(spin()) error(spin()) end)
+    return next() .. select(2, pcall(next))`,
+  'table.sort': 'local t = list(20000) table.sort(t) return table.concat(t, ",")',
+  'a comparator': `local t = list(3000) table.sort(t, function(a, b) return a > b end)
+    return table.concat(t, ",")`,
+  'table.foreach': 'return table.foreach({1}, spin)',
+  'string.gsub': 'return (string.gsub("abc", ".", spin))',
+  backtracking: 'return tostring(string.find(string.rep("a", 30), "a-a-a-a-b"))',
+  'string.format': `local t = {} for i = 1, 2000 do
+    t[i] = string.format("%.20g %x %5.2f", i / 7 * 1e200, i, math.sin(i) ^ 2) end return table.concat(t)`,
+  'the collector': 'for i = 1, 30000 do local t = {i .. "x"} end return collectgarbage()',
+  'the compiler':
+    'return loadstring("local x = 0 " .. string.rep("x = x + 1 ", 9000) .. "return x")()',
+  "load's reader": `local n = 0
+    return load(function() spin() n = n + 1 return ({"return ", "4", "2"})[n] end)()`,
+  'host functions': `local t = list(50) for i = 1, 1500 do t = cjson.decode(cjson.encode(t)) end
+    return cmsgpack.pack(t)`,
+};
+
+describe.each(Object.entries(PLACES))('in %s', (_, program) => {
+  test('a program is suspended when that is due, and ends as it would have', () => {
+    const plain = run(program, false);
+    const suspended = run(program, true);
+    expect(plain.suspensions).toBe(0);
+    expect(suspended.result).toBe(plain.result);
+    expect(suspended.checks).toBe(plain.checks);
+    expect(suspended.suspensions).toBeGreaterThan(2);
+    expect(suspended.checksLateMax).toBeLessThanOrEqual(1);
+  });
+});
+
+test('recursion is limited although suspended frames leave the native stack', () => {
+  const program = 'return string.find(string.rep("a", 1e5), string.rep("a?", 1e5) .. "b")';
+  expect(() => run(program, true)).toThrow(RangeError);
+});

@@ -1,0 +1,26 @@
+/**
+ * The rest of a suspended transaction or script, as a stack of callbacks.
+ *
+ * A function that wants to suspend calls `add` with what it has left to do, and returns. Each of its
+ * callers then finds `isSuspended` set, and does the same. For `SORT` in a script in `EXEC`, that is
+ * the sort, the script and the transaction.
+ */
+export class Continuations {
+  isSuspended = false;
+  /** Outermost first. */
+  readonly #waiting: Array<() => void> = [];
+  /** Those of the latest suspension, innermost first. */
+  readonly #added: Array<() => void> = [];
+
+  add(rest: () => void): void {
+    this.isSuspended = true;
+    this.#added.push(rest);
+  }
+
+  /** Continues until everything is done, or is suspended again. */
+  resume(): void {
+    this.#waiting.push(...this.#added.splice(0).toReversed());
+    this.isSuspended = false;
+    while (this.#waiting.length > 0 && this.#added.length === 0) this.#waiting.pop()?.();
+  }
+}

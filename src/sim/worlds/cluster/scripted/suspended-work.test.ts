@@ -1,0 +1,365 @@
+/** A long script or transaction blocks only its namespace, and nothing sees or acts on half of it. */
+import assert from 'node:assert/strict';
+import { describe, expect, test } from 'vitest';
+import type { SimClient as Client } from '../../../../../test/harness/simulated/client.ts';
+import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
+import { CacheNode, type NodeOptions } from '../../../../node/index.ts';
+import { digestShards, shardsBySlot } from '../../../../node/replication/index.ts';
+import { SCRIPT_STEPS_A_MS, withScriptTime } from '../../../kernel/script-time.ts';
+import { expectStarted, PROCESS_FACTS } from '../parts.ts';
+import { createTenants } from '../tenants.ts';
+
+type Request = readonly string[];
+
+const [FIRST, SECOND] = ['{t}first', '{t}second'];
+const TENANTS = ['slow', 'other'] as const;
+/** A few slices. In the simulator one lasts until the script next reads the clock, which is 10 ms. */
+const WAIT_MS_MAX = 50;
+
+const spin = (ms: number): string => `for _ = 1, ${ms * SCRIPT_STEPS_A_MS} do end`;
+const evalOf = (script: string): Request => ['EVAL', script, '2', FIRST, SECOND];
+const incr = (key: number): string => `redis.call('INCR', KEYS[${key}])`;
+
+/** Each increments both keys, with `ms` in between. */
+const WORK = {
+  script: (ms: number) => [
+    evalOf(`${incr(1)} pcall(function() ${spin(ms)} end) return ${incr(2)}`),
+  ],
+  transaction: (ms: number) => [
+    ['MULTI'],
+    ['INCR', FIRST],
+    evalOf(spin(ms)),
+    ['INCR', SECOND],
+    ['EXEC'],
+  ],
+} satisfies Record<string, (ms: number) => Request[]>;
+
+const withMemory = (options: NodeOptions): NodeOptions => ({
+  ...options,
+  settings: { ...options.settings, memoryBytes: 16 * 1024 ** 2 },
+});
+
+class World {
+  readonly cluster: ScriptedCluster;
+  readonly primary: string;
+
+  /** @param clockReadUs if given, all commands of a transaction or script take time too */
+  constructor(change = (options: NodeOptions) => options, clockReadUs?: number) {
+    const cluster = new ScriptedCluster({
+      metaPeers: ['m1'],
+      runNode: (process, runtime, options) => {
+        let isInScript = (): boolean => false;
+        const own = withScriptTime(runtime, process, () => isInScript(), clockReadUs);
+        const node = new CacheNode(own, change(options), () => PROCESS_FACTS);
+        isInScript = () => (clockReadUs === undefined ? node.scripts : node.atomic).isRunning;
+        node.start(expectStarted);
+        return node;
+      },
+    });
+    const accounts = TENANTS.map(
+      (name, at) => ({ name, number: at + 1, promised: 'default', settings: {} }) as const,
+    );
+    cluster.atLeader((peer) => createTenants(peer, accounts));
+    cluster.run(300);
+    this.cluster = cluster;
+    this.primary = cluster.nodeOf(FIRST);
+  }
+
+  node(name = this.primary): CacheNode {
+    return this.cluster.nodes.get(name) ?? assert.fail();
+  }
+
+  connect(tenant: (typeof TENANTS)[number], host = this.primary): Client {
+    const client = this.cluster.connect(host);
+    this.ask(client, ['AUTH', tenant, 'any']);
+    return client;
+  }
+
+  /** Returns the last reply. */
+  ask(client: Client, ...requests: Request[]): string {
+    client.send(...requests);
+    this.cluster.until(() => client.replies.length >= requests.length);
+    return client.replies.splice(0).at(-1) ?? '';
+  }
+
+  /** Starts work of the tenant `slow`, and returns its client once it has been suspended. */
+  begin(requests: readonly Request[], client = this.connect('slow')): Client {
+    const { atomic } = this.node();
+    client.send(...requests);
+    this.cluster.until(() => this.node().atomic !== atomic);
+    return client;
+  }
+
+  untilEnd(): void {
+    this.cluster.until(() => !this.node().suspensions.isUsed);
+    this.cluster.run(50);
+  }
+
+  /** The shard's data on a node, if that is complete. */
+  #copyOn(name: string) {
+    const { engine, cluster = assert.fail() } = this.node(name);
+    const { replication, tenants } = cluster;
+    const held = replication.held(this.cluster.shardOf(FIRST).id);
+    if (held?.isWhole !== true || this.cluster.process(name).status === 'down') return undefined;
+    const domain = tenants.numbered(1) ?? assert.fail();
+    const has = (key: string) => engine.findCopy(domain, Buffer.from(key), 0, key.length) !== 0;
+    const spaces = {
+      engine,
+      all: () => tenants.domains(),
+      numbered: tenants.numbered.bind(tenants),
+      numberOf: tenants.numberOf.bind(tenants),
+    };
+    const isHalf = held.role !== 'primary' && has(FIRST) !== has(SECOND);
+    return { isHalf, digest: () => digestShards(spaces, shardsBySlot([held])) };
+  }
+
+  /** Reads both keys through the proxy for a while, and returns where half of the work showed. */
+  watch(ms: number): string[] {
+    const halves = new Set<string>();
+    const reader = this.connect('slow', 'x1');
+    for (let at = 0; at < ms; at += 50) {
+      reader.send(['MGET', FIRST, SECOND]);
+      this.cluster.run(50);
+      for (const name of ['n1', 'n2', 'n3']) if (this.#copyOn(name)?.isHalf) halves.add('replica');
+    }
+    if (reader.replies.some((reply) => /^(1,other|other,1)$/.test(reply))) halves.add('client');
+    return [...halves];
+  }
+
+  expectReplicated(): void {
+    const [primary, replica] = (['primary', 'replica'] as const).map((role) =>
+      this.#copyOn(this.cluster.nodeOf(FIRST, role))?.digest(),
+    );
+    expect(replica).toEqual(primary ?? assert.fail());
+  }
+
+  /** Makes the replica lose its place in the stream, by more writes than the backlog holds. */
+  forceFullSync(): void {
+    const heal = this.cluster.cutOff(this.primary, [this.cluster.nodeOf(FIRST, 'replica')]);
+    const write = ['SET', '{t}large', 'x'.repeat(400_000)];
+    this.ask(this.connect('other'), ...Array.from({ length: 12 }, () => write));
+    heal();
+  }
+}
+
+describe.each(Object.entries(WORK))('during a long %s', (_, workOf) => {
+  test('other tenants are served, also beside their own long work, and its namespace waits', () => {
+    const world = new World();
+    const { cluster } = world;
+    const [own, other, third] = [
+      world.connect('slow'),
+      world.connect('other'),
+      cluster.connect(world.primary),
+    ];
+    const runner = world.begin([...workOf(1000), ['GET', SECOND]]);
+    own.send(['PING'], ['MGET', FIRST, SECOND], ['INCR', FIRST]);
+    third.send(['SET', FIRST, 'mine']);
+    expect(cluster.until(() => third.replies.length > 0)).toBeLessThanOrEqual(WAIT_MS_MAX);
+    other.send(...workOf(200));
+    third.send(evalOf('return redis.call("GET", KEYS[1])'));
+    cluster.run(700);
+    expect([third.replies, own.replies]).toEqual([['OK', 'mine'], ['PONG']]);
+    expect(other.replies.at(-1)).toMatch(/1$/);
+    world.untilEnd();
+    expect(own.replies).toEqual(['PONG', '1,1', '2']);
+    expect(runner.replies.slice(-2)).toEqual([expect.stringMatching(/1$/), '1']);
+    expect(world.node().cluster?.tenants.named('slow')?.busyUs).toBeGreaterThan(900_000);
+    world.expectReplicated();
+  });
+
+  const DISTURBANCES: Record<string, [(world: World) => void, string]> = {
+    'a full sync': [(world) => world.forceFullSync(), '1,1'],
+    'a switchover': [
+      ({ cluster }) => cluster.call('shard.failover', { shard: cluster.shardOf(FIRST).id }),
+      '1,1',
+    ],
+    'a restart': [
+      ({ cluster, primary }) => {
+        const process = cluster.process(primary);
+        let hasStopped = false;
+        const stop = () => cluster.nodes.get(primary)?.stop(() => (hasStopped = true));
+        cluster.simulation.step(process, 'test', stop);
+        cluster.until(() => hasStopped);
+        process.kill();
+        process.start();
+      },
+      '1,1',
+    ],
+    'a crash': [
+      ({ cluster, primary }) => {
+        cluster.process(primary).kill();
+        cluster.process(primary).start();
+      },
+      'other,other',
+    ],
+    'a failover, after which the node returns': [
+      ({ cluster, primary }) => {
+        const heal = cluster.cutOff(primary, ['m1', 'n1', 'n2', 'n3', 'x1']);
+        cluster.untilFailover(FIRST);
+        heal();
+      },
+      'other,other',
+    ],
+  };
+
+  test.each(Object.entries(DISTURBANCES))('%s keeps all of it or nothing', (_name, [act, kept]) => {
+    const world = new World();
+    const runner = world.begin(workOf(3000));
+    act(world);
+    expect(world.watch(6000)).toEqual([]);
+    expect(world.ask(world.connect('slow', 'x1'), ['MGET', FIRST, SECOND])).toBe(kept);
+    expect(runner.replies.some((reply) => reply.endsWith('1'))).toBe(kept === '1,1');
+    world.expectReplicated();
+  });
+});
+
+test('commands that take many steps are suspended too, and give their usual results', () => {
+  const world = new World(withMemory, 600);
+  const { cluster } = world;
+  const [slow, other] = TENANTS.map((tenant) => world.connect(tenant));
+  const members = Array.from({ length: 9000 }, (_, at) =>
+    `${(at * 7919) % 9001}`.padStart(30, '0'),
+  );
+  const places = members.flatMap((member, at) => [`${at / 1000}`, '1', member]);
+  expect(world.ask(slow, ['SADD', '{t}set', ...members])).toBe('9000');
+  expect(world.ask(slow, ['GEOADD', '{t}geo', ...places])).toBe('9000');
+  const commands = [
+    'SORT {t}set ALPHA DESC STORE {t}made',
+    'SORT {t}set LIMIT 5 3',
+    'GEOSEARCHSTORE {t}made {t}geo FROMLONLAT 0 0 BYRADIUS 5000 km',
+    'ZUNIONSTORE {t}made 2 {t}geo {t}set',
+    'ZRANGE {t}geo 0 -1',
+  ].map((command) => command.split(' '));
+  const inScript = ['EVAL', 'return redis.call(unpack(ARGV))', '1', FIRST];
+  const made = (): string => world.ask(slow, ['SORT', '{t}made', 'BY', 'nosort']);
+  for (const command of commands) {
+    const expected = [world.ask(slow, command), made()];
+    expect(expected[0]).not.toMatch(/^ERR/);
+    for (const requests of [[['MULTI'], command, ['EXEC']], [[...inScript, ...command]]]) {
+      if (command.includes('{t}made')) world.ask(slow, ['DEL', '{t}made']);
+      world.begin(requests, slow);
+      // Another tenant uses the same cursors and buffers in between.
+      expect(world.ask(other, ['ZADD', FIRST, '1', 'a'], ['SORT', FIRST, 'ALPHA'])).toBe('a');
+      cluster.until(() => slow.replies.length === requests.length);
+      expect([slow.replies.splice(0).at(-1), made()], command.join(' ')).toEqual(expected);
+      cluster.run(100);
+      world.expectReplicated();
+    }
+  }
+  expect(world.ask(slow, ['DBSIZE'])).toBe('3');
+});
+
+describe('a mutant is caught', () => {
+  test('that does not lock the namespace', () => {
+    const world = new World((options) => ({ ...options, rules: { locksNamespace: () => false } }));
+    world.begin(WORK.transaction(500));
+    expect(world.watch(200)).toEqual(['client']);
+  });
+
+  test('whose full sync does not wait', () => {
+    const replicationRules = { awaitsSuspended: () => false };
+    const world = new World((options) => ({
+      ...options,
+      cluster: { ...(options.cluster ?? assert.fail()), replicationRules },
+    }));
+    world.begin(WORK.script(3000));
+    world.forceFullSync();
+    expect(world.watch(3000)).toEqual(['replica']);
+  });
+});
+
+test('nothing expires for a suspended script, and its keys expire afterwards', () => {
+  const world = new World();
+  const client = world.connect('slow');
+  world.ask(
+    client,
+    ['SET', FIRST, 'v', 'PX', '300'],
+    ['HSETEX', SECOND, 'PX', '300', 'FIELDS', '1', 'f', 'v'],
+  );
+  const read =
+    "redis.call('GET', KEYS[1]), redis.call('HGET', KEYS[2], 'f'), redis.call('PTTL', KEYS[1])";
+  world.begin([evalOf(`local a = {${read}} ${spin(800)} return {a, {${read}}}`)], client);
+  world.untilEnd();
+  expect(client.replies.pop()).toMatch(/^(v,v,\d+),\1$/);
+  world.cluster.run(300);
+  expect(world.ask(client, ['DBSIZE'])).toBe('0');
+});
+
+test("a full node evicts neither a suspended script's keys nor, in their place, another tenant's", () => {
+  const world = new World(withMemory);
+  const [slow, other] = TENANTS.map((tenant) => world.connect(tenant));
+  const fill = (count: number): Request[] =>
+    Array.from({ length: count }, (_, at) => ['SET', `{t}${at}`, 'x'.repeat(20_000)]);
+  world.ask(slow, ...fill(900));
+  const size = "redis.call('DBSIZE')";
+  world.begin([evalOf(`local size = ${size} ${spin(1000)} return size - ${size}`)], slow);
+  expect(world.ask(other, ...fill(20), ['DBSIZE'])).toBe('20');
+  expect(slow.replies).toEqual([]);
+  world.untilEnd();
+  expect(slow.replies).toEqual(['0']);
+});
+
+test('subscribers and blocked clients get nothing before the end', () => {
+  const world = new World();
+  const [subscriber, popper] = [world.connect('slow', 'x1'), world.connect('slow')];
+  const local = world.connect('slow');
+  Object.assign(world.node().settings, { keyspaceEvents: 'El' });
+  world.node().settingsChanged();
+  world.ask(subscriber, ['SUBSCRIBE', 'news']);
+  world.ask(local, ['SUBSCRIBE', '__keyevent@0__:rpush']);
+  popper.send(['BLPOP', FIRST, '0']);
+  const push = (command: string, value: string) => `redis.call('${command}', KEYS[1], '${value}')`;
+  const publish = "redis.call('PUBLISH', 'news', 'hello')";
+  world.begin([
+    evalOf(`${push('RPUSH', 'early')} ${publish} ${spin(500)} ${push('LPUSH', 'late')}`),
+  ]);
+  world.ask(world.connect('other'), ['PING']);
+  world.cluster.run(200);
+  expect([subscriber, popper, local].flatMap(({ replies }) => replies)).toEqual([]);
+  world.untilEnd();
+  expect([subscriber, popper, local].flatMap(({ replies }) => replies)).toEqual([
+    'message,news,hello',
+    `${FIRST},late`,
+    `message,__keyevent@0__:rpush,${FIRST}`,
+  ]);
+});
+
+test('a killed client and a new guardrail do not cut a script in half', () => {
+  const world = new World();
+  const { cluster } = world;
+  const runner = world.connect('slow');
+  const id = world.ask(runner, ['CLIENT', 'ID']);
+  world.begin(WORK.script(1000), runner);
+  expect(world.ask(cluster.connect(world.primary), ['CLIENT', 'KILL', 'ID', id])).toBe('1');
+  const rules = { 'denied-commands': { mode: 'enforce', value: 'incr' } };
+  expect(cluster.call('guardrail.set', { tenant: 'slow', rules })).toMatchObject({ ok: true });
+  expect(world.node().suspensions.isUsed).toBe(true);
+  const client = world.connect('slow');
+  expect(world.ask(client, ['MGET', FIRST, SECOND])).toBe('1,1');
+  expect(world.ask(client, ['INCR', FIRST])).toContain('denied-commands');
+  expect(world.node().cluster?.tenants.named('slow')?.connections).toBe(1);
+});
+
+test("SCRIPT KILL stops only the tenant's own script, and only before it has written", () => {
+  const world = new World();
+  const [own, other] = TENANTS.map((tenant) => world.connect(tenant));
+  const runner = world.begin([evalOf('while true do end')]);
+  expect(world.ask(other, ['SCRIPT', 'KILL'])).toMatch(/^NOTBUSY/);
+  expect(world.ask(own, ['SCRIPT', 'KILL'])).toBe('OK');
+  world.untilEnd();
+  expect(runner.replies.pop()).toMatch(/^ERR Script killed by user/);
+  world.begin(WORK.script(200), runner);
+  expect(world.ask(own, ['SCRIPT', 'FLUSH'], ['SCRIPT', 'KILL'])).toMatch(/^UNKILLABLE/);
+  expect(world.ask(own, ['MGET', FIRST, SECOND])).toBe('1,1');
+});
+
+test('deleting the tenant ends its script at once', () => {
+  const world = new World();
+  const waiter = world.connect('slow');
+  const runner = world.begin(WORK.script(9000));
+  waiter.send(['SET', FIRST, 'late']);
+  expect(world.cluster.call('tenant.delete', { name: 'slow' })).toMatchObject({ ok: true });
+  world.cluster.run(100);
+  expect([runner.replies.at(-1), waiter.replies.at(-1)]).toEqual(['closed', 'closed']);
+  expect(world.ask(world.connect('other'), evalOf('return 1'))).toBe('1');
+});
