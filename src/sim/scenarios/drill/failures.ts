@@ -31,7 +31,7 @@ export const STEADY_STATE = 'steady-state' satisfies DrillName;
 const RESTART_EVERY_MS = 2500;
 
 const steadyState = ({ drill }: ServiceFile): Series =>
-  always(afterLead('Nothing fails', drill.downtime + 1000, []));
+  always(afterLead('No fault is injected', drill.downtime + 1000, []));
 
 const rollingRestart = ({ cluster }: ServiceFile): Series =>
   always(

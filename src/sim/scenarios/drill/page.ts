@@ -67,8 +67,8 @@ ${list('Assumptions', assumptions)}
 }
 
 function headline(rows: readonly Row[]): Markup {
-  const failed = rows.filter(({ result }) => result === 'failed').length;
-  if (failed > 0) return markup`<b class="bad">${failed} of ${rows.length} results failed.</b>`;
+  if (rows.some(({ result }) => result === 'failed'))
+    return markup`<b class="bad">The drill failed.</b>`;
   if (!rows.some(({ result }) => result === 'passed'))
     return markup`<b class="open">Nothing was judged.</b>`;
   return markup`<b class="good">All results are within the limits${rows.some(isUnjudged) ? ', as far as they were judged' : ''}.</b>`;
