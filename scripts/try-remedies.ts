@@ -201,7 +201,7 @@ const TRIALS: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
 
   async ack(lab) {
     await threeZones(lab);
-    const edits = { cluster: { zoneLatency: '40ms' }, drill: { lostWrites: 0 } };
+    const edits = { cluster: { zoneLatency: '80ms' }, drill: { lostWrites: 0 } };
     await cure(lab, { failure: 'node-dies', edits, remedies: { default: /ack: quorum$/ } });
   },
 

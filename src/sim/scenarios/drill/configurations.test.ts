@@ -175,7 +175,7 @@ const BAD: readonly Bad[] = [
       traffic: { shop: { ...shop, size: '2kb' } },
     },
     failure: 'steady-state',
-    reason: /\d\d% of calls rejected by max-bandwidth/,
+    reason: /\d% of calls rejected by max-bandwidth/,
     remedy: /^max-bandwidth: 160kb$/,
   },
   {

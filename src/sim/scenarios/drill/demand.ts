@@ -2,7 +2,7 @@
 import { CALL_WEIGHTS } from '../service/limits.ts';
 import type { ServiceFile } from '../service/schema.ts';
 import { tenantOf } from '../service/topology.ts';
-import { peakRateOf, sumOf, workloadsOf } from './plan.ts';
+import { groupsOf, peakRateOf, sumOf, workloadsOf } from './plan.ts';
 
 export type RateQuota = 'max-qps' | 'max-bandwidth';
 
@@ -24,4 +24,11 @@ export function exceededQuota(service: ServiceFile, tenant: string): RateQuota |
   const { maxQps = Infinity, maxBandwidth = Infinity } = tenantOf(service, tenant) ?? {};
   if (demandOf(service, tenant, 'max-qps') > maxQps) return 'max-qps';
   return demandOf(service, tenant, 'max-bandwidth') > maxBandwidth ? 'max-bandwidth' : undefined;
+}
+
+/** Whether `max-qps` also admits the write that follows each miss in an empty cache. */
+export function fitsWhenCold(service: ServiceFile, tenant: string): boolean {
+  const fills = sumOf(groupsOf(service, tenant), (group) => peakRateOf(group) * group.reads);
+  const { maxQps = Infinity } = tenantOf(service, tenant) ?? {};
+  return demandOf(service, tenant, 'max-qps') + fills <= maxQps;
 }

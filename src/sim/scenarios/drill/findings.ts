@@ -4,7 +4,7 @@ import { capturedTenant } from '../capture/index.ts';
 import type { DrillName } from '../service/drill-fields.ts';
 import type { ServiceFile } from '../service/schema.ts';
 import { tenantOf } from '../service/topology.ts';
-import { exceededQuota } from './demand.ts';
+import { exceededQuota, fitsWhenCold } from './demand.ts';
 import { STEADY_STATE } from './failures.ts';
 import type { Impact, Impacts } from './impact.ts';
 import { originPeakOf, type OriginLimit } from './origin.ts';
@@ -47,7 +47,12 @@ export function findingsOf(run: Measured, impact: Impact): Finding[] {
     run.plan.culprit?.tenant === impact.tenant
       ? []
       : [rejections(run, impact), ...originLoad(run, impact), evictions(run, impact)];
-  return [...availability, ...load].filter((finding) => finding !== false);
+  const findings = [...availability, ...load].filter((finding) => finding !== false);
+  // A quota that both throttles and rejects is one finding.
+  return findings.filter(
+    ({ limit }, i) =>
+      limit === undefined || !findings.slice(i + 1).some((own) => own.limit === limit),
+  );
 }
 
 /** Such a tenant can never write, so a run would wait for its probes forever. It runs with `ack: primary`. */
@@ -103,11 +108,14 @@ function losses(
   ];
 }
 
-function rejections({ service, plan }: Measured, impact: Impact): Finding | false {
+function rejections({ name, service, plan }: Measured, impact: Impact): Finding | false {
   const { tenant, calls, rejectedCalls, rejectedBy } = impact;
   const { rejectedCalls: shareMax } = service.drill;
   const isChance = shareMax > 0 && rejectedCalls < Math.min(calls, REJECTED_CALLS_MIN);
   if (isChance || rejectedCalls <= shareMax * calls) return false;
+  // Scaled-down quotas have tiny bursts, so they reject some calls of a demand that fits.
+  if (name === 'cold-start' && rejectedBy === 'max-qps' && fitsWhenCold(service, tenant))
+    return false;
   const { maxMemory = Infinity } = tenantOf(service, tenant) ?? {};
   const areNodesFull = plan.culprit !== undefined || maxMemory > capacityOf(service);
   const limit = rejectedBy === 'max-memory' && areNodesFull ? 'memory' : rejectedBy;
